@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Prometheus scrapes three real nodes with the files of config/monitoring. Every query of the dashboard returns data, and alerts
 fire for real faults. Only addresses, intervals and the waiting times of the alerts are changed. The Redis exporter works too."""
 
@@ -9,7 +8,7 @@ import signal
 import subprocess
 import urllib.parse
 
-from cluster import ctl, check, free_ports, make_certificate, wait_until
+from cluster import ctl, free_ports, make_certificate, wait_until
 from monitoring import EXAMPLES, example, get, program, series_of, server
 from secure_cluster import PASSWORD, SecureCluster
 
@@ -19,7 +18,7 @@ PATIENCE = 90
 
 def promtool(*arguments, text=None):
     done = subprocess.run([program("promtool"), *map(str, arguments)], input=text, capture_output=True, text=True, timeout=300)
-    check(done.returncode == 0, "promtool %s: %s%s" % (arguments, done.stdout, done.stderr))
+    assert done.returncode == 0, "promtool %s: %s%s" % (arguments, done.stdout, done.stderr)
 
 
 def rules_are_tested():
@@ -28,8 +27,8 @@ def rules_are_tested():
     promtool("test", "rules", tests)
     rules = (EXAMPLES / "alerts.yml").read_text()
     names = re.findall(r"alert: (\w+)", rules)
-    check(names == re.findall(r"- name: (\w+)", open(tests).read()), "each alert has a test")
-    check(rules.count("  action: ") == len(names), "each alert says what to do")
+    assert names == re.findall(r"- name: (\w+)", open(tests).read()), "each alert has a test"
+    assert rules.count("  action: ") == len(names), "each alert says what to do"
 
 
 class Prometheus:
@@ -45,7 +44,7 @@ class Prometheus:
 
     def query(self, expression):
         status, body = get(self.port, "/api/v1/query?" + urllib.parse.urlencode({"query": expression}))
-        check(status != 400, "%s: %s" % (expression, body))
+        assert status != 400, "%s: %s" % (expression, body)
         return json.loads(body)["data"]["result"] if status == 200 else []
 
     def fires(self, alert, node=None):
@@ -61,10 +60,10 @@ def metrics_are_valid(cluster):
         text = get(cluster.http[node], "/metrics")[1]
         promtool("check", "metrics", text=text)
         series = series_of(text)
-        check(len(series) <= 400 and series['synod_omitted_entries{node="%s"}' % node] == 0, "%d series" % len(series))
-        check("private" not in text, "the metrics contain a key or a value")
+        assert len(series) <= 400 and series['synod_omitted_entries{node="%s"}' % node] == 0, "%d series" % len(series)
+        assert "private" not in text, "the metrics contain a key or a value"
         missing = used - {name.split("{")[0] for name in series}
-        check(not missing, "the rules use unknown metrics: %s" % missing)
+        assert not missing, "the rules use unknown metrics: %s" % missing
 
 
 def dashboard_has_data(cluster, prometheus):
@@ -92,16 +91,16 @@ def exporter_works(cluster):
     for name in ["up", "connected_clients", "memory_used_bytes", "memory_max_bytes", "memory_used_rss_bytes", "config_maxmemory",
                  "config_maxclients", "commands_processed_total", 'commands_total{cmd="set"}', 'db_keys{db="db0"}', "keyspace_hits_total",
                  "net_input_bytes_total", "net_output_bytes_total", "connections_received_total", "cpu_user_seconds_total"]:
-        check(series.get("redis_" + name, 0) > 0, "the exporter lacks redis_" + name)
+        assert series.get("redis_" + name, 0) > 0, "the exporter lacks redis_" + name
     for name in ["slowlog_length", "expired_keys_total", "evicted_keys_total", "keyspace_misses_total", "uptime_in_seconds"]:
-        check("redis_" + name in series, "the exporter lacks redis_" + name)
+        assert "redis_" + name in series, "the exporter lacks redis_" + name
 
 
 def certificate_and_backup(cluster, prometheus):
     prometheus.expect("SynodBackupIsOld")
     ctl("--config-file=" + cluster.config, "backup", cluster.path("backup"))
     prometheus.expect("SynodBackupIsOld", fires=False)
-    check(not prometheus.fires("SynodCertificateExpires"), "an alert fires for a certificate of 30 days")
+    assert not prometheus.fires("SynodCertificateExpires"), "an alert fires for a certificate of 30 days"
     cluster.certificate += make_certificate(cluster.path("server"), days=5)
     prometheus.expect("SynodCertificateExpires", "a")
 
@@ -115,7 +114,7 @@ def full_disk(cluster, prometheus):
     prometheus.expect("SynodNoFailureLeft", "a")
     cluster.launch("c", config=cluster.path("full.conf"))
     prometheus.expect("SynodDiskFull", "c")
-    check(prometheus.query('synod_node_last_backup_timestamp_seconds{node="c"} > 0'), "a restart loses the time of the backup")
+    assert prometheus.query('synod_node_last_backup_timestamp_seconds{node="c"} > 0'), "a restart loses the time of the backup"
     cluster.kill("c")
 
 
@@ -127,7 +126,7 @@ def lagging_replica(cluster, prometheus):
                "the logs are truncated", PATIENCE)
     cluster.start("c")
     prometheus.expect("SynodReplicaLags", "c")
-    check(get(cluster.http["c"], "/readyz")[1].startswith("lagging"), "a lagging node is ready")
+    assert get(cluster.http["c"], "/readyz")[1].startswith("lagging"), "a lagging node is ready"
 
 
 def lost_majority(cluster, prometheus):

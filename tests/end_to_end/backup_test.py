@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Takes backups of a running cluster, and restores them into clusters of other sizes and names."""
 
 import json
@@ -7,7 +6,9 @@ import shutil
 import subprocess
 import time
 
-from cluster import BIN, Client, Cluster, Failure, Load, ReplyError, check, free_ports, wait_until
+import pytest
+
+from cluster import BIN, Client, Cluster, Load, ReplyError, free_ports, wait_until
 
 ROLES = ["replica", "leader", "acceptor", "gateway"]
 EXTRA = '\n[replica]\nsnapshot-after = "256KiB"\n[acceptor]\nsegment-size = "64KiB"\n'
@@ -22,13 +23,13 @@ def ctl(*args):
 
 def succeeds(*args):
     status, out, err = ctl(*args)
-    check(status == 0, "%s: %s%s" % (" ".join(args), out, err))
+    assert status == 0, "%s: %s%s" % (" ".join(args), out, err)
     return out
 
 
 def refused(why, *args, status=1):
     got, out, err = ctl(*args)
-    check(got == status and why in err, "%s gave %d, %r: expected %r" % (" ".join(args), got, out + err, why))
+    assert got == status and why in err, "%s gave %d, %r: expected %r" % (" ".join(args), got, out + err, why)
 
 
 def log_of(cluster, name):
@@ -49,7 +50,7 @@ class Restored(Cluster):
 
     def __enter__(self):
         report = succeeds("--config-file=" + self.config, "restore", self.backup, self.dir)
-        check(report.count("was restored from") == len(self.layout), report)
+        assert report.count("was restored from") == len(self.layout), report
         return super().__enter__()
 
 
@@ -64,7 +65,7 @@ class Counting:
             self.load.run(self.write, "counter:%d" % i, node)
         deadline = time.monotonic() + 20
         while len(self.acknowledged) < len(cluster.resp):
-            check(time.monotonic() < deadline, "some clients make no progress")
+            assert time.monotonic() < deadline, "some clients make no progress"
             time.sleep(0.01)
 
     def write(self, key, node):
@@ -84,7 +85,7 @@ class Counting:
 def fill(cluster):
     client = cluster.client("a", timeout=30)
     replies = client.pipeline([["SET", "key:%d" % i, "value:%d" % i] for i in range(KEYS)])
-    check(all(each == "OK" for each in replies), "SETs returned %r" % [each for each in replies if each != "OK"][:3])
+    assert all(each == "OK" for each in replies), "SETs returned %r" % [each for each in replies if each != "OK"][:3]
     client("SET", "binary", bytes(range(256)))
     client("SET", "long gone", "x", "PX", "1")
     client("SET", "for hours", "x", "EX", "7200")
@@ -94,17 +95,17 @@ def fill(cluster):
 def check_data(cluster, name, before, after):
     client = cluster.client(name, timeout=30)
     for i in range(0, KEYS, 97):
-        check(client("GET", "key:%d" % i) == b"value:%d" % i, "key:%d at %s" % (i, name))
-    check(client("GET", "binary") == bytes(range(256)), "bytes at %s" % name)
-    check(client("GET", "long gone") is None, "an expired key came back")
-    check(7000 < client("TTL", "for hours") <= 7200, "TTL at %s" % name)
+        assert client("GET", "key:%d" % i) == b"value:%d" % i, "key:%d at %s" % (i, name)
+    assert client("GET", "binary") == bytes(range(256)), "bytes at %s" % name
+    assert client("GET", "long gone") is None, "an expired key came back"
+    assert 7000 < client("TTL", "for hours") <= 7200, "TTL at %s" % name
     for key, minimum in before.items():
         have = int(client("GET", key))
-        check(minimum <= have <= after[key], "%s is %d, but it was %d before the backup and at most %d after it"
-              % (key, have, minimum, after[key]))
+        assert minimum <= have <= after[key], \
+            "%s is %d, but it was %d before the backup and at most %d after it" % (key, have, minimum, after[key])
         second, one, other = (int(client("GET", key + each) or 0) for each in (":second", ":one", ":other"))
-        check(have - second in (0, 1) and second - one in (0, 1) and one == other,
-              "the backup mixes states of different slots: %d, %d, %d, %d" % (have, second, one, other))
+        assert have - second in (0, 1) and second - one in (0, 1) and one == other, \
+            "the backup mixes states of different slots: %d, %d, %d, %d" % (have, second, one, other)
     client.close()
 
 
@@ -118,10 +119,10 @@ def consistent_at_one_slot(cluster, path):
     after = counting.stop()
     for key in after:
         after[key] += 1  # One increment may be in flight.
-    check(report["cluster"] == "test" and report["bytes"] == os.path.getsize(path), report)
-    check("is intact" in succeeds("verify", path), "verify")
+    assert report["cluster"] == "test" and report["bytes"] == os.path.getsize(path), report
+    assert "is intact" in succeeds("verify", path), "verify"
     refused("already exists", "--config-file=" + cluster.config, "backup", path)
-    check(os.listdir(os.path.dirname(path)) == [os.path.basename(path)], "the backup left temporary files")
+    assert os.listdir(os.path.dirname(path)) == [os.path.basename(path)], "the backup left temporary files"
     return before, after, took
 
 
@@ -137,7 +138,7 @@ def restore_into(path, before, after, names):
         for name in names:
             cluster.terminate(name)
         report = succeeds("verify", cluster.data(names[0]))
-        check("restored from backup" in report, report)
+        assert "restored from backup" in report, report
         cluster.start(*names)
         cluster.wait_for_service(limit=20)
         check_data(cluster, names[-1], before, after)
@@ -160,15 +161,15 @@ def join_and_damage_after_restore(path, before, after):
                 [cluster.program, "--config-file=" + file, "--node=d", "--data-dir=" + cluster.data("d"), "--join"],
                 stdout=subprocess.PIPE, stderr=log, text=True)
         line = cluster.processes["d"].stdout.readline()
-        check(line.startswith("ready node=d"), "d does not join: %r\n%s" % (line, log_of(cluster, "d")))
+        assert line.startswith("ready node=d"), "d does not join: %r\n%s" % (line, log_of(cluster, "d"))
         succeeds("--config-file=" + cluster.config, "add-node", "d")
         check_data(cluster, "d", before, after)
         # Status lists all members, including those that the cluster file lacks.
-        check(set(cluster.status()) == set("abcd"), cluster.status().keys())
+        assert set(cluster.status()) == set("abcd"), cluster.status().keys()
         cluster.terminate("b")
         folder = os.path.join(cluster.data("b"), "replica")
         snapshots = sorted(each for each in os.listdir(folder) if each.endswith(".snapshot"))
-        check(snapshots, "b has no snapshot")
+        assert snapshots, "b has no snapshot"
         for name in snapshots:
             flip(os.path.join(folder, name), os.path.getsize(os.path.join(folder, name)) // 2)
         succeeds("--config-file=" + cluster.config, "backup", os.path.join(cluster.dir, "again"))
@@ -198,14 +199,14 @@ def bad_input(cluster, path, scratch):
     os.truncate(changed, os.path.getsize(path) - 100)
     refused("is damaged", config, "restore", changed, os.path.join(scratch, "none"))
     os.remove(changed)
-    check(not os.path.exists(os.path.join(scratch, "none")), "restoring a damaged backup created a directory")
+    assert not os.path.exists(os.path.join(scratch, "none")), "restoring a damaged backup created a directory"
     refused("cannot open", config, "restore", os.path.join(scratch, "nothing"), os.path.join(scratch, "none"))
     refused("cannot create", config, "backup", os.path.join(scratch, "nothing", "x"))
     refused("is not empty", config, "--node=a", "restore", path, scratch)
     refused("is not empty", config, "--node=a", "restore", path, cluster.data("a"))
     os.makedirs(os.path.join(scratch, "all", "c", "something"))
     refused("is not empty", config, "restore", path, os.path.join(scratch, "all"))
-    check(os.listdir(os.path.join(scratch, "all")) == ["c"], "a refused restore created directories for some nodes")
+    assert os.listdir(os.path.join(scratch, "all")) == ["c"], "a refused restore created directories for some nodes"
     refused("unknown node 'z'", config, "--node=z", "restore", path, os.path.join(scratch, "none"), status=2)
     refused("unknown node 'z'", config, "--node=z", "status", status=2)
     refused("unknown node 'z'", config, "--node=z", "backup", os.path.join(scratch, "none"), status=2)
@@ -227,11 +228,11 @@ def node_not_restored(path):
         cluster.start("a", "b", "c")
         deadline = time.monotonic() + 20
         while "restored from backup" not in log_of(cluster, "a") or "restored from backup" not in log_of(cluster, "c"):
-            check(time.monotonic() < deadline, "nodes a and c do not log that c was not restored")
+            assert time.monotonic() < deadline, "nodes a and c do not log that c was not restored"
             time.sleep(0.05)
         client = cluster.client("c", timeout=20)
         try:
-            raise Failure("node c was not restored, but returns %r" % client("GET", "binary"))
+            pytest.fail("node c was not restored, but returns %r" % client("GET", "binary"))
         except ReplyError:
             pass
         client.close()
@@ -251,16 +252,16 @@ def in_one_process(path, scratch):
     start = [os.path.join(BIN, "synod-dev"), "--config-file=" + file, "--data-dir=" + data]
     succeeds("--config-file=" + file, "--node=a", "restore", path, os.path.join(data, "a"))
     done = subprocess.run(start, capture_output=True, text=True, timeout=30)
-    check(done.returncode == 2 and "all nodes must be restored from the same backup" in done.stderr, done.stderr)
+    assert done.returncode == 2 and "all nodes must be restored from the same backup" in done.stderr, done.stderr
     shutil.rmtree(data)
     succeeds("--config-file=" + file, "restore", path, data)
     dev = subprocess.Popen(start, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-    check(any("Try:" in line for line in dev.stdout), "synod-dev does not start")
+    assert any("Try:" in line for line in dev.stdout), "synod-dev does not start"
     client = Client(ports[5], timeout=20)
-    check(client("GET", "binary") == bytes(range(256)), "synod-dev lacks the restored data")
+    assert client("GET", "binary") == bytes(range(256)), "synod-dev lacks the restored data"
     client.close()
     dev.terminate()
-    check(dev.wait(10) == 0, "synod-dev did not stop cleanly")
+    assert dev.wait(10) == 0, "synod-dev did not stop cleanly"
     dev.stdout.close()
 
 
@@ -295,7 +296,7 @@ with Cluster(extra=EXTRA) as cluster:
     succeeds("--config-file=" + cluster.config, "backup", os.path.join(scratch, "second"))
     cluster.kill(*list(cluster.processes)[:1])
     refused("no linearizable read", "--config-file=" + cluster.config, "backup", os.path.join(scratch, "third"))
-    check(not os.path.exists(os.path.join(scratch, "third")), "a backup was written without a majority")
+    assert not os.path.exists(os.path.join(scratch, "third")), "a backup was written without a majority"
     for names in (["one"], list("abc"), list("vwxyz")):
         restore_into(path, before, after, names)
         print("restored into %d nodes" % len(names))

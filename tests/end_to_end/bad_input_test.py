@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Bad options, files, disks and client input cause a clear error, and never a crash, a hang or data loss."""
 
 import contextlib
@@ -15,7 +14,7 @@ import tempfile
 import time
 import tty
 
-from cluster import BIN, CONFIG, Client, Cluster, ReplyError, check, free_ports, wait_until
+from cluster import BIN, CONFIG, Client, Cluster, ReplyError, free_ports, wait_until
 
 
 def run(*args, program="synod-node", environment=None):
@@ -26,9 +25,9 @@ def run(*args, program="synod-node", environment=None):
 
 def refused(status, text, *args, program="synod-node", environment=None):
     code, out, err = run(*args, program=program, environment=environment)
-    check(code == status, "%s: exit status %d, expected %d: %s" % (args, code, status, err))
-    check(text in err, "%s: expected '%s' in: %s" % (args, text, err))
-    check("ready" not in out, "the node printed `ready` despite the error")
+    assert code == status, "%s: exit status %d, expected %d: %s" % (args, code, status, err)
+    assert text in err, "%s: expected '%s' in: %s" % (args, text, err)
+    assert "ready" not in out, "the node printed `ready` despite the error"
 
 
 def options(cluster, node="a", config=None, data=None):
@@ -49,9 +48,9 @@ def bad_options():
     refused(1, "cannot create a temporary directory", program="synod-dev", environment={"TMPDIR": "/none"})
     for program in ("synod-node", "synod-dev", "synod-ctl"):
         code, out, _ = run("--help", program=program)
-        check(code == 0 and program in out, "%s --help" % program)
+        assert code == 0 and program in out, "%s --help" % program
         code, out, _ = run("--version", program=program)
-        check(code == 0 and out[0].isdigit(), "%s --version" % program)
+        assert code == 0 and out[0].isdigit(), "%s --version" % program
 
 
 def bad_cluster_files(cluster):
@@ -98,7 +97,7 @@ def conflicts_at_startup(cluster):
         taken.listen(1)
         before = content_of(cluster.data("b"))
         refused(1, "node b: cannot listen at 127.0.0.1:%d" % port, *options(cluster, node="b"))
-        check(content_of(cluster.data("b")) == before, "the node changed its data directory before it noticed the port conflict")
+        assert content_of(cluster.data("b")) == before, "the node changed its data directory before it noticed the port conflict"
         taken.close()
     refused(1, "/proc/none", *options(cluster, node="b", data="/proc/none"))
     cluster.start("b")
@@ -114,7 +113,7 @@ def foreign_directories(cluster):
     with open(os.path.join(foreign, "identity"), "w") as f:
         f.write("John Doe")
     refused(2, "identity: is damaged", *options(cluster, data=foreign))
-    check(sorted(os.listdir(foreign)) == ["identity", "photo.jpg"], "the refused directory was modified: %s" % os.listdir(foreign))
+    assert sorted(os.listdir(foreign)) == ["identity", "photo.jpg"], "the refused directory was modified: %s" % os.listdir(foreign)
 
 
 def port_zero():
@@ -133,12 +132,12 @@ def port_zero():
                 found = None
                 while not found:
                     line = process.stdout.readline()
-                    check(line, "%s does not print its port" % program)
+                    assert line, "%s does not print its port" % program
                     found = re.search(pattern, line)
-                check(Client(int(found.group(1)))("PING") == "PONG", "%s must listen on the printed port" % program)
+                assert Client(int(found.group(1)))("PING") == "PONG", "%s must listen on the printed port" % program
             finally:
                 process.terminate()
-                check(process.wait(10) == 0, "%s did not stop cleanly" % program)
+                assert process.wait(10) == 0, "%s did not stop cleanly" % program
 
 
 def interrupted_starts():
@@ -150,7 +149,8 @@ def interrupted_starts():
         time.sleep(0.03 + milliseconds / 1000)  # Until the program has blocked signals, SIGTERM kills it (status -15).
         dev.terminate()  # Not SIGINT, which the test's environment may ignore.
         output = dev.communicate(timeout=30)[1]
-        check(dev.returncode in (0, -15) and "error" not in output, "stopped after %d ms with status %d: %s" % (milliseconds, dev.returncode, output))
+        assert dev.returncode in (0, -15) and "error" not in output, \
+            "stopped after %d ms with status %d: %s" % (milliseconds, dev.returncode, output)
 
 
 def append_torn_record(log):
@@ -187,9 +187,10 @@ def damaged_logs(cluster):
     cluster.start("c")
     cluster.wait_for_service("c")
     lines = open(cluster.log("c")).read()
-    check("cut " in lines, "the torn tail was not logged")
-    check(re.match(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}[+-]\d\d:\d\d [A-Z] c: ", lines), "a log line must start with a timestamp: %s" % lines[:100])
-    check(cluster.client("c")("GET", "k299") == b"x" * 200, "the torn tail lost an acknowledged write")
+    assert "cut " in lines, "the torn tail was not logged"
+    assert re.match(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}[+-]\d\d:\d\d [A-Z] c: ", lines), \
+        "a log line must start with a timestamp: %s" % lines[:100]
+    assert cluster.client("c")("GET", "k299") == b"x" * 200, "the torn tail lost an acknowledged write"
 
 
 def full_disk(cluster):
@@ -198,10 +199,10 @@ def full_disk(cluster):
     args = " ".join(options(cluster, node="c"))
     done = subprocess.run(["bash", "-c", "ulimit -f 1000; exec %s %s" % (cluster.program, args)], stdout=subprocess.PIPE,
                           stderr=subprocess.PIPE, text=True, timeout=60)
-    check(done.returncode != 0 and "cannot write" in done.stderr, "a full disk: %s %s" % (done.returncode, done.stderr))
+    assert done.returncode != 0 and "cannot write" in done.stderr, "a full disk: %s %s" % (done.returncode, done.stderr)
     cluster.start("c")
     cluster.wait_for_service("c")
-    check(cluster.client("c")("GET", "k299") == b"x" * 200, "the full disk lost an acknowledged write")
+    assert cluster.client("c")("GET", "k299") == b"x" * 200, "the full disk lost an acknowledged write"
 
 
 def raw(port, data, expected, closes, limit=30.0):
@@ -239,9 +240,9 @@ def bad_bytes_from_clients(cluster):
             (b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9000000\r\n" + b"x" * 9000000 + b"\r\nPING\r\n", b"-ERR string exceeds maximum", False),
             (b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$10000000\r\n" + b"x" * 10000000 + b"\r\nPING\r\n", b"larger than the limit", False)]:
         got, closed = raw(port, data, expected, closes)
-        check(expected in got, "%r: got %r" % (data[:60], got[:200]))
-        check(closed == closes, "%r: closed %s" % (data[:60], closed))
-    check(got.endswith(b"+PONG\r\n"), "the connection must survive an oversized command")
+        assert expected in got, "%r: got %r" % (data[:60], got[:200])
+        assert closed == closes, "%r: closed %s" % (data[:60], closed)
+    assert got.endswith(b"+PONG\r\n"), "the connection must survive an oversized command"
     half = socket.create_connection(("127.0.0.1", port))
     half.sendall(b"*3\r\n$3\r\nSET\r\n$4\r\nha")
     c = cluster.client("a")
@@ -253,9 +254,9 @@ def bad_bytes_from_clients(cluster):
         s.close()
     key = bytes(range(256))
     c("SET", key, "binary")
-    check(c("GET", key) == b"binary", "binary keys")
+    assert c("GET", key) == b"binary", "binary keys"
     half.sendall(b"lf\r\n$1\r\nv\r\n")
-    check(half.recv(100) == b"+OK\r\n", "half a command, silence, then the rest")
+    assert half.recv(100) == b"+OK\r\n", "half a command, silence, then the rest"
     # A client that never reads its replies uses bounded memory.
     c("SET", "large", "x" * 1000000)
     before = cluster.resident_bytes("a")
@@ -269,7 +270,7 @@ def bad_bytes_from_clients(cluster):
     c("PING")
     time.sleep(0.5)
     grown = cluster.resident_bytes("a") - before
-    check(grown < 400 << 20, "a client that does not read cost %d MiB" % (grown >> 20))
+    assert grown < 400 << 20, "a client that does not read cost %d MiB" % (grown >> 20)
     greedy.close()
     # If such a client keeps sending, it is disconnected.
     flood = socket.create_connection(("127.0.0.1", port), timeout=30)
@@ -277,10 +278,10 @@ def bad_bytes_from_clients(cluster):
         while True:
             flood.sendall(b"GET large\r\n" * 100000)
     except (ConnectionError, socket.timeout) as ended:
-        check(not isinstance(ended, socket.timeout), "a client that writes and does not read is blocked for ever")
+        assert not isinstance(ended, socket.timeout), "a client that writes and does not read is blocked for ever"
     flood.close()
     wait_until(lambda: "disconnected a client that read no replies within unread-timeout" in open(cluster.log("a")).read(), "the reason is logged")
-    check(c("GET", "inline") == b"a b", "other clients must still be served")
+    assert c("GET", "inline") == b"a b", "other clients must still be served"
 
 
 @contextlib.contextmanager
@@ -301,18 +302,18 @@ def few_descriptors():
     with cluster_with_open_files(100, extra='[acceptor]\nsegment-size = "64KiB"\ncache-size = 0\n') as cluster:
         c = cluster.client("a")
         for i in range(160):
-            check(c("SET", "k%d" % i, "%d" % i * 10000) == "OK", "a write failed")
+            assert c("SET", "k%d" % i, "%d" % i * 10000) == "OK", "a write failed"
         c.close()
         segments = [n for n in os.listdir(os.path.join(cluster.data("a"), "acceptor")) if n.endswith(".log")]
-        check(len(segments) > 50, "too few segments for this test: %d" % len(segments))
+        assert len(segments) > 50, "too few segments for this test: %d" % len(segments)
         used = {name: os.listdir("/proc/%d/fd" % cluster.processes[name].pid) for name in "abc"}
-        check(all(len(x) < 50 for x in used.values()), "descriptors in use: %s" % {n: len(x) for n, x in used.items()})
+        assert all(len(x) < 50 for x in used.values()), "descriptors in use: %s" % {n: len(x) for n, x in used.items()}
         for name in "abc":
-            check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
+            assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
         cluster.start("a", "b", "c")
         cluster.wait_for_service()
         for name in "abc":
-            check(cluster.client(name)("GET", "k159") == b"159" * 10000, "node %s did not recover its data" % name)
+            assert cluster.client(name)("GET", "k159") == b"159" * 10000, "node %s did not recover its data" % name
 
 
 def hardly_any_descriptors():
@@ -328,10 +329,11 @@ def hardly_any_descriptors():
                 process.terminate()
             _, err = process.communicate(timeout=20)
             refusals += not started
-            check(process.returncode == 0 if started else process.returncode in (1, 127),  # 127: loading libraries failed
-                  "%d descriptors: status %d: %s" % (count, process.returncode, err))
-            check(started or "oo many open files" in err or "open files is too low" in err or process.returncode == 127, "%d descriptors: the error lacks the reason: %s" % (count, err))
-        check(0 < refusals < 57, "some starts must fail and some succeed: %d failed" % refusals)
+            assert process.returncode == 0 if started else process.returncode in (1, 127), \
+                "%d descriptors: status %d: %s" % (count, process.returncode, err)
+            assert started or "oo many open files" in err or "open files is too low" in err or process.returncode == 127, \
+                "%d descriptors: the error lacks the reason: %s" % (count, err)
+        assert 0 < refusals < 57, "some starts must fail and some succeed: %d failed" % refusals
 
 
 def connection_flood():
@@ -342,19 +344,19 @@ def connection_flood():
                 for port in (cluster.resp["a"], cluster.address["a"]) for _ in range(100)]
         deadline = time.monotonic() + 20
         while len(refused_ones := select.select(held[:100], [], [], 1)[0]) <= 50:
-            check(time.monotonic() < deadline, "%d clients of 100 are refused" % len(refused_ones))
+            assert time.monotonic() < deadline, "%d clients of 100 are refused" % len(refused_ones)
             time.sleep(0.05)
         replies = [s.recv(100) for s in refused_ones]
-        check(all(b"max number of clients" in x for x in replies), "refused clients must receive the reason: %s" % replies)
+        assert all(b"max number of clients" in x for x in replies), "refused clients must receive the reason: %s" % replies
         cluster.start("b")
         cluster.wait_for_service("b")
         b = cluster.client("b", timeout=30)
         for i in range(100):
-            check(b("SET", "k%d" % i, "v") == "OK", "a write failed while node a was flooded")
+            assert b("SET", "k%d" % i, "v") == "OK", "a write failed while node a was flooded"
         wait_until(lambda: open(cluster.log("a")).read().count("connected with node b") >= 2, "connected with node b again")
         for s in held:
             s.close()
-        check(cluster.terminate("a") == 0, "node a did not stop cleanly")
+        assert cluster.terminate("a") == 0, "node a did not stop cleanly"
 
 
 def few_threads():
@@ -377,10 +379,10 @@ def few_threads():
                 process.terminate()
             _, err = process.communicate(timeout=20)
             refusals += not started
-            check(process.returncode == (0 if started else 1), "%d threads: status %d: %s" % (count, process.returncode, err))
-            check(started or ("node a: " in err and "cannot create a thread: Resource temporarily unavailable" in err),
-                  "%d threads: the error lacks the reason: %s" % (count, err))
-        check(0 < refusals < 23, "some starts must fail and some succeed: %d failed" % refusals)
+            assert process.returncode == (0 if started else 1), "%d threads: status %d: %s" % (count, process.returncode, err)
+            assert started or ("node a: " in err and "cannot create a thread: Resource temporarily unavailable" in err), \
+                "%d threads: the error lacks the reason: %s" % (count, err)
+        assert 0 < refusals < 23, "some starts must fail and some succeed: %d failed" % refusals
 
 
 def limits_of_clients():
@@ -397,9 +399,9 @@ def limits_of_clients():
         wait_until(five_are_served, "five clients are served")
         full = b"-ERR max number of clients reached\r\n"
         got, closed = raw(cluster.resp["a"], b"", full, closes=True)
-        check(got == full and closed, "the sixth client must be refused: %r" % got)
+        assert got == full and closed, "the sixth client must be refused: %r" % got
         clients[0].sock.settimeout(30)
-        check(clients[0].file.read() == b"", "an idle connection must be closed")
+        assert clients[0].file.read() == b"", "an idle connection must be closed"
 
 
 def blocked_log_pipe():
@@ -419,10 +421,10 @@ def blocked_log_pipe():
         cluster.wait_for_service()
         cluster.kill("b")
         cluster.wait_for_service(["a", "c"])
-        check(b"x" * 65536 == os.read(pipes["a"][0], 65536), "the pipe was not full")
+        assert b"x" * 65536 == os.read(pipes["a"][0], 65536), "the pipe was not full"
         cluster.start("b")
         cluster.wait_for_service()
-        check(b"log lines were dropped" in os.read(pipes["a"][0], 65536), "dropped lines were not reported")
+        assert b"log lines were dropped" in os.read(pipes["a"][0], 65536), "dropped lines were not reported"
     for each in pipes.values():
         os.close(each[0])
         os.close(each[1])
@@ -447,7 +449,7 @@ def blocked_terminal():
         cluster.wait_for_service(["a", "c"])
         cluster.start("b")
         cluster.wait_for_service()
-        check(cluster.terminate("c") == 0, "a node with a blocked terminal did not stop cleanly")
+        assert cluster.terminate("c") == 0, "a node with a blocked terminal did not stop cleanly"
     os.close(side)
     os.close(terminal)
 
@@ -459,7 +461,7 @@ def no_standard_descriptors():
         closed = subprocess.Popen(["bash", "-c", "exec %s %s <&- >&- 2>&-" % (cluster.program, " ".join(options(cluster, node="c")))])
         cluster.wait_for_service(["c"])
         closed.terminate()
-        check(closed.wait(10) == 0, "a node without standard descriptors did not stop cleanly")
+        assert closed.wait(10) == 0, "a node without standard descriptors did not stop cleanly"
 
 
 bad_options()
@@ -474,12 +476,12 @@ with Cluster(extra="[gateway]\nunread-timeout = \"1s\"\nrequest-timeout = \"60s\
     conflicts_at_startup(cluster)
     foreign_directories(cluster)
     for name in "abc":
-        check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
+        assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
 with Cluster() as cluster:  # A new cluster, so that each log is a single segment.
     damaged_logs(cluster)
     full_disk(cluster)
     for name in "abc":
-        check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
+        assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
 limits_of_clients()
 few_descriptors()
 connection_flood()

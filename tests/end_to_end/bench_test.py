@@ -10,12 +10,12 @@ import tempfile
 import threading
 import time
 
-from cluster import BIN, Cluster, check, free_ports, wait_until
+from cluster import BIN, Cluster, free_ports, wait_until
 
 
 def bench(*options, expect=0):
     done = subprocess.run([os.path.join(BIN, "synod-bench"), "--quiet", *options], capture_output=True, text=True, timeout=60)
-    check(done.returncode == expect, "synod-bench exited with %s: %s" % (done.returncode, done.stderr))
+    assert done.returncode == expect, "synod-bench exited with %s: %s" % (done.returncode, done.stderr)
     return done
 
 
@@ -59,31 +59,31 @@ class Server:
 def sends_the_requested_commands(cluster, keys_before):
     result = measured("--target=127.0.0.1:%d" % cluster.resp["a"], "--requests=3000", "--warm-up=0", "--clients=7", "--pipeline=5",
                      "--reads=30", "--keys=100", "--fill", "--value-bytes=10-2000")
-    check(result["answered"] == 3000, result)
-    check(result["writes"]["count"] + result["reads"]["count"] == 3000 and result["errors"] == {}, result)
-    check(0 < result["writes"]["p50"] <= result["writes"]["p99"] <= result["writes"]["max"], result)
-    check(cluster.client("b")("DBSIZE") == keys_before + 100, "not every key was filled")
+    assert result["answered"] == 3000, result
+    assert result["writes"]["count"] + result["reads"]["count"] == 3000 and result["errors"] == {}, result
+    assert 0 < result["writes"]["p50"] <= result["writes"]["p99"] <= result["writes"]["max"], result
+    assert cluster.client("b")("DBSIZE") == keys_before + 100, "not every key was filled"
 
 
 def several_targets_share_the_connections(cluster):
     targets = ["--target=127.0.0.1:%d" % cluster.resp[name] for name in "abc"]
     result = measured(*targets, "--clients=6", "--requests=300", "--warm-up=0", "--rate=300")
-    check(result["answered"] == 300 and result["errors"] == {}, result)
+    assert result["answered"] == 300 and result["errors"] == {}, result
     for name in "abc":
         served = int(re.search(rb"total_commands_processed:(\d+)", cluster.client(name)("INFO", "stats")).group(1))
-        check(served > 30, "node %s served %d commands" % (name, served))
+        assert served > 30, "node %s served %d commands" % (name, served)
 
 
 def writes_tables_and_histograms(cluster):
     with tempfile.TemporaryDirectory() as directory:
         file = os.path.join(directory, "found")
         text = bench("--target=127.0.0.1:%d" % cluster.resp["a"], "--requests=200", "--warm-up=0", "--histogram=" + file).stdout
-        check("commands a second" in text and "p99.9" in text and "writes" in text, text)
+        assert "commands a second" in text and "p99.9" in text and "writes" in text, text
         lines = open(file + ".writes.hgrm").read().splitlines()
-        check(lines[0].split() == ["Value", "Percentile", "TotalCount", "1/(1-Percentile)"], lines[0])
+        assert lines[0].split() == ["Value", "Percentile", "TotalCount", "1/(1-Percentile)"], lines[0]
         last = [line for line in lines if line and not line.startswith("#")][-1].split()
-        check(last[1] == "1.000000000000" and last[2] == "200" and last[3] == "inf", last)
-        check(not os.path.exists(file + ".reads.hgrm"), "a histogram of reads was written although there were none")
+        assert last[1] == "1.000000000000" and last[2] == "200" and last[3] == "inf", last
+        assert not os.path.exists(file + ".reads.hgrm"), "a histogram of reads was written although there were none"
 
 
 def a_fixed_rate_avoids_coordinated_omission():
@@ -94,19 +94,19 @@ def a_fixed_rate_avoids_coordinated_omission():
 
     result = measured("--target=127.0.0.1:%d" % Server(answer).port, "--clients=1", "--rate=200", "--seconds=3", "--warm-up=0")
     # Latency counts from the scheduled send time. 200 of 600 commands fall into the pause; half of those wait over 500 ms.
-    check(result["writes"]["count"] + result["not_sent"] > 500, result)
-    check(result["writes"]["p90"] > 500 and result["writes"]["count"] >= 599, result)
+    assert result["writes"]["count"] + result["not_sent"] > 500, result
+    assert result["writes"]["p90"] > 500 and result["writes"]["count"] >= 599, result
     closed = measured("--target=127.0.0.1:%d" % Server(answer).port, "--clients=1", "--requests=600", "--warm-up=0")
-    check(closed["writes"]["p99"] < 500 < closed["writes"]["max"], closed)
+    assert closed["writes"]["p99"] < 500 < closed["writes"]["max"], closed
 
 
 def errors_and_losses_are_counted():
     result = measured("--target=127.0.0.1:%d" % Server(lambda n: b"-BUSY try later\r\n" if n % 2 else b"+OK\r\n").port, "--clients=1",
                      "--requests=100", "--warm-up=0")
-    check(result["errors"] == {"BUSY": 50} and result["writes"]["count"] == 50 and result["failed"]["count"] == 50, result)
+    assert result["errors"] == {"BUSY": 50} and result["writes"]["count"] == 50 and result["failed"]["count"] == 50, result
     result = measured("--target=127.0.0.1:%d" % Server(lambda n: None if n % 50 == 0 else b"+OK\r\n").port, "--clients=1",
                      "--seconds=2", "--warm-up=0")
-    check(result["lost_connections"] > 2 and result["errors"].get("(connection lost)", 0) > 2, result)
+    assert result["lost_connections"] > 2 and result["errors"].get("(connection lost)", 0) > 2, result
 
 
 def unanswered_commands_are_counted():
@@ -118,10 +118,10 @@ def unanswered_commands_are_counted():
         return b"+OK\r\n"
 
     result = measured("--target=127.0.0.1:%d" % Server(answer).port, "--clients=10", "--rate=500", "--seconds=2", "--warm-up=0")
-    check(result["errors"].get("(not answered)", 0) == 10 and result["writes"]["max"] > 9000, result)
-    check(result["answered"] + result["not_sent"] > 900, result)
+    assert result["errors"].get("(not answered)", 0) == 10 and result["writes"]["max"] > 9000, result
+    assert result["answered"] + result["not_sent"] > 900, result
     # Half of the commands were answered. The others, mostly unsent, count as waiting until the end of the run.
-    check(result["writes"]["count"] >= 999 and result["writes"]["p90"] > 700 and not result["interrupted"], result)
+    assert result["writes"]["count"] >= 999 and result["writes"]["p90"] > 700 and not result["interrupted"], result
 
 
 def an_interruption_is_reported():
@@ -134,28 +134,28 @@ def an_interruption_is_reported():
 
     busy = subprocess.Popen([os.path.join(BIN, "synod-bench"), "--target=127.0.0.1:%d" % Server(answer).port, "--seconds=60", "--json",
                              "--warm-up=0", "--clients=1"], stdout=subprocess.PIPE, text=True)
-    check(running.wait(30), "synod-bench sends no commands")
+    assert running.wait(30), "synod-bench sends no commands"
     busy.send_signal(signal.SIGINT)
     result = json.loads(busy.communicate()[0])
-    check(busy.returncode == 0 and result["interrupted"] and result["seconds"] < 30 and result["answered"] > 0, result)
+    assert busy.returncode == 0 and result["interrupted"] and result["seconds"] < 30 and result["answered"] > 0, result
 
 
 def bad_replies_are_handled():
     result = measured("--target=127.0.0.1:%d" % Server(lambda n: b"-\xff\xfe\x1b[31m bad\r\n").port, "--requests=5", "--clients=1",
                      "--warm-up=0", expect=1)
-    check(result["errors"] == {"???[31m": 5} and result["answered"] == 0, result)
+    assert result["errors"] == {"???[31m": 5} and result["answered"] == 0, result
     closing = "--target=127.0.0.1:%d" % Server(lambda n: None).port
     error = bench(closing, "--fill", "--keys=5", expect=1).stderr
-    check("lost with writes in flight" in error, error)
+    assert "lost with writes in flight" in error, error
     error = bench("--target=127.0.0.1:%d" % Server(lambda n: b"-OOM no room\r\n").port, "--fill", "--keys=5", expect=1).stderr
-    check("a key was not written: OOM no room" in error, error)
+    assert "a key was not written: OOM no room" in error, error
     bench(closing, "--rate=2000", "--pipeline=50", "--seconds=1", expect=1)  # Writes to closed connections.
 
 
 def bad_options_and_servers_are_reported():
     def fails_with(text, *options, status=2):
         error = bench(*options, expect=status).stderr
-        check(text in error, error)
+        assert text in error, error
 
     port = free_ports(1)[0]
     fails_with("connection refused", "--target=127.0.0.1:%d" % port, status=1)
@@ -182,13 +182,13 @@ def measures_an_in_process_cluster():
     for through in ("client", "gateway"):
         result = measured("--in-process=" + through, "--requests=2000", "--warm-up=0", "--clients=5", "--pipeline=3",
                          "--reads=30", "--keys=100", "--fill", "--value-bytes=10-2000")
-        check(result["answered"] == 2000 and result["errors"] == {}, result)
-        check(result["reads"]["count"] + result["writes"]["count"] == 2000, result)
+        assert result["answered"] == 2000 and result["errors"] == {}, result
+        assert result["reads"]["count"] + result["writes"]["count"] == 2000, result
     alone = measured("--in-process=client", "--nodes=1", "--requests=250", "--warm-up=0", "--rate=500", "--clients=2")
-    check(alone["answered"] == 250 and alone["seconds"] > 0.49, alone)  # A busy machine is only slower.
+    assert alone["answered"] == 250 and alone["seconds"] > 0.49, alone  # A busy machine is only slower.
     with tempfile.TemporaryDirectory() as directory:
         measured("--in-process=client", "--requests=10", "--warm-up=0", "--data-dir=" + os.path.join(directory, "kept"))
-        check(sorted(os.listdir(os.path.join(directory, "kept"))) == ["a", "b", "c"], "the data must stay in --data-dir")
+        assert sorted(os.listdir(os.path.join(directory, "kept"))) == ["a", "b", "c"], "the data must stay in --data-dir"
     busy = subprocess.Popen([os.path.join(BIN, "synod-bench"), "--in-process=client", "--seconds=60", "--quiet"],
                             stdout=subprocess.PIPE)
     fresh = lambda: [each for each in set(os.listdir(tempfile.gettempdir())) - existing if each.startswith("synod-bench")]
@@ -196,7 +196,7 @@ def measures_an_in_process_cluster():
 
     busy.terminate()
     wait_until(lambda: busy.poll() is not None, "synod-bench exits after SIGTERM during startup")
-    check(fresh() == [], "temporary files are left: %s" % fresh())
+    assert fresh() == [], "temporary files are left: %s" % fresh()
 
 
 with Cluster() as cluster:

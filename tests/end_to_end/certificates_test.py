@@ -1,11 +1,10 @@
-#!/usr/bin/python3
 """TLS for clients: ciphers, renewal, expiry and revocation; credentials that `status` reports."""
 
 import os
 import shutil
 import socket
 
-from cluster import check, make_certificate, openssl, wait_until, write_private
+from cluster import make_certificate, openssl, wait_until, write_private
 from secure_cluster import RIGHTS, SecureCluster, failure_of, is_disconnected, run
 
 DAY = 24 * 3600
@@ -22,12 +21,12 @@ def wait_for_problem(cluster, code, text):
 def ciphers():
     with SecureCluster(rsa_bits=2048) as cluster:
         for options in ("-tls1_3 -groups X25519", "-tls1_3 -groups P-256", "-tls1_2 -cipher ECDHE-RSA-AES128-GCM-SHA256"):
-            check(accepts(cluster, *options.split()), options + " is refused")
+            assert accepts(cluster, *options.split()), options + " is refused"
         for options in ("-tls1_3 -groups ffdhe8192", "-tls1_3 -groups P-521", "-tls1_2 -cipher AES128-SHA",
                         "-tls1_2 -cipher AES128-GCM-SHA256", "-tls1_2 -cipher ECDHE-RSA-AES128-SHA256"):
-            check(not accepts(cluster, *options.split()), options + " is accepted")
+            assert not accepts(cluster, *options.split()), options + " is accepted"
     with SecureCluster('min-version = "1.3"\n') as cluster:
-        check(accepts(cluster, "-tls1_3") and not accepts(cluster, "-tls1_2"), "min-version")
+        assert accepts(cluster, "-tls1_3") and not accepts(cluster, "-tls1_2"), "min-version"
 
 
 def renewal():
@@ -36,7 +35,7 @@ def renewal():
         client, first = cluster.connect(), cluster.certificate
         cluster.certificate = make_certificate(server)
         wait_until(lambda: cluster.logged("a", "resp-tls was reloaded"), "reloaded")
-        check("CERTIFICATE_VERIFY_FAILED" in failure_of(lambda: cluster.connect(trusted=first)), "the old certificate is in use")
+        assert "CERTIFICATE_VERIFY_FAILED" in failure_of(lambda: cluster.connect(trusted=first)), "the old certificate is in use"
         write_private(server + ".crt", first)
         wait_for_problem(cluster, "reload-failed", "server.key: expected the key of")
         intermediate = make_certificate(cluster.path("intermediate"), days=2, days_ago=5)
@@ -47,20 +46,20 @@ def renewal():
             wait_for_problem(cluster, "reload-failed", text)
         make_certificate(server, days_ago=-1)
         wait_for_problem(cluster, "reload-failed", "is not valid before")
-        check(client("PING") == cluster.connect()("PING") == "PONG", "old and new connections")
+        assert client("PING") == cluster.connect()("PING") == "PONG", "old and new connections"
         make_certificate(server, days=13, days_ago=-3 / DAY)  # The node loads this one when it becomes valid.
         wait_for_problem(cluster, "certificate-expires", "expires at")
-        check("reload-failed" not in cluster.problems(), "a solved problem is reported")
+        assert "reload-failed" not in cluster.problems(), "a solved problem is reported"
         cluster.kill("a")
         expired = make_certificate(server, days=2, days_ago=5)
         cluster.start("a")
         wait_for_problem(cluster, "certificate-expires", "has expired at")
-        check(cluster.logged("a", "clients cannot connect"), "a start with an expired certificate is not logged")
-        check("expired" in failure_of(lambda: cluster.connect(trusted=expired)), "a client accepts an expired certificate")
+        assert cluster.logged("a", "clients cannot connect"), "a start with an expired certificate is not logged"
+        assert "expired" in failure_of(lambda: cluster.connect(trusted=expired)), "a client accepts an expired certificate"
         cluster.kill("a")
         os.remove(server + ".key")
         cluster.launch("a")
-        check(cluster.processes["a"].wait(60) == 2 and cluster.logged("a", "server.key: cannot be read"), "a start without the key")
+        assert cluster.processes["a"].wait(60) == 2 and cluster.logged("a", "server.key: cannot be read"), "a start without the key"
 
 
 def revocation_list(cluster, issuer, revoked):
@@ -89,21 +88,21 @@ def client_certificates():
             failure_of(lambda: ping(own))
         make("brief", "root", days=1, days_ago=1 - 10 / DAY)
         clients = {own: cluster.connect(own=own) for own in ("brief", "kept", "stolen", "former", "nested")}
-        check(all(client("PING") == "PONG" for client in clients.values()), "clients with certificates")
-        check("max number of clients" in str(cluster.connect(own="kept").read()), "a client above max-clients gets no error")
-        check(cluster.logged("a", "max-clients is reached"), "max-clients is not logged")
+        assert all(client("PING") == "PONG" for client in clients.values()), "clients with certificates"
+        assert "max number of clients" in str(cluster.connect(own="kept").read()), "a client above max-clients gets no error"
+        assert cluster.logged("a", "max-clients is reached"), "max-clients is not logged"
         lists = revocation_list(cluster, "root", "stolen") + revocation_list(cluster, "root", "middle")
         write_private(cluster.path("authorities"), root + lists)
         for own in ("stolen", "former", "nested", "brief"):
-            check(is_disconnected(clients[own]), "the connection of '%s' stays open" % own)
+            assert is_disconnected(clients[own]), "the connection of '%s' stays open" % own
             failure_of(lambda: ping(own))
-        check(clients["kept"]("PING") == ping("kept") == "PONG", "a trusted client is disconnected")
+        assert clients["kept"]("PING") == ping("kept") == "PONG", "a trusted client is disconnected"
         for content, text in (root + "  " + lists, "indented"), (root + "\x30\x02\x01", "DER"), (make("next", days_ago=-1), "not valid before"):
             write_private(cluster.path("authorities"), content)
             wait_until(lambda: "reload-failed" in cluster.problems() and text in cluster.problems()["reload-failed"], text)
             write_private(cluster.path("authorities"), middle)  # An intermediate authority needs no root.
             wait_until(lambda: "reload-failed" not in cluster.problems(), "a valid file is loaded")
-        check(ping("nested") == "PONG", "a client of an intermediate authority")
+        assert ping("nested") == "PONG", "a client of an intermediate authority"
         write_private(cluster.path("authorities"), lists)
         wait_for_problem(cluster, "reload-failed", "found only revocation lists")
         for each in silent:

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Real clients against every node: redis-cli, redis-benchmark, redis-py, and hiredis in its own program; RESP2 and RESP3."""
 
 import os
@@ -7,34 +6,35 @@ import subprocess
 import threading
 import time
 
+import pytest
 import redis
 
-from cluster import BIN, Client, Cluster, ReplyError, check, wait_until
+from cluster import BIN, Client, Cluster, ReplyError, wait_until
 
 PATIENCE = 60  # seconds; generous, so that a slow machine does not fail the test
 
 
 def run(*args, **kwargs):
     done = subprocess.run(args, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120, **kwargs)
-    check(done.returncode == 0, "%s: %s" % (" ".join(args), done.stdout))
+    assert done.returncode == 0, "%s: %s" % (" ".join(args), done.stdout)
     return done.stdout
 
 
 def use_redis_cli(port):
     for version in ("-2", "-3"):
         cli = ["redis-cli", version, "-p", str(port)]
-        check(run(*cli, "SET", "cli", "hello") == "OK\n", "SET")
-        check(run(*cli, "GET", "cli") == "hello\n", "GET")
-        check(run(*cli, "--no-raw", "GET", "none") == "(nil)\n", "nil")
-        check(run(*cli, "MGET", "cli", "none") == "hello\n\n", "MGET")
+        assert run(*cli, "SET", "cli", "hello") == "OK\n", "SET"
+        assert run(*cli, "GET", "cli") == "hello\n", "GET"
+        assert run(*cli, "--no-raw", "GET", "none") == "(nil)\n", "nil"
+        assert run(*cli, "MGET", "cli", "none") == "hello\n\n", "MGET"
         script = "MULTI\nSET t 1\nINCR t\nPING\nEXEC\n"
-        check(run(*cli, input=script).split() == ["OK", "QUEUED", "QUEUED", "QUEUED", "OK", "2", "PONG"], "MULTI")
-        check("getex\n" in run(*cli, "COMMAND"), "COMMAND")
-        check("redis_version" in run(*cli, "INFO", "server"), "INFO")
-        check(run(*cli, "--scan", "--pattern", "cl*") == "cli\n", "SCAN")
+        assert run(*cli, input=script).split() == ["OK", "QUEUED", "QUEUED", "QUEUED", "OK", "2", "PONG"], "MULTI"
+        assert "getex\n" in run(*cli, "COMMAND"), "COMMAND"
+        assert "redis_version" in run(*cli, "INFO", "server"), "INFO"
+        assert run(*cli, "--scan", "--pattern", "cl*") == "cli\n", "SCAN"
     big = "x" * 3000000
-    check(run("redis-cli", "-p", str(port), "-x", "SET", "big", input=big) == "OK\n", "a large value")
-    check(run("redis-cli", "-p", str(port), "STRLEN", "big") == "3000000\n", "STRLEN")
+    assert run("redis-cli", "-p", str(port), "-x", "SET", "big", input=big) == "OK\n", "a large value"
+    assert run("redis-cli", "-p", str(port), "STRLEN", "big") == "3000000\n", "STRLEN"
     run("redis-cli", "-p", str(port), "DEL", "big")
 
 
@@ -52,7 +52,7 @@ def use_redis_cli_interactively(port):
         pass  # redis-cli has exited.
     cli.wait(PATIENCE)
     os.close(terminal)
-    check(b"GETEX" in output and b"|PERSIST]" in output and b"CONFIG GET" in output, "help: %r" % output)
+    assert b"GETEX" in output and b"|PERSIST]" in output and b"CONFIG GET" in output, "help: %r" % output
 
 
 def use_redis_cli_stat(port):
@@ -65,8 +65,8 @@ def use_redis_cli_stat(port):
     cli.wait()
     cli.stdout.close()
     fields = lines[3].split()
-    check(fields[0] == str(keys) and fields[1][-1] in "BKMG" and fields[1] != "0B", "keys and memory: %r" % lines)
-    check(int(fields[2]) >= 2 and fields[3] == "0", "clients, and blocked ones: %r" % lines)
+    assert fields[0] == str(keys) and fields[1][-1] in "BKMG" and fields[1] != "0B", "keys and memory: %r" % lines
+    assert int(fields[2]) >= 2 and fields[3] == "0", "clients, and blocked ones: %r" % lines
 
 
 def use_many_clients(port):
@@ -75,10 +75,10 @@ def use_many_clients(port):
     first("CLIENT", "SETNAME", "first")
     mine, other = first("CLIENT", "ID"), second("CLIENT", "ID")
     listed = second("CLIENT", "LIST").decode()
-    check("id=%d " % mine in listed and "id=%d " % other in listed and "name=first" in listed, listed)
-    check(second("CLIENT", "KILL", "ID", mine) == 1, "CLIENT KILL")
-    check(first.file.read() == b"", "the killed client is still connected")
-    check("id=%d " % mine not in second("CLIENT", "LIST").decode(), "the killed client is still listed")
+    assert "id=%d " % mine in listed and "id=%d " % other in listed and "name=first" in listed, listed
+    assert second("CLIENT", "KILL", "ID", mine) == 1, "CLIENT KILL"
+    assert first.file.read() == b"", "the killed client is still connected"
+    assert "id=%d " % mine not in second("CLIENT", "LIST").decode(), "the killed client is still listed"
 
 
 def write_before_reading(port, count=300000):
@@ -92,54 +92,54 @@ def write_before_reading(port, count=300000):
     got = 0
     while got < expected:
         more = c.sock.recv(1 << 20)
-        check(more and more[0:1] in b"$x1\r\n0", "replies: %r" % more[:100])
+        assert more and more[0:1] in b"$x1\r\n0", "replies: %r" % more[:100]
         got += len(more)
-    check(got == expected and c("PING") == "PONG", "as many replies as commands")
+    assert got == expected and c("PING") == "PONG", "as many replies as commands"
     print("clients: %d commands before the first reply is read, %.1f s" % (count, time.monotonic() - begin))
 
 
 def use_largest_value(port):
     c = Client(port, PATIENCE)
     value = b"x" * (8 << 20)
-    check(c("SET", "the key of a large value", value) == "OK", "SET of a value as large as value-limit")
-    check(c("GET", "the key of a large value") == value, "GET of a value as large as value-limit")
+    assert c("SET", "the key of a large value", value) == "OK", "SET of a value as large as value-limit"
+    assert c("GET", "the key of a large value") == value, "GET of a value as large as value-limit"
     c.send(["MULTI"], ["SET", "the key of a large value", value], ["EXEC"])
-    check([c.read() for _ in range(3)] == ["OK", "QUEUED", ["OK"]], "a value as large as value-limit in a transaction")
+    assert [c.read() for _ in range(3)] == ["OK", "QUEUED", ["OK"]], "a value as large as value-limit in a transaction"
     try:
         c("SET", "k", value + b"x")
-        check(False, "a value above the limit was accepted")
+        pytest.fail("a value above the limit was accepted")
     except ReplyError as error:
-        check("value-limit" in str(error), str(error))
+        assert "value-limit" in str(error), str(error)
     c("DEL", "the key of a large value")
 
 
 def use_redis_benchmark(port):
     for pipeline in ([], ["-P", "16"]):
         out = run("redis-benchmark", "-p", str(port), "-t", "set,get,incr,mset", "-n", "5000", "-c", "20", "-r", "1000", "-q", *pipeline)
-        check(out.count("requests per second") == 4, out)
-        check("rror" not in out.replace("WARNING: Could not fetch server CONFIG", ""), out)
+        assert out.count("requests per second") == 4, out
+        assert "rror" not in out.replace("WARNING: Could not fetch server CONFIG", ""), out
 
 
 def use_redis_py(port):
     r = redis.Redis(host="127.0.0.1", port=port, decode_responses=True)
     r.flushall()
-    check(r.set("k", "v", ex=100, nx=True) and not r.set("k", "w", nx=True), "SET NX")
-    check(0 < r.ttl("k") <= 100, "TTL")
-    check(r.set("k", "w", get=True) == "v", "SET GET")
-    check(r.ttl("k") == -1, "no TTL")
-    check(r.incrbyfloat("f", 1.5) == 1.5, "INCRBYFLOAT")
+    assert r.set("k", "v", ex=100, nx=True) and not r.set("k", "w", nx=True), "SET NX"
+    assert 0 < r.ttl("k") <= 100, "TTL"
+    assert r.set("k", "w", get=True) == "v", "SET GET"
+    assert r.ttl("k") == -1, "no TTL"
+    assert r.incrbyfloat("f", 1.5) == 1.5, "INCRBYFLOAT"
     r.mset({"key:%d" % i: i for i in range(500)})
-    check(len(list(r.scan_iter(match="key:*", count=20))) == 500, "SCAN")
-    check(sorted(r.keys("key:1?")) == ["key:1%d" % i for i in range(10)], "KEYS")
-    check(r.copy("k", "k2") and r.rename("k2", "k3") and r.type("k3") == "string", "COPY, RENAME, TYPE")
-    check(r.getrange("k", 0, 0) == "w" and r.setrange("k", 1, "x") == 2 and r.strlen("k") == 2, "ranges")
+    assert len(list(r.scan_iter(match="key:*", count=20))) == 500, "SCAN"
+    assert sorted(r.keys("key:1?")) == ["key:1%d" % i for i in range(10)], "KEYS"
+    assert r.copy("k", "k2") and r.rename("k2", "k3") and r.type("k3") == "string", "COPY, RENAME, TYPE"
+    assert r.getrange("k", 0, 0) == "w" and r.setrange("k", 1, "x") == 2 and r.strlen("k") == 2, "ranges"
     with r.pipeline(transaction=True) as p:
         p.watch("k")
         value = p.get("k")
         p.multi()
         p.set("k", value + "!")
         p.get("k")
-        check(p.execute() == [True, "wx!"], "WATCH, MULTI, EXEC")
+        assert p.execute() == [True, "wx!"], "WATCH, MULTI, EXEC"
     with r.pipeline(transaction=True) as p:
         p.watch("k")
         r.set("k", "changed")
@@ -147,26 +147,26 @@ def use_redis_py(port):
         p.set("k", "lost")
         try:
             p.execute()
-            check(False, "EXEC succeeded although a watched key changed")
+            pytest.fail("EXEC succeeded although a watched key changed")
         except redis.WatchError:
             pass
-    check(r.get("k") == "changed", "the aborted transaction had an effect")
+    assert r.get("k") == "changed", "the aborted transaction had an effect"
     for wrong in (["GET"], ["NOPE", "x"], ["INCR", "k"], ["SET", "k", "v", "EX", "0"], ["SELECT", "16"]):
         try:
             r.execute_command(*wrong)
-            check(False, "%s was accepted" % wrong)
+            pytest.fail("%s was accepted" % wrong)
         except redis.ResponseError:
             pass
     binary = redis.Redis(host="127.0.0.1", port=port)
     key = bytes(range(256))
-    check(binary.set(key, key) and binary.get(key) == key, "binary keys and values")
-    check(r.client_id() > 0 and r.client_setname("me") and r.client_getname() == "me", "CLIENT")
-    check(r.config_get("maxclients")["maxclients"] == "10000", "CONFIG GET")
-    check(len(r.time()) == 2 and r.dbsize() > 500 and redis.Redis(host="127.0.0.1", port=port).randomkey(), "TIME, DBSIZE, RANDOMKEY")
+    assert binary.set(key, key) and binary.get(key) == key, "binary keys and values"
+    assert r.client_id() > 0 and r.client_setname("me") and r.client_getname() == "me", "CLIENT"
+    assert r.config_get("maxclients")["maxclients"] == "10000", "CONFIG GET"
+    assert len(r.time()) == 2 and r.dbsize() > 500 and redis.Redis(host="127.0.0.1", port=port).randomkey(), "TIME, DBSIZE, RANDOMKEY"
     r.pexpire("k", 50)
     r2 = redis.Redis(host="127.0.0.1", port=port, decode_responses=True)
     wait_until(lambda: not r2.exists("k"), "a key expires in an idle cluster", 5)
-    check(r.pttl("k") == -2, "PTTL of an expired key")
+    assert r.pttl("k") == -2, "PTTL of an expired key"
     r.flushdb()
 
 
@@ -189,11 +189,12 @@ def replies_before_shutdown(cluster, name, other):
         for each in threads:
             each.start()
         wait_until(lambda: len(acknowledged) > before + 10 * clients, "the clients make progress", PATIENCE)
-        check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
+        assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
         for each in threads:
             each.join()
         counted = int(Client(cluster.resp[other], PATIENCE)("GET", "counted"))
-        check(counted == len(acknowledged), "%d increments were performed, but %d clients received %d replies" % (counted, clients, len(acknowledged)))
+        assert counted == len(acknowledged), \
+            "%d increments were performed, but %d clients received %d replies" % (counted, clients, len(acknowledged))
         cluster.start(name)
         cluster.wait_for_service([name])
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The wall clock of the leader's node jumps forward and back. Keys do not expire early, their TTL does not follow the jump,
 and sessions survive. The scenario clock-jumps of synod-sim checks that keys do not expire late."""
 
@@ -7,7 +6,7 @@ import os
 import sys
 import time
 
-from cluster import Cluster, check, wait_until
+from cluster import Cluster, wait_until
 
 FAKETIME = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
 
@@ -30,9 +29,9 @@ class Clock:
 def measure_lifetime(client, key, limit):
     """Sets the key with EX 2 and returns the seconds until it has expired."""
     begin = time.monotonic()  # Before the SET, so that a slow reply does not shorten the result.
-    check(client("SET", key, "v", "EX", 2) == "OK", "SET with EX 2 failed")
+    assert client("SET", key, "v", "EX", 2) == "OK", "SET with EX 2 failed"
     while client("GET", key) is not None:
-        check(time.monotonic() - begin < limit, "%s lives longer than %s s" % (key, limit))
+        assert time.monotonic() - begin < limit, "%s lives longer than %s s" % (key, limit)
         time.sleep(0.01)
     return time.monotonic() - begin
 
@@ -47,24 +46,24 @@ def main():
         cluster.wait_for_service()
         leader = cluster.leader()
         clock, c = clocks[leader], cluster.client(leader)
-        check(c("TIME")[0].isdigit() and abs(int(c("TIME")[0]) - time.time()) < 3, "the clock must be correct at the start")
+        assert c("TIME")[0].isdigit() and abs(int(c("TIME")[0]) - time.time()) < 3, "the clock must be correct at the start"
         requested = time.monotonic()
-        check(c("SET", "lock", "v", "EX", 600) == "OK", "a lock for 10 minutes")
+        assert c("SET", "lock", "v", "EX", 600) == "OK", "a lock for 10 minutes"
         taken = time.monotonic()
         for step in (60, 3600, -40, 0):
             clock.step(step)
-            check(abs(int(c("TIME")[0]) - time.time() - step) < 3, "the clock did not jump by %d s" % step)
+            assert abs(int(c("TIME")[0]) - time.time() - step) < 3, "the clock did not jump by %d s" % step
             lived = measure_lifetime(c, "short", 15)
-            check(lived > 1.8, "with the clock %+d s off, EX 2 lives %.2f s" % (step, lived))
+            assert lived > 1.8, "with the clock %+d s off, EX 2 lives %.2f s" % (step, lived)
             asked = time.monotonic()
             age = 600 - c("PTTL", "lock") / 1000
             # Both commands were performed between their sending and their reply, so these bounds also hold on a busy machine.
-            check(asked - taken - 0.5 < age < time.monotonic() - requested + 0.5,
-                  "with the clock %+d s off, the lock is %.2f s old, not %.2f" % (step, age, asked - taken))
+            assert asked - taken - 0.5 < age < time.monotonic() - requested + 0.5, \
+                "with the clock %+d s off, the lock is %.2f s old, not %.2f" % (step, age, asked - taken)
         wait_until(lambda: cluster.logged(leader, "wall clock is far from the others'"), "the wrong clock is logged")
 
         # Keys that expire during an outage of all nodes are gone immediately afterwards.
-        check(c("SET", "old", "v", "EX", 3) == "OK" and c("SET", "long", "v", "EX", 1000) == "OK", "two keys")
+        assert c("SET", "old", "v", "EX", 3) == "OK" and c("SET", "long", "v", "EX", 1000) == "OK", "two keys"
         for name in list(cluster.processes):
             cluster.kill(name)
         for each in clocks.values():
@@ -72,8 +71,8 @@ def main():
         cluster.start(*cluster.layout)
         cluster.wait_for_service()
         c = cluster.client(leader)
-        check(c("GET", "old") is None, "a key that expired during the outage still exists")
-        check(450 < c("TTL", "long") < 510, "wrong TTL after the outage: %s" % c("TTL", "long"))
+        assert c("GET", "old") is None, "a key that expired during the outage still exists"
+        assert 450 < c("TTL", "long") < 510, "wrong TTL after the outage: %s" % c("TTL", "long")
     print("clocks: jumps of one wall clock expire no key early")
 
 

@@ -1,11 +1,10 @@
-#!/usr/bin/python3
 """Blocking commands, subscribers and the change feed across nodes and failovers, and work that must not stop a node."""
 
 import pathlib
 import re
 
 import redis_commands
-from cluster import LONG_TIMEOUT, Cluster, check, wait_until
+from cluster import LONG_TIMEOUT, Cluster, wait_until
 
 FEED = "__synod_changes__"
 PATIENCE = 120  # seconds; longer than LONG_TIMEOUT
@@ -27,10 +26,10 @@ def all_commands_are_documented_and_compared(cluster):
     page = (pathlib.Path(__file__).resolve().parents[2] / "actors/redis/README.md").read_text()
     table = "".join(line for line in page.split("\n## Commands\n")[1].split("\n## ")[0].splitlines() if line.startswith("|"))
     listed = {name.split()[0] for name in re.findall(r"`([^`]+)`", re.sub(r"\(.*?\)", "", table))}
-    check(names == listed, "COMMAND and the documentation differ in %s" % sorted(names ^ listed))
+    assert names == listed, "COMMAND and the documentation differ in %s" % sorted(names ^ listed)
     missing = names - redis_commands.command_names() - {"ACL", "LATENCY", "ROLE", "SENTINEL", "SLOWLOG"}  # These describe the server.
     missing -= {"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "SCRIPT"}  # scripts_test.py compares these.
-    check(not missing, "the differential test lacks %s" % sorted(missing))
+    assert not missing, "the differential test lacks %s" % sorted(missing)
 
 
 def elements_go_to_waiters_that_are_there(cluster):
@@ -41,10 +40,10 @@ def elements_go_to_waiters_that_are_there(cluster):
     gone.close()
     wait_until(lambda: blocked(cluster, "b") == 3, "the closed connection no longer waits")
     cluster.client("a")("RPUSH", "jobs", 1, 2, 3)
-    check([first.read(), second.read()] == [[b"jobs", b"1"], [b"jobs", b"2"]], "waiters are served in the order of their arrival")
-    check(cluster.client("c")("LRANGE", "jobs", 0, -1) == [b"3"], "nothing is popped for a closed connection or another database")
+    assert [first.read(), second.read()] == [[b"jobs", b"1"], [b"jobs", b"2"]], "waiters are served in the order of their arrival"
+    assert cluster.client("c")("LRANGE", "jobs", 0, -1) == [b"3"], "nothing is popped for a closed connection or another database"
     cluster.client("c")("MOVE", "jobs", 1)
-    check(other_database.read() == [b"jobs", b"3"], "a moved key wakes the waiters of its new database")
+    assert other_database.read() == [b"jobs", b"3"], "a moved key wakes the waiters of its new database"
 
 
 def expensive_commands_are_performed_or_refused(cluster):
@@ -52,8 +51,9 @@ def expensive_commands_are_performed_or_refused(cluster):
     client = cluster.client("a", timeout=PATIENCE)
     for start in range(0, 100_000, 10_000):
         client("SADD", "large", *range(start, start + 10_000))
-    check(client.pipeline([("SUNIONSTORE", "copy", "large", "large")] * 5) == [100_000] * 5, "each union is complete")
-    check(str(client.pipeline([("SRANDMEMBER", "large", -9999999999)])[0]).startswith("ERR the command exceeds the work limit"), "a huge count")
+    assert client.pipeline([("SUNIONSTORE", "copy", "large", "large")] * 5) == [100_000] * 5, "each union is complete"
+    assert str(client.pipeline([("SRANDMEMBER", "large", -9999999999)])[0]).startswith("ERR the command exceeds the work limit"), \
+        "a huge count"
 
 
 def slow_subscribers_are_disconnected(cluster):
@@ -76,18 +76,18 @@ def listeners_survive_a_failover(cluster):
     doomed("SUBSCRIBE", "news")
     listener("PSUBSCRIBE", "n*")
     wait_until(lambda: client("PUBSUB", "NUMSUB", "news") == [b"news", 1] and client("PUBSUB", "NUMPAT") == 1, "all nodes count")
-    check(client("PUBLISH", "news", 1) == 2 and doomed.read() == [b"message", b"news", b"1"], "a message crosses nodes")
+    assert client("PUBLISH", "news", 1) == 2 and doomed.read() == [b"message", b"news", b"1"], "a message crosses nodes"
 
     cluster.kill(lost)
     wait_until(lambda: client.retry("PUBSUB", "NUMSUB", "news") == [b"news", 0], "the dead node's subscriber is forgotten", limit=60)
     client("PUBLISH", "news", 2)
-    check([listener.read()[-1], listener.read()[-1]] == [b"1", b"2"], "the subscriber gets every message")
+    assert [listener.read()[-1], listener.read()[-1]] == [b"1", b"2"], "the subscriber gets every message"
     client("ZADD", "due", 5, "job")
-    check(worker.read() == [b"due", b"job", b"5"], "the waiter gets its element")
+    assert worker.read() == [b"due", b"job", b"5"], "the waiter gets its element"
     changes = [(fields[3], fields[5]) for _, fields in client("XREAD", "STREAMS", FEED, last_id)[0][1]]
-    check(changes == [(b"due", b"zadd"), (b"due", b"zpopmin"), (b"due", b"del")], "the feed resumes on another node: %s" % changes)
+    assert changes == [(b"due", b"zadd"), (b"due", b"zpopmin"), (b"due", b"del")], "the feed resumes on another node: %s" % changes
     cluster.start(lost)
-    check(cluster.client(lost, timeout=PATIENCE).retry("SCARD", "copy", limit=120) == 100_000, "the restarted node has the collections")
+    assert cluster.client(lost, timeout=PATIENCE).retry("SCARD", "copy", limit=120) == 100_000, "the restarted node has the collections"
 
 
 with Cluster(extra=LONG_TIMEOUT) as nodes:

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The controls and the limits of synod-dev's page, without a browser."""
 
 import itertools
@@ -13,7 +12,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from cluster import BIN, Client, ReplyError, check, free_ports
+from cluster import BIN, Client, ReplyError, free_ports
 
 HTTP, *RESP = free_ports(4)
 PORTS = dict(zip("abc", RESP))
@@ -37,12 +36,12 @@ def wait_for_record(what, holds):
         position = result["next"]
         if any(map(holds, result["records"])):
             return
-        check(time.monotonic() < deadline, "no record shows that " + what)
+        assert time.monotonic() < deadline, "no record shows that " + what
         time.sleep(0.02)
 
 
 def switch(action, node):
-    check(request("act", "POST", action=action, node=node) == {}, "the action is accepted")
+    assert request("act", "POST", action=action, node=node) == {}, "the action is accepted"
     wait_for_record("node %s %ss" % (node, action), lambda record: (record["kind"], record.get("node")) == ("node %ss" % action, node))
 
 
@@ -81,7 +80,7 @@ def writes_survive_stops_and_starts():
     request("act", "POST", action="send", node="c", argument="PING")  # The command waits for the end of that start.
     wait_for_record("the node has started", lambda record: record.get("text") == "client: PING returns PONG")
     for port in RESP:
-        check(0 <= int(Client(port, 30)("GET", "n")) - counts["acknowledged"] <= counts["unknown"], "a write is lost: %s" % counts)
+        assert 0 <= int(Client(port, 30)("GET", "n")) - counts["acknowledged"] <= counts["unknown"], "a write is lost: %s" % counts
 
 
 def failed_start_is_reported():
@@ -100,9 +99,9 @@ def failed_start_is_reported():
 def bad_requests_change_nothing():
     for method, parameters, status in [("GET", dict(action="stop", node="a"), 404), ("POST", dict(action="stop", node="z"), 400),
                                        ("POST", dict(action="send", node="a", argument="GET a\r\nFLUSHALL"), 400)]:
-        check(request("act", method, **parameters) == status, "%s %s" % (method, parameters))
-    check([request("slot", number=number) for number in ("0", "x", "9" * 30)] == [400] * 3, "wrong slots")
-    check(Client(PORTS["a"], 30)("EXISTS", "n") == 1, "node a runs, and has its data")
+        assert request("act", method, **parameters) == status, "%s %s" % (method, parameters)
+    assert [request("slot", number=number) for number in ("0", "x", "9" * 30)] == [400] * 3, "wrong slots"
+    assert Client(PORTS["a"], 30)("EXISTS", "n") == 1, "node a runs, and has its data"
 
 
 def start_viewer_that_reads_nothing():
@@ -123,7 +122,7 @@ def is_disconnected(viewer):
 
 dev = subprocess.Popen([os.path.join(BIN, "synod-dev"), "--resp-port=%d" % RESP[0], "--log-level=warn"], stdout=subprocess.PIPE, text=True)
 try:
-    check(any("http://127.0.0.1:%d\n" % HTTP in line for line in dev.stdout), "synod-dev prints the address of the page")
+    assert any("http://127.0.0.1:%d\n" % HTTP in line for line in dev.stdout), "synod-dev prints the address of the page"
     token, position = "", 0
     token = request("about")["token"]
     writes_survive_stops_and_starts()
@@ -133,7 +132,7 @@ try:
     wait_for_record("the viewer that reads nothing is disconnected", lambda _: is_disconnected(idle))
     switch("stop", "a")
     dev.terminate()
-    check(dev.wait(30) == 0, "synod-dev stops cleanly while a node is stopped")
+    assert dev.wait(30) == 0, "synod-dev stops cleanly while a node is stopped"
 finally:
     dev.kill()
 print("dev_page: the controls work, and lose no write")

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Makes replicas differ with a command whose effect depends on the host, and checks that they notice it."""
 
 import glob
@@ -6,7 +5,7 @@ import json
 import os
 import shutil
 
-from cluster import check, wait_until
+from cluster import wait_until
 from members import change, ctl, refused
 from orders import orders_cluster, totals
 
@@ -20,38 +19,38 @@ def cluster_with(amounts, extra=""):
 
 def finds(cluster, text, *command):
     status, out, _ = ctl(cluster, *command)
-    check(status == 1 and text in out, "%s gave %d, %r: expected %r" % (command, status, out, text))
+    assert status == 1 and text in out, "%s gave %d, %r: expected %r" % (command, status, out, text)
 
 
 def restores_from_quarantine(cluster):
     """Node c is stopped and quarantined."""
     def restore(target, *sources):
         status, out, err = ctl(cluster, "--node=c", "restore", *sources, os.path.join(cluster.dir, target))
-        check(status == 0, out + err)
+        assert status == 0, out + err
         return out + err
-    check("is from a quarantined replica" in restore("alone", cluster.data("c")), "restore warns")
+    assert "is from a quarantined replica" in restore("alone", cluster.data("c")), "restore warns"
     restore("chosen", max(glob.glob(cluster.data("c") + "/replica/*.snapshot")))
     output = restore("both", "--past-gaps", cluster.data("c"), cluster.data("b") + ".early")
-    check("quarantined" not in output, "restore prefers the older snapshot of another replica: " + output)
+    assert "quarantined" not in output, "restore prefers the older snapshot of another replica: " + output
 
 
 def one_differs():
     with cluster_with("007", '[replica]\nsnapshot-after = "64KiB"\ncompare-interval = "1ms"\n') as cluster:
         cluster.wait_for_service()
         change(cluster, "move-leader", "c")
-        check("all replicas have the same state" in change(cluster, "compare-states"), "equal states are reported")
+        assert "all replicas have the same state" in change(cluster, "compare-states"), "equal states are reported"
         cluster.kill("b")
         shutil.copytree(cluster.data("b"), cluster.data("b") + ".early")
         cluster.start("b")
         client = cluster.client("a")
         client("ORDER.LOCAL")
-        check(totals(cluster) == [0, 0, 7], "the replicas differ")
+        assert totals(cluster) == [0, 0, 7], "the replicas differ"
         wait_until(lambda: client("SET", "filler", "x" * 40000) and "replica-quarantined" in cluster.problems(),
                    "a routine comparison notices the difference")
         # Node a reports a dispute with c until the digest of b arrives.
         wait_until(lambda: list(cluster.problems()) == ["replica-quarantined"], "status has one problem")
-        check(ctl(cluster, "status")[0] == 1, "status fails")
-        check(totals(cluster) == [0, 0, 0], "the clients of c get the majority's replies")
+        assert ctl(cluster, "status")[0] == 1, "status fails"
+        assert totals(cluster) == [0, 0, 0], "the clients of c get the majority's replies"
         finds(cluster, "node c is quarantined", "compare-states")
         refused(cluster, "quarantined", "--node=c", "backup", os.path.join(cluster.dir, "backup"))
 
@@ -74,9 +73,9 @@ def all_differ():
         cluster.wait_for_service()
         cluster.client("a")("ORDER.LOCAL")
         status, out, _ = ctl(cluster, "--json", "compare-states")
-        check(status == 1 and len({replica["digest"] for replica in json.loads(out)["replicas"]}) == 3, out)
+        assert status == 1 and len({replica["digest"] for replica in json.loads(out)["replicas"]}) == 3, out
         wait_until(lambda: list(cluster.problems()) == ["states-differ"], "status reports the difference")
-        check(totals(cluster) == [1, 2, 3], "all replicas keep serving")
+        assert totals(cluster) == [1, 2, 3], "all replicas keep serving"
 
         backup = os.path.join(cluster.dir, "backup")
         change(cluster, "--node=b", "backup", backup)
@@ -87,7 +86,7 @@ def all_differ():
         cluster.start(*"abc")
         cluster.wait_for_service()
         change(cluster, "compare-states")
-        check(totals(cluster) == [2, 2, 2], "the new cluster has the chosen state")
+        assert totals(cluster) == [2, 2, 2], "the new cluster has the chosen state"
 
 
 for test in one_differs, all_differ:

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Sends the same random commands to Synod and to Debian's redis-server, and compares the replies byte for byte.
 
 differential_test.py [--seed=N] [--count=M] [--seconds=S] [--nodes=1..3]
@@ -13,8 +12,10 @@ import socket
 import sys
 import time
 
+import pytest
+
 import redis_commands
-from cluster import LONG_TIMEOUT, Client, Cluster, Failure, check
+from cluster import LONG_TIMEOUT, Client, Cluster
 from redis_server import Reader, RedisServer, has_redis_7
 
 SHORT = [1, 2, 3]  # seeds of the short run
@@ -35,7 +36,7 @@ class Peer:
             each("FLUSHALL")
         deadline = time.monotonic() + PATIENCE
         while any(self.control[0]("PUBSUB", what) for what in ["CHANNELS", "SHARDCHANNELS", "NUMPAT"]):
-            check(time.monotonic() < deadline, "the subscriptions of closed connections are still counted")
+            assert time.monotonic() < deadline, "the subscriptions of closed connections are still counted"
 
     def close(self):
         for sock, _ in self.connections.values():
@@ -83,7 +84,7 @@ class Peer:
     def wait_until_gone(self, key):
         deadline = time.monotonic() + PATIENCE
         while self.control[0]("EXISTS", key):
-            check(time.monotonic() < deadline, "a key does not expire")
+            assert time.monotonic() < deadline, "a key does not expire"
             time.sleep(0.005)
 
 
@@ -200,7 +201,7 @@ def run(steps, theirs, ours):
             return run_once(steps, theirs, ours)
         except Outage as outage:
             print("differential: retrying after: %s" % outage, flush=True)
-    raise Failure("Synod was unavailable in all five attempts")
+    pytest.fail("Synod was unavailable in all five attempts")
 
 
 def run_once(steps, theirs, ours):
@@ -325,10 +326,10 @@ def main():
                     failures += 1
                     print(difference, flush=True)
                     if not options.all:
-                        raise Failure("Synod's replies differ from Redis's")
+                        pytest.fail("Synod's replies differ from Redis's")
             if not seeds and time.monotonic() < until:
                 seeds.append(seed + 1)
-        check(failures == 0, "of %d sequences, %d have different replies" % (sequences, failures))
+        assert failures == 0, "of %d sequences, %d have different replies" % (sequences, failures)
     print("differential: %d sequences have the same replies as in Redis" % sequences)
 
 

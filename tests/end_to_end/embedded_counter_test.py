@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The example counter as three processes: under kill -9, every call is counted once."""
 
 import os
@@ -6,7 +5,7 @@ import random
 import subprocess
 import threading
 
-from cluster import BIN, Cluster, check, wait_until
+from cluster import BIN, Cluster, wait_until
 
 
 class Counter:
@@ -61,10 +60,10 @@ def main():
         totals = [total for counter in everyone for total in counter.totals]
         unanswered = sum(counter.sent for counter in everyone) - len(totals)
         value = cluster.client("a").retry("VALUE")
-        check(all(counter.sent == len(counter.totals) for counter in running.values()), "a call of a living process has failed")
-        check(len(set(totals)) == len(totals) and max(totals) <= value, "a call was lost")
-        check(value <= len(totals) + unanswered, "a call was counted twice")
-        check(all(os.path.getsize(cluster.log(name)) == 0 for name in "abc"), "a node without a logger prints nothing")
+        assert all(counter.sent == len(counter.totals) for counter in running.values()), "a call of a living process has failed"
+        assert len(set(totals)) == len(totals) and max(totals) <= value, "a call was lost"
+        assert value <= len(totals) + unanswered, "a call was counted twice"
+        assert all(os.path.getsize(cluster.log(name)) == 0 for name in "abc"), "a node without a logger prints nothing"
     print("counter: %d calls returned, %d were in flight at a kill, the value is %d" % (len(totals), unanswered, value))
 
 

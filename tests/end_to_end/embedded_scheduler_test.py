@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The example scheduler on three hosts under kills, pauses and partitions, and after a restore. Needs root, like hosts.py."""
 
 import json
@@ -7,7 +6,7 @@ import shutil
 import signal
 import subprocess
 
-from cluster import BIN, EVERY_ROLE, Cluster, Load, check, ctl, free_ports, wait_until
+from cluster import BIN, EVERY_ROLE, Cluster, Load, ctl, free_ports, wait_until
 from hosts import HOSTS, Hosts
 
 ROLES = EVERY_ROLE + ["scheduler", "change-log"]
@@ -48,7 +47,7 @@ def faults():
 
         def kill(name, number):
             hosts.processes[name].send_signal(number)
-            check(hosts.processes[name].wait() == (0 if number == signal.SIGTERM else -number), "the exit status")
+            assert hosts.processes[name].wait() == (0 if number == signal.SIGTERM else -number), "the exit status"
 
         for name in HOSTS:
             load.run(schedule, name)
@@ -63,7 +62,7 @@ def faults():
             wait_until(lambda: last_token(hosts, victim) > token, "the previous holder writes its change log again", 60)
         load.stop()
         output = hosts.run("b", SUBMIT, hosts.config, "last", "200", limit=60)
-        check(output.endswith("is finished"), "a client that is no member follows its job: " + output)
+        assert output.endswith("is finished"), "a client that is no member follows its job: " + output
 
         def logs():
             return [changes(os.path.join(hosts.dir, name)) for name in HOSTS]
@@ -75,8 +74,8 @@ def faults():
                    "each job has finished once, and the change logs are equal", 60)
         log = logs()[0]
         tokens = [token for *_, token in log if token]
-        check([number for number, *_ in log] == list(range(1, len(log) + 1)), "each change is in the log once")
-        check(tokens == sorted(tokens), "a command with a stale token was performed")
+        assert [number for number, *_ in log] == list(range(1, len(log) + 1)), "each change is in the log once"
+        assert tokens == sorted(tokens), "a command with a stale token was performed"
         print("scheduler: %d changes in %d tenures" % (len(log), len(set(tokens))))
 
 
@@ -98,17 +97,17 @@ def restore():
         before = run_job()
         ctl("--config-file=" + cluster.config, "backup", backup)
         shutil.copytree(os.path.join(cluster.data("a"), "change-log"), os.path.join(cluster.dir, "contained"))
-        check(cluster.terminate("a") == 0, "a clean stop")
+        assert cluster.terminate("a") == 0, "a clean stop"
         cluster.start("a")
         lost = run_job()
         shutil.copytree(os.path.join(cluster.data("a"), "change-log"), os.path.join(cluster.dir, "lost"))
         cluster.kill("a")
         start_restored("lost")
-        check(cluster.processes["a"].wait(60) == 1 and cluster.logged("a", "belongs to another history"), "the position is refused")
+        assert cluster.processes["a"].wait(60) == 1 and cluster.logged("a", "belongs to another history"), "the position is refused"
         start_restored("contained")
         after = run_job()
-        check(after[:len(before)] == before and after[len(before)][0] == len(before) + 1, "the change log continues")
-        check(after[-1][3] > lost[-1][3], "the token has not risen")
+        assert after[:len(before)] == before and after[len(before)][0] == len(before) + 1, "the change log continues"
+        assert after[-1][3] > lost[-1][3], "the token has not risen"
 
 
 def join():
@@ -117,7 +116,7 @@ def join():
         cluster.write_config(cluster.config, cluster.layout)
         subprocess.run([SUBMIT, cluster.config, "job", "0"], check=True, stdout=subprocess.DEVNULL, timeout=60)
         cluster.launch("b", "--join")
-        check(cluster.processes["b"].stdout.readline().startswith("ready"), "an embedded node joins")
+        assert cluster.processes["b"].stdout.readline().startswith("ready"), "an embedded node joins"
         ctl("--config-file=" + cluster.config, "--node=a", "add-node", "b")
         wait_until(lambda: not cluster.problems() and len(changes(cluster.data("b"))) == 3, "the new node has all changes", 60)
 

@@ -1,10 +1,11 @@
-#!/usr/bin/python3
 """Runs the example's state machine and roles against an unmodified Synod, as separate processes and in one process."""
 
 import os
 import subprocess
 
-from cluster import EVERY_ROLE, Client, Cluster, Failure, ReplyError, check, wait_until
+import pytest
+
+from cluster import EVERY_ROLE, Client, Cluster, ReplyError, wait_until
 
 BANK = os.environ["BANK_BIN"]  # the directory of the example's programs
 LAYOUT = {"a": EVERY_ROLE + ["auditor"], "b": EVERY_ROLE + ["branch"], "c": EVERY_ROLE + ["branch"], "d": ["payer", "head-office"]}
@@ -13,28 +14,28 @@ LAYOUT = {"a": EVERY_ROLE + ["auditor"], "b": EVERY_ROLE + ["branch"], "c": EVER
 def use_bank(ports):
     clients = [Client(p) for p in ports]
     for i in range(4):
-        check(clients[i % 3]("BANK.OPEN", "account%d" % i, 100) == "OK", "an account is opened")
+        assert clients[i % 3]("BANK.OPEN", "account%d" % i, 100) == "OK", "an account is opened"
     for i in range(300):
         try:
             clients[i % 3]("BANK.MOVE", "account%d" % (i % 4), "account%d" % ((i * 7 + 1) % 4), i % 50)
         except ReplyError as problem:
-            check("not enough money" in str(problem), str(problem))
+            assert "not enough money" in str(problem), str(problem)
     for c in clients:
-        check(c("BANK.TOTAL") == 400, "transfers changed the total")
+        assert c("BANK.TOTAL") == 400, "transfers changed the total"
     try:
         clients[0]("BANK.OPEN", "rich", 10**9)
-        raise Failure("the limit in the cluster file is not enforced")
+        pytest.fail("the limit in the cluster file is not enforced")
     except ReplyError as problem:
-        check("from 0 to 1000" in str(problem), str(problem))
-    check(clients[0].pipeline([["MULTI"], ["BANK.MOVE", "account0", "account1", 0], ["BANK.BALANCE", "account1"], ["EXEC"]])[3][1] >= 0,
-          "transactions work on any state machine")
+        assert "from 0 to 1000" in str(problem), str(problem)
+    assert clients[0].pipeline([["MULTI"], ["BANK.MOVE", "account0", "account1", 0], ["BANK.BALANCE", "account1"], ["EXEC"]])[3][1] >= 0, \
+        "transactions work on any state machine"
 
 
 def check_auditor(cluster):
     auditor = lambda: cluster.status()["a"]["roles"]["auditor"]
     wait_until(lambda: auditor()["compared"] > 100, "the auditor has made 100 comparisons")
     status = auditor()
-    check(status["disagreements"] == 0, "replicas disagree: %s" % status)
+    assert status["disagreements"] == 0, "replicas disagree: %s" % status
 
 
 def check_payer(cluster, kills):
@@ -59,8 +60,8 @@ def check_payer(cluster, kills):
     payer = lambda: cluster.status()["d"]["roles"]["payer"]
     wait_until(lambda: payer()["refused"] > 0 and payer()["paid"] > 0, "the payer has received its results")
     status = payer()
-    check(status["unknown"] == 0 and status["paid"] == 1000, "each payment is made once: %s" % status)
-    check(balance("landlord") == 1000, "payments are missing from the balance")
+    assert status["unknown"] == 0 and status["paid"] == 1000, "each payment is made once: %s" % status
+    assert balance("landlord") == 1000, "payments are missing from the balance"
 
 
 def check_offices(cluster, kills):
@@ -78,7 +79,7 @@ def check_offices(cluster, kills):
         cluster.kill("b", "c")
         cluster.start("b", "c")
         wait_for_statements()
-        check(count("d", "head-office", "clerks") > 1, "a lost clerk is replaced")
+        assert count("d", "head-office", "clerks") > 1, "a lost clerk is replaced"
 
 
 def in_one_process(cluster):
@@ -90,14 +91,14 @@ def in_one_process(cluster):
             if line.startswith("Ctrl-C"):
                 break
         c = Client(cluster.resp["a"])
-        check(c("BANK.TOTAL") == 0, "a new bank is empty")
+        assert c("BANK.TOTAL") == 0, "a new bank is empty"
         use_bank(cluster.resp.values())
         check_auditor(cluster)
         check_payer(cluster, False)
         check_offices(cluster, False)
     finally:
         process.terminate()
-        check(process.wait(10) == 0, "bank-dev did not stop cleanly")
+        assert process.wait(10) == 0, "bank-dev did not stop cleanly"
 
 
 def main():
@@ -108,9 +109,9 @@ def main():
         check_payer(cluster, True)
         check_offices(cluster, True)
         for name in "dabc":
-            check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
+            assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
         verified = subprocess.run([os.path.join(BANK, "bank-ctl"), "verify", cluster.data("a")], stdout=subprocess.PIPE, text=True)
-        check(verified.returncode == 0, "bank-ctl verify: " + verified.stdout)
+        assert verified.returncode == 0, "bank-ctl verify: " + verified.stdout
         in_one_process(cluster)
     print("extension: a bank and its roles, as processes and in one process")
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A leader that gets SIGTERM hands over before it stops, and no write fails.
 
 With --measure, prints the longest wait for a write in each of 40 failovers after SIGKILL and after SIGTERM instead."""
@@ -41,5 +40,5 @@ with Cluster() as running:
             print("%s: median %.0f ms, longest %.0f ms" % (name, statistics.median(times), max(times)), flush=True)
     else:
         longest_wait(running, lambda node: check(running.terminate(node) == 0, "the leader does not stop cleanly"))
-        check(any(running.logged(node, "transfers its leadership") for node in "abc"), "the leader has not handed over")
+        assert any(running.logged(node, "transfers its leadership") for node in "abc"), "the leader has not handed over"
         print("failovers: " + __doc__.splitlines()[0])

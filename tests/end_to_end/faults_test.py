@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Kills nodes one by one and all at once, and suspends one, while clients on all nodes run a mixed load.
 
 No acknowledged write is lost, no increment is performed twice, pipelined appends happen once and in order, and transfers keep the
@@ -10,7 +9,7 @@ import random
 import signal
 import time
 
-from cluster import Cluster, Load, ReplyError, check
+from cluster import Cluster, Load, ReplyError
 
 ACCOUNTS = 8
 TOTAL = 1000 * ACCOUNTS
@@ -48,7 +47,7 @@ def writer(session, name, acknowledged):
         try:
             if c("SET", name, n) == "OK":
                 acknowledged[name] = (n, n)
-            check(int(c("GET", name)) >= acknowledged[name][0], "%s is older than an acknowledged write" % name)
+            assert int(c("GET", name)) >= acknowledged[name][0], "%s is older than an acknowledged write" % name
         except (OSError, ConnectionError, ReplyError):
             session.drop()
 
@@ -64,7 +63,7 @@ def incrementer(session, key, counts):
             counts["tried"] += 1
             value = c("INCR", key)
             counts["acknowledged"] += 1
-            check(value > seen, "INCR %s returned %s after %s" % (key, value, seen))
+            assert value > seen, "INCR %s returned %s after %s" % (key, value, seen)
             seen = value
         except (OSError, ConnectionError, ReplyError):
             session.drop()
@@ -118,7 +117,7 @@ def auditor(session):
             session.drop()
             continue
         total = sum(int(v) for v in values)
-        check(total == TOTAL, "the accounts hold %d, not %d" % (total, TOTAL))
+        assert total == TOTAL, "the accounts hold %d, not %d" % (total, TOTAL)
 
 
 def await_service(cluster, names, what):
@@ -127,9 +126,9 @@ def await_service(cluster, names, what):
 
 def check_appends(value, state, key):
     numbers = [int(value[i:i + 8]) for i in range(0, len(value), 8)]
-    check(numbers == sorted(set(numbers)), "%s is out of order or has duplicates" % key)
+    assert numbers == sorted(set(numbers)), "%s is out of order or has duplicates" % key
     missing = state["acknowledged"] - set(numbers)
-    check(not missing, "%s lost acknowledged appends: %s" % (key, sorted(missing)[:5]))
+    assert not missing, "%s lost acknowledged appends: %s" % (key, sorted(missing)[:5])
 
 
 def main():
@@ -156,7 +155,7 @@ def main():
             time.sleep(0.5)
             cluster.start(victim)
             await_service(cluster, "abc", "restarted %s" % victim)
-            check(not load.problems, "a client failed: %s" % load.problems)
+            assert not load.problems, "a client failed: %s" % load.problems
         for name in "abc":
             cluster.kill(name)
         cluster.start(*"abc")
@@ -170,7 +169,7 @@ def main():
         time.sleep(10)
         grown = {n: cluster.resident_bytes(n) - before[n] for n in others}
         print("stopped 10 s: the others grew by %s MiB" % {n: g >> 20 for n, g in grown.items()}, flush=True)
-        check(max(grown.values()) < 160 << 20, "a stopped node cost %s" % grown)
+        assert max(grown.values()) < 160 << 20, "a stopped node cost %s" % grown
         cluster.signal(victim, signal.SIGCONT)
         await_service(cluster, "abc", "continued %s" % victim)
         time.sleep(2)
@@ -179,17 +178,17 @@ def main():
             c = cluster.client(name)
             for key, (acked, tried) in acknowledged.items():
                 value = int(c("GET", key) or 0)
-                check(acked <= value <= tried, "%s is %d at %s, acknowledged %d, tried %d" % (key, value, name, acked, tried))
+                assert acked <= value <= tried, "%s is %d at %s, acknowledged %d, tried %d" % (key, value, name, acked, tried)
             counter = int(c("GET", "counter"))
             acked = sum(x["acknowledged"] for x in counts.values())
             tried = sum(x["tried"] for x in counts.values())
-            check(acked <= counter <= tried, "counter is %d, acknowledged %d, tried %d" % (counter, acked, tried))
+            assert acked <= counter <= tried, "counter is %d, acknowledged %d, tried %d" % (counter, acked, tried)
             for node, state in appends.items():
                 check_appends(c("GET", "list:" + node), state, "list:" + node)
         print("acknowledged: %d sets, %d increments, %d appends" % (sum(a for a, _ in acknowledged.values()), acked,
                                                                     sum(len(x["acknowledged"]) for x in appends.values())))
         for name in "abc":
-            check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
+            assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
 
 
 main()

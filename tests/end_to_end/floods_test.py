@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Floods of strangers on all ports cause no election, a restarted member rejoins, and a new client can log in.
 
 With --measure, prints the rate and the latency of established clients with and without each flood instead."""
@@ -19,7 +18,7 @@ import subprocess
 import sys
 import time
 
-from cluster import BIN, NO_HOST_POLICY, Load, check, wait_until
+from cluster import BIN, NO_HOST_POLICY, Load, wait_until
 from secure_cluster import PASSWORD, SecureCluster
 
 SECRET = "the right one, long enough"
@@ -102,7 +101,7 @@ def flooding(cluster, *floods):
         attacker.start()
     try:
         yield
-        check(all(attacker.is_alive() for attacker in attackers), "the flood has ended early")
+        assert all(attacker.is_alive() for attacker in attackers), "the flood has ended early"
     finally:
         for attacker in attackers:
             attacker.kill()
@@ -135,7 +134,7 @@ def survives(has_tls, *names):
         started = time.monotonic()
         with flooding(cluster, *(FLOODS[name] for name in names)):
             wait_until(lambda: cluster.logged(leader, "suppressed"), "the flood has lasted for one interval of the log", 60)
-            check(elections() == before, "the flood has caused an election")
+            assert elections() == before, "the flood has caused an election"
             cluster.kill(restarted)
             cluster.start(restarted)
             wait_until(lambda: cluster.logged(restarted, "connected with node " + leader) > 1, "the member rejoins", 60)
@@ -143,9 +142,9 @@ def survives(has_tls, *names):
             cluster.wait_for_service("abc".replace(restarted, "") if FLOODS[names[0]].hosts else "abc", limit=60)
             # Each of the two threads has a burst of 0.5 s and a sixteenth of the time. The rest allows for this test's clients.
             used, allowed = listener_seconds(cluster, leader), 2 * (1 + (time.monotonic() - started) / 12)
-            check(0 < used < allowed, "the listeners have used %.1f s instead of at most %.1f s" % (used, allowed))
+            assert 0 < used < allowed, "the listeners have used %.1f s instead of at most %.1f s" % (used, allowed)
         load.stop()
-        check(elections() == before, "the restart during the flood has caused an election")
+        assert elections() == before, "the restart during the flood has caused an election"
     print("floods: " + ", ".join(names), flush=True)
 
 

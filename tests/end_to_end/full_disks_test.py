@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Disks fill up under load and are freed again, and one disk fails.
 
 One full disk of three does not affect clients. With two, writes are refused with DISKFULL and reads continue at every node. No
@@ -15,7 +14,7 @@ import subprocess
 import sys
 import time
 
-from cluster import EVERY_ROLE, Cluster, Load, ReplyError, check, ctl, free_ports, wait_until
+from cluster import EVERY_ROLE, Cluster, Load, ReplyError, ctl, free_ports, wait_until
 from disks import Disk, enter_mount_namespace
 
 DISK = 48 << 20
@@ -113,7 +112,7 @@ def counter(cluster, name, load, counts):
             counts["acknowledged"] += 1
         except ReplyError as problem:
             text = str(problem)
-            check(text.startswith(EXPECTED_ERRORS), text)
+            assert text.startswith(EXPECTED_ERRORS), text
             counts["unknown"] += text.startswith("UNKNOWN")
             counts["refused"] += text.startswith("DISKFULL")
             time.sleep(0.02)
@@ -125,7 +124,7 @@ def reader(cluster, name, load, times):
     client = cluster.client(name, timeout=30)
     while not load.stopping.is_set():
         begin = time.monotonic()
-        check(client("GET", "kept") == b"since the beginning", "a read returned the wrong value")
+        assert client("GET", "kept") == b"since the beginning", "a read returned the wrong value"
         times.append(time.monotonic() - begin)
         time.sleep(0.005)
     client.close()
@@ -142,7 +141,7 @@ def refused(cluster, name):
 def reads_everywhere(cluster):
     for name in cluster.layout:
         client = cluster.client(name, timeout=30)
-        check(client("GET", "kept") == b"since the beginning", "node %s returned the wrong value" % name)
+        assert client("GET", "kept") == b"since the beginning", "node %s returned the wrong value" % name
         client.close()
 
 
@@ -168,7 +167,7 @@ def full_and_free(cluster):
     first = accepts()
     wait_until(lambda: accepts()[other] > first[other] + 100, "100 more slots are accepted")
     grown = {name: x - first[name] for name, x in accepts().items()}
-    check(grown[one] < grown[other] / 2, "the full acceptor still accepts new pvalues: %s" % grown)
+    assert grown[one] < grown[other] / 2, "the full acceptor still accepts new pvalues: %s" % grown
 
     # Two full disks: all nodes refuse writes, and reads stay correct.
     cluster.fill(other, left=RESERVE // 2)
@@ -181,10 +180,10 @@ def full_and_free(cluster):
     now = len(times)
     wait_until(lambda: len(times) > now + 100, "reads")
     load.stop()
-    check(all(each["refused"] > 0 for each in counts.values()), "not every client was refused: %s" % counts)
-    check(max(times) < 5, "a read took %.1f s" % max(times))
+    assert all(each["refused"] > 0 for each in counts.values()), "not every client was refused: %s" % counts
+    assert max(times) < 5, "a read took %.1f s" % max(times)
     for name in cluster.layout:
-        check(cluster.logged(name, "the disk is full") == 1, "node %s must log its full disk exactly once" % name)
+        assert cluster.logged(name, "the disk is full") == 1, "node %s must log its full disk exactly once" % name
 
     # Restart single nodes and then all nodes, without any free space.
     for names in ([leader], [one], list(cluster.layout), list(cluster.layout)):
@@ -200,16 +199,16 @@ def full_and_free(cluster):
 
     # Free the disks.
     for name in cluster.layout:
-        check(cluster.logged(name, "disk space is available again") == 0, "node %s reported free space while its disk was full" % name)
+        assert cluster.logged(name, "disk space is available again") == 0, "node %s reported free space while its disk was full" % name
         cluster.free(name)
     took = cluster.wait_for_service(limit=20)
     for name in cluster.layout:
         wait_until(lambda: cluster.acceptor(name)["full"] == "no", "free space is reported at %s" % name)
-        check(cluster.logged(name, "disk space is available again") == 1, "node %s must log the free space exactly once" % name)
+        assert cluster.logged(name, "disk space is available again") == 1, "node %s must log the free space exactly once" % name
     for name, each in counts.items():
         value = int(cluster.client(name)("GET", "counter:" + name))
-        check(each["acknowledged"] <= value <= each["acknowledged"] + each["unknown"],
-              "the counter of %s is %d, but the outcomes were %s" % (name, value, each))
+        assert each["acknowledged"] <= value <= each["acknowledged"] + each["unknown"], \
+            "the counter of %s is %d, but the outcomes were %s" % (name, value, each)
     print("full disks: %d writes acknowledged, %d refused, %d of unknown outcome, the longest read took %.0f ms; back in %.1f s"
           % (sum(x["acknowledged"] for x in counts.values()), sum(x["refused"] for x in counts.values()),
              sum(x["unknown"] for x in counts.values()), 1000 * max(times), took))
@@ -223,7 +222,7 @@ def without_reserve(cluster):
         cluster.fill(name)
     written, reply = 0, "OK"
     while reply == "OK":
-        check(written < 10000, "full disks never refuse writes")
+        assert written < 10000, "full disks never refuse writes"
         reply = try_set(client, "key:%d" % written, "x" * 10000)
         written += reply == "OK"
     wait_until(lambda: refused(cluster, "b"), "a refusal without a reserve")
@@ -234,7 +233,7 @@ def without_reserve(cluster):
     cluster.leader()
     reads_everywhere(cluster)
     client = cluster.client("c", timeout=30)
-    check(len(client("GET", "key:%d" % (written - 1))) == 10000, "the last acknowledged write is lost")
+    assert len(client("GET", "key:%d" % (written - 1))) == 10000, "the last acknowledged write is lost"
     for name in cluster.layout:
         cluster.free(name)
     took = cluster.wait_for_service(limit=30)
@@ -246,18 +245,18 @@ def lost_replica_and_a_witness(cluster):
     client = cluster.client("a", timeout=30)
     cluster.kill("b")
     wait_until(lambda: "snapshot of replica b;" in cluster.problems().get("truncation-waits", ""), "status names the replica", 60)
-    check("disk-full" not in cluster.problems(), "the warning must come before a disk is full")
+    assert "disk-full" not in cluster.problems(), "the warning must come before a disk is full"
     written = 0
     while not (reply := try_set(client, "key", "%-100000d" % (written + 1))).startswith("DISKFULL"):
         written += reply == "OK"
-        check(written < 1000, "the logs do not fill the disks")
+        assert written < 1000, "the logs do not fill the disks"
     cluster.address["d"], cluster.resp["d"] = free_ports(2)
     cluster.disks["d"] = Disk(os.path.join(cluster.dir, "disk-d"), DISK)
     cluster.write_config(cluster.config, "awd")
     cluster.launch("d", "--join")
     ctl("--config-file=" + cluster.config, "replace-node", "b", "d")
     cluster.wait_for_service("ad")
-    check(int(cluster.client("d")("GET", "key")) in (written, written + 1), "the last acknowledged write is lost")
+    assert int(cluster.client("d")("GET", "key")) in (written, written + 1), "the last acknowledged write is lost"
     wait_until(lambda: not cluster.problems(), "status reports no problem", 60)
     for i in range(2 * DISK // 100000):
         client.retry("SET", "key", "%-100000d" % i)
@@ -273,10 +272,10 @@ def failing(cluster, fails, why):
     others = [name for name in cluster.layout if name != victim]
     took = cluster.wait_for_service(others, limit=20)
     process = cluster.processes.pop(victim)
-    check(process.wait(10) == 1, "the node exited with status %s" % process.returncode)
+    assert process.wait(10) == 1, "the node exited with status %s" % process.returncode
     process.stdout.close()
     log_text = open(cluster.log(victim)).read()  # Any file may fail first.
-    check((why in log_text or "Input/output error" in log_text) and "; exiting" in log_text, "the node did not log why it exited")
+    assert (why in log_text or "Input/output error" in log_text) and "; exiting" in log_text, "the node did not log why it exited"
     os.remove(fails[victim])
     cluster.start(victim)
     cluster.wait_for_service([victim], limit=20)

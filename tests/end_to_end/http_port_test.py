@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The HTTP port of real processes: probes during the start and the stop, hostile requests, ok-to-stop, and synod-dev."""
 
 import json
@@ -8,7 +7,7 @@ import socket
 import subprocess
 import time
 
-from cluster import BIN, Cluster, check, free_ports, wait_until
+from cluster import BIN, Cluster, free_ports, wait_until
 from monitoring import get, metric, series_of
 
 PATIENCE = 60
@@ -38,11 +37,11 @@ def hostile_requests(cluster):
                             (b"GET /livez HTTP/1.1\r\nContent-Length: 99999999999\r\n\r\n" + bytes(10000), 413),
                             (b"DELETE /livez HTTP/1.1\r\n\r\n", 405), (b"GET /../etc/passwd HTTP/1.1\r\n\r\n", 404)]:
         reply = exchange(port, request)
-        check(reply.startswith(b"HTTP/1.1 %d " % status), "%r gets %r" % (request[:50], reply[:100]))
-    check(exchange(port, b"GET /readyz HTTP/1.1\r\n\r\nHEAD /metrics HTTP/1.1\r\n\r\n" * 3).count(b"HTTP/1.1 200 OK") == 6, "a pipeline")
+        assert reply.startswith(b"HTTP/1.1 %d " % status), "%r gets %r" % (request[:50], reply[:100])
+    assert exchange(port, b"GET /readyz HTTP/1.1\r\n\r\nHEAD /metrics HTTP/1.1\r\n\r\n" * 3).count(b"HTTP/1.1 200 OK") == 6, "a pipeline"
     idle = [socket.create_connection(("127.0.0.1", port)) for _ in range(400)]
-    check(get(port, "/livez") == (200, "ok\n"), "idle connections keep a probe out")
-    check(metric(cluster, "a", "synod_http_connections") <= metric(cluster, "a", "synod_http_connections_limit"), "too many connections")
+    assert get(port, "/livez") == (200, "ok\n"), "idle connections keep a probe out"
+    assert metric(cluster, "a", "synod_http_connections") <= metric(cluster, "a", "synod_http_connections_limit"), "too many connections"
     for connection in idle:
         connection.close()
 
@@ -61,31 +60,31 @@ def stages_are_timed(cluster):
     for _ in range(20):
         client.retry("SET", "key", "value")
         client.retry("GET", "key")
-    check(all(later > earlier for earlier, later in zip(before, counts())), "some stage has no samples: %s, %s" % (before, counts()))
-    check("synod_acceptor_syncs:" in client("INFO", "synod").decode(), "INFO synod lacks the acceptor")
+    assert all(later > earlier for earlier, later in zip(before, counts())), "some stage has no samples: %s, %s" % (before, counts())
+    assert "synod_acceptor_syncs:" in client("INFO", "synod").decode(), "INFO synod lacks the acceptor"
 
 
 def stopping(cluster):
-    check(ok_to_stop(cluster, "--wait", "a") == (0, "node a may stop\n"), "a healthy cluster cannot spare a node")
-    check(ok_to_stop(cluster, "x")[0] == 2, "an unknown node")
+    assert ok_to_stop(cluster, "--wait", "a") == (0, "node a may stop\n"), "a healthy cluster cannot spare a node"
+    assert ok_to_stop(cluster, "x")[0] == 2, "an unknown node"
     client = cluster.client("a")
     cluster.signal("a", signal.SIGTERM)
     wait_for_readiness(cluster, "a", "stopping")
     statuses = [get(cluster.http["a"], path)[0] for path in ("/livez", "/readyz", "/readyz?stopping=404")]
-    check(statuses == [200, 503, 404], "statuses of a stopping node: %s" % statuses)
-    check(client.retry("SET", "key", "late") == "OK", "a stopping node does not serve")
+    assert statuses == [200, 503, 404], "statuses of a stopping node: %s" % statuses
+    assert client.retry("SET", "key", "late") == "OK", "a stopping node does not serve"
     status, text = ok_to_stop(cluster, "--json", "b")
-    check(status == 1 and "node a is not ready (stopping" in json.loads(text)["reason"], text)
+    assert status == 1 and "node a is not ready (stopping" in json.loads(text)["reason"], text
     begin = time.monotonic()
-    check(ok_to_stop(cluster, "--wait=1", "b")[0] == 1 and time.monotonic() - begin >= 1, "--wait=1 does not wait")
-    check(cluster.terminate("a") == 0, "a second signal does not end the drain time")
-    check(ok_to_stop(cluster, "--wait", "a")[0] == 0, "a node that is down may not stop")
+    assert ok_to_stop(cluster, "--wait=1", "b")[0] == 1 and time.monotonic() - begin >= 1, "--wait=1 does not wait"
+    assert cluster.terminate("a") == 0, "a second signal does not end the drain time"
+    assert ok_to_stop(cluster, "--wait", "a")[0] == 0, "a node that is down may not stop"
 
 
 def alone(cluster):
     cluster.kill("b")
     wait_for_readiness(cluster, "c", "no majority")
-    check("synod_majority:no" in cluster.client("c")("INFO", "replication").decode(), "INFO reports a majority")
+    assert "synod_majority:no" in cluster.client("c")("INFO", "replication").decode(), "INFO reports a majority"
     wait_until(lambda: metric(cluster, "c", "synod_problem", ',code="no-majority"') == 1, "the problem no-majority", PATIENCE)
 
 
@@ -97,7 +96,7 @@ def joining(cluster):
     cluster.write_config(cluster.dir + "/d.conf", "abcd")
     cluster.launch("d", "--join", config=cluster.dir + "/d.conf")
     wait_for_readiness(cluster, "d", "starting")
-    check(get(cluster.http["d"], "/livez")[0] == 200 and metric(cluster, "d", "synod_node_ready") == 0, "a node that starts")
+    assert get(cluster.http["d"], "/livez")[0] == 200 and metric(cluster, "d", "synod_node_ready") == 0, "a node that starts"
     cluster.start("a", "b")
     wait_for_readiness(cluster, "d", "joining")
 
@@ -106,14 +105,14 @@ def only_node():
     with Cluster(layout={"a": ["acceptor", "leader", "replica", "gateway"]}, has_http=True) as single:
         wait_for_readiness(single, "a", "ok")
         status, text = ok_to_stop(single, "--wait", "a")
-        check(status == 1 and "waiting does not help" in text, text)
+        assert status == 1 and "waiting does not help" in text, text
 
 
 def busy_port():
     cluster = Cluster(has_http=True)
     with socket.create_server(("127.0.0.1", cluster.http["a"])):
         cluster.launch("a")
-        check(cluster.processes["a"].wait(PATIENCE) == 1 and cluster.logged("a", "HTTP port: cannot listen") == 1, "a busy port")
+        assert cluster.processes["a"].wait(PATIENCE) == 1 and cluster.logged("a", "HTTP port: cannot listen") == 1, "a busy port"
     cluster.__exit__(None, None, None)
 
 
@@ -122,13 +121,13 @@ def all_nodes_in_one_process():
     dev = subprocess.Popen([BIN + "/synod-dev", "--resp-port=%d" % first, "--log-level=warn"], stdout=subprocess.DEVNULL)
     try:
         wait_until(lambda: get(port, "/readyz?write") == (200, "ok\n"), "all nodes are ready", PATIENCE)
-        check(get(port, "/readyz?node=b")[0] == 200 and get(port, "/readyz?node=x")[0] == 404, "the parameter node")
+        assert get(port, "/readyz?node=b")[0] == 200 and get(port, "/readyz?node=x")[0] == 404, "the parameter node"
         for path, nodes in ("/metrics", "abc"), ("/metrics?node=b", "b"):
             found = [name for name in series_of(get(port, path)[1]) if name.startswith("synod_replica_slot_out")]
-            check(found == ['synod_replica_slot_out{node="%s"}' % node for node in nodes], "%s has %s" % (path, found))
+            assert found == ['synod_replica_slot_out{node="%s"}' % node for node in nodes], "%s has %s" % (path, found)
     finally:
         dev.terminate()
-    check(dev.wait(PATIENCE) == 0, "synod-dev does not stop cleanly")
+    assert dev.wait(PATIENCE) == 0, "synod-dev does not stop cleanly"
 
 
 with Cluster(has_http=True, top='drain-time = "10min"\n') as running:

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Nodes detect data directories that are wiped, replaced or incomplete, and cluster files that disagree."""
 
 import os
@@ -7,7 +6,9 @@ import subprocess
 import sys
 import time
 
-from cluster import BIN, Cluster, ReplyError, check, free_ports
+import pytest
+
+from cluster import BIN, Cluster, ReplyError, free_ports
 
 ALL = ["replica", "leader", "acceptor", "gateway"]
 
@@ -15,7 +16,7 @@ ALL = ["replica", "leader", "acceptor", "gateway"]
 def wait_until(condition, text, limit=15.0):
     deadline = time.monotonic() + limit
     while not condition():
-        check(time.monotonic() < deadline, text)
+        assert time.monotonic() < deadline, text
         time.sleep(0.05)
 
 
@@ -33,13 +34,13 @@ def start_refused(cluster, name):
 
 def stop_all(cluster):
     for name in list(cluster.processes):
-        check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
+        assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
 
 
 def write_keys(cluster, node, prefix, count):
     c = cluster.client(node)
     for i in range(count):
-        check(c("SET", "%s%d" % (prefix, i), i) == "OK", "a write failed")
+        assert c("SET", "%s%d" % (prefix, i), i) == "OK", "a write failed"
     c.close()
 
 
@@ -58,10 +59,10 @@ def two_directories_emptied():
         for other in "ab":
             wait_until(lambda: "data directory of node '%s' was wiped or replaced" % other in cluster.refusal("c", other),
                        "node c accepts the wiped node %s" % other)
-        check("Put its original data directory back" in log_of(cluster, "c"), "the log does not explain the remedy")
+        assert "Put its original data directory back" in log_of(cluster, "c"), "the log does not explain the remedy"
         a = cluster.client("a")
-        check([a("GET", "new%d" % i) for i in range(20)] == [b"%d" % i for i in range(20)], "writes acknowledged by a and b are lost")
-        check(a("GET", "old0") is None, "the old data of node c appeared at the wiped nodes")
+        assert [a("GET", "new%d" % i) for i in range(20)] == [b"%d" % i for i in range(20)], "writes acknowledged by a and b are lost"
+        assert a("GET", "old0") is None, "the old data of node c appeared at the wiped nodes"
 
 
 def reports_wiped(cluster, at, of):
@@ -77,7 +78,7 @@ def one_directory_emptied():
             # Only `lost` and `other` accept this write. A majority of the wiped node and `third` would lose it.
             cluster.kill(third)
             cluster.wait_for_service([lost, other])
-            check(cluster.client(other).retry("SET", "k" + lost, "acknowledged") == "OK", "a write failed")
+            assert cluster.client(other).retry("SET", "k" + lost, "acknowledged") == "OK", "a write failed"
             cluster.kill(lost)
             cluster.kill(other)
             os.rename(cluster.data(lost), cluster.data(lost) + ".kept")
@@ -85,12 +86,12 @@ def one_directory_emptied():
             wait_until(lambda: reports_wiped(cluster, third, lost), "node %s accepts the wiped node %s" % (third, lost))
             wait_until(lambda: cluster.refusal(lost, third) != "", "node %s does not report why it is refused" % lost)
             for at in (lost, third):
-                check(not cluster.status()[at]["connections"][third if at == lost else lost], "the wiped node is connected")
+                assert not cluster.status()[at]["connections"][third if at == lost else lost], "the wiped node is connected"
                 try:
                     cluster.client(at, timeout=20)("SET", "x", "lost")
-                    check(False, "a wiped node was part of a majority")
+                    pytest.fail("a wiped node was part of a majority")
                 except ReplyError as reply:
-                    check("no majority" in str(reply), str(reply))
+                    assert "no majority" in str(reply), str(reply)
             cluster.start(other)
             cluster.wait_for_service([other, third])
             wait_until(lambda: reports_wiped(cluster, other, lost), "node %s accepts the wiped node %s" % (other, lost))
@@ -99,7 +100,8 @@ def one_directory_emptied():
             os.rename(cluster.data(lost) + ".kept", cluster.data(lost))
             cluster.start(lost)
             cluster.wait_for_service()
-            check(cluster.client(lost).retry("GET", "k" + lost) == b"acknowledged", "node %s lacks data although its directory is back" % lost)
+            assert cluster.client(lost).retry("GET", "k" + lost) == b"acknowledged", \
+                "node %s lacks data although its directory is back" % lost
 
 
 def repaired_with_wrong_addresses():
@@ -120,12 +122,12 @@ def repaired_with_wrong_addresses():
         cluster.write_config(wrong, cluster.layout)
         cluster.address = right
         cluster.launch("a", config=wrong)
-        check(cluster.processes["a"].stdout.readline().startswith("ready"), "node a does not start")
+        assert cluster.processes["a"].stdout.readline().startswith("ready"), "node a does not start"
         for other in "bc":
             wait_until(lambda: "connected with node %s" % other in log_of(cluster, "a").split("cannot work with node ")[-1],
                        "node %s does not connect with a" % other, 40)
         wait_until(lambda: not any(cluster.refusal(at, of) for at, of in ("ab", "ac", "ba", "ca")), "status still reports the refusal")
-        check(cluster.client("a", timeout=20).retry("SET", "k", "v") == "OK", "node a does not serve")
+        assert cluster.client("a", timeout=20).retry("SET", "k", "v") == "OK", "node a does not serve"
 
 
 def incarnations_are_shared():
@@ -153,7 +155,7 @@ def incarnations_are_shared():
         cluster.wait_for_service(["a", "b"])
         start("c", "b")
         cluster.wait_for_service(["c"])
-        check(not cluster.status()["b"]["connections"]["c"], "b reaches c")
+        assert not cluster.status()["b"]["connections"]["c"], "b reaches c"
         cluster.kill("c")
         shutil.rmtree(cluster.data("c"))
         cluster.kill("a")
@@ -204,7 +206,7 @@ def address_of_another_node():
         cluster.wait_for_service(["a", "c"])
         time.sleep(2)  # Allow more connection attempts. They must have no effect, so there is no event to wait for.
         status = cluster.status()
-        check(status["a"]["connections"]["c"] and status["c"]["connections"]["a"], "nodes a and c must stay connected")
+        assert status["a"]["connections"]["c"] and status["c"]["connections"]["a"], "nodes a and c must stay connected"
 
 
 def other_members():
@@ -244,21 +246,21 @@ def parts_missing():
         cluster.wait_for_service()
         c = cluster.client("a")
         for i in range(30):
-            check(c("SET", "k%d" % i, "x" * 10000) == "OK", "a write failed")
+            assert c("SET", "k%d" % i, "x" * 10000) == "OK", "a write failed"
         c.close()
         stop_all(cluster)
         directory = cluster.data("b")
         kept = directory + ".kept"
         os.rename(directory, kept)
         segments = sorted(n for n in os.listdir(os.path.join(kept, "acceptor")) if n.endswith(".log"))
-        check(len(segments) > 3, "too few segments for this test: %s" % segments)
+        assert len(segments) > 3, "too few segments for this test: %s" % segments
         for what in ("acceptor", "incarnation", "nodes", "acceptor/extent", "acceptor/" + segments[0], "acceptor/" + segments[-1],
                      "acceptor/" + segments[2]):
             shutil.copytree(kept, directory)
             path = os.path.join(directory, what)
             shutil.rmtree(path) if os.path.isdir(path) else os.remove(path)
             status, text = start_refused(cluster, "b")
-            check(status == 2 and what in text and names_remedy(text), "without %s: exit status %d, %s" % (what, status, text))
+            assert status == 2 and what in text and names_remedy(text), "without %s: exit status %d, %s" % (what, status, text)
             shutil.rmtree(directory)
         shutil.copytree(kept, directory)  # Simulates a separate file system for the log that was reformatted.
         for name in os.listdir(os.path.join(directory, "acceptor")):
@@ -269,12 +271,12 @@ def parts_missing():
                 with open(os.path.join(directory, "acceptor", stray), "w"):
                     pass
             status, text = start_refused(cluster, "b")
-            check(status == 2 and "acceptor" in text and names_remedy(text), "an empty log: exit status %d, %s" % (status, text))
+            assert status == 2 and "acceptor" in text and names_remedy(text), "an empty log: exit status %d, %s" % (status, text)
         shutil.rmtree(directory)
         os.rename(kept, directory)
         cluster.start("a", "b", "c")
         cluster.wait_for_service()
-        check(cluster.client("b")("STRLEN", "k29") == 10000, "node b lacks data although its directory is complete")
+        assert cluster.client("b")("STRLEN", "k29") == 10000, "node b lacks data although its directory is complete"
 
 
 def in_one_process():
@@ -288,12 +290,12 @@ def in_one_process():
                 shutil.rmtree(os.path.join(directory, emptied))
             dev = subprocess.Popen(args, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
             if not emptied:
-                check("Synod" in dev.stdout.readline(), "synod-dev does not start")
+                assert "Synod" in dev.stdout.readline(), "synod-dev does not start"
                 cluster.wait_for_service()
                 dev.terminate()
             _, text = dev.communicate(timeout=20)
-            check(dev.returncode == (2 if emptied else 0), "exit status %d: %s" % (dev.returncode, text))
-        check("data directory of node 'b' was wiped or replaced" in text, text)
+            assert dev.returncode == (2 if emptied else 0), "exit status %d: %s" % (dev.returncode, text)
+        assert "data directory of node 'b' was wiped or replaced" in text, text
     finally:
         cluster.__exit__(None, None, None)
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """`synod-ctl import` from Debian's redis-server: all types, conflicts, limits, interruptions, logins, and the documented commands."""
 
 import contextlib
@@ -12,7 +11,7 @@ import subprocess
 import sys
 import threading
 
-from cluster import BIN, CONFIG, EVERY_ROLE, LONG_TIMEOUT, Client, Cluster, check, free_ports, make_certificate, wait_until, write_private
+from cluster import BIN, CONFIG, EVERY_ROLE, LONG_TIMEOUT, Client, Cluster, free_ports, make_certificate, wait_until, write_private
 from redis_server import REDIS_SERVER, RedisServer
 from secure_cluster import PASSWORD, SecureCluster, run
 
@@ -31,9 +30,9 @@ def start_import(port, *options):
 def result_of(process, status=0, **expected):
     """Checks the exit status and fields of the result. Returns the result, with the reasons by key."""
     output, errors = process.communicate(timeout=120)
-    check(process.returncode == status, "exit status %d: %s %s" % (process.returncode, output, errors))
+    assert process.returncode == status, "exit status %d: %s %s" % (process.returncode, output, errors)
     result = json.loads(output)
-    check(all(result[name] == value for name, value in expected.items()), "expected %r, found %s" % (expected, output))
+    assert all(result[name] == value for name, value in expected.items()), "expected %r, found %s" % (expected, output)
     return {**result, "reasons": {each.get("key"): each["reason"] for each in result["skipped"]}}
 
 
@@ -43,7 +42,7 @@ def imported(*options, **expected):
 
 def run_example(script, folder, port):
     ended = run("bash", "-euc", 'cd "$0"\n' + script.replace("6379", str(port)), folder, PATH=os.path.dirname(CTL) + ":" + os.environ["PATH"])
-    check(ended.returncode == 0, "the documented command fails: %s %s" % (ended.stdout, ended.stderr))
+    assert ended.returncode == 0, "the documented command fails: %s %s" % (ended.stdout, ended.stderr)
     return ended
 
 
@@ -77,7 +76,7 @@ def content(client):
 def check_equal():
     expected, found = content(source), content(target)
     different = [key for key in {*expected, *found} if expected.get(key) != found.get(key)]
-    check(not different, "these keys differ: %r" % different[:10])
+    assert not different, "these keys differ: %r" % different[:10]
 
 
 def add_long_list():
@@ -124,8 +123,8 @@ def paused_import():
     with proxy(pause) as port:
         process = start_import(port)
         try:
-            check(paused.wait(60) and is_half_copied(), "the import does not write a large key in parts")
-            check(target("EXISTS", "long") == 0, "a part of a key is visible")
+            assert paused.wait(60) and is_half_copied(), "the import does not write a large key in parts"
+            assert target("EXISTS", "long") == 0, "a part of a key is visible"
             yield process, resume
         finally:
             process.kill()
@@ -158,10 +157,10 @@ def all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat():
         source.pipeline([("SELECT", database), ("SET", "database", database)])
     count = len(content(source))
     ended = run_example(PLAIN_EXAMPLE, cluster.dir, server.port)
-    check(ended.stdout.startswith("%d keys copied" % count) and "0 of about %d keys" % count in ended.stderr, "the output: %r" % (ended,))
+    assert ended.stdout.startswith("%d keys copied" % count) and "0 of about %d keys" % count in ended.stderr, "the output: %r" % (ended,)
     check_equal()
-    check(all(4800 < target("TTL", key) <= 5000 for key in expiring) and target("TTL", "list3000") == -1, "the expiry differs")
-    check(5_000_000 <= target("XPENDING", "stream3000", "first", "9-1", "9-1", 1)[0][2] < 5_200_000, "the idle time differs")
+    assert all(4800 < target("TTL", key) <= 5000 for key in expiring) and target("TTL", "list3000") == -1, "the expiry differs"
+    assert 5_000_000 <= target("XPENDING", "stream3000", "first", "9-1", "9-1", 1)[0][2] < 5_200_000, "the idle time differs"
     imported(copied=0, equal=count)
 
 
@@ -174,7 +173,7 @@ def existing_keys_are_overwritten_only_on_request():
     target("SET", "type", "x")
     before = content(target)
     reasons = imported(status=1, not_copied=8)["reasons"]
-    check(all("--replace" in reason for reason in reasons.values()) and content(target) == before, "conflicts: %r" % reasons)
+    assert all("--replace" in reason for reason in reasons.values()) and content(target) == before, "conflicts: %r" % reasons
     imported("--replace", copied=8)
     check_equal()
 
@@ -184,7 +183,7 @@ def a_key_that_is_created_in_synod_meanwhile_is_not_overwritten():
         target("SET", "long", "mine")
         resume.set()
         result_of(process, status=1, not_copied=1)
-    check(content(target) == {(0, b"long"): b"mine"}, "the key is overwritten, or a temporary key remains")
+    assert content(target) == {(0, b"long"): b"mine"}, "the key is overwritten, or a temporary key remains"
 
 
 def everything_that_is_not_copied_is_listed():
@@ -196,22 +195,22 @@ def everything_that_is_not_copied_is_listed():
     result = imported(status=1, copied=1, not_copied=7, error=None)
     source("FUNCTION", "FLUSH")
     for key, text in ("\\xff\\x0a", "value-limit"), ("huge", "value-limit"), ("element", "limit"), ("k" * 256 + "...", "limit"):
-        check(text in result["reasons"][key], "the reason for %s: %r" % (key, result))
-    check("0 to 15" in str(result["skipped"]) and "FUNCTION" in str(result["skipped"]), "the list: %r" % result)
-    check(content(target) == {(0, b"small"): b"1"}, "a part of a key remains")
+        assert text in result["reasons"][key], "the reason for %s: %r" % (key, result)
+    assert "0 to 15" in str(result["skipped"]) and "FUNCTION" in str(result["skipped"]), "the list: %r" % result
+    assert content(target) == {(0, b"small"): b"1"}, "a part of a key remains"
 
 
 def a_url_selects_one_database():
     source.pipeline([("SELECT", 3), ("SET", "three", 3), ("SELECT", 0), ("SET", "zero", 0)])
     result_of(start_import("%d/3" % server.port, "--target=127.0.0.1:%d" % cluster.resp["a"]))
-    check(content(target) == {(3, b"three"): b"3"}, "another database is copied")
+    assert content(target) == {(3, b"three"): b"3"}, "another database is copied"
 
 
 def a_cluster_is_not_imported_into_itself():
     target("SET", "k", 1)
     result = result_of(start_import(cluster.resp["a"], "--replace"), 1, copied=0)
-    check("the cluster itself" in result["error"], "the error is " + result["error"])
-    check(target("KEYS", "*") == [b"k"], "no temporary key remains")
+    assert "the cluster itself" in result["error"], "the error is " + result["error"]
+    assert target("KEYS", "*") == [b"k"], "no temporary key remains"
 
 
 def a_killed_import_can_be_repeated_even_if_its_leftovers_fill_the_store():
@@ -227,8 +226,8 @@ def an_import_publishes_nothing_after_another_one_has_deleted_its_keys():
     with paused_import() as (process, resume):
         result_of(start_import("%d/1" % server.port), copied=0)
         resume.set()
-        check("another import" in result_of(process, status=1)["error"], "the cause is missing")
-    check(content(target) == {}, "a part of a key is published")
+        assert "another import" in result_of(process, status=1)["error"], "the cause is missing"
+    assert content(target) == {}, "a part of a key is published"
 
 
 def a_large_key_that_changes_is_read_again_or_listed():
@@ -240,19 +239,19 @@ def a_large_key_that_changes_is_read_again_or_listed():
     target("FLUSHALL")
     source("LTRIM", "long", 0, 1999)
     with proxy(lambda request: SECOND_PAGE in request and source("LPOP", "long") or True) as port:
-        check("changed" in result_of(start_import(port), status=1)["reasons"]["long"], "the cause is missing")
+        assert "changed" in result_of(start_import(port), status=1)["reasons"]["long"], "the cause is missing"
     with proxy(lambda request: SECOND_PAGE in request and source("DEL", "long") or True) as port:
         result_of(start_import(port), gone=1)
-    check(content(target) == {}, "a part of a key remains")
+    assert content(target) == {}, "a part of a key remains"
 
 
 def a_lost_or_frozen_source_stops_the_import():
     add_long_list()
     with proxy(lambda request: b"PTTL" not in request) as port:
-        check("connection is lost" in result_of(start_import(port), status=1)["error"], "the cause is missing")
-    check(content(target) == {}, "a part of a key remains")
+        assert "connection is lost" in result_of(start_import(port), status=1)["error"], "the cause is missing"
+    assert content(target) == {}, "a part of a key remains"
     server.process.send_signal(signal.SIGSTOP)
-    check("no reply within 1 s" in imported("--timeout=1", status=1)["error"], "the cause is missing")
+    assert "no reply within 1 s" in imported("--timeout=1", status=1)["error"], "the cause is missing"
     server.process.send_signal(signal.SIGCONT)
 
 
@@ -261,8 +260,8 @@ def a_full_store_stops_the_import_and_a_full_source_does_not():
     source("SET", "small", 1)
     source("CONFIG", "SET", "maxmemory", "1mb")
     target("CONFIG", "SET", "maxmemory", "2mb")
-    check("CONFIG SET maxmemory" in imported(status=1)["error"], "the advice is missing")
-    check(set(content(target)) <= {(0, b"small")}, "a part of a key remains")
+    assert "CONFIG SET maxmemory" in imported(status=1)["error"], "the advice is missing"
+    assert set(content(target)) <= {(0, b"small")}, "a part of a key remains"
     target("CONFIG", "SET", "maxmemory", "1gb")
     imported(not_copied=0)
     source("CONFIG", "SET", "maxmemory", 0)
@@ -276,7 +275,7 @@ def one_node_of_a_redis_cluster_is_copied_with_a_warning():
         wait_until(lambda: b"cluster_state:ok" in client("CLUSTER", "INFO"), "the node serves its slot", 60)
         client.pipeline([("SET", "a", 1), ("XADD", "{a}stream", "*", "f", "v")])
         ended = run(CTL, "--config-file=" + cluster.config, "import", "redis://127.0.0.1:%d" % node.port)
-        check(ended.returncode == 0 and "2 keys copied" in ended.stdout and "other primaries" in ended.stderr, repr(ended))
+        assert ended.returncode == 0 and "2 keys copied" in ended.stdout and "other primaries" in ended.stderr, repr(ended)
 
 
 def passwords_come_from_the_url_or_the_environment_and_are_never_printed():
@@ -292,7 +291,7 @@ def passwords_come_from_the_url_or_the_environment_and_are_never_printed():
                                         ("http://:w:rd" + at, "", 2, "expected a URL")]:
         ended = run(*command, url, SYNOD_SOURCE_PASSWORD=password)
         output = ended.stdout + ended.stderr
-        check(ended.returncode == status and text in output and "w:rd" not in output, "%s: %s" % (url, output))
+        assert ended.returncode == status and text in output and "w:rd" not in output, "%s: %s" % (url, output)
 
 
 def both_sides_can_have_tls_and_users_with_the_documented_rights():
@@ -308,10 +307,10 @@ def both_sides_can_have_tls_and_users_with_the_documented_rights():
         source("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")
         secure.wait_for_service()
         run_example(TLS_EXAMPLE, secure.dir, port)
-        check(secure.connect()("LRANGE", "long", 0, -1) == source("LRANGE", "long", 0, -1), "the list differs")
+        assert secure.connect()("LRANGE", "long", 0, -1) == source("LRANGE", "long", 0, -1), "the list differs"
         for url, authority in ("rediss://127.0.0.1:%d", "server.crt"), ("rediss://localhost:%d", "redis.crt"):
             ended = run(CTL, "--config-file=" + secure.config, "import", url % port, "--source-tls-authorities=" + secure.path(authority))
-            check(ended.returncode == 1 and "TLS has failed" in ended.stderr, "a wrong certificate is accepted: " + ended.stderr)
+            assert ended.returncode == 1 and "TLS has failed" in ended.stderr, "a wrong certificate is accepted: " + ended.stderr
 
 
 if not REDIS_SERVER:

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests `synod-ctl status`, `explain` and the progress output of `verify`."""
 
 import contextlib
@@ -10,7 +9,9 @@ import socket
 import subprocess
 import time
 
-from cluster import BIN, Cluster, check, wait_until
+import pytest
+
+from cluster import BIN, Cluster, wait_until
 
 EXTRA = '\n[replica]\nsnapshot-after = "256KiB"\n[acceptor]\nsegment-size = "64KiB"\n'
 
@@ -23,7 +24,7 @@ def ctl(cluster, *args):
 
 def explain(cluster, slot):
     status, text = ctl(cluster, "--json", "explain", str(slot))
-    check(status == 0, "explain exited with %d" % status)
+    assert status == 0, "explain exited with %d" % status
     return json.loads(text)
 
 
@@ -37,22 +38,22 @@ def slot_of(cluster, command):
     for slot in range(last, max(0, last - 20), -1):
         if command in (explain(cluster, slot)["chosen"] or {}).get("commands", ""):
             return slot
-    check(False, "%s is in none of the last slots" % command)
+    pytest.fail("%s is in none of the last slots" % command)
 
 
 def tables(cluster):
     leader = cluster.leader()
     status, text = ctl(cluster, "status")
-    check(status == 0, "status exited with %d" % status)
-    check("Node %s leads: state active" % leader in text, text)
+    assert status == 0, "status exited with %d" % status
+    assert "Node %s leads: state active" % leader in text, text
     for title in ("node ", "leader ", "replica ", "acceptor ", "gateway "):
-        check(len(re.findall("^" + title, text, re.M)) == 1, "expected one table per role:\n" + text)
-    check(len(re.findall("^[abc] ", text, re.M)) == 15, "expected one row per node in each of five tables:\n" + text)
-    check("PROBLEM" not in text, text)
+        assert len(re.findall("^" + title, text, re.M)) == 1, "expected one table per role:\n" + text
+    assert len(re.findall("^[abc] ", text, re.M)) == 15, "expected one row per node in each of five tables:\n" + text
+    assert "PROBLEM" not in text, text
     wait_until(lambda: "synod_majority:yes\r\nsynod_leader:%s\r\nsynod_slots_behind:0\r\n" % leader
                in cluster.client("c")("INFO", "replication").decode(), "INFO names the leader")
     statuses = cluster.status()
-    check(all(x["resident bytes"] > 1 << 20 and x["uptime ms"] > 0 for x in statuses.values()), "memory and uptime: %s" % statuses)
+    assert all(x["resident bytes"] > 1 << 20 and x["uptime ms"] > 0 for x in statuses.values()), "memory and uptime: %s" % statuses
     return text
 
 
@@ -68,16 +69,16 @@ def explain_recent_slot(cluster):
     wait_until(lambda: "performed at ms" in role(explain(cluster, slot), leader, "replica"), "the slot is performed")
     report = explain(cluster, slot)
     chosen = report["chosen"]
-    check(chosen["proposer"] == leader, "the proposer must be the leader's local replica: %s" % chosen)
+    assert chosen["proposer"] == leader, "the proposer must be the leader's local replica: %s" % chosen
     accepted = [x for x in report["nodes"] if x["roles"]["acceptor"].get("ballot") == chosen["ballot"]]
-    check(len(accepted) >= 2, "a majority must have accepted the value: %s" % report)
+    assert len(accepted) >= 2, "a majority must have accepted the value: %s" % report
     own = role(report, leader, "leader")
     when = [before - 2, own["proposed at ms"], own["decided at ms"], role(report, leader, "replica")["performed at ms"] + 1, after + 1000]
-    check(when == sorted(when), "the times are out of order: %s" % when)
+    assert when == sorted(when), "the times are out of order: %s" % when
     text = ctl(cluster, "explain", str(slot))[1]
     for part in ("Slot %d: chosen under ballot %s, proposed by node %s" % (slot, chosen["ballot"], leader), "SETRANGE",
                  "starts a commander", "vote is durable", "performs the commands"):
-        check(part in text, "%r is not in\n%s" % (part, text))
+        assert part in text, "%r is not in\n%s" % (part, text)
     return slot, text
 
 
@@ -91,28 +92,28 @@ def explain_old_slot(cluster, slot):
         cluster.wait_for_service()
         report = explain(cluster, slot)
         acceptors = [role(report, name, "acceptor") for name in "abc"]
-        check(any("SETRANGE" in x.get("commands", "") for x in acceptors), "no acceptor's log has the command: %s" % report)
+        assert any("SETRANGE" in x.get("commands", "") for x in acceptors), "no acceptor's log has the command: %s" % report
         if report["chosen"]["ballot"] == before:
             break
         before = report["chosen"]["ballot"]  # The slot was proposed again for a replica that reached too few acceptors.
-    check(all("accepted at ms" not in x for x in acceptors), "times must be unknown after a restart: %s" % report)
-    check("in its log; it keeps times only" in ctl(cluster, "explain", str(slot))[1], "explain must mention the missing times")
+    assert all("accepted at ms" not in x for x in acceptors), "times must be unknown after a restart: %s" % report
+    assert "in its log; it keeps times only" in ctl(cluster, "explain", str(slot))[1], "explain must mention the missing times"
     c = cluster.client("a")
     deadline = time.monotonic() + 60
     while any(role(explain(cluster, slot), name, "acceptor")["state"] != "truncated" for name in "abc"):
-        check(time.monotonic() < deadline, "the slot is not truncated: %s" % explain(cluster, slot))
+        assert time.monotonic() < deadline, "the slot is not truncated: %s" % explain(cluster, slot)
         c.pipeline([["SET", "key:%d" % k, "x" * 1000] for k in range(500)])
-    check("has truncated the slot" in ctl(cluster, "explain", str(slot))[1], "explain must mention the truncation")
+    assert "has truncated the slot" in ctl(cluster, "explain", str(slot))[1], "explain must mention the truncation"
     status, text = ctl(cluster, "explain", "1000000000")
-    check(status == 0 and "no queried node has a record" in text and "has not performed the slot" in text, text)
+    assert status == 0 and "no queried node has a record" in text and "has not performed the slot" in text, text
 
 
 def a_node_is_down(cluster):
     cluster.terminate("c")
     status, text = ctl(cluster, "status")
-    check(status == 1 and "PROBLEM: node c at" in text, text)
+    assert status == 1 and "PROBLEM: node c at" in text, text
     status, text = ctl(cluster, "explain", "1")
-    check(status == 1 and "Node c at" in text, text)
+    assert status == 1 and "Node c at" in text, text
 
 
 def nodes_are_asked_in_parallel(cluster):
@@ -126,7 +127,7 @@ def nodes_are_asked_in_parallel(cluster):
             for accepted in [listener.accept()[0] for listener in (b, c)]:
                 with accepted, contextlib.suppress(BlockingIOError):
                     while True:
-                        check(accepted.recv(65536, socket.MSG_DONTWAIT), "status has given up on one node before it asked the other")
+                        assert accepted.recv(65536, socket.MSG_DONTWAIT), "status has given up on one node before it asked the other"
             status.kill()
 
 
@@ -138,11 +139,11 @@ def verify_on_a_terminal(directory):
     os.close(theirs)
     shown = os.read(ours, 65536).decode()
     os.close(ours)
-    check(done.returncode == 0, done.stdout)
-    check("reading acceptor: the log" in shown and "reading replica: " in shown, "on the terminal: %r" % shown)
-    check("reading" not in done.stdout, done.stdout)
+    assert done.returncode == 0, done.stdout
+    assert "reading acceptor: the log" in shown and "reading replica: " in shown, "on the terminal: %r" % shown
+    assert "reading" not in done.stdout, done.stdout
     done = subprocess.run(args, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=60)
-    check(done.stderr == "", "without a terminal: %r" % done.stderr)
+    assert done.stderr == "", "without a terminal: %r" % done.stderr
 
 
 def main():

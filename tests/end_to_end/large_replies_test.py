@@ -1,10 +1,9 @@
-#!/usr/bin/python3
 """Large replies and many unread replies use bounded memory. A client that reads its replies is never disconnected."""
 
 import signal
 import socket
 
-from cluster import Client, Cluster, ReplyError, check
+from cluster import Client, Cluster, ReplyError
 
 MIB = 1 << 20
 
@@ -30,19 +29,19 @@ def error_of(client, *command):
 def one_reply(cluster):
     c = cluster.client("a", timeout=60)
     before = peak_bytes(cluster, "a", since_now=True)
-    check(sum(len(x) for x in c("MGET", *["big"] * 8)) == 56 * MIB, "a reply of 56 MiB")
+    assert sum(len(x) for x in c("MGET", *["big"] * 8)) == 56 * MIB, "a reply of 56 MiB"
     for keys in (60, 5000, 200000):
-        check("larger than the limit" in error_of(c, "MGET", *["big"] * keys), "MGET of %d large values" % keys)
+        assert "larger than the limit" in error_of(c, "MGET", *["big"] * keys), "MGET of %d large values" % keys
     c("MULTI")
     for _ in range(60):
         c("GET", "big")
-    check("performed" in error_of(c, "EXEC"), "EXEC of 60 large values")
-    check(c("GET", "other") == b"1", "the connection must stay usable")
+    assert "performed" in error_of(c, "EXEC"), "EXEC of 60 large values"
+    assert c("GET", "other") == b"1", "the connection must stay usable"
     c.close()
     grown = peak_bytes(cluster, "a") - before
-    check(grown < 600 * MIB, "large replies cost %d MiB" % (grown // MIB))
+    assert grown < 600 * MIB, "large replies cost %d MiB" % (grown // MIB)
     for node in ("b", "c"):
-        check(cluster.resident_bytes(node) < 200 * MIB, "node %s uses memory for another node's replies" % node)
+        assert cluster.resident_bytes(node) < 200 * MIB, "node %s uses memory for another node's replies" % node
 
 
 def many_replies(cluster):
@@ -50,17 +49,17 @@ def many_replies(cluster):
     reader = cluster.client("a", timeout=60)
     reader.send(*[("GET", "big")] * 40)
     for i in range(40):
-        check(len(reader.read()) == 7 * MIB, "reply %d of 40" % i)
+        assert len(reader.read()) == 7 * MIB, "reply %d of 40" % i
     idle = cluster.client("a", timeout=60)
     idle.send(*[("GET", "big")] * 64, ("INCR", "behind"), ("PING",))
     other = cluster.client("a", timeout=60)
     for _ in range(100):
-        check(other("GET", "other") == b"1", "others are served")
+        assert other("GET", "other") == b"1", "others are served"
     for i in range(64):
-        check(len(idle.read()) == 7 * MIB, "reply %d of 64" % i)
-    check(idle.read() == 1 and idle.read() == "PONG", "the commands after the large replies")
+        assert len(idle.read()) == 7 * MIB, "reply %d of 64" % i
+    assert idle.read() == 1 and idle.read() == "PONG", "the commands after the large replies"
     grown = peak_bytes(cluster, "a") - before
-    check(grown < 600 * MIB, "pipelined large replies cost %d MiB" % (grown // MIB))
+    assert grown < 600 * MIB, "pipelined large replies cost %d MiB" % (grown // MIB)
 
 
 def clients_take_turns(cluster):
@@ -74,7 +73,7 @@ def clients_take_turns(cluster):
         each.send(*[("GETRANGE", "big", 1, size) for size in own])
     cluster.signal("a", signal.SIGCONT)
     received = [[len(each.read()) for _ in own] for each, own in zip(clients, sizes)]
-    check(received == sizes, "replies are mixed up: %s" % received)
+    assert received == sizes, "replies are mixed up: %s" % received
 
 
 def large_replies_during_watch(cluster):
@@ -87,9 +86,9 @@ def large_replies_during_watch(cluster):
         other.send(("WATCH", "other"))
     for each in watching:
         reply = each.read()
-        check(reply == "OK", "WATCH: %r" % reply)
+        assert reply == "OK", "WATCH: %r" % reply
     grown = peak_bytes(cluster, "a") - before
-    check(grown < 1000 * MIB, "large replies during WATCH cost %d MiB" % (grown // MIB))
+    assert grown < 1000 * MIB, "large replies during WATCH cost %d MiB" % (grown // MIB)
     for each in idle + watching:
         each.close()
 
@@ -103,7 +102,7 @@ def all_sent_before_any_is_read(cluster):
     missing = count * len(b"$100\r\n" + b"x" * 100 + b"\r\n")
     while missing > 0:
         got = s.recv(MIB)
-        check(got, "the connection was closed; %d bytes of replies are missing" % missing)
+        assert got, "the connection was closed; %d bytes of replies are missing" % missing
         missing -= len(got)
     s.close()
 

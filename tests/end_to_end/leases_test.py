@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """With a lease, the active leader's node answers reads locally, but never returns stale data.
 
 Under load, the leader is suspended until another leader has written, then killed, then moved. Every read at any node must see all
@@ -9,7 +8,9 @@ import signal
 import subprocess
 import time
 
-from cluster import BIN, Cluster, Load, ReplyError, check
+import pytest
+
+from cluster import BIN, Cluster, Load, ReplyError
 
 LEASE = 1.0
 EXTRA = '\n[leader]\nlease = "%s"\n'
@@ -22,8 +23,7 @@ class Register:
         self.key, self.acknowledged, self.tried = key, 0, 0
 
     def check_read(self, floor, value, where):
-        check(floor <= int(value or 0) <= self.tried,
-              "%s is %s at %s, and %d was acknowledged before" % (self.key, value, where, floor))
+        assert floor <= int(value or 0) <= self.tried, "%s is %s at %s, and %d was acknowledged before" % (self.key, value, where, floor)
 
 
 def connected(cluster, node, load, use):
@@ -67,7 +67,7 @@ def wait_for_lease(cluster, among, limit=20):
             if name in among and x.get("roles", {}).get("leader", {}).get("lease") == "held":
                 return name
         time.sleep(0.02)
-    check(False, "no leader of %s holds the lease within %s s" % (among, limit))
+    pytest.fail("no leader of %s holds the lease within %s s" % (among, limit))
 
 
 def leased_rounds(cluster, node):
@@ -83,7 +83,7 @@ def wait_for_leased_reads(cluster, limit=30):
         us_per_read(cluster, leader)
         if leased_rounds(cluster, leader) >= before + 1000:
             return leader
-    check(False, "reads at the leader's node are not answered by its lease")
+    pytest.fail("reads at the leader's node are not answered by its lease")
 
 
 def us_per_read(cluster, node, reads=2000):
@@ -138,8 +138,8 @@ def changed_lease_is_refused(cluster, name):
             f.write(text.replace(EXTRA % "1s", EXTRA % lease))
         done = subprocess.run([cluster.program, "--config-file=" + changed, "--node=" + name, "--data-dir=" + cluster.data(name)],
                               capture_output=True, text=True, timeout=20)
-        check(done.returncode == 2 and "lease 1000 ms" in done.stderr,
-              "with another lease %s started: %d, %s" % (name, done.returncode, done.stderr))
+        assert done.returncode == 2 and "lease 1000 ms" in done.stderr, \
+            "with another lease %s started: %d, %s" % (name, done.returncode, done.stderr)
     cluster.start(name)
 
 
@@ -160,7 +160,7 @@ def main():
         for turn in range(4):
             time.sleep(0.5)
             suspend_leader(cluster, mine, turn)
-            check(not load.problems, "a client failed: %s" % load.problems)
+            assert not load.problems, "a client failed: %s" % load.problems
         for short in (0.2, 0.9, 1.1):
             leader = wait_for_lease(cluster, "abc")
             cluster.signal(leader, signal.SIGSTOP)
@@ -178,10 +178,10 @@ def main():
         begin = time.monotonic()
         subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "move-leader", to], check=True,
                        stdout=subprocess.DEVNULL, timeout=60)
-        check(wait_for_lease(cluster, to) == to, "%s does not lead" % to)
+        assert wait_for_lease(cluster, to) == to, "%s does not lead" % to
         print("moved from %s to %s, which holds the lease after %.2f s" % (leader, to, time.monotonic() - begin), flush=True)
         load.stop()
-        check(min(counts.get(n, 0) for n in "abc") > 100, "there were too few reads: %s" % counts)
+        assert min(counts.get(n, 0) for n in "abc") > 100, "there were too few reads: %s" % counts
         print("%d reads, %d writes under load" % (sum(counts.values()), sum(r.acknowledged for r in registers)))
         cluster.kill(*"abc")
         cluster.start(*"abc")
@@ -193,7 +193,7 @@ def main():
         changed_lease_is_refused(cluster, "c")
         cluster.wait_for_service(limit=20)
         for name in "abc":
-            check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
+            assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
 
 
 main()

@@ -1,11 +1,10 @@
-#!/usr/bin/python3
 """Links between three hosts: they are encrypted, and a user's role cannot crowd out Paxos. Needs root, like hosts.py."""
 
 import json
 import os
 import socket
 
-from cluster import BIN, EVERY_ROLE, Load, check, wait_until
+from cluster import BIN, EVERY_ROLE, Load, wait_until
 from hosts import HOSTS, TAG, Hosts
 
 
@@ -24,7 +23,7 @@ def recorded_traffic(hosts):
         wait_until(lambda: hosts.command("a", "SET", "private-key", "private-value" * 100)[0] == "OK"
                    and sum(len(each) > 1300 for each in packets) >= 10, "recorded writes", 60)
         load.stop()
-    check(not any(b"private-" in each for each in packets), "a key or value is sent in plain text")
+    assert not any(b"private-" in each for each in packets), "a key or value is sent in plain text"
 
 
 def flood(hosts):
@@ -43,11 +42,11 @@ def flood(hosts):
 
     def serves_until_all_is_sent():
         reply = hosts.command(follower, "SET", "during", "the flood")[0]
-        check(reply == "OK", "a write during the flood: " + reply)
+        assert reply == "OK", "a write during the flood: " + reply
         return flooder(leader).get("sent") == 1 << 30
     wait_until(serves_until_all_is_sent, "sent 1 GiB", 120)
-    check(events() == before, "elections and closed links: %s before the flood, %s after it" % (before, events()))
-    check(hosts.logged("16 MiB of unsent messages") > 0, "dropped messages are not logged")
+    assert events() == before, "elections and closed links: %s before the flood, %s after it" % (before, events())
+    assert hosts.logged("16 MiB of unsent messages") > 0, "dropped messages are not logged"
     hosts.speed_up()
     wait_until(lambda: flooder(follower).get("received", 0) >= 16 << 20, "received what was queued", 60)
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """HAProxy with the example file in front of three hosts. Needs root, like hosts.py.
 
 A rolling restart causes no error reply, and every command that takes effect is answered. Clients continue when a node is killed,
@@ -12,7 +11,7 @@ import statistics
 import sys
 import time
 
-from cluster import Client, Load, ReplyError, check, ctl, make_certificate, wait_until, write_private
+from cluster import Client, Load, ReplyError, ctl, make_certificate, wait_until, write_private
 from hosts import HOSTS, TAG, Hosts, enter_own_network, ip
 from monitoring import example, get, program, server
 from secure_cluster import PASSWORD
@@ -86,14 +85,14 @@ def rolling_restart(hosts):
     for name in HOSTS:
         ctl("--config-file=" + hosts.config, "ok-to-stop", "--wait", name)
         hosts.processes[name].terminate()
-        check(hosts.processes[name].wait(PATIENCE) == 0, "node %s does not stop cleanly" % name)
+        assert hosts.processes[name].wait(PATIENCE) == 0, "node %s does not stop cleanly" % name
         hosts.start(name)
         clients.wait_for_all()
     clients.load.stop()
-    check(not clients.errors, "error replies during a rolling restart: %s" % clients.errors[:3])
+    assert not clients.errors, "error replies during a rolling restart: %s" % clients.errors[:3]
     wait_until(lambda: is_ready("c"), "node c is ready", PATIENCE)
     performed = [int(Client(PORT).retry("GET", clients.prefix + str(index))) for index in range(len(clients.answered))]
-    check(performed == clients.answered, "performed commands %s, answered ones %s" % (performed, clients.answered))
+    assert performed == clients.answered, "performed commands %s, answered ones %s" % (performed, clients.answered)
     print("rolling restart: %d commands, no error, longest pause %.2f s" % (sum(performed), clients.longest_pause))
 
 
@@ -137,9 +136,9 @@ def metrics_need_a_login(hosts):
         return get(HTTP_PORT, path, HOSTS["a"], headers=headers, tls=tls)[0]
 
     plain_file = open(hosts.config).read()
-    check(status("/metrics") == 403, "another host reads the metrics")
+    assert status("/metrics") == 403, "another host reads the metrics"
     restart("metrics-open = true\n")
-    check(status("/metrics") == 200, "metrics-open has no effect")
+    assert status("/metrics") == 200, "metrics-open has no effect"
     write_private(hosts.dir + "/users", "scraper monitor {0}\napp read,write,admin {0}\n".format(PASSWORD["hash"]))
     tls = ssl.create_default_context(cadata=make_certificate(hosts.dir + "/server"))
     tls.check_hostname = False
@@ -147,7 +146,7 @@ def metrics_need_a_login(hosts):
             '[resp-tls]\ncertificate = "server.crt"\nkey = "server.key"\nclient-authorities = "server.crt"\n')
     found = [status("/livez"), status("/livez", tls=tls), status("/metrics", tls=tls), status("/metrics", "scraper", "wrong", tls),
              status("/metrics", "app", tls=tls), status("/metrics", "scraper", tls=tls)]
-    check(found == [0, 200, 401, 401, 403, 200], "statuses with TLS and users: %s" % found)
+    assert found == [0, 200, 401, 401, 403, 200], "statuses with TLS and users: %s" % found
 
 
 enter_own_network()

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Clients with TLS and passwords; users that change while the node runs; limits for clients without a login."""
 
 import hashlib
@@ -10,33 +9,33 @@ import time
 
 import redis
 
-from cluster import BIN, check, wait_until, write_private
+from cluster import BIN, wait_until, write_private
 from secure_cluster import PASSWORD, RIGHTS, SecureCluster, failure_of, is_disconnected, reply_to, run
 
 
 def passwords(_):
-    check(hashlib.sha256(PASSWORD["password"].encode()).hexdigest() == PASSWORD["hash"], "the hash is not SHA-256")
+    assert hashlib.sha256(PASSWORD["password"].encode()).hexdigest() == PASSWORD["hash"], "the hash is not SHA-256"
     own = lambda text: run(os.path.join(BIN, "synod-ctl"), "hash-password", "--stdin", text=text)
-    check(own(PASSWORD["password"] + "\n").stdout == "hash %s\n" % PASSWORD["hash"], "hash-password --stdin")
-    check(own("short\n").returncode == 2, "a short password is accepted")
+    assert own(PASSWORD["password"] + "\n").stdout == "hash %s\n" % PASSWORD["hash"], "hash-password --stdin"
+    assert own("short\n").returncode == 2, "a short password is accepted"
 
 
 def real_clients(cluster):
     cli = ["redis-cli", "--tls", "--cacert", cluster.path("server.crt"), "-p", str(cluster.port)]
-    check(run(*cli, "-3", "set", "k", "v", REDISCLI_AUTH=PASSWORD["password"]).stdout == "OK\n", "redis-cli --tls")
-    check("WRONGPASS" in run(*cli, "get", "k", REDISCLI_AUTH="wrong").stderr, "redis-cli with a wrong password")
+    assert run(*cli, "-3", "set", "k", "v", REDISCLI_AUTH=PASSWORD["password"]).stdout == "OK\n", "redis-cli --tls"
+    assert "WRONGPASS" in run(*cli, "get", "k", REDISCLI_AUTH="wrong").stderr, "redis-cli with a wrong password"
     python = lambda password: redis.from_url("rediss://reader:%s@127.0.0.1:%d" % (password, cluster.port),
                                              ssl_ca_certs=cluster.path("server.crt"))
-    check(python(PASSWORD["password"]).get("k") == b"v", "redis-py")
-    check("invalid username-password" in failure_of(python("wrong").ping), "redis-py with a wrong password")
+    assert python(PASSWORD["password"]).get("k") == b"v", "redis-py"
+    assert "invalid username-password" in failure_of(python("wrong").ping), "redis-py with a wrong password"
     bench = [os.path.join(BIN, "synod-bench"), "--target=127.0.0.1:%d" % cluster.port, "--tls", "--requests=200", "--warm-up=0",
              "--clients=4", "--pipeline=4", "--reads=50", "--keys=5", "--value-bytes=1-300000"]
-    check("TLS has failed" in run(*bench).stderr, "synod-bench trusts an unknown certificate")
+    assert "TLS has failed" in run(*bench).stderr, "synod-bench trusts an unknown certificate"
     bench.append("--tls-authorities=" + cluster.path("server.crt"))
-    check("WRONGPASS" in run(*bench, SYNOD_PASSWORD="wrong").stderr, "synod-bench with a wrong password")
+    assert "WRONGPASS" in run(*bench, SYNOD_PASSWORD="wrong").stderr, "synod-bench with a wrong password"
     write_private(cluster.path("password"), PASSWORD["password"] + "\n")
     done = run(*bench, "--password-file=" + cluster.path("password"))
-    check(done.returncode == 0 and "errors" not in done.stdout, "synod-bench: %s" % (done,))
+    assert done.returncode == 0 and "errors" not in done.stdout, "synod-bench: %s" % (done,)
 
 
 def rights(cluster):
@@ -46,15 +45,15 @@ def rights(cluster):
              ("CONFIG", "GET", "*"): "admin", ("CONFIG", "SET", "maxmemory", "4gb"): "admin", ("SLOWLOG", "GET"): "admin"}
     for user, has in RIGHTS.items():
         client = cluster.connect(user)
-        check(client("ACL", "WHOAMI") == user.encode(), "ACL WHOAMI")
+        assert client("ACL", "WHOAMI") == user.encode(), "ACL WHOAMI"
         for command, needed in needs.items():
-            check(reply_to(client, *command).startswith("NOPERM") == (needed not in has), "%s as %s" % (command, user))
+            assert reply_to(client, *command).startswith("NOPERM") == (needed not in has), "%s as %s" % (command, user)
     client = cluster.connect(None)
     for command, expected in [(("HELLO", 3), "NOAUTH HELLO must"), (("AUTH", PASSWORD["hash"]), "WRONGPASS"), (("PING",), "NOAUTH"),
                               (("HELLO", 3, "AUTH", "reader", PASSWORD["password"]), "{"), (("AUTH", "wrong"), "WRONGPASS"),
                               (("PING",), "PONG"), (("RESET",), "RESET"), (("PING",), "NOAUTH"),
                               (("MGET", *range(10)), "ERR Protocol error: unauthenticated multibulk length")]:
-        check(reply_to(client, *command).startswith(expected), "%s: expected %s" % (command, expected))
+        assert reply_to(client, *command).startswith(expected), "%s: expected %s" % (command, expected)
 
 
 def large_values_and_hostile_bytes(cluster):
@@ -63,15 +62,15 @@ def large_values_and_hostile_bytes(cluster):
         with socket.create_connection(("127.0.0.1", cluster.port)) as stranger:
             stranger.sendall(data)
     wait_until(lambda: cluster.logged("a", "is refused: TLS has failed"), "logged")
-    check(client.pipeline([("SET", "large", value)] + [("GET", "large")] * 8) == ["OK"] + [value] * 8, "large values")
+    assert client.pipeline([("SET", "large", value)] + [("GET", "large")] * 8) == ["OK"] + [value] * 8, "large values"
 
 
 def crowded_port(cluster):
     client = cluster.connect()
     strangers = [socket.create_connection(("127.0.0.1", cluster.port)) for _ in range(40)] + [cluster.connect(None) for _ in range(40)]
-    check(cluster.connect()("PING") == client("PING") == "PONG", "strangers lock out a user")
+    assert cluster.connect()("PING") == client("PING") == "PONG", "strangers lock out a user"
     users = [reply_to(each, "AUTH", PASSWORD["password"]) for each in strangers[40:]]
-    check(users.count("OK") < 30 and users[-1] == "ERR max number of clients reached", "logins exceed max-clients: %s" % users)
+    assert users.count("OK") < 30 and users[-1] == "ERR max number of clients reached", "logins exceed max-clients: %s" % users
     for each in strangers:
         each.close()
     wait_until(lambda: b"connected_clients:1\r" in client("INFO", "clients"), "closed connections are released")
@@ -82,9 +81,9 @@ def wrong_passwords(cluster):
     count = lambda: int(client("INFO", "stats").decode().split("acl_access_denied_auth:")[1].split()[0])
     before, guesser = count(), cluster.connect(None)
     guesser.send(*[("AUTH", "operator", "guess")] * 100)
-    check(all("WRONGPASS" in str(guesser.read()) for _ in range(5)) and is_disconnected(guesser), "the sixth guess is answered")
-    check(count() == before + 5, "INFO does not count the failures")
-    check(b"acl_access_denied_cmd:0" not in client("INFO", "stats"), "INFO does not count denied commands")
+    assert all("WRONGPASS" in str(guesser.read()) for _ in range(5)) and is_disconnected(guesser), "the sixth guess is answered"
+    assert count() == before + 5, "INFO does not count the failures"
+    assert b"acl_access_denied_cmd:0" not in client("INFO", "stats"), "INFO does not count denied commands"
     is_counted = lambda: any("wrong password; user=operator" in line and "suppressed: count=3" in line for line in open(cluster.log("a")))
     wait_until(is_counted, "the suppressed failures are logged")
 
@@ -92,16 +91,16 @@ def wrong_passwords(cluster):
 def reads_in_the_log(cluster):
     """Ten ticks in a second allow 1.25 MiB, so this takes more than two seconds even on a fast machine."""
     reader, started = cluster.connect("reader"), time.monotonic()
-    check(reader.pipeline([("TTL", "k" * 100_000)] * 30) == [-2] * 30, "large reads fail")
-    check(time.monotonic() - started > 2, "a user without the right to write fills the log at full speed")
+    assert reader.pipeline([("TTL", "k" * 100_000)] * 30) == [-2] * 30, "large reads fail"
+    assert time.monotonic() - started > 2, "a user without the right to write fills the log at full speed"
 
 
 def changed_users(cluster):
     reader, writer = cluster.connect("reader"), cluster.connect("writer")
     cluster.set_users({"default": "read,write", "reader": "read,write", "new": "read"})
     wait_until(lambda: reply_to(reader, "SET", "k", "v") == "OK", "gave an open connection its new right")
-    check(is_disconnected(writer), "the connection of a deleted user stays open")
-    check(cluster.connect("new")("GET", "k") == b"v", "a new user")
+    assert is_disconnected(writer), "the connection of a deleted user stays open"
+    assert cluster.connect("new")("GET", "k") == b"v", "a new user"
     os.chmod(cluster.path("users"), 0o666)
     wait_until(lambda: cluster.logged("a", "everybody on this host can change it"), "refused a file that all can write")
     os.chmod(cluster.path("users"), 0o644)
@@ -122,7 +121,7 @@ def honest_storm():
     cluster.program = cluster.path("limited")
     os.chmod(cluster.program, 0o700)
     with cluster:
-        check(log_in(cluster, ssl.create_default_context(cadata=cluster.certificate)) == {b"+OK\r\n"}, "honest clients fail")
+        assert log_in(cluster, ssl.create_default_context(cadata=cluster.certificate)) == {b"+OK\r\n"}, "honest clients fail"
 
 
 def memory_of_strangers():
@@ -133,13 +132,13 @@ def memory_of_strangers():
             strangers.append(socket.create_connection(("127.0.0.1", cluster.port), 60))
             strangers[-1].sendall(b"a " * 8000 + b"\nx" if i % 3 == 0 else b"*3\r\n" + (b"$15000\r\n" + bytes(15000) + b"\r\n") * 2)
         wait_until(lambda: cluster.logged("a", "the oldest of too many clients without a login"), "strangers are evicted", 60)
-        check(cluster.connect()("PING") == "PONG", "strangers lock out a user")
+        assert cluster.connect()("PING") == "PONG", "strangers lock out a user"
         grown = cluster.resident_bytes("a") - before
-        check(grown < 64 << 20, "strangers hold %d MiB" % (grown >> 20))
+        assert grown < 64 << 20, "strangers hold %d MiB" % (grown >> 20)
         endless = cluster.connect(None)
         endless.sock.sendall(b"\r\n" * 20000)
         endless.sock.settimeout(20)  # The time to log in is longer.
-        check(is_disconnected(endless), "a stranger may send without end")
+        assert is_disconnected(endless), "a stranger may send without end"
 
 
 with SecureCluster("[gateway]\nmax-clients = 30\n") as running:

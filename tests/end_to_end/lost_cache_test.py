@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Acknowledged writes survive a power failure that loses the disk's write cache.
 
 The disk is a loop device whose image lies in another loop-mounted file system. Flushed data reaches the outer image. All other
@@ -9,7 +8,7 @@ import shutil
 import signal
 import sys
 
-from cluster import Cluster, check
+from cluster import Cluster
 from disks import Disk, enter_mount_namespace
 
 KEYS = 200
@@ -51,7 +50,7 @@ def main():
             with open(not_synced, "wb") as f:
                 f.write(b"x" * 8192)
             for i in range(KEYS):
-                check(client("SET", "key:%d" % i, i) == "OK", "a write failed")
+                assert client("SET", "key:%d" % i, i) == "OK", "a write failed"
             cluster.signal("a", signal.SIGSTOP)
             shutil.copyfile(outer, after)  # Simulates the power failure.
             cluster.kill("a")
@@ -62,12 +61,12 @@ def main():
             mounted.append(mount_point)
             mount(os.path.join(mount_point, "device"), cluster.data("a"))
             mounted.append(cluster.data("a"))
-            check(not os.path.exists(not_synced) or os.path.getsize(not_synced) == 0, "unsynced data survived, so the test proves nothing")
+            assert not os.path.exists(not_synced) or os.path.getsize(not_synced) == 0, "unsynced data survived, so the test proves nothing"
             cluster.start("a")
             cluster.wait_for_service()
             client = cluster.client("a")
             lost = [i for i in range(KEYS) if client("GET", "key:%d" % i) != b"%d" % i]
-            check(not lost, "%d acknowledged writes are lost" % len(lost))
+            assert not lost, "%d acknowledged writes are lost" % len(lost)
             client.close()
         finally:
             cluster.kill(*cluster.processes)

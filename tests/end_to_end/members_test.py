@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Adds, removes, replaces and moves members of a running cluster while clients keep writing."""
 
 import concurrent.futures
@@ -8,7 +7,7 @@ import signal
 import subprocess
 import time
 
-from cluster import EVERY_ROLE, Client, Cluster, Load, ReplyError, check, free_ports, wait_until
+from cluster import EVERY_ROLE, Client, Cluster, Load, ReplyError, free_ports, wait_until
 from members import EXTRA, change, ctl, file_for, join, refused, restart_joined, start_node, wait_for_exit
 
 LONGEST_PAUSE = 3.0
@@ -18,7 +17,7 @@ def change_when_connected(cluster, *args):
     """Retries a change, because a node that has just started refuses changes until it has connected to a majority."""
     def changed():
         status, out, err = ctl(cluster, *args)
-        check(status == 0 or "are reachable" in err, "%s: %s%s" % (" ".join(args), out, err))
+        assert status == 0 or "are reachable" in err, "%s: %s%s" % (" ".join(args), out, err)
         return status == 0
     wait_until(changed, "%s: a majority is reached" % " ".join(args))
 
@@ -62,8 +61,8 @@ class Writers:
         client = Client(self.cluster.resp[at], timeout=20)
         for me, count in self.acknowledged.items():
             have = int(client("GET", "counter:%d" % me))
-            check(count <= have <= count + self.unknown[me],
-                  "client %d: %d increments acknowledged, %d of unknown outcome, but the counter is %d" % (me, count, self.unknown[me], have))
+            assert count <= have <= count + self.unknown[me], \
+                "client %d: %d increments acknowledged, %d of unknown outcome, but the counter is %d" % (me, count, self.unknown[me], have)
         client.close()
         return max(self.pauses.values())
 
@@ -110,7 +109,7 @@ def replaced_one_after_another(cluster):
         writers.names = names
         wait_for_exit(cluster, old)
     pause = writers.stop("z")
-    check(pause < LONGEST_PAUSE, "a client waited %.1f s while nodes were replaced" % pause)
+    assert pause < LONGEST_PAUSE, "a client waited %.1f s while nodes were replaced" % pause
     # The new nodes must be able to restart without any original node.
     for each in "xyz":
         cluster.terminate(each)
@@ -145,11 +144,11 @@ def refusals(cluster):
     cluster.wait_for_service(["a", "b"])
     # A node that was removed while it was down learns of its removal, exits, and refuses later starts.
     line = start_node(cluster, "c", cluster.config)
-    check(line.startswith("ready"), "c does not start: %r" % line)
+    assert line.startswith("ready"), "c does not start: %r" % line
     wait_for_exit(cluster, "c")
     again = subprocess.run([cluster.program, "--config-file=" + cluster.config, "--node=c", "--data-dir=" + cluster.data("c")],
                            capture_output=True, text=True, timeout=20)
-    check(again.returncode == 2 and "was removed from the cluster and has left" in again.stderr, "c: %r" % again.stderr)
+    assert again.returncode == 2 and "was removed from the cluster and has left" in again.stderr, "c: %r" % again.stderr
     shutil.rmtree(cluster.data("c"))
 
     # Its name can be used again, after another node has joined.
@@ -161,7 +160,7 @@ def refusals(cluster):
     cluster.kill("a")
     cluster.wait_for_service("bcd")
     client = cluster.client("c")
-    check(client("GET", "k") == b"w", "a value is gone")
+    assert client("GET", "k") == b"w", "a value is gone"
     client.close()
 
 
@@ -178,12 +177,12 @@ def a_lost_disk(cluster):
         shutil.rmtree(cluster.data("c"))
         start_node(cluster, "c", cluster.config, "--join")
         wait_until(lambda: "replace-node c" in cluster.problems().get("not-reached", ""), "status names the next step")
-        check("configuration %d applies" % number in change(cluster, "replace-node", "c"), "there is another change")
+        assert "configuration %d applies" % number in change(cluster, "replace-node", "c"), "there is another change"
         cluster.terminate("c")
         cluster.start("c")
-        check(cluster.client("c").retry("GET", "k") == b"v", "the new node lacks the value")
+        assert cluster.client("c").retry("GET", "k") == b"v", "the new node lacks the value"
         wait_until(lambda: not cluster.problems(), "status reports no problem")
-    check("nothing was changed" in change(cluster, "replace-node", "c"), "the repeated command hides that it changes nothing")
+    assert "nothing was changed" in change(cluster, "replace-node", "c"), "the repeated command hides that it changes nothing"
     client.close()
 
 
@@ -212,9 +211,10 @@ def old_host_is_destroyed():
         cluster.kill("a", "b")
         shutil.rmtree(cluster.data("a"))
         restart_joined(cluster, "b")
-        check(cluster.client("b").retry("EXISTS", *range(100)) == 100, "keys are lost")
+        assert cluster.client("b").retry("EXISTS", *range(100)) == 100, "keys are lost"
         cluster.wait_for_service("b")
-        check("no longer needed" in change(cluster, "replace-node", "a", "b", config=file_for(cluster, "b", "")), "the repeated command fails")
+        assert "no longer needed" in change(cluster, "replace-node", "a", "b", config=file_for(cluster, "b", "")), \
+            "the repeated command fails"
 
 
 def two_restores():
@@ -222,13 +222,13 @@ def two_restores():
     with Cluster() as cluster:
         cluster.wait_for_service()
         cluster.kill("c")
-        check("node c at" in ctl(cluster, "status", config=file_for(cluster, "a", "b"))[1], "status omits a member")
+        assert "node c at" in ctl(cluster, "status", config=file_for(cluster, "a", "b"))[1], "status omits a member"
         cluster.kill("a", "b")
         for name in "ab":
             os.rename(cluster.data(name), cluster.data(name) + ".old")
             change(cluster, "--node=" + name, "restore", "--past-gaps", cluster.data(name) + ".old", cluster.data(name))
         cluster.start("a", "b")
-        check("different-clusters" in cluster.problems(), "status reports only %s" % cluster.problems())
+        assert "different-clusters" in cluster.problems(), "status reports only %s" % cluster.problems()
 
 
 def status_without_replicas():
@@ -239,7 +239,7 @@ def status_without_replicas():
         wait_until(lambda: cluster.status()["a"]["uptime ms"] > 5000, "status stops excusing missing connections")
         change(cluster, "remove-node", "c")
         wait_for_exit(cluster, "c")
-        check(not cluster.problems(), "after a clean removal: %s" % cluster.problems())
+        assert not cluster.problems(), "after a clean removal: %s" % cluster.problems()
     del layout["c"]
     with Cluster(layout, extra=EXTRA) as cluster:
         client = cluster.client("b")
@@ -248,7 +248,7 @@ def status_without_replicas():
         cluster.kill("a", "b")
         shutil.rmtree(cluster.data("b"))
         cluster.start("a", "b")
-        check("state-lost" in cluster.problems(), "status reports only %s" % cluster.problems())
+        assert "state-lost" in cluster.problems(), "status reports only %s" % cluster.problems()
 
 
 def moved(cluster):
@@ -257,7 +257,7 @@ def moved(cluster):
     cluster.leader()
     for each in "cab":
         change(cluster, "move-leader", each)
-        check(cluster.leader() == each, "node %s does not lead" % each)
+        assert cluster.leader() == each, "node %s does not lead" % each
     cluster.terminate("c")
     with open(cluster.config) as f:
         text = f.read()
@@ -267,7 +267,7 @@ def moved(cluster):
         f.write(text.replace("127.0.0.1:%d" % cluster.address["c"], "127.0.0.1:%d" % port))
     change(cluster, "set-address", "c", "127.0.0.1:%d" % port)
     line = start_node(cluster, "c", elsewhere)
-    check(line.startswith("ready"), "c does not start at its new address: %r" % line)
+    assert line.startswith("ready"), "c does not start at its new address: %r" % line
     cluster.wait_for_service(["c"])
     cluster.kill("a")
     cluster.wait_for_service(["b", "c"])  # Proves that b and c are connected.
@@ -281,7 +281,7 @@ def reused_address(cluster):
     join(cluster, "d", "a")
     change(cluster, "replace-node", "b", "d", config=file_for(cluster, "d", "a"))
     found = cluster.status()
-    check(sorted(found) == ["a", "c", "d"], "status shows %s" % sorted(found))
+    assert sorted(found) == ["a", "c", "d"], "status shows %s" % sorted(found)
     refused(cluster, "its address is used by node d", "move-leader", "b")
 
 
@@ -302,7 +302,7 @@ def all_moved(cluster):
     cluster.start(*"abc")
     time_to_write = cluster.wait_for_service()
     wait_until(lambda: not cluster.problems(), "synod-ctl finds the nodes at the addresses of its file")
-    check("other nodes first try" in open(cluster.log("a")).read(), "node a does not log that its address differs")
+    assert "other nodes first try" in open(cluster.log("a")).read(), "node a does not log that its address differs"
     return "writes after %.1f s" % time_to_write
 
 

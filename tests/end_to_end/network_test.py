@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Network faults between three hosts. Needs root, like hosts.py.
 
 Slow links stay open. When the active leader is cut off from one or both other hosts, the majority makes progress, and the
@@ -9,7 +8,6 @@ The scenarios of synod-sim check how soon service returns, and that leaders do n
 import os
 import time
 
-from cluster import check
 from hosts import HOSTS, Hosts
 
 LARGEST_VALUE = 8 << 20
@@ -18,14 +16,14 @@ LARGEST_VALUE = 8 << 20
 def wait_for(hosts, name, limit):
     begin = time.monotonic()
     while hosts.command(name, "SET", "probe", "1")[0] != "OK":
-        check(time.monotonic() - begin < limit, "no service at %s within %s s" % (name, limit))
+        assert time.monotonic() - begin < limit, "no service at %s within %s s" % (name, limit)
     return time.monotonic() - begin
 
 
 def wait_until(condition, text, limit):
     begin = time.monotonic()
     while not condition():
-        check(time.monotonic() - begin < limit, "%s within %s s" % (text, limit))
+        assert time.monotonic() - begin < limit, "%s within %s s" % (text, limit)
         time.sleep(0.05)
 
 
@@ -43,9 +41,9 @@ def large_value(hosts):
             return hosts.command("a", "-x", "SET", "large", stdin=f)[0]
 
     out = set_at_a()
-    check(out == "OK" or "may or may not" in out, "SET of a large value: %s" % out)  # May exceed request-timeout.
+    assert out == "OK" or "may or may not" in out, "SET of a large value: %s" % out  # May exceed request-timeout.
     time.sleep(10)  # The value is still in flight to some hosts.
-    check(hosts.logged("lost connection to node") == lost, "a slow link was closed")
+    assert hosts.logged("lost connection to node") == lost, "a slow link was closed"
     hosts.speed_up()
 
     def set_when_idle():  # Immediate retries would queue more large values than a busy machine can handle.
@@ -76,15 +74,15 @@ with Hosts() as hosts:
     hosts.increment(others[0], 2, 15)
     hosts.increment(others[1], 3, 15)
     out, _ = hosts.command(victim, "GET", "n")
-    check("TIMEOUT no majority" in out or "TRYAGAIN no majority" in out, "an isolated host must not answer reads: %s" % out)
+    assert "TIMEOUT no majority" in out or "TRYAGAIN no majority" in out, "an isolated host must not answer reads: %s" % out
     out, _ = hosts.command(victim, "SET", "n", "100")
-    check("may or may not" in out or "was not performed" in out, "an isolated host must not acknowledge writes: %s" % out)
+    assert "may or may not" in out or "was not performed" in out, "an isolated host must not acknowledge writes: %s" % out
     # Wait until both sides have closed the connections, because recovery is harder then.
     wait_until(lambda: hosts.logged("lost connection to node") >= lost + 4, "both sides do not detect the cut", 20)
     hosts.heal(victim)
     wait_for(hosts, victim, 30)
     value = int(hosts.command(victim, "GET", "n")[0])
-    check(value in (3, 100), "after healing: %s" % value)
+    assert value in (3, 100), "after healing: %s" % value
     print("network: the active leader's host cut off and healed")
 
     victim = hosts.leader()
@@ -105,7 +103,7 @@ with Hosts(extra='[leader]\nmin-timeout = "4s"\nping-interval = "1s"\n') as host
     victim = hosts.leader()
     other = [n for n in HOSTS if n != victim][0]
     elections = hosts.logged("leader is active")
-    check(elections > 0, "the first election is not logged")
+    assert elections > 0, "the first election is not logged"
     for i in range(1, 9):
         wait_until(lambda: hosts.connections(victim, other), "the hosts do not connect", 30)
         if not hosts.reset(victim, other):
@@ -113,6 +111,6 @@ with Hosts(extra='[leader]\nmin-timeout = "4s"\nping-interval = "1s"\n') as host
             break
         hosts.increment("abc"[i % 3], i, 15)
     else:
-        check(hosts.logged("lost connection to node") > 0, "the nodes have noticed no reset")
-        check(hosts.logged("leader is active") == elections, "a reset connection caused an election")
+        assert hosts.logged("lost connection to node") > 0, "the nodes have noticed no reset"
+        assert hosts.logged("leader is active") == elections, "a reset connection caused an election"
         print("network: connections of the active leader reset")

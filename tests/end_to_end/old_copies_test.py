@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A node that starts with an older copy of its data directory logs the reason and exits."""
 
 import os
@@ -7,7 +6,7 @@ import signal
 import subprocess
 import time
 
-from cluster import Cluster, check, free_ports, wait_until
+from cluster import Cluster, free_ports, wait_until
 
 EXTRA = '[gateway]\nrequest-timeout = "2s"\n'
 
@@ -15,22 +14,22 @@ EXTRA = '[gateway]\nrequest-timeout = "2s"\n'
 def write(cluster, node, count=20):
     client = cluster.client(node)
     for i in range(count):
-        check(client.retry("SET", "key:%d" % i, time.monotonic_ns()) == "OK", "a write failed")
+        assert client.retry("SET", "key:%d" % i, time.monotonic_ns()) == "OK", "a write failed"
     client.close()
 
 
 def check_exits_as_old_copy(process, log):
-    check(process.wait(30) == 2, "exit status %s" % process.returncode)
+    assert process.wait(30) == 2, "exit status %s" % process.returncode
     process.stdout.close()
     with open(log) as f:
         text = f.read()
-    check("is an older copy" in text and "synod-ctl replace-node c" in text and "synod-ctl restore" in text, text)
+    assert "is an older copy" in text and "synod-ctl replace-node c" in text and "synod-ctl restore" in text, text
 
 
 def roll_back(cluster, copy):
     """Starts node c from the copy, together with node a, and expects c to exit. Then restores its current directory."""
     for name in list(cluster.processes):
-        check(cluster.terminate(name) == 0, "node %s did not stop cleanly" % name)
+        assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
     later = cluster.data("c") + ".later"
     os.rename(cluster.data("c"), later)
     os.rename(copy, cluster.data("c"))
@@ -92,7 +91,7 @@ def on_another_host():
             second = subprocess.Popen([cluster.program, "--config-file=" + copy_config, "--node=c", "--data-dir=" + copy],
                                       stdout=subprocess.PIPE, stderr=log_file)
         check_exits_as_old_copy(second, log)
-        check(cluster.processes["c"].poll() is None, "the original node has exited")
+        assert cluster.processes["c"].poll() is None, "the original node has exited"
         cluster.kill("b")
         cluster.wait_for_service(["a", "c"])
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Roles can be placed on nodes freely. Runs each cluster file that config/operations/placement.md describes.
 
 Also checks that clients on all nodes cause no slot collisions, that a connection sees its own writes in order, and that nothing
@@ -10,7 +9,9 @@ import subprocess
 import time
 import tomllib
 
-from cluster import BIN, CONFIG, Cluster, Load, ReplyError, check, wait_until
+import pytest
+
+from cluster import BIN, CONFIG, Cluster, Load, ReplyError, wait_until
 
 
 class Example(Cluster):
@@ -33,32 +34,32 @@ def separate_acceptors():
         p, q = cluster.client("p"), cluster.client("q")
         for i in range(200):
             (p if i % 2 else q)("SET", "k%d" % i, i)
-        check([int(v) for v in p("MGET", *["k%d" % i for i in range(200)])] == list(range(200)), "a write is missing")
+        assert [int(v) for v in p("MGET", *["k%d" % i for i in range(200)])] == list(range(200)), "a write is missing"
         cluster.kill("y")
-        check(p("INCR", "n") == 1, "the cluster must tolerate the loss of one acceptor")
+        assert p("INCR", "n") == 1, "the cluster must tolerate the loss of one acceptor"
         cluster.kill("p")
         cluster.wait_for_service("q")
-        check(int(q("GET", "k199")) == 199, "an acknowledged write is lost")
+        assert int(q("GET", "k199")) == 199, "an acknowledged write is lost"
         cluster.start("p", "y")
         cluster.wait_for_service("pq")
-        check(int(cluster.client("p")("GET", "k199")) == 199, "a replica without a local acceptor must catch up")
+        assert int(cluster.client("p")("GET", "k199")) == 199, "a replica without a local acceptor must catch up"
         cluster.kill("x")
         cluster.wait_for_service("pq")
-        check(cluster.client("q")("INCR", "n") == 2, "each INCR must be performed once")
+        assert cluster.client("q")("INCR", "n") == 2, "each INCR must be performed once"
     print("placement: three acceptors apart from two replicas")
 
 
 def witness():
     with Example("witness.conf") as cluster:
         cluster.wait_for_service()
-        check(cluster.client("a")("INCR", "n") == 1, "a write with all nodes")
+        assert cluster.client("a")("INCR", "n") == 1, "a write with all nodes"
         cluster.kill("a")
         cluster.wait_for_service("b")
-        check(cluster.client("b")("INCR", "n") == 2, "one full node and the witness must be a majority")
+        assert cluster.client("b")("INCR", "n") == 2, "one full node and the witness must be a majority"
         wait_until(lambda: "snapshot of replica a;" in cluster.problems().get("truncation-waits", ""), "status names the replica", 60)
         cluster.start("a")
         wait_until(lambda: not cluster.problems(), "the problem disappears", 60)
-        check(sorted(os.listdir(cluster.data("a"))) == sorted(os.listdir(cluster.data("w")) + ["replica"]), "a witness stores only a log")
+        assert sorted(os.listdir(cluster.data("a"))) == sorted(os.listdir(cluster.data("w")) + ["replica"]), "a witness stores only a log"
     print("placement: a witness")
 
 
@@ -69,8 +70,8 @@ def read_replica():
         reads = lambda: cluster.status()["r"]["roles"]["replica"]["reads"]
         before = reads()
         for i in range(1, 101):
-            check(a("INCR", "n") == int(r("GET", "n")), "a read replica must return the latest write")
-        check(reads() >= before + 100, "the read replica must answer from its own state")
+            assert a("INCR", "n") == int(r("GET", "n")), "a read replica must return the latest write"
+        assert reads() >= before + 100, "the read replica must answer from its own state"
         cluster.kill("r", "c")
         cluster.wait_for_service("ab")  # Two of four nodes are left, but the read replica has no vote.
     print("placement: a read replica")
@@ -79,11 +80,11 @@ def read_replica():
 def gateway_alone():
     with Example("gateway-only.conf") as cluster:
         cluster.wait_for_service("g")
-        check(cluster.client("g")("SET", "k", "v") == "OK", "a gateway alone serves")
+        assert cluster.client("g")("SET", "k", "v") == "OK", "a gateway alone serves"
         for name in "abc":  # The gateway uses the replica of one of them.
             cluster.kill(name)
             cluster.wait_for_service("g")
-            check(cluster.client("g")("GET", "k") == b"v", "an acknowledged write is lost")
+            assert cluster.client("g")("GET", "k") == b"v", "an acknowledged write is lost"
             cluster.start(name)
     print("placement: a gateway alone")
 
@@ -104,7 +105,7 @@ def missing_role():
         cluster.config = whole
         wait_until(lambda: cluster.status()["c"].get("silent") == ["gateway"], "only the gateway of node c is missing")
         result = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + whole, "status"], stdout=subprocess.PIPE, text=True)
-        check("role gateway of node c is not running" in result.stdout, result.stdout)
+        assert "role gateway of node c is not running" in result.stdout, result.stdout
     print("placement: a missing role is reported")
 
 
@@ -123,9 +124,9 @@ def no_collisions():
                 n += 1
                 key = "%s:%d:%d" % (node, which, n % 50)
                 replies = c.pipeline([["SET", key, n], ["GET", key], ["APPEND", key, "x"], ["STRLEN", key], ["GET", key]])
-                check(replies == ["OK", str(n).encode(), len(str(n)) + 1, len(str(n)) + 1, b"%dx" % n],
-                      "a connection must see its own writes in order: %s" % replies)
-                check(c("GET", key) == b"%dx" % n, "a separate read must see the pipeline's writes")
+                assert replies == ["OK", str(n).encode(), len(str(n)) + 1, len(str(n)) + 1, b"%dx" % n], \
+                    "a connection must see its own writes in order: %s" % replies
+                assert c("GET", key) == b"%dx" % n, "a separate read must see the pipeline's writes"
         for node in "abc":
             for which in range(4):
                 load.run(client, node, which)
@@ -135,7 +136,7 @@ def no_collisions():
             replica = x["roles"]["replica"]
             print("node %s: %d commands, %d slots, %d collisions" % (name, replica["commands performed"], replica["slot_out"],
                                                                       replica["slot collisions"]))
-            check(replica["slot collisions"] == before[name], "slots collided without any fault")
+            assert replica["slot collisions"] == before[name], "slots collided without any fault"
     print("placement: no collisions of slots")
 
 
@@ -149,22 +150,22 @@ def no_majority():
         cluster.kill("c")
         try:
             cluster.client("a")("SET", "k", "w")
-            check(False, "acknowledged without a majority")
+            pytest.fail("acknowledged without a majority")
         except ReplyError as problem:
-            check(str(problem).startswith(("UNKNOWN", "TRYAGAIN")), str(problem))
+            assert str(problem).startswith(("UNKNOWN", "TRYAGAIN")), str(problem)
         try:
             cluster.client("a")("GET", "k")
-            check(False, "read without a majority")
+            pytest.fail("read without a majority")
         except ReplyError as problem:
-            check(str(problem).startswith(("TIMEOUT no majority", "TRYAGAIN no majority")), str(problem))
+            assert str(problem).startswith(("TIMEOUT no majority", "TRYAGAIN no majority")), str(problem)
         try:
-            check(False, "an idle client gets %r" % c.read())
+            pytest.fail("an idle client gets %r" % c.read())
         except ConnectionError:
             pass  # A node that stays unready disconnects its clients once.
-        check(cluster.client("a")("PING") == "PONG", "PING must work without a majority")
+        assert cluster.client("a")("PING") == "PONG", "PING must work without a majority"
         cluster.start("b")
         cluster.wait_for_service("a")
-        check(cluster.client("a").retry("GET", "k") in (b"v", b"w"), "expected the old value or the unacknowledged one")
+        assert cluster.client("a").retry("GET", "k") in (b"v", b"w"), "expected the old value or the unacknowledged one"
     print("placement: no majority, no acknowledgement")
 
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Runs the commands that the documentation prints, and checks its links. The programs of SYNOD_BIN take the place of `apps/run`."""
 
 import contextlib
@@ -10,7 +9,7 @@ import signal
 import subprocess
 import tempfile
 
-from cluster import BIN, CONFIG, Cluster, check
+from cluster import BIN, CONFIG, Cluster
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/examples/README.md"
@@ -64,7 +63,7 @@ def run(folder, *scripts):
                 os.killpg(shell.pid, signal.SIGKILL)
         output.seek(0)
         text = output.read()
-    check(status == 0, "exit status %d of\n%s\n%s" % (status, script, text))
+    assert status == 0, "exit status %d of\n%s\n%s" % (status, script, text)
     return text
 
 
@@ -83,28 +82,28 @@ def synod_dev(folder):
         yield
     finally:
         dev.terminate()
-        check(dev.wait(10) == 0, "synod-dev stops cleanly")
+        assert dev.wait(10) == 0, "synod-dev stops cleanly"
     data = re.search(r"data in (\S+) \(deleted", dev.stdout.read()).group(1)
-    check(not os.path.exists(data), "the temporary directory is deleted")
+    assert not os.path.exists(data), "the temporary directory is deleted"
 
 
 def first_session(folder):
     with synod_dev(folder):
         output = run(folder, *blocks("README.md", "A first session"))
-        check(output.split() == ["OK", "hello", "1"], "the first session: %r" % output)
+        assert output.split() == ["OK", "hello", "1"], "the first session: %r" % output
         for script in blocks("apps/compare/README.md", "Measuring your own load"):
             output = run(folder, script)
-            check("commands a second" in output and "errors" not in output, "load: %r" % output)
+            assert "commands a second" in output and "errors" not in output, "load: %r" % output
 
 
 def application_examples(folder):
     with synod_dev(folder):
         session = "".join(blocks(APPLICATIONS, *sections(APPLICATIONS), language="console"))
-        check(session, "the page for applications has examples")
+        assert session, "the page for applications has examples"
         for example in re.split(r"^\$ ", session, flags=re.M)[1:]:
             command, _, expected = example.partition("\n")
             output = run(folder, command)
-            check(output.split() == expected.split(), "%s prints %r instead of %r" % (command, output, expected))
+            assert output.split() == expected.split(), "%s prints %r instead of %r" % (command, output, expected)
 
 
 def backup_and_disaster(folder):
@@ -116,8 +115,8 @@ def backup_and_disaster(folder):
                  *blocks(MONITORING, "Monitoring", "Rolling restarts"), *blocks(UPGRADES, "Raising the version"), compare,
                  *blocks(BACKUP, "Backup and restore"), STOP_NODES, *blocks(RUNBOOK, "Older copies of several nodes"),
                  "%s || %s --past-gaps" % (restore, restore), start, wait_for(7203), STOP_NODES, repair)
-    check("\nOK\nhello\n" in output and "state active" in output, "three processes: %s" % output)
-    check(sorted(os.listdir(folder + "/data/restored")) == ["a", "b", "c"], "restore creates a directory for each node")
+    assert "\nOK\nhello\n" in output and "state active" in output, "three processes: %s" % output
+    assert sorted(os.listdir(folder + "/data/restored")) == ["a", "b", "c"], "restore creates a directory for each node"
 
 
 def changing_members(folder):
@@ -125,7 +124,7 @@ def changing_members(folder):
         config.write(*blocks(LEASES, "Leases", language="toml"))
     output = run(folder, *blocks(OPERATIONS, "Starting nodes"), "kill $!; wait $!; rm -r data/c", *blocks(MEMBERS, "Changing members"),
                  wait_for(7203), "redis-cli -p 7203 get greeting", STOP_NODES)
-    check(output.count("hello\n") == 2, "the new node has the data: %s" % output)
+    assert output.count("hello\n") == 2, "the new node has the data: %s" % output
 
 
 def secured_cluster(_):
@@ -139,31 +138,31 @@ def secured_cluster(_):
     with cluster:
         cluster.leader()
         output = run(cluster.dir, use)
-        check(output.startswith("app\n"), "clients with TLS and a password: %s" % output)
+        assert output.startswith("app\n"), "clients with TLS and a password: %s" % output
 
 
 def simulation(folder):
     output = run(folder, *blocks("tests/README.md", "The simulator", "Scenarios"))
-    check("20 runs" in output and os.path.getsize(folder + "/seven.trace") > 0, "the simulator: %s" % output)
+    assert "20 runs" in output and os.path.getsize(folder + "/seven.trace") > 0, "the simulator: %s" % output
     view = blocks("actors/http/README.md", "A simulated cluster")[0].strip()
     output = run(folder, view + " &", "curl -fsS --retry 30 --retry-connrefused --retry-delay 1 http://127.0.0.1:7110/", STOP_NODES)
-    check("<title>Synod" in output, "the simulator's page: %s" % output)
+    assert "<title>Synod" in output, "the simulator's page: %s" % output
     run(folder, *blocks("actors/http/README.md", "Exporting a run"))
-    check("SET value kept" in open(folder + "/survives.html", encoding="utf-8").read(), "the exported page lacks the command")
+    assert "SET value kept" in open(folder + "/survives.html", encoding="utf-8").read(), "the exported page lacks the command"
 
 
 def check_page(page):
     for title, text in sections(page).items():
-        check("```sh" not in text or (page, title) in covered, "no test runs the commands of '%s' in %s" % (title, page))
+        assert "```sh" not in text or (page, title) in covered, "no test runs the commands of '%s' in %s" % (title, page)
         for path, anchor in re.findall(r"\]\(([\w./-]*)#?([\w-]*)\)", re.sub(r"```.*?```", "", text, flags=re.S)):
             target = (ROOT / page).parent / path if path else ROOT / page
-            check(target.exists() and (not anchor or anchor in [x.lower().replace("/", "").replace(" ", "-") for x in sections(target)]),
-                  "%s has a broken link: %s#%s" % (page, path, anchor))
+            assert target.exists() and (not anchor or anchor in [x.lower().replace("/", "").replace(" ", "-") for x in sections(target)]), \
+                "%s has a broken link: %s#%s" % (page, path, anchor)
 
 
 for page, title in ("README.md", "A replicated counter"), (EXAMPLE, "The counter"):
     source = (ROOT / "apps/examples/counter/counter.cpp").read_text()
-    check(blocks(page, title, language="cpp")[0] == source and source.count("\n") <= 20, "%s shows the counter, in 20 lines" % page)
+    assert blocks(page, title, language="cpp")[0] == source and source.count("\n") <= 20, "%s shows the counter, in 20 lines" % page
 for test in first_session, application_examples, backup_and_disaster, changing_members, secured_cluster, simulation:
     with tempfile.TemporaryDirectory() as scratch:
         shutil.copy(os.path.join(CONFIG, "three-nodes.conf"), scratch + "/cluster.conf")

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The records of synod-sim --export agree with the protocol and with the simulator's own checks."""
 
 import json
@@ -7,7 +6,7 @@ import re
 import subprocess
 import tempfile
 
-from cluster import BIN, check
+from cluster import BIN
 
 
 def run(*args, program="synod-sim"):
@@ -17,7 +16,7 @@ def run(*args, program="synod-sim"):
 def export(*args, program="synod-sim", status=0):
     with tempfile.NamedTemporaryFile("r", suffix=".html", encoding="utf-8") as page:
         done = run(*args, "--export=" + page.name, program=program)
-        check(done.returncode == status, "%s: %d %s" % (args, done.returncode, done.stderr))
+        assert done.returncode == status, "%s: %d %s" % (args, done.returncode, done.stderr)
         return json.loads(re.search(r'id="recording">([^<]*)</script>', page.read())[1])
 
 
@@ -33,12 +32,12 @@ def causes_lead_from_the_reply_to_the_request():
     while "cause" in chain[-1]:
         chain.append(by_number[chain[-1]["cause"]])
     kinds = [record["kind"] for record in chain]
-    check(kinds == ["command replies", "decision", "vote", "p2b", "io completed"], "the causes of the reply: %s" % kinds)
+    assert kinds == ["command replies", "decision", "vote", "p2b", "io completed"], "the causes of the reply: %s" % kinds
     slot = str(chosen["slots"][0])
     votes = [(record["n"], value["durable"]) for record in records for key, value in changes_of(record, r"acceptor \w accepted") if key == slot]
-    check(not votes[0][1] and sum(durable for n, durable in votes if n < chosen["n"]) == 2, "accepted, durable and chosen: %s" % votes)
+    assert not votes[0][1] and sum(durable for n, durable in votes if n < chosen["n"]) == 2, "accepted, durable and chosen: %s" % votes
     lives = [value for record in records for key, value in changes_of(record, "children") if key == chain[2]["to"]]
-    check([value and len(value["answered"]) for value in lives] == [0, 1, 2, None], "the life of the commander: %s" % lives)
+    assert [value and len(value["answered"]) for value in lives] == [0, 1, 2, None], "the life of the commander: %s" % lives
 
 
 def chosen_values_equal_those_of_the_checks():
@@ -50,34 +49,34 @@ def chosen_values_equal_those_of_the_checks():
         recorded = {key: value for key, value in recording["before"].get("chosen", {}).items()}
         recorded.update(change for record in recording["records"] for change in changes_of(record, "chosen") if change[1])
         differing = [slot for slot, value in checked.items() if not recorded.get(slot, {"value": ""})["value"].startswith(value)]
-        check(len(checked) > 5 and not differing, "seed %d: these of %d slots differ: %s" % (seed, len(checked), differing))
+        assert len(checked) > 5 and not differing, "seed %d: these of %d slots differ: %s" % (seed, len(checked), differing)
 
 
 def acceptors_follow_a_change_of_members():
     records = export("--scenario=lost-disk-is-replaced", "--seed=1")["records"]
     sets = [value for record in records for _, value in changes_of(record, "cluster")]
-    check(sets[0] == ["a", "b", "c"] and len(sets[-1]) == 3 and sets[-1] != sets[0], "the acceptors: %s" % sets)
+    assert sets[0] == ["a", "b", "c"] and len(sets[-1]) == 3 and sets[-1] != sets[0], "the acceptors: %s" % sets
 
 
 def long_run_keeps_its_latest_records():
     recording = export("--seed=3", "--nodes=7", "--faults=none", "--clients=4", "--virtual-seconds=160")
-    check(len(recording["records"]) == 100_000 and recording["omitted"] > 0, "%d records" % len(recording["records"]))
-    check(list(recording["before"]["nodes"].values()).count("up") >= 7, "the omitted records leave no state")
+    assert len(recording["records"]) == 100_000 and recording["omitted"] > 0, "%d records" % len(recording["records"])
+    assert list(recording["before"]["nodes"].values()).count("up") >= 7, "the omitted records leave no state"
 
 
 def failure_ends_the_records():
     found = run("--run", "forgets-ballot", "--seed=1", "--runs=50", program="find-mutants").stdout
-    check("add --view or --export=" in found, "the report does not mention the page: %s" % found)
+    assert "add --view or --export=" in found, "the report does not mention the page: %s" % found
     options = re.search(r"To repeat it: +synod-sim (.*)", found)[1].split()
     last = export("--run", "forgets-ballot", *options, program="find-mutants", status=1)["records"][-1]
-    check(last["kind"] == "broken" and last["text"].startswith("A1: "), "the last record: %s" % last)
+    assert last["kind"] == "broken" and last["text"].startswith("A1: "), "the last record: %s" % last
 
 
 def bad_options():
     for args, status, text in [(["--export=/nowhere/page.html"], 2, "No such file"), (["--export=x", "--runs=2"], 2, "--runs=1"),
                                (["--export=x", "--trace=y"], 2, "--trace"), (["--scenario=first-write", "--export=/dev/full"], 1, "No space")]:
         done = run(*args)
-        check(done.returncode == status and text in done.stderr, "%s: %d %s" % (args, done.returncode, done.stderr))
+        assert done.returncode == status and text in done.stderr, "%s: %d %s" % (args, done.returncode, done.stderr)
 
 
 causes_lead_from_the_reply_to_the_request()

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Nodes restart after missing membership changes, or after all nodes crashed.
 
 As soon as a majority runs, every node must answer reads, even before the first write. Then it must accept writes.
@@ -8,8 +7,8 @@ returns.py [ROUNDS] runs each scenario ROUNDS times and prints the longest waits
 import sys
 import time
 
-from cluster import Client, Cluster, ReplyError, check
-from members import EXTRA, start_node, restart_joined, change, file_for, join, wait_for_exit
+from cluster import Client, Cluster, ReplyError
+from members import EXTRA, change, file_for, join, restart_joined, start_node, wait_for_exit
 
 LIMIT = 20.0
 
@@ -24,7 +23,7 @@ def first_reply(port, *command):
             client.close()
             return time.monotonic() - start
         except (OSError, ReplyError) as problem:
-            check(time.monotonic() - start < LIMIT, "%s at %d: %s after %.0f s" % (" ".join(command), port, problem, LIMIT))
+            assert time.monotonic() - start < LIMIT, "%s at %d: %s after %.0f s" % (" ".join(command), port, problem, LIMIT)
             time.sleep(0.02)
 
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Lua scripts: the same replies as from redis-server, equal states on all replicas, and the way out of one without a bound.
 
 The scenario pipeline-of-long-scripts checks in virtual time that long scripts cause no election.
@@ -11,7 +10,7 @@ import random
 import shutil
 import socket
 
-from cluster import LONG_TIMEOUT, Client, Cluster, check, ctl, wait_until
+from cluster import LONG_TIMEOUT, Client, Cluster, ctl, wait_until
 from redis_server import Reader, RedisServer, has_redis_7
 
 COMPARED = r"""
@@ -81,7 +80,7 @@ def replies_equal_those_of_redis(cluster):
                 for each in sockets:
                     each.sendall(Client.encode(command))
                 theirs, ours = (each.reply() for each in readers)
-                check(theirs == ours or command[0] == "HELLO", "RESP%d %r\nRedis: %r\nSynod: %r" % (protocol, command, theirs, ours))
+                assert theirs == ours or command[0] == "HELLO", "RESP%d %r\nRedis: %r\nSynod: %r" % (protocol, command, theirs, ours)
 
 
 def replicas_agree(cluster):
@@ -97,16 +96,17 @@ def replicas_agree(cluster):
     cluster.start("c")
     cluster.wait_for_service()
     cluster.client("c", timeout=90).retry("EVALSHA", sha, 0)
-    check(cluster.client("a", timeout=90)("LRANGE", "results", 0, -1) == cluster.client("c", timeout=90)("LRANGE", "results", 0, -1), "the results are equal")
+    assert cluster.client("a", timeout=90)("LRANGE", "results", 0, -1) == cluster.client("c", timeout=90)("LRANGE", "results", 0, -1), \
+        "the results are equal"
     deepest = cluster.client("b", timeout=90).pipeline([("MULTI",), ("EVAL", "local t = {} t[1] = t return t", 0), ("EXEC",)])[-1]
-    check("reached lua stack limit" in str(deepest), "the deepest reply reaches the client: %r" % deepest)
+    assert "reached lua stack limit" in str(deepest), "the deepest reply reaches the client: %r" % deepest
 
 
 def a_script_stops_at_the_known_step(cluster):
     source = pathlib.Path(__file__).with_name("endless.lua").read_text()
     client = cluster.client("a", timeout=60)
     client.pipeline([("EVAL", source, 0)])
-    check(" step %s," % client("GET", "steps").decode() in source, "the script stops at step %r" % client("GET", "steps"))
+    assert " step %s," % client("GET", "steps").decode() in source, "the script stops at step %r" % client("GET", "steps")
 
 
 def restore_skips_a_script_without_bound():
@@ -126,7 +126,7 @@ def restore_skips_a_script_without_bound():
         os.rename(new, cluster.data("a"))
         cluster.start("a")
         cluster.wait_for_service()
-        check(cluster.client("a", timeout=90)("MGET", "before", "script") == [b"1", None], "only the script has failed")
+        assert cluster.client("a", timeout=90)("MGET", "before", "script") == [b"1", None], "only the script has failed"
 
 
 with Cluster(extra=LONG_TIMEOUT) as nodes:

@@ -1,9 +1,8 @@
-#!/usr/bin/python3
 """The three steps of config/operations/security.md change the secret while one node is down, and exclude that node. Then a rolling restart."""
 
 import os
 
-from cluster import Cluster, ctl, check, wait_until, write_private
+from cluster import Cluster, ctl, wait_until, write_private
 
 
 class ClusterWithOwnFiles(Cluster):
@@ -22,7 +21,7 @@ class ClusterWithOwnFiles(Cluster):
 
 
 old, new = ctl("make-secret"), ctl("make-secret")
-check(old != new and len(old.strip()) == 64, "make-secret prints %r" % old)
+assert old != new and len(old.strip()) == 64, "make-secret prints %r" % old
 cluster = ClusterWithOwnFiles(secret=new)
 for node in "abc":
     write_private(cluster.secret_file(node), old)
@@ -31,7 +30,7 @@ with cluster:
     cluster.client("a")("SET", "kept", "yes")
     cluster.kill("c")
     for content in (old + new, new + old, new):
-        check(cluster.logged("a", "was deleted") + cluster.logged("b", "was deleted") == 0, "a link is closed before the last step")
+        assert cluster.logged("a", "was deleted") + cluster.logged("b", "was deleted") == 0, "a link is closed before the last step"
         for node in "ab":
             cluster.change(node, content)
             cluster.wait_for_service("ab")
@@ -45,9 +44,9 @@ with cluster:
     cluster.change("c", new)
     cluster.wait_for_service()
     for node in "abc":
-        check(cluster.terminate(node) == 0, "node %s does not stop cleanly" % node)
+        assert cluster.terminate(node) == 0, "node %s does not stop cleanly" % node
         cluster.wait_for_service("abc".replace(node, ""))
         cluster.start(node)
         cluster.wait_for_service()
-    check(cluster.client("c")("GET", "kept") == b"yes", "a write is lost")
+    assert cluster.client("c")("GET", "kept") == b"yes", "a write is lost"
 print("secret_change: " + __doc__)

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Client libraries fail over through Sentinel when their node is killed, frozen or cut off. Needs root, like hosts.py.
 
 The test prints the seconds without service; the scenarios have the exact limits of the nodes. It runs redis-py. With
@@ -14,9 +13,10 @@ import sys
 import tempfile
 import time
 
+import pytest
 import redis
 
-from cluster import Load, check, openssl, wait_until, write_private
+from cluster import Load, openssl, wait_until, write_private
 from hosts import HOSTS, TAG, Hosts, enter_own_network, ip
 from secure_cluster import PASSWORD
 
@@ -39,7 +39,7 @@ class Application:
     def read_results(self):
         last_value, last_time = 0, time.monotonic()
         for line in self.process.stdout:
-            check(int(line) > last_value, "%s gets %d after %d" % (self.library, int(line), last_value))
+            assert int(line) > last_value, "%s gets %d after %d" % (self.library, int(line), last_value)
             self.longest_pause = max(self.longest_pause, time.monotonic() - last_time)
             last_value, last_time = int(line), time.monotonic()
             self.results += 1
@@ -80,7 +80,7 @@ def subscribe(name, settings):
     """Returns a connection that is subscribed to +switch-master. Unlike the library's subscribers, it never reconnects."""
     connection = connect(name, settings).connection_pool.make_connection()
     connection.send_command("SUBSCRIBE", "+switch-master")
-    check(connection.read_response() == ["subscribe", "+switch-master", 1], "SUBSCRIBE")
+    assert connection.read_response() == ["subscribe", "+switch-master", 1], "SUBSCRIBE"
     return connection
 
 
@@ -89,17 +89,17 @@ def expect_switch_from(victim, subscriber):
     while (announced := subscriber.read_response()[2].split())[1] != HOSTS[victim]:
         pass
     expected = [["mymaster", HOSTS[victim], str(PORT), HOSTS[name], str(PORT)] for name in HOSTS if name != victim]
-    check(announced in expected, "+switch-master says %s" % announced)
+    assert announced in expected, "+switch-master says %s" % announced
 
 
 def expect_unready(name, subscriber, settings):
     try:
-        check(False, "the subscriber of a node that is cut off gets %s" % subscriber.read_response())
+        pytest.fail("the subscriber of a node that is cut off gets %s" % subscriber.read_response())
     except redis.ConnectionError:
         pass
     client = connect(name, settings)
-    check(client.ping() and client.info("replication")["synod_ready"] == "no", "an unready node answers PING and INFO")
-    check(client.sentinel_get_master_addr_by_name("mymaster") is None and not client.sentinel_masters(), "an unready node names a master")
+    assert client.ping() and client.info("replication")["synod_ready"] == "no", "an unready node answers PING and INFO"
+    assert client.sentinel_get_master_addr_by_name("mymaster") is None and not client.sentinel_masters(), "an unready node names a master"
 
 
 def faults(hosts, title, settings):

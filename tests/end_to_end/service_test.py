@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A node as a service: signals, notifications, logs, addresses, and files that others could change."""
 
 import json
@@ -8,7 +7,7 @@ import signal
 import socket
 import subprocess
 
-from cluster import BIN, EVERY_ROLE, Client, Cluster, check, ctl, free_ports, wait_until, write_private
+from cluster import BIN, EVERY_ROLE, Client, Cluster, ctl, free_ports, wait_until, write_private
 from secure_cluster import SecureCluster, run
 
 CTL = os.path.join(BIN, "synod-ctl")
@@ -46,17 +45,17 @@ def reload_and_watchdog():
         cluster.signal("a", signal.SIGHUP)
         wait_until(lambda: cluster.logged("a", "users-file was reloaded"), "SIGHUP reloads the files")
         cluster.wait_for_service()
-        check(cluster.terminate("a") == 0, "the node does not stop cleanly after SIGHUP")
+        assert cluster.terminate("a") == 0, "the node does not stop cleanly after SIGHUP"
 
 
 def core_dumps():
     resource.setrlimit(resource.RLIMIT_CORE, [resource.getrlimit(resource.RLIMIT_CORE)[1]] * 2)
     with single_node() as cluster:
         dumps_memory = lambda: int(open("/proc/%d/coredump_filter" % cluster.processes["a"].pid).read(), 16) != 0
-        check(resource.prlimit(cluster.processes["a"].pid, resource.RLIMIT_CORE)[0] == 0 and not dumps_memory(), "core dumps are allowed")
+        assert resource.prlimit(cluster.processes["a"].pid, resource.RLIMIT_CORE)[0] == 0 and not dumps_memory(), "core dumps are allowed"
         cluster.kill("a")
         cluster.launch("a", "--core-dumps")
-        check(cluster.processes["a"].stdout.readline().startswith("ready") and dumps_memory(), "--core-dumps")
+        assert cluster.processes["a"].stdout.readline().startswith("ready") and dumps_memory(), "--core-dumps"
 
 
 def writable_files():
@@ -64,7 +63,7 @@ def writable_files():
         for path, mode in (cluster.config, 0o666), (cluster.dir, 0o777):
             os.chmod(path, mode)
             for done in run_node(cluster), run(CTL, "--config-file=" + cluster.config, "status"):
-                check(done.returncode == 2 and "everybody on this host can" in done.stderr, "%s is accepted: %s" % (path, done))
+                assert done.returncode == 2 and "everybody on this host can" in done.stderr, "%s is accepted: %s" % (path, done)
             os.chmod(path, 0o700)
 
 
@@ -75,9 +74,9 @@ def addresses():
     edit(cluster, "cluster = ", "allow-plain-traffic = true\ncluster = ")
     with cluster:
         socket.create_connection(("127.0.0.2", cluster.address["a"])).close()
-        check(Client(inner)("PING") == "PONG", "resp-listen is not used")
-        check(cluster.logged("a", "listening for nodes: address=127.0.0.2:%d" % cluster.address["a"]), "the bound address is not logged")
-        check(cluster.logged("a", "the name 127.1 resolves to the loopback address 127.0.0.1"), "a name for loopback is not explained")
+        assert Client(inner)("PING") == "PONG", "resp-listen is not used"
+        assert cluster.logged("a", "listening for nodes: address=127.0.0.2:%d" % cluster.address["a"]), "the bound address is not logged"
+        assert cluster.logged("a", "the name 127.1 resolves to the loopback address 127.0.0.1"), "a name for loopback is not explained"
         cluster.kill("a")
         if run("unshare", "--map-root-user", "--net", "true").returncode != 0:
             return print("service: skipped wildcard addresses, because network namespaces are not available")
@@ -87,20 +86,20 @@ def addresses():
         cluster.program = os.path.join(cluster.dir, "isolated")
         os.chmod(cluster.program, 0o700)
         cluster.start("a")
-        check(cluster.logged("a", "clients need no password, so everybody"), "an open port without passwords gives no warning")
+        assert cluster.logged("a", "clients need no password, so everybody"), "an open port without passwords gives no warning"
 
 
 def logs():
     with single_node() as cluster:
         for options in ["--nonsense"], []:  # A bad option, and a directory in use
             lines = [json.loads(line) for line in run_node(cluster, "--log-json", *options).stderr.splitlines()]
-            check(lines and lines[-1]["level"] == "error" and lines[-1]["node"] == "a", "errors at the start: %s" % lines)
+            assert lines and lines[-1]["level"] == "error" and lines[-1]["node"] == "a", "errors at the start: %s" % lines
         cluster.kill("a")
         os.truncate(cluster.log("a"), 0)
         stream = os.stat(cluster.log("a"))
         cluster.environment["a"] = {"JOURNAL_STREAM": "%d:%d" % (stream.st_dev, stream.st_ino)}
         cluster.start("a")
-        check(cluster.logged("a", "<6>a: started Synod"), "the journal gets no priority, or a time")
+        assert cluster.logged("a", "<6>a: started Synod"), "the journal gets no priority, or a time"
 
 
 def joining():
@@ -110,7 +109,7 @@ def joining():
         backup = os.path.join(cluster.dir, "piped.backup")
         with open(backup, "w") as out:
             subprocess.run([CTL, "--config-file=" + cluster.config, "backup", "-"], stdout=out, check=True, env={"TMPDIR": cluster.dir})
-        check(not [name for name in os.listdir(cluster.dir) if name.startswith("synod-backup")], "backup - leaves a file")
+        assert not [name for name in os.listdir(cluster.dir) if name.startswith("synod-backup")], "backup - leaves a file"
         cluster.kill("a", "b")
         for name in "ab":
             os.rename(cluster.data(name), cluster.data(name + ".old"))
@@ -118,12 +117,12 @@ def joining():
         cluster.launch("a", "--join")
         for state in "READY=1\nSTATUS=waiting to join", "WATCHDOG=1":
             manager.wait_for(state)
-        check(cluster.terminate("a") == 0, "a waiting joiner does not stop cleanly")
+        assert cluster.terminate("a") == 0, "a waiting joiner does not stop cleanly"
         ctl("--config-file=" + cluster.config, "restore", backup, cluster.dir)
         for name in "ab":
             cluster.launch(name, "--join")
         cluster.wait_for_service()
-        check(cluster.client("b")("GET", "k") == b"v" and cluster.logged("a", "--join is ignored"), "--join after a restore")
+        assert cluster.client("b")("GET", "k") == b"v" and cluster.logged("a", "--join is ignored"), "--join after a restore"
 
 
 for test in reload_and_watchdog, core_dumps, writable_files, addresses, logs, joining:

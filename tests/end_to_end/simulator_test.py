@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Tests the command line of synod-sim: its output, its exit status, and that a seed determines a run."""
 
 import filecmp
@@ -7,7 +6,7 @@ import re
 import subprocess
 import tempfile
 
-from cluster import BIN, check
+from cluster import BIN
 
 
 def run(*args, program="synod-sim"):
@@ -17,29 +16,29 @@ def run(*args, program="synod-sim"):
 
 def passing_runs():
     code, out, err = run("--seed=11", "--runs=6", "--virtual-seconds=20")
-    check(code == 0 and "6 runs, seeds 11 to 16: no invariant is broken" in out, "passing runs: %d %s %s" % (code, out, err))
+    assert code == 0 and "6 runs, seeds 11 to 16: no invariant is broken" in out, "passing runs: %d %s %s" % (code, out, err)
     numbers = [line for line in out.splitlines() if "operations of clients" in line or "starts of nodes" in line]
     code, again, _ = run("--seed=11", "--runs=6", "--virtual-seconds=20", "--jobs=1")
     for line in numbers:
-        check(line in again, "the results depend on --jobs: %s" % line)
+        assert line in again, "the results depend on --jobs: %s" % line
     first, second = run("--virtual-seconds=2")[1], run("--virtual-seconds=2")[1]
     seed = re.search(r"seeds (\d+) to", first).group(1)
-    check(seed not in second, "two random seeds are the same: %s" % seed)
+    assert seed not in second, "two random seeds are the same: %s" % seed
 
 
 def traces(directory):
     paths = [os.path.join(directory, name) for name in ("one", "two", "three")]
     for path, seed in zip(paths, (21, 21, 22)):
         code, out, err = run("--seed=%d" % seed, "--virtual-seconds=10", "--trace=" + path)
-        check(code == 0 and not out and "no invariant is broken" in err, "a traced run: %d %s %s" % (code, out, err))
-    check(filecmp.cmp(paths[0], paths[1], shallow=False), "the same seed gives different traces")
-    check(not filecmp.cmp(paths[0], paths[2], shallow=False), "two seeds give the same trace")
+        assert code == 0 and not out and "no invariant is broken" in err, "a traced run: %d %s %s" % (code, out, err)
+    assert filecmp.cmp(paths[0], paths[1], shallow=False), "the same seed gives different traces"
+    assert not filecmp.cmp(paths[0], paths[2], shallow=False), "two seeds give the same trace"
     code, out, _ = run("--seed=21", "--virtual-seconds=10", "--trace=-")
-    check(code == 0 and out == open(paths[0]).read(), "a trace on standard output")
+    assert code == 0 and out == open(paths[0]).read(), "a trace on standard output"
     code, _, err = run("--trace=" + os.path.join(directory, "none", "trace"))
-    check(code == 2 and "No such file" in err, "a trace that cannot be written: %d %s" % (code, err))
+    assert code == 2 and "No such file" in err, "a trace that cannot be written: %d %s" % (code, err)
     code, _, err = run("--virtual-seconds=2", "--trace=/dev/full")
-    check(code == 1 and "No space left" in err, "a trace on a full disk: %d %s" % (code, err))
+    assert code == 1 and "No space left" in err, "a trace on a full disk: %d %s" % (code, err)
 
 
 def failing_runs(directory):
@@ -49,23 +48,23 @@ def failing_runs(directory):
         return run("--run", "forgets-ballot", *args, program="find-mutants")
 
     code, out, err = run_mutant("--seed=1", "--runs=50")
-    check(code == 1, "a faulty role must fail: %d %s %s" % (code, out, err))
+    assert code == 1, "a faulty role must fail: %d %s %s" % (code, out, err)
     found = re.search(r"seed (\d+) breaks (\w+); making it smaller", out)
-    check(found and found.group(2) == "A1", "expected a violation of A1: %s" % out)
-    check(all(text in out for text in ("The last events:", "STARTS (start ", "BROKEN: A1: acceptor", "had promised ballot")),
-          "the report lacks the last events: %s" % out)
+    assert found and found.group(2) == "A1", "expected a violation of A1: %s" % out
+    assert all(text in out for text in ("The last events:", "STARTS (start ", "BROKEN: A1: acceptor", "had promised ballot")), \
+        "the report lacks the last events: %s" % out
     commands = dict(re.findall(r"^(To repeat it|As it was found): +synod-sim (.*)$", out, re.M))
     small, original = commands["To repeat it"].split(), commands["As it was found"].split()
-    check(small[0] == original[0] == "--seed=" + found.group(1), "shrinking changed the seed: %s" % out)
-    check("--faults=all" in original and "--faults=all" not in small, "shrinking removed no faults: %s" % small)
+    assert small[0] == original[0] == "--seed=" + found.group(1), "shrinking changed the seed: %s" % out
+    assert "--faults=all" in original and "--faults=all" not in small, "shrinking removed no faults: %s" % small
     for options in (small, original):
         kept = [os.path.join(directory, name) for name in ("first", "second")]
         for path in kept:
             code, _, err = run_mutant(*options, "--trace=" + path)
-            check(code == 1 and "breaks A1" in err, "the seed does not reproduce the failure: %d %s" % (code, err))
-        check(filecmp.cmp(*kept, shallow=False) and "BROKEN: A1" in open(kept[0]).read(), "the same seed fails in different ways")
+            assert code == 1 and "breaks A1" in err, "the seed does not reproduce the failure: %d %s" % (code, err)
+        assert filecmp.cmp(*kept, shallow=False) and "BROKEN: A1" in open(kept[0]).read(), "the same seed fails in different ways"
         code, _, err = run(*options)
-        check(code == 0, "the correct roles must pass with this seed: %s" % err)
+        assert code == 0, "the correct roles must pass with this seed: %s" % err
 
 
 def bad_options():
@@ -74,13 +73,13 @@ def bad_options():
                        (["--jobs=0"], "--jobs"), (["--trace=x", "--runs=2"], "--trace"), (["--nope"], "--nope"), (["more"], "more"),
                        (["--seed=18446744073709551615", "--runs=2"], "--seed")]:
         code, out, err = run(*args)
-        check(code == 2 and text in err and not out, "%s: %d %s %s" % (args, code, out, err))
+        assert code == 2 and text in err and not out, "%s: %d %s %s" % (args, code, out, err)
     code, out, _ = run("--help")
-    check(code == 0 and all(word in out for word in ("--faults", "partition", "torn", "Exit status")), "--help: %s" % out)
+    assert code == 0 and all(word in out for word in ("--faults", "partition", "torn", "Exit status")), "--help: %s" % out
     code, out, _ = run("--version")
-    check(code == 0 and out[0].isdigit(), "--version: %s" % out)
+    assert code == 0 and out[0].isdigit(), "--version: %s" % out
     code, out, _ = run("--seed=18446744073709551615", "--virtual-seconds=1")
-    check(code == 0 and "18446744073709551615" in out, "the largest seed: %s" % out)
+    assert code == 0 and "18446744073709551615" in out, "the largest seed: %s" % out
 
 
 with tempfile.TemporaryDirectory() as scratch:

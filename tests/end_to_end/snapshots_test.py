@@ -1,10 +1,9 @@
-#!/usr/bin/python3
 """Snapshots and log truncation keep disk and memory use flat. A node recovers from a long outage and from damaged snapshots."""
 
 import os
 import subprocess
 
-from cluster import BIN, Client, Cluster, check, wait_until
+from cluster import BIN, Client, Cluster, wait_until
 
 SNAPSHOT_AFTER = 256 << 10
 SEGMENT = 64 << 10
@@ -17,7 +16,7 @@ def write(client, rounds, prefix):
     for i in range(rounds):
         replies = client.pipeline([["SET", "key:%d" % k, ("%s.%d." % (prefix, i)).ljust(100, "x")] for k in range(KEYS)])
         others = [each for each in replies if each != "OK"]
-        check(not others, "SETs returned %r" % others[:3])
+        assert not others, "SETs returned %r" % others[:3]
 
 
 def disk_bytes(path):
@@ -71,7 +70,7 @@ def check_values(cluster, name, prefix):
     client = Client(cluster.resp[name], timeout=30)
     for key in (0, KEYS // 2, KEYS - 1):
         value = client("GET", "key:%d" % key)
-        check(value is not None and value.startswith(prefix.encode()), "%s has %r for key %d" % (name, value, key))
+        assert value is not None and value.startswith(prefix.encode()), "%s has %r for key %d" % (name, value, key)
     client.close()
 
 
@@ -89,9 +88,9 @@ def stays_flat(cluster):
                    "every data directory below %d bytes" % limit)
     for name in cluster.layout:
         grown = memory_bytes(cluster.processes[name]) - before[name]
-        check(grown < 32 << 20, "node %s has grown by %d bytes" % (name, grown))
+        assert grown < 32 << 20, "node %s has grown by %d bytes" % (name, grown)
         acceptor = role(cluster, name, "acceptor")
-        check(acceptor["first kept slot"] > 1, "acceptor %s never truncated its log" % name)
+        assert acceptor["first kept slot"] > 1, "acceptor %s never truncated its log" % name
     client.close()
 
 
@@ -112,7 +111,7 @@ def restarts_from_snapshots(cluster):
         cluster.terminate(name)
     for name in cluster.layout:
         status, output = verify(cluster.data(name))
-        check(status == 0 and "no problems found" in output, "verify of %s says\n%s" % (name, output))
+        assert status == 0 and "no problems found" in output, "verify of %s says\n%s" % (name, output)
     cluster.start(*cluster.layout)
     for name in cluster.layout:
         check_values(cluster, name, "away")
@@ -120,7 +119,7 @@ def restarts_from_snapshots(cluster):
 
 def damaged(cluster):
     status, output = verify(cluster.data("c"))
-    check(status == 1 and "another process uses" in output, "verify of a running node printed\n%s" % output)
+    assert status == 1 and "another process uses" in output, "verify of a running node printed\n%s" % output
     for count in (1, 2):
         wait_until(lambda: len(snapshots(cluster, "c")) >= 2, "two snapshots at c")
         cluster.kill("c")
@@ -128,11 +127,11 @@ def damaged(cluster):
         for each in files[:-2]:
             os.remove(each)  # The node was killed before it deleted this old snapshot.
         files = files[-2:]
-        check(len(files) == 2, "c has %d snapshots" % len(files))
+        assert len(files) == 2, "c has %d snapshots" % len(files)
         for each in files[-count:]:
             damage(each)
         status, output = verify(cluster.data("c"))
-        check(status == 1 and output.count("PROBLEM: replica") == count and files[-1] in output, "verify says\n%s" % output)
+        assert status == 1 and output.count("PROBLEM: replica") == count and files[-1] in output, "verify says\n%s" % output
         offset = os.path.getsize(cluster.log("c"))
         cluster.start("c")
         check_values(cluster, "c", "away" if count == 1 else "again")

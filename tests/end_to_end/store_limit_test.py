@@ -1,9 +1,8 @@
-#!/usr/bin/python3
 """CONFIG SET maxmemory: the limit survives restarts, changed cluster files, joins, backups and restores."""
 
 import shutil
 
-from cluster import Cluster, check, ctl, free_ports, wait_until
+from cluster import Cluster, ctl, free_ports, wait_until
 
 FIRST, RAISED = 1 << 20, 3 << 20
 
@@ -17,19 +16,19 @@ def expect_limit(cluster, expected, names):
     for name in names:
         cluster.wait_for_read(name)
         found = cluster.client(name)("CONFIG", "GET", "maxmemory")
-        check(found == [b"maxmemory", b"%d" % expected], "node %s has %s, expected %d" % (name, found, expected))
+        assert found == [b"maxmemory", b"%d" % expected], "node %s has %s, expected %d" % (name, found, expected)
 
 
 class LimitedCluster(Cluster):
     def wait_for_read(self, name):
-        check(self.client(name).retry("GET", "refused", limit=60) is None, "a refused command took effect")
+        assert self.client(name).retry("GET", "refused", limit=60) is None, "a refused command took effect"
 
 
 with LimitedCluster(extra='[state-machine]\nstore-limit = "1MiB"\n') as cluster:
     config = "--config-file=" + cluster.config
     client = cluster.client("a")
     client.retry("SET", "large", bytes(FIRST))
-    check(str(client.pipeline([("SET", "refused", 1)])[0]).startswith("OOM"), "a full store takes a key")
+    assert str(client.pipeline([("SET", "refused", 1)])[0]).startswith("OOM"), "a full store takes a key"
     wait_until(lambda: "store-full" in cluster.problems(), "status reports the full store")
 
     # No replica has a snapshot, so each performs the refused command again.
@@ -41,14 +40,14 @@ with LimitedCluster(extra='[state-machine]\nstore-limit = "1MiB"\n') as cluster:
     wait_until(lambda: cluster.logged("b", "store-limit of the cluster file is ignored"), "the difference is logged")
 
     client = cluster.client("b")
-    check(client.retry("CONFIG", "SET", "maxmemory", "3mb") == "OK" and client.retry("SET", "accepted", 1) == "OK", "CONFIG SET")
+    assert client.retry("CONFIG", "SET", "maxmemory", "3mb") == "OK" and client.retry("SET", "accepted", 1) == "OK", "CONFIG SET"
     expect_limit(cluster, RAISED, "abc")
     ctl(config, "backup", cluster.dir + "/backup")
 
     cluster.address["d"], cluster.resp["d"] = free_ports(2)
     cluster.write_config(cluster.dir + "/d.conf", "abcd")
     cluster.launch("d", "--join", config=cluster.dir + "/d.conf")
-    check(cluster.processes["d"].stdout.readline().startswith("ready"), "a node with another store-limit cannot join")
+    assert cluster.processes["d"].stdout.readline().startswith("ready"), "a node with another store-limit cannot join"
     ctl(config, "add-node", "d")
     expect_limit(cluster, RAISED, "d")
 

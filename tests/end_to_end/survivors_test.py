@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """After the permanent loss of a majority of disks, a new cluster is restored from the surviving data directories."""
 
 import json
@@ -8,7 +7,7 @@ import signal
 import subprocess
 import sys
 
-from cluster import BIN, Cluster, check, free_ports, wait_until
+from cluster import BIN, Cluster, free_ports, wait_until
 
 GATEWAY = '[gateway]\nrequest-timeout = "8s"\n'  # No write may time out, even on a busy machine.
 # With these options snapshots are frequent. Without them, the test takes none.
@@ -36,8 +35,8 @@ def restore(cluster, node, old, *options):
     new = os.path.join(cluster.dir, "new")
     before = [files_of(each) for each in old]
     status, out, err = ctl(cluster, "--json", "--node=" + node, "restore", *old, new, *options)
-    check(status == 0, "restore: %s%s" % (out, err))
-    check([files_of(each) for each in old] == before, "restore modified a source directory")
+    assert status == 0, "restore: %s%s" % (out, err)
+    assert [files_of(each) for each in old] == before, "restore modified a source directory"
     for name in cluster.layout:
         shutil.rmtree(cluster.data(name), ignore_errors=True)
     os.rename(new, cluster.data(node))
@@ -47,7 +46,7 @@ def restore(cluster, node, old, *options):
 def write(cluster, node, prefix, count):
     client = cluster.client(node)
     for i in range(count):
-        check(client("SET", "%s:%d" % (prefix, i), i) == "OK", "a write failed")
+        assert client("SET", "%s:%d" % (prefix, i), i) == "OK", "a write failed"
         client("INCR", "count")
     client.close()
 
@@ -60,7 +59,7 @@ def wait_for_acceptor(cluster, node):
 
 def check_data(client, prefix, count):
     missing = [i for i in range(count) if client("GET", "%s:%d" % (prefix, i)) != b"%d" % i]
-    check(not missing, "of %d keys %s: %d are missing, the first one is %d" % (count, prefix, len(missing), (missing or [0])[0]))
+    assert not missing, "of %d keys %s: %d are missing, the first one is %d" % (count, prefix, len(missing), (missing or [0])[0])
 
 
 class FirstTwo(Cluster):
@@ -85,17 +84,17 @@ def one_disk_is_left(extra, count):
         wait_for_acceptor(cluster, "c")
         cluster.kill("a", "b", "c")
         report = restore(cluster, "c", [cluster.data("c")])
-        check(not report["gaps"], report)
-        check(report["slot_out"] > 1 or "snapshot-after" not in extra, report)
+        assert not report["gaps"], report
+        assert report["slot_out"] > 1 or "snapshot-after" not in extra, report
         cluster.start("c")
         cluster.wait_for_service(["c"], limit=20)
         client = cluster.client("c")
         check_data(client, "key", count)
-        check(client("GET", "count") == b"%d" % count, "an INCR was performed twice, or not at all")
+        assert client("GET", "count") == b"%d" % count, "an INCR was performed twice, or not at all"
         cluster.address["d"], cluster.resp["d"] = free_ports(2)
         cluster.write_config(cluster.config, ["c", "d"])
         cluster.launch("d", "--join")
-        check(cluster.processes["d"].stdout.readline().startswith("ready"), "node d does not join")
+        assert cluster.processes["d"].stdout.readline().startswith("ready"), "node d does not join"
         wait_until(lambda: ctl(cluster, "add-node", "d")[0] == 0, "a node is added to the new cluster", 30)
         check_data(cluster.client("d"), "key", count)
         client.close()
@@ -137,7 +136,8 @@ def restore_with_gap():
                 break
         cluster.kill("a", "b", "c")
         status, out, err = ctl(cluster, "--node=c", "restore", kept, os.path.join(cluster.dir, "new"))
-        check(status == 1 and "GAP: slots" in out and "will perform" in out and "--past-gaps" in err, "restore must stop at a gap: %s%s" % (out, err))
+        assert status == 1 and "GAP: slots" in out and "will perform" in out and "--past-gaps" in err, \
+            "restore must stop at a gap: %s%s" % (out, err)
         report = restore(cluster, "c", [kept], "--past-gaps")
         cluster.start("c")
         cluster.wait_for_service(["c"], limit=20)
@@ -146,19 +146,19 @@ def restore_with_gap():
         check_data(client, "after", 50)
         first = report["gaps"][0]["first"]
         status, out, _ = ctl(cluster, "explain", str(first))
-        check(status == 0 and "lost" in out, "explain of a lost slot: " + out)
+        assert status == 0 and "lost" in out, "explain of a lost slot: " + out
         write(cluster, "c", "new", 1)
         client.close()
         cluster.kill("c")
         status, _, err = ctl(cluster, "--node=c", "restore", cluster.data("c"), kept, os.path.join(cluster.dir, "new"))
-        check(status == 1 and "belongs to a different cluster" in err, "directories of two clusters are mixed: " + err)
+        assert status == 1 and "belongs to a different cluster" in err, "directories of two clusters are mixed: " + err
 
 
 def damage():
     """A flipped bit loses only the write in its record."""
     with FirstTwo(extra=GATEWAY) as cluster:
         write(cluster, "a", "before", 20)
-        check(cluster.client("a")("SET", "damaged", "a unique value") == "OK", "a write failed")
+        assert cluster.client("a")("SET", "damaged", "a unique value") == "OK", "a write failed"
         write(cluster, "a", "after", 20)
         wait_for_acceptor(cluster, "c")
         cluster.kill("a", "b", "c")
@@ -167,12 +167,12 @@ def damage():
             log.seek(log.read().index(b"a unique value"))
             log.write(b"A")
         status, out, err = ctl(cluster, "--node=c", "--json", "restore", cluster.data("c"), new)
-        check(status == 1 and "damage" in [gap["kind"] for gap in json.loads(out)["gaps"]], out + err)
+        assert status == 1 and "damage" in [gap["kind"] for gap in json.loads(out)["gaps"]], out + err
         restore(cluster, "c", [cluster.data("c")], "--past-gaps")
         cluster.start("c")
         cluster.wait_for_service(["c"], limit=20)
         client = cluster.client("c")
-        check(client("GET", "damaged") is None, "the damaged write was performed")
+        assert client("GET", "damaged") is None, "the damaged write was performed"
         check_data(client, "before", 20)
         check_data(client, "after", 20)
         client.close()
@@ -185,19 +185,19 @@ def a_slot_fails():
         write(cluster, "a", "before", 5)
         # Take the maximum, because the gateway of node a may use a remote replica while the local one lags.
         slot = max(each["roles"]["replica"]["slot_out"] for each in cluster.status().values())
-        check(cluster.client("a")("SET", "bad", "x") == "OK", "a write failed")
+        assert cluster.client("a")("SET", "bad", "x") == "OK", "a write failed"
         write(cluster, "a", "after", 5)
         cluster.kill("a", "b", "c")
         all_three = [cluster.data(name) for name in "abc"]
         status, _, err = ctl(cluster, "--node=a", "restore", *all_three, os.path.join(cluster.dir, "no"), "--fail-slot=99999")
-        check(status == 1 and "99999" in err, err)
+        assert status == 1 and "99999" in err, err
         restore(cluster, "a", all_three, "--fail-slot=%d" % slot)
         cluster.start("a")
         cluster.wait_for_service(["a"], limit=20)
         status, out, _ = ctl(cluster, "explain", str(slot))
-        check(status == 0 and "--fail-slot" in out, "explain of a slot that failed: " + out)
+        assert status == 0 and "--fail-slot" in out, "explain of a slot that failed: " + out
         client = cluster.client("a")
-        check(client("GET", "bad") is None, "a command of the failed slot had an effect")
+        assert client("GET", "bad") is None, "a command of the failed slot had an effect"
         check_data(client, "before", 5)
         check_data(client, "after", 5)
         client.close()
@@ -212,7 +212,7 @@ def refused():
                                   ("is not empty", 1, ["--node=c", "restore", cluster.data("c"), cluster.data("b")]),
                                   ("not a data directory", 2, ["--node=c", "restore", cluster.log("c"), cluster.data("b"), new])):
             got, out, err = ctl(cluster, *args)
-            check(got == status and why in err, "%s gave %d, %r: expected %r" % (" ".join(args), got, out + err, why))
+            assert got == status and why in err, "%s gave %d, %r: expected %r" % (" ".join(args), got, out + err, why)
 
 
 one_disk_is_left(GATEWAY, 200)

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Keeps all threads of a node busy at once: sockets, disk, links and roles.
 
 Meant for the thread sanitizer, whose reports fail the test, but runs in every build."""
@@ -12,7 +11,7 @@ import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import BIN, Client, Cluster, check, free_ports
+from cluster import BIN, Client, Cluster, free_ports
 
 SECONDS = 4
 REPORTS = tempfile.mkdtemp(prefix="synod-reports-")
@@ -79,7 +78,7 @@ def processes():
         cluster.wait_for_service(limit=60)
         threads = start_threads((load, ports["a"], 10, 4, 2))
         for name in "cba":
-            check(cluster.terminate(name, limit=60) == 0, "node %s did not stop cleanly under load" % name)
+            assert cluster.terminate(name, limit=60) == 0, "node %s did not stop cleanly under load" % name
         for t in threads:
             t.result()
 
@@ -97,7 +96,7 @@ def one_process():
             t.result()
     finally:
         dev.terminate()
-        check(dev.wait(60) == 0, "synod-dev did not stop cleanly")
+        assert dev.wait(60) == 0, "synod-dev did not stop cleanly"
 
 
 try:
@@ -109,5 +108,5 @@ finally:
         print("---- %s" % path)
         print(open(path, errors="replace").read()[:20000])
     shutil.rmtree(REPORTS)
-check(not reports, "the thread sanitizer has %d reports" % len(reports))
+assert not reports, "the thread sanitizer has %d reports" % len(reports)
 print("threads: sockets, disk, links and roles at once")

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Unauthenticated connections to a node's port are refused at a bounded cost, while the cluster keeps serving."""
 
 import contextlib
@@ -14,7 +13,7 @@ import ssl
 import subprocess
 import time
 
-from cluster import Cluster, Load, check, make_certificate, write_private
+from cluster import Cluster, Load, make_certificate, write_private
 
 SECRET = "the right one, long enough"
 NOT_PROVEN = "it did not prove that it knows the cluster's secret"
@@ -82,7 +81,7 @@ def listen(port=0):
 def recorded_handshake(cluster):
     with listen() as listener, openssl_client(listener.getsockname()[1], "b") as client:
         sent = relay(listener, cluster.address["a"])
-        check(b"\na\n" in client.stdout.read(), "a client with the secret does not receive the node's name")
+        assert b"\na\n" in client.stdout.read(), "a client with the secret does not receive the node's name"
     return sent
 
 
@@ -93,7 +92,7 @@ def status_of(cluster, node):
 def wait_until(condition, text, limit=15.0):
     deadline = time.monotonic() + limit
     while not condition():
-        check(time.monotonic() < deadline, text)
+        assert time.monotonic() < deadline, text
         time.sleep(0.05)
 
 
@@ -106,7 +105,7 @@ def serving(cluster):
         n = 0
         while not load.stopping.is_set():
             n += 1
-            check(c("INCR", "n:" + name) == n, "INCR at node %s" % name)
+            assert c("INCR", "n:" + name) == n, "INCR at node %s" % name
     for name in "abc":
         load.run(client, name)
     return load
@@ -116,7 +115,7 @@ def frame_without_handshake(cluster):
     for port in cluster.address.values():
         with connect(port) as s:
             s.sendall(b"\x01" + bytes(39))
-            check(is_closed(s), "a connection without a handshake stays open")
+            assert is_closed(s), "a connection without a handshake stays open"
     wait_until(lambda: all("it is not a process of Synod" in open(cluster.log(name)).read() for name in "abc"), "the refusal is not logged")
 
 
@@ -141,8 +140,8 @@ def silent_connections(cluster):
     held = [connect(cluster.address["a"]) for _ in range(3000)]
     status_of(cluster, "a")  # This connection is accepted after all the others.
     used = len(os.listdir("/proc/%d/fd" % cluster.processes["a"].pid))
-    check(used < 1024 + 100, "%d descriptors are in use" % used)
-    check(is_closed(held[0]), "the oldest connection must be closed")
+    assert used < 1024 + 100, "%d descriptors are in use" % used
+    assert is_closed(held[0]), "the oldest connection must be closed"
     for s in held:
         s.close()
 
@@ -158,22 +157,22 @@ def replayed_handshake(cluster):
     """Uses node c, because node a already rate-limits log lines about this peer name."""
     with connect(cluster.address["c"]) as s:
         s.sendall(b"".join(recorded_handshake(cluster)))
-        check(is_closed(s), "a replayed handshake is accepted")
+        assert is_closed(s), "a replayed handshake is accepted"
     wait_until(lambda: cluster.logged("c", "node b is refused: " + NOT_PROVEN), "a replayed handshake is not logged")
-    check(talk(cluster.address["a"], key="00" * 32) == b"", "the id of a key is accepted without the key")
+    assert talk(cluster.address["a"], key="00" * 32) == b"", "the id of a key is accepted without the key"
 
 
 def random_frames(cluster):
     """A member that sends malformed frames loses its own link only."""
     rng = random.Random(4)
     for _ in range(20):
-        check(b"\na\n" in talk(cluster.address["a"], rng.randbytes(2000)), "the handshake fails")
+        assert b"\na\n" in talk(cluster.address["a"], rng.randbytes(2000)), "the handshake fails"
 
 
 def other_version(cluster):
-    check(talk(cluster.address["c"], name="a", version="synod/999") == b"", "another version is accepted")
+    assert talk(cluster.address["c"], name="a", version="synod/999") == b"", "another version is accepted"
     wait_until(lambda: cluster.logged("c", "it has no protocol version in common"), "another version is not logged")
-    check(b"\nc\n" in talk(cluster.address["c"], bytes(100), version="synod/11,synod/10"), "the next release is refused")
+    assert b"\nc\n" in talk(cluster.address["c"], bytes(100), version="synod/11,synod/10"), "the next release is refused"
 
 
 def strangers():
@@ -184,13 +183,13 @@ def strangers():
         for part in (frame_without_handshake, random_bytes, silent_connections, half_handshakes, replayed_handshake, random_frames,
                      other_version):
             part(cluster)
-            check(not load.problems, "a client failed during %s: %s" % (part.__name__, load.problems))
+            assert not load.problems, "a client failed during %s: %s" % (part.__name__, load.problems)
         load.stop()
         for name in "abc":
             grown = cluster.resident_bytes(name) - before[name]
-            check(grown < 100 << 20, "strangers cost node %s %d MiB" % (name, grown >> 20))
+            assert grown < 100 << 20, "strangers cost node %s %d MiB" % (name, grown >> 20)
         log = open(cluster.log("a")).read()
-        check(log.count(" is refused: ") < 100, "refusals flood the log")
+        assert log.count(" is refused: ") < 100, "refusals flood the log"
 
 
 def flooded_port():
@@ -228,7 +227,7 @@ def impostors():
             def pretend():
                 with contextlib.suppress(OSError), context.wrap_socket(listener.accept()[0], server_side=True) as s:
                     s.sendall(b"process\nb\n")
-                    check(s.recv(1) == b"", "a node talks to a server that does not know the secret")
+                    assert s.recv(1) == b"", "a node talks to a server that does not know the secret"
                 return cluster.logged("a", NOT_PROVEN)
             wait_until(pretend, "a server with a certificate is not refused", 60)
             wait_until(lambda: relay(listener, cluster.address["a"]) and cluster.logged("a", "leads back to this process"),
@@ -241,7 +240,7 @@ def blamed_member():
         cluster.kill("b")
         talk(cluster.address["a"], name="b", key="00" * 32)
         wait_until(lambda: cluster.logged("a", "that claims to be node b"), "the refusal is not logged")
-        check("node-refused" not in cluster.problems(), "status blames the member: %s" % cluster.problems())
+        assert "node-refused" not in cluster.problems(), "status blames the member: %s" % cluster.problems()
 
 
 def wrong_secret():
@@ -261,17 +260,17 @@ def wrong_secret():
         cluster.config = secrets["wrong"]
         cluster.start("b")
         own = status_of(cluster, "b")
-        check(own["reached"], "synod-ctl cannot reach node b with the same secret")
+        assert own["reached"], "synod-ctl cannot reach node b with the same secret"
         wait_until(lambda: text in cluster.refusal("b", "c"), "node b does not report the wrong secret")
-        check(text in status_of(cluster, "a")["problem"], "synod-ctl does not report the wrong secret: %s" % status_of(cluster, "a"))
+        assert text in status_of(cluster, "a")["problem"], "synod-ctl does not report the wrong secret: %s" % status_of(cluster, "a")
         cluster.config = secrets["right"]
         # b connects to c, and a to b.
         wait_until(lambda: text in cluster.refusal("c", "b"), "node c does not report the wrong secret")
         wait_until(lambda: text in cluster.refusal("a", "b"), "node a does not report the wrong secret")
         for name in "abc":
-            check(text in open(cluster.log(name)).read(), "node %s does not log why" % name)
+            assert text in open(cluster.log(name)).read(), "node %s does not log why" % name
         cluster.config = plain
-        check(text in status_of(cluster, "a")["problem"], "the cluster's name is accepted instead of the secret")
+        assert text in status_of(cluster, "a")["problem"], "the cluster's name is accepted instead of the secret"
         cluster.config = secrets["right"]
         cluster.kill("b")
         cluster.start("b")

@@ -1,16 +1,15 @@
-#!/usr/bin/python3
 """Upgrades a cluster to a release whose state machine has the new command ORDER, goes back, and raises the version."""
 
 import os
 
-from cluster import ReplyError, check, wait_until
+from cluster import ReplyError, wait_until
 from members import change, ctl, join, refused
 from orders import orders_cluster, totals
 
 
 def install(cluster, release, *names):
     for name in names:
-        check(cluster.terminate(name) == 0, "node %s stops cleanly" % name)
+        assert cluster.terminate(name) == 0, "node %s stops cleanly" % name
         cluster.environment[name] = {"ORDERS_RELEASE": release}
         cluster.start(name)
         cluster.wait_for_service([name])
@@ -24,15 +23,15 @@ def reply(cluster, name, *command):
 
 def check_refused(cluster, name):
     answer = reply(cluster, name, "ORDER", 7)
-    check(isinstance(answer, ReplyError) and "synod-ctl raise-version" in str(answer), "ORDER at %s returns %r" % (name, answer))
+    assert isinstance(answer, ReplyError) and "synod-ctl raise-version" in str(answer), "ORDER at %s returns %r" % (name, answer)
 
 
 def stops_as_too_old(cluster, name):
     before = cluster.logged(name, "upgrade this node")
     cluster.environment[name] = {"ORDERS_RELEASE": "1"}
     cluster.launch(name)
-    check(cluster.processes[name].wait(30) != 0, "the previous release fails")
-    check(cluster.logged(name, "upgrade this node") > before, "the previous release says what to do")
+    assert cluster.processes[name].wait(30) != 0, "the previous release fails"
+    assert cluster.logged(name, "upgrade this node") > before, "the previous release says what to do"
     cluster.kill(name)
     cluster.environment[name] = {"ORDERS_RELEASE": "2"}
     cluster.start(name)
@@ -44,10 +43,10 @@ def rolling_upgrade():
         install(cluster, "2", "a", "b")
         check_refused(cluster, "a")
         transaction = cluster.client("b").pipeline([["MULTI"], ["SET", "part", 1], ["ORDER", 7], ["EXEC"]])
-        check(str(transaction[-1]).startswith("EXECABORT") and reply(cluster, "c", "GET", "part") is None, "%r" % transaction)
-        check(totals(cluster) == [0, 0, 0], "no replica has performed ORDER")
+        assert str(transaction[-1]).startswith("EXECABORT") and reply(cluster, "c", "GET", "part") is None, "%r" % transaction
+        assert totals(cluster) == [0, 0, 0], "no replica has performed ORDER"
         status, out, _ = ctl(cluster, "status")
-        check(status == 0 and "synod-ctl raise-version" in out and "node b supports 5" in out, out)
+        assert status == 0 and "synod-ctl raise-version" in out and "node b supports 5" in out, out
         refused(cluster, "node c supports only up to version 4", "raise-version")
         install(cluster, "2", "c")
         cluster.kill(*"abc")  # The replicas start without a snapshot, and so without a version.
@@ -59,9 +58,9 @@ def rolling_upgrade():
         cluster.kill("c")
         refused(cluster, "node c does not answer", "raise-version")
         cluster.start("c")
-        check(change(cluster, "raise-version").startswith("version 5 (rules 3) is in use"), "the version rises")
-        check("already in use" in change(cluster, "raise-version"), "the command can be repeated")
-        check(reply(cluster, "a", "ORDER", 7) == 7 and totals(cluster) == [7, 7, 7], "all replicas perform ORDER")
+        assert change(cluster, "raise-version").startswith("version 5 (rules 3) is in use"), "the version rises"
+        assert "already in use" in change(cluster, "raise-version"), "the command can be repeated"
+        assert reply(cluster, "a", "ORDER", 7) == 7 and totals(cluster) == [7, 7, 7], "all replicas perform ORDER"
 
         cluster.kill("c")
         stops_as_too_old(cluster, "c")  # in the log
@@ -70,13 +69,13 @@ def rolling_upgrade():
         cluster.kill("c")
         stops_as_too_old(cluster, "c")  # in the snapshot
         cluster.wait_for_service()
-        check(totals(cluster) == [7, 7, 7], "the previous release has damaged nothing")
+        assert totals(cluster) == [7, 7, 7], "the previous release has damaged nothing"
 
         cluster.environment["d"] = {"ORDERS_RELEASE": "1"}
         join(cluster, "d", "abc")
         refused(cluster, "node d supports up to version 4", "add-node", "d")
         status, out, _ = ctl(cluster, "--json", "status", config=os.path.join(cluster.dir, "d.conf"))
-        check(status == 1 and "release-too-old" in out, out)
+        assert status == 1 and "release-too-old" in out, out
         cluster.kill("d")
 
 
@@ -85,7 +84,7 @@ def new_cluster_with_a_node_down():
     cluster.layout = {name: cluster.layout[name] for name in "ab"}
     with cluster:
         cluster.wait_for_service("ab")
-        check(reply(cluster, "a", "ORDER", 7) == 7, "a new cluster has the newest version")
+        assert reply(cluster, "a", "ORDER", 7) == 7, "a new cluster has the newest version"
 
 
 def restored_cluster():
@@ -104,7 +103,7 @@ def restored_cluster():
             if round_number == 0:
                 check_refused(cluster, "a")
                 change(cluster, "raise-version")
-            check(reply(cluster, "a", "ORDER", 7) == 7 * (round_number + 1), "ORDER works from version 5 on")
+            assert reply(cluster, "a", "ORDER", 7) == 7 * (round_number + 1), "ORDER works from version 5 on"
 
 
 def restored_from_survivor():
@@ -123,7 +122,7 @@ def restored_from_survivor():
             cluster.start("a")
             cluster.wait_for_service("a")
             if raises:
-                check(reply(cluster, "a", "ORDER", 7) == 14, "the restored log has the raised version")
+                assert reply(cluster, "a", "ORDER", 7) == 14, "the restored log has the raised version"
             else:
                 check_refused(cluster, "a")
 
