@@ -11,6 +11,7 @@ import sys
 import tempfile
 import threading
 import time
+import weakref
 
 BIN = os.environ.get("SYNOD_BIN", os.path.join(os.path.dirname(__file__), "../../build/release/bin"))
 CONFIG = os.path.join(os.path.dirname(__file__), "../../config")
@@ -31,10 +32,11 @@ def check(condition, text):
 
 
 def wait_until(holds, what, limit=15):
-    deadline = time.monotonic() + limit
+    started = time.monotonic()
     while not holds():
-        check(time.monotonic() < deadline, "timed out after %s s waiting for this: %s" % (limit, what))
-        time.sleep(0.05)
+        waited = time.monotonic() - started
+        check(waited < limit, "timed out after %s s waiting for this: %s" % (limit, what))
+        time.sleep(min(0.05 + waited / 20, 0.25))  # Backs off, because many conditions start a process.
 
 
 def write_private(path, text):
@@ -225,9 +227,10 @@ class Cluster:
         return self
 
     def __exit__(self, kind, value, trace):
+        names = sorted({*self.layout, *self.processes})
         self.kill(*self.processes)
         if kind:
-            for name in self.layout:
+            for name in names:
                 path = self.log(name)
                 if os.path.exists(path):
                     print("---- log of node %s" % name)
@@ -336,6 +339,7 @@ class Cluster:
             for name, x in self.status().items():
                 if x.get("roles", {}).get("leader", {}).get("state") == "active":
                     return name
+            time.sleep(0.1)
         raise Failure("no leader became active within 15 s")
 
     def wait_for_service(self, names=None, limit=30.0):
@@ -357,7 +361,10 @@ class Cluster:
 class Load:
     """Runs clients in threads. An exception in one thread stops all of them, and stop() raises it."""
 
+    instances = weakref.WeakSet()  # lets a fixture stop the clients of a failed case
+
     def __init__(self):
+        Load.instances.add(self)
         self.stopping = threading.Event()
         self.threads = []
         self.problems = []

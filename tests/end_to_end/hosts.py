@@ -1,11 +1,11 @@
-"""Three hosts in network namespaces, with only a secret file. Needs root: without it the test exits with 77 (skipped)."""
+"""Three hosts in network namespaces, with only a secret file. Tests use the fixture `start_hosts`, which needs root."""
 
 import json
 import os
 import re
 import shutil
+import signal
 import subprocess
-import sys
 import tempfile
 import time
 
@@ -21,17 +21,6 @@ def ip(*args, needed=True):
         raise PermissionError(done.stdout)
 
 
-def enter_own_network():
-    """Restarts the test in a network namespace, so that it can give the bridge an address without a conflict with other tests."""
-    if "SYNOD_OWN_NETWORK" in os.environ:
-        return
-    if subprocess.run(["unshare", "--net", "true"], stderr=subprocess.DEVNULL).returncode != 0:
-        print("skipped: no network namespaces here")
-        sys.exit(77)
-    os.execvpe("unshare", ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable, *sys.argv],
-               {**os.environ, "SYNOD_OWN_NETWORK": "1"})
-
-
 class Hosts:
     def __init__(self, program="synod-node", roles=EVERY_ROLE, extra="", ports='resp = "7201"'):
         """`extra` precedes the nodes in the cluster file, and `ports` is part of each node."""
@@ -41,19 +30,26 @@ class Hosts:
         self.dir = tempfile.mkdtemp(prefix="synod-test-")
         self.processes = {}
         try:
-            ip("link", "add", "name", TAG, "type", "bridge")
-            ip("link", "set", TAG, "up")
-            for name, address in HOSTS.items():
-                ip("netns", "add", TAG + name)
-                ip("link", "add", TAG + name, "type", "veth", "peer", "name", "e0", "netns", TAG + name)
-                ip("link", "set", TAG + name, "master", TAG, "up")
-                ip("-n", TAG + name, "address", "add", address + "/24", "dev", "e0")
-                ip("-n", TAG + name, "link", "set", "e0", "up")
-                ip("-n", TAG + name, "link", "set", "lo", "up")
-        except (PermissionError, FileNotFoundError) as problem:
-            self.__exit__()
-            print("skipped: no network namespaces here: %s" % problem)
-            raise SystemExit(77)
+            self.create_network()
+            self.write_config()
+            self.start(*HOSTS)
+        except BaseException as failure:
+            self.__exit__(failure)
+            raise
+        return self
+
+    def create_network(self):
+        ip("link", "add", "name", TAG, "type", "bridge")
+        ip("link", "set", TAG, "up")
+        for name, address in HOSTS.items():
+            ip("netns", "add", TAG + name)
+            ip("link", "add", TAG + name, "type", "veth", "peer", "name", "e0", "netns", TAG + name)
+            ip("link", "set", TAG + name, "master", TAG, "up")
+            ip("-n", TAG + name, "address", "add", address + "/24", "dev", "e0")
+            ip("-n", TAG + name, "link", "set", "e0", "up")
+            ip("-n", TAG + name, "link", "set", "lo", "up")
+
+    def write_config(self):
         write_private(os.path.join(self.dir, "secret"), ctl("make-secret"))
         self.config = os.path.join(self.dir, "cluster.conf")
         with open(self.config, "w") as f:
@@ -61,8 +57,6 @@ class Hosts:
             for name, address in HOSTS.items():
                 f.write('[[node]]\nname = "%s"\naddress = "%s:7301"\n%s\n' % (name, address, self.ports.replace("HOST", address)))
                 f.write("roles = %s\n" % json.dumps(self.roles))
-        self.start(*HOSTS)
-        return self
 
     def start(self, *names):
         for name in names:
@@ -97,6 +91,21 @@ class Hosts:
             return ip("link", "set", TAG + one, "master", TAG)
         ip("-n", TAG + one, "route", "delete", "blackhole", HOSTS[other] + "/32")
         ip("-n", TAG + other, "route", "delete", "blackhole", HOSTS[one] + "/32")
+
+    def fault(self, kind):
+        """Returns two functions that take a host's name. The first causes the fault, and the second repairs it."""
+        def kill(name):
+            self.processes[name].kill()
+            self.processes[name].wait()
+
+        def each_link(change):
+            return lambda name: [change(name, other) for other in HOSTS if other != name]
+
+        def send(number):
+            return lambda name: self.processes[name].send_signal(number)
+
+        return {"killed": (kill, self.start), "frozen": (send(signal.SIGSTOP), send(signal.SIGCONT)),
+                "cut-off-from-peers": (each_link(self.cut), each_link(self.heal)), "cut-off-from-all": (self.cut, self.heal)}[kind]
 
     def connections(self, one, other):
         """Returns the pairs of addresses of the connections between two hosts."""

@@ -1,15 +1,16 @@
 """Real clusters whose clients need TLS and a password."""
 
-import json
+import hashlib
 import os
 import ssl
 import subprocess
 
 import redis
 
-from cluster import EVERY_ROLE, NO_HOST_POLICY, Client, Cluster, Failure, check, ctl, make_certificate, write_private
+from cluster import EVERY_ROLE, NO_HOST_POLICY, Client, Cluster, Failure, check, make_certificate, write_private
 
-PASSWORD = json.loads(ctl("--json", "hash-password"))
+PASSWORD = {"password": "0123456789abcdef" * 4}
+PASSWORD["hash"] = hashlib.sha256(PASSWORD["password"].encode()).hexdigest()
 RIGHTS = {"default": "read,write", "reader": "read", "writer": "write", "operator": "admin"}
 
 

@@ -1,0 +1,48 @@
+"""Options, order and processor times of all tests that pytest runs."""
+
+import collections
+import os
+import pathlib
+import shutil
+import sys
+
+import pytest
+
+# Bytecode belongs in build/. This file was compiled before it could say so.
+TESTS = pathlib.Path(__file__).resolve().parent
+sys.pycache_prefix = str(TESTS.parent / "build/pycache")
+shutil.rmtree(TESTS / "__pycache__", ignore_errors=True)
+
+
+def pytest_addoption(parser):
+    group = parser.getgroup("synod")
+    group.addoption("--seed", type=int, action="append", help="replaces the fixed seeds of the differential test; may be repeated")
+    group.addoption("--measure", action="store_true", help="run benchmarks and repeat faults; add -s to see the figures")
+    group.addoption("--all-libraries", action="store_true", help="test Sentinel with ioredis and redis-rb too")
+    group.addoption("--processor-times", action="store_true", help="print the processor seconds of each file, or with -v of each case")
+
+
+def pytest_collection_modifyitems(config, items):
+    if not config.getoption("measure"):
+        items[:] = [item for item in items if not item.get_closest_marker("measurement")]
+    items.sort(key=lambda item: not item.get_closest_marker("long"))
+
+
+@pytest.fixture(autouse=True)
+def processor_time(request):
+    """Records the processor time of the case and of all its processes."""
+    before = sum(os.times()[:4])
+    yield
+    request.node.user_properties.append(("processor seconds", sum(os.times()[:4]) - before))
+
+
+def pytest_terminal_summary(terminalreporter, config):
+    if not config.getoption("processor_times"):
+        return
+    seconds = collections.Counter()
+    for report in terminalreporter.getreports(""):  # setups and teardowns
+        name = report.nodeid if config.getoption("verbose") > 0 else report.fspath
+        seconds[name] += dict(report.user_properties).get("processor seconds", 0)
+    terminalreporter.section("%.0f processor seconds" % seconds.total())
+    for name, used in seconds.most_common():
+        terminalreporter.line("%6.1f %s" % (used, name))

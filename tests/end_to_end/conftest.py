@@ -1,0 +1,101 @@
+"""Fixtures for clusters and hosts. Each case has its own, so cases can run alone, in any order and in parallel."""
+
+import contextlib
+import os
+import resource
+import subprocess
+import tempfile
+
+import pytest
+
+from cluster import Cluster, Load
+from hosts import Hosts
+from isolation import own_mounts, own_network, own_processes
+
+STARTED = pytest.StashKey()
+
+# The script `installed` builds the bank.
+collect_ignore = [] if "BANK_BIN" in os.environ else ["extension_test.py"]
+
+# Several cases open thousands of connections.
+resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+
+
+@pytest.hookimpl(hookwrapper=True, trylast=True)
+def pytest_runtest_call(item):
+    """Passes a failure to the clusters and servers of the case, so that their logs become part of its report."""
+    failure = (yield).excinfo
+    if failure and STARTED in item.stash:
+        item.stash[STARTED].__exit__(*failure)
+
+
+pytest_runtest_setup = pytest_runtest_call
+
+
+@pytest.fixture(autouse=True)
+def leave_nothing(monkeypatch):
+    """Removes the clients, processes and temporary files of the case, also after a failure or a timeout."""
+    with tempfile.TemporaryDirectory(prefix="synod-case-") as folder, own_processes():
+        os.chmod(folder, 0o711)  # A case may run a node as another user.
+        monkeypatch.setenv("TMPDIR", folder)
+        monkeypatch.setattr(tempfile, "tempdir", folder)
+        yield
+        for load in Load.instances:
+            load.stopping.set()
+
+
+@pytest.fixture
+def scratch():
+    """The path of an empty directory."""
+    return tempfile.mkdtemp()
+
+
+@pytest.fixture
+def start(request):
+    """`start(x)` is `with x` for the rest of the case."""
+    with contextlib.ExitStack() as stack:
+        request.node.stash[STARTED] = stack
+        yield stack.enter_context
+
+
+@pytest.fixture
+def serving(start):
+    """`serving(cluster)` starts the cluster, and returns it when every gateway has acknowledged a write."""
+    def start_and_wait(cluster):
+        start(cluster).wait_for_service()
+        return cluster
+    return start_and_wait
+
+
+@pytest.fixture
+def cluster(serving):
+    """Three serving nodes a, b and c. A file overrides this fixture if it needs other options."""
+    return serving(Cluster())
+
+
+@pytest.fixture
+def mounts(start):
+    """Lets the case mount file systems, or skips it."""
+    try:
+        start(own_mounts())
+    except PermissionError as problem:
+        pytest.skip("mounting a file system needs root: %s" % problem)
+
+
+@pytest.fixture
+def start_hosts(start):
+    """`start_hosts(...)` returns running `Hosts(...)`. Skips the case if network namespaces are not available."""
+    try:
+        start(own_network())
+        start(own_mounts())
+    except PermissionError as problem:
+        pytest.skip("network namespaces need root: %s" % problem)
+    # With private names, the namespaces vanish with their processes even if pytest is killed.
+    subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "synod-test", "/run/netns"], check=True)
+
+    def start_or_skip(*args, **options):
+        try:
+            return start(Hosts(*args, **options))
+        except PermissionError as problem:
+            pytest.skip("this kernel cannot connect network namespaces: %s" % problem)
+    return start_or_skip

@@ -1,0 +1,71 @@
+"""Keeps the processes, mounts and network devices of a case apart from those of other cases and of the host."""
+
+import contextlib
+import ctypes
+import os
+import pathlib
+import signal
+import subprocess
+
+CLONE_NEWNS, CLONE_NEWNET, PR_SET_CHILD_SUBREAPER = 0x20000, 0x40000000, 36
+LIBC = ctypes.CDLL(None, use_errno=True)  # Python 3.11 has neither os.unshare nor os.setns.
+
+
+def system_call(name, *args):
+    if getattr(LIBC, name)(*args) != 0:
+        raise OSError(ctypes.get_errno(), "%s: %s" % (name, os.strerror(ctypes.get_errno())))
+
+
+def children():
+    """Returns the ids of this process's children."""
+    pids = set()
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError), open("/proc/%s/stat" % pid, "rb") as stat:
+            if int(stat.read().rpartition(b")")[2].split()[1]) == os.getpid():
+                pids.add(int(pid))
+    return pids
+
+
+@contextlib.contextmanager
+def own_processes():
+    """Kills all processes that the block has left, including their descendants."""
+    system_call("prctl", PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)  # Orphans become children of this process.
+    earlier = children()
+    try:
+        yield
+    finally:
+        while left := children() - earlier:
+            for pid in left:
+                with contextlib.suppress(ProcessLookupError, ChildProcessError):  # Another thread may wait for the process too.
+                    os.kill(pid, signal.SIGKILL)
+                    os.waitpid(pid, 0)
+
+
+def mount_points():
+    return [line.split()[1] for line in pathlib.Path("/proc/thread-self/mounts").read_text().splitlines()]
+
+
+@contextlib.contextmanager
+def own_mounts():
+    """Hides the mounts of the block from the host, and removes them afterwards. Raises PermissionError without root."""
+    system_call("unshare", CLONE_NEWNS)
+    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
+    earlier = set(mount_points())
+    try:
+        yield
+    finally:
+        for path in reversed(mount_points()):
+            if path not in earlier:
+                subprocess.run(["umount", "--lazy", path], check=True)
+
+
+@contextlib.contextmanager
+def own_network():
+    """Gives this thread, and the threads and processes that it starts, an empty network. Raises PermissionError without root."""
+    with open("/proc/thread-self/ns/net") as original:
+        system_call("unshare", CLONE_NEWNET)
+        try:
+            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+            yield
+        finally:
+            system_call("setns", original.fileno(), CLONE_NEWNET)
