@@ -44,8 +44,7 @@ def write_keys(cluster, node, prefix, count):
     c.close()
 
 
-def two_directories_emptied():
-    """A node that still has its data refuses a majority of wiped nodes."""
+def test_a_node_with_data_refuses_a_majority_of_wiped_nodes():
     with Cluster() as cluster:
         cluster.wait_for_service()
         write_keys(cluster, "a", "old", 20)
@@ -70,8 +69,8 @@ def reports_wiped(cluster, at, of):
     return "data directory of node '%s' was wiped or replaced" % of in cluster.refusal(at, of)
 
 
-def one_directory_emptied():
-    """Any wiped node is refused, and is accepted again when its directory is back."""
+@pytest.mark.long
+def test_a_wiped_node_is_refused_until_its_directory_is_back():
     with Cluster(extra='[gateway]\nrequest-timeout = "1s"\n') as cluster:
         cluster.wait_for_service()
         for lost, other, third in ("abc", "bca", "cab"):
@@ -104,7 +103,7 @@ def one_directory_emptied():
                 "node %s lacks data although its directory is back" % lost
 
 
-def repaired_with_wrong_addresses():
+def test_peers_connect_to_a_repaired_node_that_has_wrong_addresses():
     """A refused node returns with its own directory but wrong peer addresses. The peers then connect to it."""
     with Cluster() as cluster:
         cluster.wait_for_service()
@@ -130,7 +129,7 @@ def repaired_with_wrong_addresses():
         assert cluster.client("a", timeout=20).retry("SET", "k", "v") == "OK", "node a does not serve"
 
 
-def incarnations_are_shared():
+def test_a_node_detects_a_wiped_peer_that_it_has_never_met():
     """Nodes share the incarnations that they know, so a node detects a wiped peer that it has never met."""
     with Cluster() as cluster:
         cluster.kill("c")
@@ -164,8 +163,7 @@ def incarnations_are_shared():
         wait_until(lambda: reports_wiped(cluster, "b", "c"), "node b accepts the wiped node c, which only a had met before")
 
 
-def wiped_gateway():
-    """A node that runs only a gateway may restart with an empty data directory."""
+def test_a_gateway_only_node_may_restart_with_an_empty_directory():
     with Cluster({**{n: ALL for n in "abc"}, "g": ["gateway"]}) as cluster:
         cluster.wait_for_service()
         cluster.kill("g")
@@ -174,8 +172,7 @@ def wiped_gateway():
         cluster.wait_for_service(["g"])
 
 
-def other_ids():
-    """If the cluster files assign different node ids, both nodes report it."""
+def test_both_nodes_report_different_node_ids():
     with Cluster({n: ALL for n in "ab"}) as cluster:
         for name in "ab":
             cluster.kill(name)
@@ -191,7 +188,7 @@ def other_ids():
             wait_until(lambda: "the cluster files differ" in cluster.refusal(at, other), "node %s does not report the difference" % at)
 
 
-def address_of_another_node():
+def test_an_address_that_leads_to_the_wrong_node_is_reported():
     """An address that leads to the wrong node is reported, and does not disturb the valid connection to that node."""
     with Cluster(secret="needed for a host name") as cluster:
         cluster.wait_for_service()
@@ -209,7 +206,7 @@ def address_of_another_node():
         assert status["a"]["connections"]["c"] and status["c"]["connections"]["a"], "nodes a and c must stay connected"
 
 
-def other_members():
+def test_files_with_different_members_define_different_clusters():
     """Cluster files with different members define different clusters, even if the name is the same."""
     five = {n: ALL for n in "abcde"}
     cluster = Cluster(five)
@@ -240,8 +237,7 @@ def names_remedy(text):
     return "bring back the missing files" in text or "put the missing file back" in text
 
 
-def parts_missing():
-    """A node refuses an incomplete data directory and names the missing part."""
+def test_a_node_refuses_an_incomplete_directory_and_names_the_missing_part():
     with Cluster(extra='[acceptor]\nsegment-size = "64KiB"\n') as cluster:
         cluster.wait_for_service()
         c = cluster.client("a")
@@ -279,7 +275,7 @@ def parts_missing():
         assert cluster.client("b")("STRLEN", "k29") == 10000, "node b lacks data although its directory is complete"
 
 
-def in_one_process():
+def test_synod_dev_detects_a_wiped_directory():
     """synod-dev also detects a wiped directory, although its nodes use no network."""
     cluster = Cluster()
     try:
@@ -298,9 +294,3 @@ def in_one_process():
         assert "data directory of node 'b' was wiped or replaced" in text, text
     finally:
         cluster.__exit__(None, None, None)
-
-
-for test in (two_directories_emptied, one_directory_emptied, repaired_with_wrong_addresses, incarnations_are_shared, wiped_gateway,
-             other_ids, address_of_another_node, other_members, parts_missing, in_one_process):
-    test()
-    print("%s: %s" % (test.__name__, test.__doc__.splitlines()[0]), flush=True)

@@ -7,6 +7,8 @@ import signal
 import subprocess
 import time
 
+import pytest
+
 from cluster import EVERY_ROLE, Client, Cluster, Load, ReplyError, free_ports, wait_until
 from members import EXTRA, change, ctl, file_for, join, refused, restart_joined, start_node, wait_for_exit
 
@@ -67,7 +69,13 @@ class Writers:
         return max(self.pauses.values())
 
 
-def grow_and_shrink(cluster):
+@pytest.fixture
+def cluster(serving):
+    return serving(Cluster(extra=EXTRA))
+
+
+@pytest.mark.main_use
+def test_a_cluster_grows_to_five_nodes_and_shrinks_under_load(cluster):
     writers = Writers(cluster, "abc")
     join(cluster, "d", "a")
     change(cluster, "add-node", "d")
@@ -92,10 +100,10 @@ def grow_and_shrink(cluster):
     wait_for_exit(cluster, "d")
     wait_for_exit(cluster, "e")
     pause = writers.stop("b")
-    return "with two of five nodes killed, writes resumed after %.1f s; longest pause %.1f s" % (time_to_write, pause)
+    print("with two of five nodes killed, writes resumed after %.1f s; longest pause %.1f s" % (time_to_write, pause))
 
 
-def replaced_one_after_another(cluster):
+def test_all_nodes_are_replaced_under_load(cluster):
     writers = Writers(cluster, "abc")
     leader = cluster.leader()
     order = sorted("abc", key=lambda each: each != leader)  # The active leader's node first.
@@ -117,10 +125,11 @@ def replaced_one_after_another(cluster):
         cluster.processes.pop(each, None)
         restart_joined(cluster, each)
     cluster.wait_for_service(["x", "y", "z"])
-    return "longest pause %.2f s" % pause
+    print("longest pause %.2f s" % pause)
 
 
-def refusals(cluster):
+@pytest.mark.long
+def test_unsafe_changes_are_refused_and_a_removed_node_stays_out(cluster):
     client = Client(cluster.resp["a"])
     client("SET", "k", "v")
     refused(cluster, "node 'd' has not joined", "add-node", "d")
@@ -164,8 +173,8 @@ def refusals(cluster):
     client.close()
 
 
-def a_lost_disk(cluster):
-    """A wiped node logs how to replace it, and that procedure works."""
+@pytest.mark.main_use
+def test_a_wiped_node_logs_how_to_replace_it_and_that_works(cluster):
     client = Client(cluster.resp["a"])
     client("SET", "k", "v")
     cluster.terminate("c")
@@ -186,8 +195,7 @@ def a_lost_disk(cluster):
     client.close()
 
 
-def missed_first_change(cluster):
-    """A node that was down during the first change starts with the updated cluster file."""
+def test_a_node_that_missed_the_first_change_starts_with_the_updated_file(cluster):
     cluster.kill("b")
     join(cluster, "d", "a")
     change(cluster, "replace-node", "c", "d")
@@ -199,7 +207,7 @@ def missed_first_change(cluster):
     cluster.wait_for_service("bd")
 
 
-def old_host_is_destroyed():
+def test_the_old_host_is_unneeded_after_replace_node():
     """The only node is destroyed as soon as replace-node has succeeded, and its successor is killed."""
     with Cluster({"a": EVERY_ROLE}) as cluster:
         cluster.wait_for_service()
@@ -217,7 +225,7 @@ def old_host_is_destroyed():
             "the repeated command fails"
 
 
-def two_restores():
+def test_status_reports_two_separately_restored_clusters():
     """Each survivor restores for itself. Status reports two clusters, and lists members that its cluster file lacks."""
     with Cluster() as cluster:
         cluster.wait_for_service()
@@ -231,7 +239,7 @@ def two_restores():
         assert "different-clusters" in cluster.problems(), "status reports only %s" % cluster.problems()
 
 
-def status_without_replicas():
+def test_status_is_correct_on_nodes_without_a_replica():
     """Nodes without a replica report no removed node as missing, and status notices that all replicas have lost their state."""
     layout = {"a": ["acceptor", "leader"], "b": ["replica", "gateway"], "c": ["gateway"]}
     with Cluster(layout, extra=EXTRA) as cluster:
@@ -251,8 +259,7 @@ def status_without_replicas():
         assert "state-lost" in cluster.problems(), "status reports only %s" % cluster.problems()
 
 
-def moved(cluster):
-    """move-leader and set-address work."""
+def test_move_leader_and_set_address_work(cluster):
     client = Client(cluster.resp["a"])
     cluster.leader()
     for each in "cab":
@@ -274,7 +281,7 @@ def moved(cluster):
     client.close()
 
 
-def reused_address(cluster):
+def test_a_new_node_may_reuse_the_address_of_a_lost_one(cluster):
     """A new node reuses the address of a lost one. Status shows the new name, even with an old cluster file."""
     cluster.kill("b")
     cluster.address["d"], cluster.resp["d"] = cluster.address["b"], cluster.resp["b"]
@@ -285,7 +292,7 @@ def reused_address(cluster):
     refused(cluster, "its address is used by node d", "move-leader", "b")
 
 
-def all_moved(cluster):
+def test_nodes_that_have_all_moved_start_with_the_old_file(cluster):
     """All nodes change their addresses, and then restart with the old cluster file."""
     old = dict(cluster.address)
     for each in "abc":
@@ -303,14 +310,4 @@ def all_moved(cluster):
     time_to_write = cluster.wait_for_service()
     wait_until(lambda: not cluster.problems(), "synod-ctl finds the nodes at the addresses of its file")
     assert "other nodes first try" in open(cluster.log("a")).read(), "node a does not log that its address differs"
-    return "writes after %.1f s" % time_to_write
-
-
-if __name__ == "__main__":
-    for scenario in (refusals, a_lost_disk, missed_first_change, moved, reused_address, all_moved, grow_and_shrink, replaced_one_after_another):
-        with Cluster(extra=EXTRA) as cluster:
-            cluster.wait_for_service()
-            print("%s: %s" % (scenario.__name__, scenario(cluster) or scenario.__doc__ or "done"), flush=True)
-    for scenario in (old_host_is_destroyed, two_restores, status_without_replicas):
-        scenario()
-        print("%s: %s" % (scenario.__name__, scenario.__doc__), flush=True)
+    print("writes after %.1f s" % time_to_write)

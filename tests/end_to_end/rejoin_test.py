@@ -1,11 +1,10 @@
 """Nodes restart after missing membership changes, or after all nodes crashed.
 
-As soon as a majority runs, every node must answer reads, even before the first write. Then it must accept writes.
+As soon as a majority runs, every node must answer reads, even before the first write. Then it must accept writes."""
 
-returns.py [ROUNDS] runs each scenario ROUNDS times and prints the longest waits."""
-
-import sys
 import time
+
+import pytest
 
 from cluster import Client, Cluster, ReplyError
 from members import EXTRA, change, file_for, join, restart_joined, start_node, wait_for_exit
@@ -96,15 +95,7 @@ def write(cluster, name, count):
     client.close()
 
 
-if __name__ == "__main__":
-    rounds = int(sys.argv[1]) if len(sys.argv) > 1 else 1
-    for scenario in (replaced_while_one_was_away, removed_while_one_was_away, all_replaced_but_one, another_majority):
-        reads, writes = [], []
-        for i in range(rounds):
-            with Cluster(extra=EXTRA) as cluster:
-                cluster.wait_for_service()
-                read, written = serves(cluster, scenario(cluster, (0, 50, 2000)[i % 3]))
-                reads.append(read)
-                writes.append(written)
-        print("%s: %d times; first read after %.2f s, first write after another %.2f s, at most" % (
-            scenario.__name__, rounds, max(reads), max(writes)), flush=True)
+@pytest.mark.parametrize("outage", [replaced_while_one_was_away, removed_while_one_was_away, all_replaced_but_one, another_majority])
+def test_a_majority_serves_reads_and_then_writes(serving, outage):
+    cluster = serving(Cluster(extra=EXTRA))
+    print("first read after %.2f s, first write after another %.2f s" % serves(cluster, outage(cluster, writes=0)))

@@ -2,6 +2,8 @@
 
 import os
 
+import pytest
+
 from cluster import ReplyError, wait_until
 from members import change, ctl, join, refused
 from orders import orders_cluster, totals
@@ -37,7 +39,8 @@ def stops_as_too_old(cluster, name):
     cluster.start(name)
 
 
-def rolling_upgrade():
+@pytest.mark.long
+def test_nodes_can_go_back_until_the_version_is_raised():
     with orders_cluster("111") as cluster:
         cluster.wait_for_service()
         install(cluster, "2", "a", "b")
@@ -79,7 +82,7 @@ def rolling_upgrade():
         cluster.kill("d")
 
 
-def new_cluster_with_a_node_down():
+def test_a_new_cluster_has_the_newest_version_although_a_node_is_down():
     cluster = orders_cluster("222")
     cluster.layout = {name: cluster.layout[name] for name in "ab"}
     with cluster:
@@ -87,7 +90,7 @@ def new_cluster_with_a_node_down():
         assert reply(cluster, "a", "ORDER", 7) == 7, "a new cluster has the newest version"
 
 
-def restored_cluster():
+def test_a_backup_keeps_the_version():
     with orders_cluster("111") as cluster:
         for round_number, release in enumerate("12"):
             cluster.wait_for_service()
@@ -106,7 +109,7 @@ def restored_cluster():
             assert reply(cluster, "a", "ORDER", 7) == 7 * (round_number + 1), "ORDER works from version 5 on"
 
 
-def restored_from_survivor():
+def test_a_restore_from_survivors_keeps_the_version():
     with orders_cluster("111") as cluster:
         cluster.wait_for_service()
         install(cluster, "2", *"abc")
@@ -127,15 +130,9 @@ def restored_from_survivor():
                 check_refused(cluster, "a")
 
 
-def forgotten_version():
+def test_a_release_that_adds_a_command_without_a_version_is_refused():
     cluster = orders_cluster("112")
     cluster.environment["c"]["ORDERS_FORGETS_VERSION"] = "1"
     with cluster:
         cluster.wait_for_service("ab")
         wait_until(lambda: "order, arity 2, write, since version 4" in cluster.refusal("a", "c"), "a refuses c and names the command")
-
-
-if __name__ == "__main__":
-    for test in rolling_upgrade, new_cluster_with_a_node_down, restored_cluster, restored_from_survivor, forgotten_version:
-        test()
-        print(test.__name__ + ": done", flush=True)
