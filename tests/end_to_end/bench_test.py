@@ -10,7 +10,9 @@ import tempfile
 import threading
 import time
 
-from cluster import BIN, Cluster, free_ports, wait_until
+import pytest
+
+from cluster import BIN, free_ports, wait_until
 
 
 def bench(*options, expect=0):
@@ -56,7 +58,9 @@ class Server:
             pass
 
 
-def sends_the_requested_commands(cluster, keys_before):
+@pytest.mark.main_use
+def test_the_requested_commands_are_sent(cluster):
+    keys_before = cluster.client("a")("DBSIZE")
     result = measured("--target=127.0.0.1:%d" % cluster.resp["a"], "--requests=3000", "--warm-up=0", "--clients=7", "--pipeline=5",
                      "--reads=30", "--keys=100", "--fill", "--value-bytes=10-2000")
     assert result["answered"] == 3000, result
@@ -65,7 +69,7 @@ def sends_the_requested_commands(cluster, keys_before):
     assert cluster.client("b")("DBSIZE") == keys_before + 100, "not every key was filled"
 
 
-def several_targets_share_the_connections(cluster):
+def test_several_targets_share_the_connections(cluster):
     targets = ["--target=127.0.0.1:%d" % cluster.resp[name] for name in "abc"]
     result = measured(*targets, "--clients=6", "--requests=300", "--warm-up=0", "--rate=300")
     assert result["answered"] == 300 and result["errors"] == {}, result
@@ -74,7 +78,7 @@ def several_targets_share_the_connections(cluster):
         assert served > 30, "node %s served %d commands" % (name, served)
 
 
-def writes_tables_and_histograms(cluster):
+def test_tables_and_histograms_are_written(cluster):
     with tempfile.TemporaryDirectory() as directory:
         file = os.path.join(directory, "found")
         text = bench("--target=127.0.0.1:%d" % cluster.resp["a"], "--requests=200", "--warm-up=0", "--histogram=" + file).stdout
@@ -86,7 +90,7 @@ def writes_tables_and_histograms(cluster):
         assert not os.path.exists(file + ".reads.hgrm"), "a histogram of reads was written although there were none"
 
 
-def a_fixed_rate_avoids_coordinated_omission():
+def test_a_fixed_rate_avoids_coordinated_omission():
     def answer(number):
         if number == 100:
             time.sleep(1)
@@ -100,7 +104,7 @@ def a_fixed_rate_avoids_coordinated_omission():
     assert closed["writes"]["p99"] < 500 < closed["writes"]["max"], closed
 
 
-def errors_and_losses_are_counted():
+def test_errors_and_losses_are_counted():
     result = measured("--target=127.0.0.1:%d" % Server(lambda n: b"-BUSY try later\r\n" if n % 2 else b"+OK\r\n").port, "--clients=1",
                      "--requests=100", "--warm-up=0")
     assert result["errors"] == {"BUSY": 50} and result["writes"]["count"] == 50 and result["failed"]["count"] == 50, result
@@ -109,7 +113,7 @@ def errors_and_losses_are_counted():
     assert result["lost_connections"] > 2 and result["errors"].get("(connection lost)", 0) > 2, result
 
 
-def unanswered_commands_are_counted():
+def test_unanswered_commands_are_counted():
     never = threading.Event()
 
     def answer(number):
@@ -124,7 +128,7 @@ def unanswered_commands_are_counted():
     assert result["writes"]["count"] >= 999 and result["writes"]["p90"] > 700 and not result["interrupted"], result
 
 
-def an_interruption_is_reported():
+def test_an_interruption_is_reported():
     running = threading.Event()
 
     def answer(number):
@@ -140,7 +144,7 @@ def an_interruption_is_reported():
     assert busy.returncode == 0 and result["interrupted"] and result["seconds"] < 30 and result["answered"] > 0, result
 
 
-def bad_replies_are_handled():
+def test_bad_replies_are_handled():
     result = measured("--target=127.0.0.1:%d" % Server(lambda n: b"-\xff\xfe\x1b[31m bad\r\n").port, "--requests=5", "--clients=1",
                      "--warm-up=0", expect=1)
     assert result["errors"] == {"???[31m": 5} and result["answered"] == 0, result
@@ -152,7 +156,7 @@ def bad_replies_are_handled():
     bench(closing, "--rate=2000", "--pipeline=50", "--seconds=1", expect=1)  # Writes to closed connections.
 
 
-def bad_options_and_servers_are_reported():
+def test_bad_options_and_servers_are_reported():
     def fails_with(text, *options, status=2):
         error = bench(*options, expect=status).stderr
         assert text in error, error
@@ -177,7 +181,7 @@ def bad_options_and_servers_are_reported():
     fails_with("not the Redis protocol", "--target=127.0.0.1:%d" % Server(lambda n: b"HTTP/1.1 400 Bad Request\r\n").port, "--requests=5", status=1)
 
 
-def measures_an_in_process_cluster():
+def test_an_in_process_cluster_is_measured_and_leaves_no_files():
     existing = set(os.listdir(tempfile.gettempdir()))
     for through in ("client", "gateway"):
         result = measured("--in-process=" + through, "--requests=2000", "--warm-up=0", "--clients=5", "--pipeline=3",
@@ -197,19 +201,3 @@ def measures_an_in_process_cluster():
     busy.terminate()
     wait_until(lambda: busy.poll() is not None, "synod-bench exits after SIGTERM during startup")
     assert fresh() == [], "temporary files are left: %s" % fresh()
-
-
-with Cluster() as cluster:
-    cluster.wait_for_service()
-    before = cluster.client("a")("DBSIZE")
-    sends_the_requested_commands(cluster, before)
-    several_targets_share_the_connections(cluster)
-    writes_tables_and_histograms(cluster)
-a_fixed_rate_avoids_coordinated_omission()
-errors_and_losses_are_counted()
-unanswered_commands_are_counted()
-an_interruption_is_reported()
-bad_replies_are_handled()
-measures_an_in_process_cluster()
-bad_options_and_servers_are_reported()
-print("bench: synod-bench measures correctly and reports errors")

@@ -1,17 +1,18 @@
-"""Real clients against every node: redis-cli, redis-benchmark, redis-py, and hiredis in its own program; RESP2 and RESP3."""
+"""Real clients against the leader and a follower: redis-cli, redis-benchmark, redis-py, and hiredis in its own program; RESP2 and RESP3."""
 
 import os
 import pty
 import subprocess
 import threading
-import time
 
 import pytest
 import redis
 
-from cluster import BIN, Client, Cluster, ReplyError, wait_until
+from cluster import BIN, LONG_TIMEOUT, Client, Cluster, ReplyError, wait_until
 
 PATIENCE = 60  # seconds; generous, so that a slow machine does not fail the test
+
+pytestmark = pytest.mark.sanitized
 
 
 def run(*args, **kwargs):
@@ -20,7 +21,18 @@ def run(*args, **kwargs):
     return done.stdout
 
 
-def use_redis_cli(port):
+@pytest.fixture
+def cluster(serving):
+    return serving(Cluster(extra=LONG_TIMEOUT))
+
+
+@pytest.fixture(params=["leader", pytest.param("follower", marks=pytest.mark.main_use)])
+def port(request, cluster):
+    leader = cluster.leader()
+    return cluster.resp[leader if request.param == "leader" else "b" if leader == "a" else "a"]
+
+
+def test_redis_cli_works_with_both_protocols(port):
     for version in ("-2", "-3"):
         cli = ["redis-cli", version, "-p", str(port)]
         assert run(*cli, "SET", "cli", "hello") == "OK\n", "SET"
@@ -38,7 +50,7 @@ def use_redis_cli(port):
     run("redis-cli", "-p", str(port), "DEL", "big")
 
 
-def use_redis_cli_interactively(port):
+def test_redis_cli_shows_help_on_a_terminal(port):
     """Since Synod has no COMMAND DOCS, redis-cli shows its own help texts."""
     terminal, side = pty.openpty()
     cli = subprocess.Popen(["redis-cli", "-p", str(port)], stdin=side, stdout=side, stderr=side, env={**os.environ, "TERM": "dumb"})
@@ -55,7 +67,7 @@ def use_redis_cli_interactively(port):
     assert b"GETEX" in output and b"|PERSIST]" in output and b"CONFIG GET" in output, "help: %r" % output
 
 
-def use_redis_cli_stat(port):
+def test_redis_cli_shows_statistics(port):
     c = Client(port, PATIENCE)
     c("MSET", "stat:1", "x", "stat:2", "x")
     keys = c("DBSIZE")
@@ -69,8 +81,7 @@ def use_redis_cli_stat(port):
     assert int(fields[2]) >= 2 and fields[3] == "0", "clients, and blocked ones: %r" % lines
 
 
-def use_many_clients(port):
-    """One client lists and disconnects another."""
+def test_a_client_lists_and_disconnects_another(port):
     first, second = Client(port, PATIENCE), Client(port, PATIENCE)
     first("CLIENT", "SETNAME", "first")
     mine, other = first("CLIENT", "ID"), second("CLIENT", "ID")
@@ -81,11 +92,10 @@ def use_many_clients(port):
     assert "id=%d " % mine not in second("CLIENT", "LIST").decode(), "the killed client is still listed"
 
 
-def write_before_reading(port, count=300000):
-    """Sends all commands before reading any reply."""
+def test_a_client_may_send_all_commands_before_it_reads_a_reply(cluster):
+    port, count = cluster.resp["a"], 300000
     c = Client(port, PATIENCE)
     c("SET", "hundred", "x" * 100)
-    begin = time.monotonic()
     c.sock.sendall(b"*2\r\n$3\r\nGET\r\n$7\r\nhundred\r\n" * count)
     reply = b"$100\r\n" + b"x" * 100 + b"\r\n"
     expected = len(reply) * count
@@ -95,10 +105,10 @@ def write_before_reading(port, count=300000):
         assert more and more[0:1] in b"$x1\r\n0", "replies: %r" % more[:100]
         got += len(more)
     assert got == expected and c("PING") == "PONG", "as many replies as commands"
-    print("clients: %d commands before the first reply is read, %.1f s" % (count, time.monotonic() - begin))
 
 
-def use_largest_value(port):
+def test_a_value_may_be_as_large_as_the_limit(cluster):
+    port = cluster.resp["a"]
     c = Client(port, PATIENCE)
     value = b"x" * (8 << 20)
     assert c("SET", "the key of a large value", value) == "OK", "SET of a value as large as value-limit"
@@ -113,14 +123,14 @@ def use_largest_value(port):
     c("DEL", "the key of a large value")
 
 
-def use_redis_benchmark(port):
+def test_redis_benchmark_gets_no_error(port):
     for pipeline in ([], ["-P", "16"]):
         out = run("redis-benchmark", "-p", str(port), "-t", "set,get,incr,mset", "-n", "5000", "-c", "20", "-r", "1000", "-q", *pipeline)
         assert out.count("requests per second") == 4, out
         assert "rror" not in out.replace("WARNING: Could not fetch server CONFIG", ""), out
 
 
-def use_redis_py(port):
+def test_redis_py_works(port):
     r = redis.Redis(host="127.0.0.1", port=port, decode_responses=True)
     r.flushall()
     assert r.set("k", "v", ex=100, nx=True) and not r.set("k", "w", nx=True), "SET NX"
@@ -170,8 +180,9 @@ def use_redis_py(port):
     r.flushdb()
 
 
-def replies_before_shutdown(cluster, name, other):
-    """A node that stops cleanly first replies to every command that was performed."""
+@pytest.mark.main_use
+def test_a_node_that_stops_replies_to_every_performed_command(cluster):
+    name, other = "a", "b"
     acknowledged = []
 
     def count():
@@ -199,17 +210,5 @@ def replies_before_shutdown(cluster, name, other):
         cluster.wait_for_service([name])
 
 
-with Cluster(extra='[gateway]\nrequest-timeout = "%ds"\n' % PATIENCE) as cluster:
-    cluster.wait_for_service()
-    for node, port in cluster.resp.items():
-        use_redis_cli(port)
-        use_redis_benchmark(port)
-        use_redis_py(port)
-        print(run(os.path.join(BIN, "hiredis-client"), str(port)).strip())
-        use_redis_cli_interactively(port)
-        use_redis_cli_stat(port)
-        use_many_clients(port)
-        print("clients: redis-cli, redis-benchmark, redis-py, hiredis at node %s" % node, flush=True)
-    write_before_reading(cluster.resp["a"])
-    use_largest_value(cluster.resp["a"])
-    replies_before_shutdown(cluster, "a", "b")
+def test_hiredis_works(port):
+    run(os.path.join(BIN, "hiredis-client"), str(port))

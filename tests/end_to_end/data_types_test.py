@@ -3,6 +3,8 @@
 import pathlib
 import re
 
+import pytest
+
 import redis_commands
 from cluster import LONG_TIMEOUT, Cluster, wait_until
 
@@ -21,7 +23,13 @@ def waiter(cluster, name, *command):
     return client
 
 
-def all_commands_are_documented_and_compared(cluster):
+@pytest.fixture
+def cluster(serving):
+    return serving(Cluster(extra=LONG_TIMEOUT))
+
+
+@pytest.mark.main_use
+def test_all_commands_are_documented_and_compared(cluster):
     names = {row[0].decode().upper() for row in cluster.client("a")("COMMAND")}
     page = (pathlib.Path(__file__).resolve().parents[2] / "actors/redis/README.md").read_text()
     table = "".join(line for line in page.split("\n## Commands\n")[1].split("\n## ")[0].splitlines() if line.startswith("|"))
@@ -32,7 +40,8 @@ def all_commands_are_documented_and_compared(cluster):
     assert not missing, "the differential test lacks %s" % sorted(missing)
 
 
-def elements_go_to_waiters_that_are_there(cluster):
+@pytest.mark.main_use
+def test_elements_go_to_waiters_that_are_there(cluster):
     gone, first, second = (waiter(cluster, "b", "BLPOP", "jobs", 0) for _ in range(3))
     other_database = cluster.client("b")
     other_database("SELECT", 1)
@@ -46,7 +55,7 @@ def elements_go_to_waiters_that_are_there(cluster):
     assert other_database.read() == [b"jobs", b"3"], "a moved key wakes the waiters of its new database"
 
 
-def expensive_commands_are_performed_or_refused(cluster):
+def test_expensive_commands_are_performed_or_refused(cluster):
     """The scenario pipeline-of-expensive-commands checks in virtual time that they cause no election."""
     client = cluster.client("a", timeout=PATIENCE)
     for start in range(0, 100_000, 10_000):
@@ -54,9 +63,13 @@ def expensive_commands_are_performed_or_refused(cluster):
     assert client.pipeline([("SUNIONSTORE", "copy", "large", "large")] * 5) == [100_000] * 5, "each union is complete"
     assert str(client.pipeline([("SRANDMEMBER", "large", -9999999999)])[0]).startswith("ERR the command exceeds the work limit"), \
         "a huge count"
+    lost = cluster.leader()
+    cluster.kill(lost)
+    cluster.start(lost)
+    assert cluster.client(lost, timeout=PATIENCE).retry("SCARD", "copy", limit=120) == 100_000, "the restarted node has the collections"
 
 
-def slow_subscribers_are_disconnected(cluster):
+def test_slow_subscribers_are_disconnected(cluster):
     slow, publisher = cluster.client("b", timeout=PATIENCE), cluster.client("a", timeout=PATIENCE)
     slow("SUBSCRIBE", "flood")
     wait_until(lambda: publisher.retry("PUBLISH", "flood", "") == 1, "the subscriber is counted", limit=120)
@@ -64,7 +77,8 @@ def slow_subscribers_are_disconnected(cluster):
     wait_until(lambda: b"sub=1" not in cluster.client("b")("CLIENT", "LIST"), "its connection is closed", limit=120)
 
 
-def listeners_survive_a_failover(cluster):
+@pytest.mark.main_use
+def test_listeners_survive_a_failover(cluster):
     lost = cluster.leader()
     here, there = (name for name in "abc" if name != lost)
     client = cluster.client(there, timeout=PATIENCE)
@@ -86,15 +100,3 @@ def listeners_survive_a_failover(cluster):
     assert worker.read() == [b"due", b"job", b"5"], "the waiter gets its element"
     changes = [(fields[3], fields[5]) for _, fields in client("XREAD", "STREAMS", FEED, last_id)[0][1]]
     assert changes == [(b"due", b"zadd"), (b"due", b"zpopmin"), (b"due", b"del")], "the feed resumes on another node: %s" % changes
-    cluster.start(lost)
-    assert cluster.client(lost, timeout=PATIENCE).retry("SCARD", "copy", limit=120) == 100_000, "the restarted node has the collections"
-
-
-with Cluster(extra=LONG_TIMEOUT) as nodes:
-    nodes.wait_for_service()
-    all_commands_are_documented_and_compared(nodes)
-    elements_go_to_waiters_that_are_there(nodes)
-    expensive_commands_are_performed_or_refused(nodes)
-    slow_subscribers_are_disconnected(nodes)
-    listeners_survive_a_failover(nodes)
-print("data_types: waiters, subscribers and the change feed work across nodes")

@@ -1,15 +1,10 @@
 """Sends the same random commands to Synod and to Debian's redis-server, and compares the replies byte for byte.
 
-differential_test.py [--seed=N] [--count=M] [--seconds=S] [--nodes=1..3]
-If replies differ, prints a minimized sequence with both replies and exits with status 1.
-The seed determines the sequences. The default is three fixed seeds and a random one.
+If replies differ, the test prints a minimized sequence with both replies. The option --seed=N replaces the fixed seeds.
 """
 
-import argparse
-import os
 import random
 import socket
-import sys
 import time
 
 import pytest
@@ -18,7 +13,8 @@ import redis_commands
 from cluster import LONG_TIMEOUT, Client, Cluster
 from redis_server import Reader, RedisServer, has_redis_7
 
-SHORT = [1, 2, 3]  # seeds of the short run
+SEEDS = [1, 2, 3, 4]
+SEQUENCES_PER_SEED = 150
 PATIENCE = 90.0  # seconds after which a reply counts as missing
 
 
@@ -37,6 +33,7 @@ class Peer:
         deadline = time.monotonic() + PATIENCE
         while any(self.control[0]("PUBSUB", what) for what in ["CHANNELS", "SHARDCHANNELS", "NUMPAT"]):
             assert time.monotonic() < deadline, "the subscriptions of closed connections are still counted"
+            time.sleep(0.005)
 
     def close(self):
         for sock, _ in self.connections.values():
@@ -216,7 +213,7 @@ def run_once(steps, theirs, ours):
         if step[0] == "count":  # RESET does not wait until the cluster has counted its change.
             send, deadline = ("send", *step[1:]), time.monotonic() + 2
             while not same(step[2][0], theirs.send(*step[1:])[0], ours.send(*step[1:])[0]) and time.monotonic() < deadline:
-                pass
+                time.sleep(0.005)
         if send[0] == "send":
             commands, replies = send[2], (theirs.send(*send[1:]), ours.send(*send[1:]))
         else:
@@ -294,44 +291,28 @@ def compare(seed, theirs, ours):
     return "seed %d:\n%s\n%s" % (seed, "\n".join("  %r" % (x,) for x in steps), difference)
 
 
-# -- main ---------------------------------------------------------------------------
+def pytest_generate_tests(metafunc):
+    if "seed" in metafunc.fixturenames:
+        metafunc.parametrize("seed", metafunc.config.getoption("seed") or SEEDS)
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seed", type=int, action="append")
-    parser.add_argument("--count", type=int, default=150, help="sequences per seed")
-    parser.add_argument("--seconds", type=float, default=0, help="continue with further seeds for this long")
-    parser.add_argument("--nodes", type=int, default=3)
-    parser.add_argument("--all", action="store_true", help="continue after a difference")
-    options = parser.parse_args()
+def sequence_seeds(seed):
+    return range(seed * 1000, seed * 1000 + SEQUENCES_PER_SEED)
+
+
+@pytest.mark.long
+@pytest.mark.sanitized
+def test_replies_equal_those_of_redis(start, serving, seed):
     if not has_redis_7():
-        print("differential: needs redis-tools of version 7")
-        sys.exit(77)
-    fresh = int.from_bytes(os.urandom(4), "big") // 1000
-    seeds = options.seed or SHORT + [fresh]
-    layout = {n: ["replica", "leader", "acceptor", "gateway"] for n in "abc"[:options.nodes]}
-    until = time.monotonic() + options.seconds
-    with RedisServer() as server, Cluster(layout, extra=LONG_TIMEOUT) as cluster:
-        cluster.wait_for_service()
-        theirs, ours = Peer([server.port]), Peer([cluster.resp[n] for n in layout])
-        failures = sequences = 0
-        while seeds:
-            seed = seeds.pop(0)
-            print("differential: --seed=%d" % seed, flush=True)
-            for i in range(options.count):
-                difference = compare(seed * 1000 + i, theirs, ours)
-                sequences += 1
-                if difference:
-                    failures += 1
-                    print(difference, flush=True)
-                    if not options.all:
-                        pytest.fail("Synod's replies differ from Redis's")
-            if not seeds and time.monotonic() < until:
-                seeds.append(seed + 1)
-        assert failures == 0, "of %d sequences, %d have different replies" % (sequences, failures)
-    print("differential: %d sequences have the same replies as in Redis" % sequences)
+        pytest.skip("needs redis-tools of version 7")
+    theirs = Peer([start(RedisServer()).port])
+    ours = Peer(list(serving(Cluster(extra=LONG_TIMEOUT)).resp.values()))
+    for each in sequence_seeds(seed):
+        if difference := compare(each, theirs, ours):
+            pytest.fail(difference)
 
 
-if __name__ == "__main__":
-    main()
+def test_the_fixed_seeds_send_every_command():
+    steps = [step for seed in SEEDS for each in sequence_seeds(seed) for step in redis_commands.sequence(random.Random(each))]
+    sent = {command[0].upper() for step in steps if step[0] in ("send", "count") for command in step[2] if command}
+    assert not {name.encode() for name in redis_commands.command_names()} - sent

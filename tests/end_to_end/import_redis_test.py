@@ -8,8 +8,10 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import threading
+import time
+
+import pytest
 
 from cluster import BIN, CONFIG, EVERY_ROLE, LONG_TIMEOUT, Client, Cluster, free_ports, make_certificate, wait_until, write_private
 from redis_server import REDIS_SERVER, RedisServer
@@ -22,11 +24,6 @@ BINARY = bytes(range(256))
 SECOND_PAGE = b"LRANGE\r\n$4\r\nlong\r\n$2\r\n16\r\n"  # of the list "long"
 
 
-def start_import(port, *options):
-    return subprocess.Popen([CTL, "--config-file=" + cluster.config, "--json", "import", "redis://127.0.0.1:%s" % port, *options],
-                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-
-
 def result_of(process, status=0, **expected):
     """Checks the exit status and fields of the result. Returns the result, with the reasons by key."""
     output, errors = process.communicate(timeout=120)
@@ -34,10 +31,6 @@ def result_of(process, status=0, **expected):
     result = json.loads(output)
     assert all(result[name] == value for name, value in expected.items()), "expected %r, found %s" % (expected, output)
     return {**result, "reasons": {each.get("key"): each["reason"] for each in result["skipped"]}}
-
-
-def imported(*options, **expected):
-    return result_of(start_import(server.port, *options), **expected)
 
 
 def run_example(script, folder, port):
@@ -69,70 +62,111 @@ def content(client):
     keys = {}
     for database in reversed(range(16)):
         client("SELECT", database)
-        keys.update({(database, key): readers[client("TYPE", key)](key) for key in client("KEYS", "*")})
+        names = client("KEYS", "*")
+        types = client.pipeline([("TYPE", key) for key in names])
+        keys.update({(database, key): readers[kind](key) for key, kind in zip(names, types)})
     return keys
 
 
-def check_equal():
-    expected, found = content(source), content(target)
-    different = [key for key in {*expected, *found} if expected.get(key) != found.get(key)]
-    assert not different, "these keys differ: %r" % different[:10]
+class Importer:
+    """Runs imports from `server` into `cluster`. `source` and `target` are their clients."""
+
+    def __init__(self, server, cluster, source, target):
+        self.server, self.cluster, self.source, self.target = server, cluster, source, target
+
+    def start_import(self, port, *options):
+        return subprocess.Popen([CTL, "--config-file=" + self.cluster.config, "--json", "import", "redis://127.0.0.1:%s" % port, *options],
+                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+
+    def imported(self, *options, **expected):
+        return result_of(self.start_import(self.server.port, *options), **expected)
+
+    def check_equal(self):
+        expected, found = content(self.source), content(self.target)
+        different = [key for key in {*expected, *found} if expected.get(key) != found.get(key)]
+        assert not different, "these keys differ: %r" % different[:10]
+
+    def add_long_list(self):
+        self.source("RPUSH", "long", *(b"%01000d" % i for i in range(12000)))
+
+    @contextlib.contextmanager
+    def proxy(self, before_request):
+        """Yields a port that forwards one connection to the source. `before_request` sees the bytes first, and returns False to disconnect."""
+        def forward(reader, writer, may_pass):
+            with contextlib.suppress(OSError):
+                while (data := reader.recv(1 << 16)) and may_pass(data) is not False:
+                    writer.sendall(data)
+            with contextlib.suppress(OSError):
+                writer.shutdown(socket.SHUT_RDWR)
+
+        def serve():
+            with listener.accept()[0] as near, socket.create_connection(("127.0.0.1", self.server.port)) as far:
+                for each in near, far:
+                    each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                threading.Thread(target=forward, args=(near, far, before_request), daemon=True).start()
+                forward(far, near, lambda _: True)
+
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            threading.Thread(target=serve, daemon=True).start()
+            yield listener.getsockname()[1]
+
+    def is_half_copied(self):
+        return any(self.target("TYPE", key) == "list" for key in self.target("KEYS", "__synod_import__:*"))
+
+    @contextlib.contextmanager
+    def paused_import(self):
+        """Yields an import that has written a part of the list "long", and an event that lets it continue."""
+        paused, resume = threading.Event(), threading.Event()
+
+        def pause(request):
+            if not paused.is_set() and re.search(rb"LRANGE\r\n\$4\r\nlong\r\n\$4\r\n[7-9]", request):
+                paused.set()
+                resume.wait()
+
+        self.add_long_list()
+        with self.proxy(pause) as port:
+            process = self.start_import(port)
+            try:
+                assert paused.wait(60) and self.is_half_copied(), "the import does not write a large key in parts"
+                assert self.target("EXISTS", "long") == 0, "a part of a key is visible"
+                yield process, resume
+            finally:
+                process.kill()
+                process.wait()
+                resume.set()
 
 
-def add_long_list():
-    source("RPUSH", "long", *(b"%01000d" % i for i in range(12000)))
+@pytest.fixture
+def server(start):
+    if not REDIS_SERVER:
+        pytest.skip("redis-tools is not installed")
+    return start(RedisServer("--databases", "17"))
 
 
-@contextlib.contextmanager
-def proxy(before_request):
-    """Yields a port that forwards one connection to the source. `before_request` sees the bytes first, and returns False to disconnect."""
-    def forward(reader, writer, may_pass):
-        with contextlib.suppress(OSError):
-            while (data := reader.recv(1 << 16)) and may_pass(data) is not False:
-                writer.sendall(data)
-        with contextlib.suppress(OSError):
-            writer.shutdown(socket.SHUT_RDWR)
-
-    def serve():
-        with listener.accept()[0] as near, socket.create_connection(("127.0.0.1", server.port)) as far:
-            for each in near, far:
-                each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            threading.Thread(target=forward, args=(near, far, before_request), daemon=True).start()
-            forward(far, near, lambda _: True)
-
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        threading.Thread(target=serve, daemon=True).start()
-        yield listener.getsockname()[1]
+@pytest.fixture
+def cluster(serving):
+    cluster = serving(Cluster({"a": EVERY_ROLE}, extra=LONG_TIMEOUT))
+    cluster.client("a", 60)("FLUSHALL")
+    return cluster
 
 
-def is_half_copied():
-    return any(target("TYPE", key) == "list" for key in target("KEYS", "__synod_import__:*"))
+@pytest.fixture
+def source(server):
+    return Client(server.port, 60)
 
 
-@contextlib.contextmanager
-def paused_import():
-    """Yields an import that has written a part of the list "long", and an event that lets it continue."""
-    paused, resume = threading.Event(), threading.Event()
-
-    def pause(request):
-        if not paused.is_set() and re.search(rb"LRANGE\r\n\$4\r\nlong\r\n\$4\r\n[7-9]", request):
-            paused.set()
-            resume.wait()
-
-    add_long_list()
-    with proxy(pause) as port:
-        process = start_import(port)
-        try:
-            assert paused.wait(60) and is_half_copied(), "the import does not write a large key in parts"
-            assert target("EXISTS", "long") == 0, "a part of a key is visible"
-            yield process, resume
-        finally:
-            process.kill()
-            process.wait()
-            resume.set()
+@pytest.fixture
+def target(cluster):
+    return cluster.client("a", 60)
 
 
-def all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat():
+@pytest.fixture
+def importer(server, cluster, source, target):
+    return Importer(server, cluster, source, target)
+
+
+@pytest.mark.main_use
+def test_all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat(importer, server, cluster, source, target):
     for size in 1, 1024, 3000:
         members = [b"%d\0\r\n" % i for i in range(size)]
         source("RPUSH", "list%d" % size, *members)
@@ -148,6 +182,7 @@ def all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat():
         source("XGROUP", "CREATE", "stream3000", group, 0)
         source("XREADGROUP", "GROUP", group, consumer, "COUNT", count, "STREAMS", "stream3000", ">")
     source("XGROUP", "CREATECONSUMER", "stream3000", "first", "idle")
+    started = time.monotonic()
     source("XCLAIM", "stream3000", "first", "carol", 0, "9-1", "IDLE", 5_000_000, "RETRYCOUNT", 7)
     source("XACK", "stream3000", "first", "4-1")
     source("XDEL", "stream3000", "2-1", "1500-1", "3000-1")
@@ -158,13 +193,15 @@ def all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat():
     count = len(content(source))
     ended = run_example(PLAIN_EXAMPLE, cluster.dir, server.port)
     assert ended.stdout.startswith("%d keys copied" % count) and "0 of about %d keys" % count in ended.stderr, "the output: %r" % (ended,)
-    check_equal()
-    assert all(4800 < target("TTL", key) <= 5000 for key in expiring) and target("TTL", "list3000") == -1, "the expiry differs"
-    assert 5_000_000 <= target("XPENDING", "stream3000", "first", "9-1", "9-1", 1)[0][2] < 5_200_000, "the idle time differs"
-    imported(copied=0, equal=count)
+    importer.check_equal()
+    ttls, idle_ms = [target("TTL", key) for key in expiring], target("XPENDING", "stream3000", "first", "9-1", "9-1", 1)[0][2]
+    max_age = time.monotonic() - started + 2  # seconds, with a margin for rounding
+    assert 5000 - max_age < min(ttls) and max(ttls) <= 5000 and target("TTL", "list3000") == -1, "the expiry differs"
+    assert 5000 <= idle_ms / 1000 < 5000 + max_age, "the idle time differs"
+    importer.imported(copied=0, equal=count)
 
 
-def existing_keys_are_overwritten_only_on_request():
+def test_existing_keys_are_overwritten_only_on_request(importer, source, target):
     for client, one, other in (source, "a", "b"), (target, "b", "a"):
         client.pipeline([("SET", "string", one), ("RPUSH", "order", one, other), ("HSET", "hash", one, other), ("SET", "expiry", 1),
                          ("ZADD", "score", 1, one, 2, other), ("RPUSH", "tail", *range(3000), one), ("XADD", "owner", "1-1", "f", "v"),
@@ -172,27 +209,27 @@ def existing_keys_are_overwritten_only_on_request():
     source.pipeline([("SADD", "type", "x"), ("EXPIRE", "expiry", 5000)])
     target("SET", "type", "x")
     before = content(target)
-    reasons = imported(status=1, not_copied=8)["reasons"]
+    reasons = importer.imported(status=1, not_copied=8)["reasons"]
     assert all("--replace" in reason for reason in reasons.values()) and content(target) == before, "conflicts: %r" % reasons
-    imported("--replace", copied=8)
-    check_equal()
+    importer.imported("--replace", copied=8)
+    importer.check_equal()
 
 
-def a_key_that_is_created_in_synod_meanwhile_is_not_overwritten():
-    with paused_import() as (process, resume):
+def test_a_key_that_is_created_in_synod_meanwhile_is_not_overwritten(importer, target):
+    with importer.paused_import() as (process, resume):
         target("SET", "long", "mine")
         resume.set()
         result_of(process, status=1, not_copied=1)
     assert content(target) == {(0, b"long"): b"mine"}, "the key is overwritten, or a temporary key remains"
 
 
-def everything_that_is_not_copied_is_listed():
+def test_everything_that_is_not_copied_is_listed(importer, source, target):
     source("MSET", "small", 1, "__synod_changes__", 1, b"\xff\n", "x" * (17 << 19), "k" * (10 << 20), 1)
     source("SETRANGE", "huge", 40 << 20, "x")
     source("RPUSH", "element", *range(2000), "x" * (10 << 20), "last")
     source("FUNCTION", "LOAD", "#!lua name=library\nredis.register_function('f', function() return 1 end)")
     source.pipeline([("SELECT", 16), ("MSET", "a", 1, "b", 2), ("SELECT", 0)])
-    result = imported(status=1, copied=1, not_copied=7, error=None)
+    result = importer.imported(status=1, copied=1, not_copied=7, error=None)
     source("FUNCTION", "FLUSH")
     for key, text in ("\\xff\\x0a", "value-limit"), ("huge", "value-limit"), ("element", "limit"), ("k" * 256 + "...", "limit"):
         assert text in result["reasons"][key], "the reason for %s: %r" % (key, result)
@@ -200,75 +237,75 @@ def everything_that_is_not_copied_is_listed():
     assert content(target) == {(0, b"small"): b"1"}, "a part of a key remains"
 
 
-def a_url_selects_one_database():
+def test_a_url_selects_one_database(importer, server, cluster, source, target):
     source.pipeline([("SELECT", 3), ("SET", "three", 3), ("SELECT", 0), ("SET", "zero", 0)])
-    result_of(start_import("%d/3" % server.port, "--target=127.0.0.1:%d" % cluster.resp["a"]))
+    result_of(importer.start_import("%d/3" % server.port, "--target=127.0.0.1:%d" % cluster.resp["a"]))
     assert content(target) == {(3, b"three"): b"3"}, "another database is copied"
 
 
-def a_cluster_is_not_imported_into_itself():
+def test_a_cluster_is_not_imported_into_itself(importer, cluster, target):
     target("SET", "k", 1)
-    result = result_of(start_import(cluster.resp["a"], "--replace"), 1, copied=0)
+    result = result_of(importer.start_import(cluster.resp["a"], "--replace"), 1, copied=0)
     assert "the cluster itself" in result["error"], "the error is " + result["error"]
     assert target("KEYS", "*") == [b"k"], "no temporary key remains"
 
 
-def a_killed_import_can_be_repeated_even_if_its_leftovers_fill_the_store():
-    with paused_import():
+def test_a_killed_import_can_be_repeated_even_if_its_leftovers_fill_the_store(importer, source, target):
+    with importer.paused_import():
         pass
     source("LTRIM", "long", 0, 99)
     target("CONFIG", "SET", "maxmemory", "1mb")
-    imported(copied=1)
-    check_equal()
+    importer.imported(copied=1)
+    importer.check_equal()
 
 
-def an_import_publishes_nothing_after_another_one_has_deleted_its_keys():
-    with paused_import() as (process, resume):
-        result_of(start_import("%d/1" % server.port), copied=0)
+def test_an_import_publishes_nothing_after_another_one_has_deleted_its_keys(importer, server, target):
+    with importer.paused_import() as (process, resume):
+        result_of(importer.start_import("%d/1" % server.port), copied=0)
         resume.set()
         assert "another import" in result_of(process, status=1)["error"], "the cause is missing"
     assert content(target) == {}, "a part of a key is published"
 
 
-def a_large_key_that_changes_is_read_again_or_listed():
-    with paused_import() as (process, resume):
+def test_a_large_key_that_changes_is_read_again_or_listed(importer, source, target):
+    with importer.paused_import() as (process, resume):
         source("LMOVE", "long", "long", "LEFT", "RIGHT")
         resume.set()
         result_of(process, copied=1)
-    check_equal()
+    importer.check_equal()
     target("FLUSHALL")
     source("LTRIM", "long", 0, 1999)
-    with proxy(lambda request: SECOND_PAGE in request and source("LPOP", "long") or True) as port:
-        assert "changed" in result_of(start_import(port), status=1)["reasons"]["long"], "the cause is missing"
-    with proxy(lambda request: SECOND_PAGE in request and source("DEL", "long") or True) as port:
-        result_of(start_import(port), gone=1)
+    with importer.proxy(lambda request: SECOND_PAGE in request and source("LPOP", "long") or True) as port:
+        assert "changed" in result_of(importer.start_import(port), status=1)["reasons"]["long"], "the cause is missing"
+    with importer.proxy(lambda request: SECOND_PAGE in request and source("DEL", "long") or True) as port:
+        result_of(importer.start_import(port), gone=1)
     assert content(target) == {}, "a part of a key remains"
 
 
-def a_lost_or_frozen_source_stops_the_import():
-    add_long_list()
-    with proxy(lambda request: b"PTTL" not in request) as port:
-        assert "connection is lost" in result_of(start_import(port), status=1)["error"], "the cause is missing"
+def test_a_lost_or_frozen_source_stops_the_import(importer, server, target):
+    importer.add_long_list()
+    with importer.proxy(lambda request: b"PTTL" not in request) as port:
+        assert "connection is lost" in result_of(importer.start_import(port), status=1)["error"], "the cause is missing"
     assert content(target) == {}, "a part of a key remains"
     server.process.send_signal(signal.SIGSTOP)
-    assert "no reply within 1 s" in imported("--timeout=1", status=1)["error"], "the cause is missing"
+    assert "no reply within 1 s" in importer.imported("--timeout=1", status=1)["error"], "the cause is missing"
     server.process.send_signal(signal.SIGCONT)
 
 
-def a_full_store_stops_the_import_and_a_full_source_does_not():
-    add_long_list()
+def test_a_full_store_stops_the_import_and_a_full_source_does_not(importer, source, target):
+    importer.add_long_list()
     source("SET", "small", 1)
     source("CONFIG", "SET", "maxmemory", "1mb")
     target("CONFIG", "SET", "maxmemory", "2mb")
-    assert "CONFIG SET maxmemory" in imported(status=1)["error"], "the advice is missing"
+    assert "CONFIG SET maxmemory" in importer.imported(status=1)["error"], "the advice is missing"
     assert set(content(target)) <= {(0, b"small")}, "a part of a key remains"
     target("CONFIG", "SET", "maxmemory", "1gb")
-    imported(not_copied=0)
+    importer.imported(not_copied=0)
     source("CONFIG", "SET", "maxmemory", 0)
-    check_equal()
+    importer.check_equal()
 
 
-def one_node_of_a_redis_cluster_is_copied_with_a_warning():
+def test_one_node_of_a_redis_cluster_is_copied_with_a_warning(cluster):
     with RedisServer("--cluster-enabled", "yes", "--cluster-require-full-coverage", "no", "--cluster-port", str(free_ports(1)[0])) as node:
         client = Client(node.port, 60)
         client("CLUSTER", "ADDSLOTS", client("CLUSTER", "KEYSLOT", "a"))
@@ -278,7 +315,7 @@ def one_node_of_a_redis_cluster_is_copied_with_a_warning():
         assert ended.returncode == 0 and "2 keys copied" in ended.stdout and "other primaries" in ended.stderr, repr(ended)
 
 
-def passwords_come_from_the_url_or_the_environment_and_are_never_printed():
+def test_passwords_come_from_the_url_or_the_environment_and_are_never_printed(server, cluster, source):
     source("ACL", "SETUSER", "some", "on", ">p@ss/w:rd", "~a*", "+@all")
     source("MSET", "allowed", 1, "hidden", 2)
     command = CTL, "import", "--target=127.0.0.1:%d" % cluster.resp["a"]
@@ -294,7 +331,7 @@ def passwords_come_from_the_url_or_the_environment_and_are_never_printed():
         assert ended.returncode == status and text in output and "w:rd" not in output, "%s: %s" % (url, output)
 
 
-def both_sides_can_have_tls_and_users_with_the_documented_rights():
+def test_both_sides_can_have_tls_and_users_with_the_documented_rights(importer, source):
     with SecureCluster() as secure:
         make_certificate(secure.path("redis"))
         port = free_ports(1)[0]
@@ -303,7 +340,7 @@ def both_sides_can_have_tls_and_users_with_the_documented_rights():
         source("ACL", "SETUSER", "exporter", "on", ">secret", *re.search(r"\| rights \| `(.*?)`", PAGE)[1].split())
         write_private(secure.path("redis.password"), "secret\n")
         write_private(secure.path("synod.password"), PASSWORD["password"])
-        add_long_list()
+        importer.add_long_list()
         source("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")
         secure.wait_for_service()
         run_example(TLS_EXAMPLE, secure.dir, port)
@@ -311,29 +348,3 @@ def both_sides_can_have_tls_and_users_with_the_documented_rights():
         for url, authority in ("rediss://127.0.0.1:%d", "server.crt"), ("rediss://localhost:%d", "redis.crt"):
             ended = run(CTL, "--config-file=" + secure.config, "import", url % port, "--source-tls-authorities=" + secure.path(authority))
             assert ended.returncode == 1 and "TLS has failed" in ended.stderr, "a wrong certificate is accepted: " + ended.stderr
-
-
-if not REDIS_SERVER:
-    print("import_redis: redis-tools is not installed")
-    sys.exit(77)
-with RedisServer("--databases", "17") as server, Cluster({"a": EVERY_ROLE}, extra=LONG_TIMEOUT) as cluster:
-    cluster.wait_for_service()
-    source, target = Client(server.port, 60), cluster.client("a", 60)
-    for test in (all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat,
-                 existing_keys_are_overwritten_only_on_request,
-                 a_key_that_is_created_in_synod_meanwhile_is_not_overwritten,
-                 everything_that_is_not_copied_is_listed,
-                 a_url_selects_one_database,
-                 a_cluster_is_not_imported_into_itself,
-                 a_killed_import_can_be_repeated_even_if_its_leftovers_fill_the_store,
-                 an_import_publishes_nothing_after_another_one_has_deleted_its_keys,
-                 a_large_key_that_changes_is_read_again_or_listed,
-                 a_lost_or_frozen_source_stops_the_import,
-                 a_full_store_stops_the_import_and_a_full_source_does_not,
-                 one_node_of_a_redis_cluster_is_copied_with_a_warning,
-                 passwords_come_from_the_url_or_the_environment_and_are_never_printed,
-                 both_sides_can_have_tls_and_users_with_the_documented_rights):
-        source("FLUSHALL")
-        target.pipeline([("FLUSHALL",), ("CONFIG", "SET", "maxmemory", "1gb")])
-        test()
-        print("import_redis: " + test.__name__.replace("_", " "), flush=True)

@@ -3,9 +3,12 @@
 import signal
 import socket
 
-from cluster import Client, Cluster, ReplyError
+import pytest
+
+from cluster import Cluster, ReplyError
 
 MIB = 1 << 20
+PATIENCE = 300  # seconds
 
 
 def peak_bytes(cluster, node, since_now=False):
@@ -26,8 +29,19 @@ def error_of(client, *command):
     return ""
 
 
-def one_reply(cluster):
-    c = cluster.client("a", timeout=60)
+@pytest.fixture
+def cluster(serving):
+    # Gigabytes are read here: on a busy machine some replies take longer than the usual request-timeout.
+    cluster = serving(Cluster(extra='[gateway]\nrequest-timeout = "%ds"\n' % PATIENCE))
+    client = cluster.client("a", timeout=PATIENCE)
+    client("SET", "big", "x" * (7 * MIB))
+    client("SET", "other", "1")
+    client.close()
+    return cluster
+
+
+def test_a_reply_above_the_limit_is_refused_with_bounded_memory(cluster):
+    c = cluster.client("a", timeout=PATIENCE)
     before = peak_bytes(cluster, "a", since_now=True)
     assert sum(len(x) for x in c("MGET", *["big"] * 8)) == 56 * MIB, "a reply of 56 MiB"
     for keys in (60, 5000, 200000):
@@ -44,15 +58,15 @@ def one_reply(cluster):
         assert cluster.resident_bytes(node) < 200 * MIB, "node %s uses memory for another node's replies" % node
 
 
-def many_replies(cluster):
+def test_pipelined_large_replies_use_bounded_memory(cluster):
     before = peak_bytes(cluster, "a", since_now=True)
-    reader = cluster.client("a", timeout=60)
+    reader = cluster.client("a", timeout=PATIENCE)
     reader.send(*[("GET", "big")] * 40)
     for i in range(40):
         assert len(reader.read()) == 7 * MIB, "reply %d of 40" % i
-    idle = cluster.client("a", timeout=60)
+    idle = cluster.client("a", timeout=PATIENCE)
     idle.send(*[("GET", "big")] * 64, ("INCR", "behind"), ("PING",))
-    other = cluster.client("a", timeout=60)
+    other = cluster.client("a", timeout=PATIENCE)
     for _ in range(100):
         assert other("GET", "other") == b"1", "others are served"
     for i in range(64):
@@ -62,9 +76,9 @@ def many_replies(cluster):
     assert grown < 600 * MIB, "pipelined large replies cost %d MiB" % (grown // MIB)
 
 
-def clients_take_turns(cluster):
+def test_clients_that_share_a_query_get_their_own_replies(cluster):
     """The reads of several clients share a query. Each client must get its own replies, in order."""
-    clients = [cluster.client("a", timeout=60) for _ in range(6)]
+    clients = [cluster.client("a", timeout=PATIENCE) for _ in range(6)]
     for each in clients:
         each("PING")
     sizes = [[2 * MIB + 10 * i + j for j in range(6)] for i in range(len(clients))]
@@ -76,11 +90,11 @@ def clients_take_turns(cluster):
     assert received == sizes, "replies are mixed up: %s" % received
 
 
-def large_replies_during_watch(cluster):
+def test_large_replies_during_watch_use_bounded_memory(cluster):
     """Reads in the same round as a WATCH respect the reply budget. The scenario clients-read-nothing checks the delay of WATCH."""
     before = peak_bytes(cluster, "a", since_now=True)
-    idle = [cluster.client("a", timeout=60) for _ in range(40)]
-    watching = [cluster.client("a", timeout=60) for _ in idle]
+    idle = [cluster.client("a", timeout=PATIENCE) for _ in range(40)]
+    watching = [cluster.client("a", timeout=PATIENCE) for _ in idle]
     for each, other in zip(idle, watching):
         each.send(*[("GET", "big")] * 20)
         other.send(("WATCH", "other"))
@@ -93,9 +107,10 @@ def large_replies_during_watch(cluster):
         each.close()
 
 
-def all_sent_before_any_is_read(cluster):
+def test_a_client_that_reads_only_after_its_last_command_stays_connected(serving):
+    cluster = serving(Cluster())
     count = 300000
-    c = cluster.client("a", timeout=60)
+    c = cluster.client("a", timeout=PATIENCE)
     c("SET", "hundred", "x" * 100)
     s = socket.create_connection(("127.0.0.1", cluster.resp["a"]), 60)
     s.sendall(b"*2\r\n$3\r\nGET\r\n$7\r\nhundred\r\n" * count)
@@ -105,21 +120,3 @@ def all_sent_before_any_is_read(cluster):
         assert got, "the connection was closed; %d bytes of replies are missing" % missing
         missing -= len(got)
     s.close()
-
-
-# Gigabytes are read here: on a busy machine some replies take longer than the usual request-timeout.
-with Cluster(extra="[gateway]\nrequest-timeout = \"300s\"\n") as cluster:
-    cluster.wait_for_service()
-    setup = Client(cluster.resp["a"], 60)
-    setup("SET", "big", "x" * (7 * MIB))
-    setup("SET", "other", "1")
-    setup.close()
-    one_reply(cluster)
-    many_replies(cluster)
-    clients_take_turns(cluster)
-    large_replies_during_watch(cluster)
-# In a cluster of its own, because the first one still performs the reads of clients that have closed their connections.
-with Cluster() as cluster:
-    cluster.wait_for_service()
-    all_sent_before_any_is_read(cluster)
-print("large replies: passed")

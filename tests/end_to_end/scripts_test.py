@@ -10,6 +10,8 @@ import random
 import shutil
 import socket
 
+import pytest
+
 from cluster import LONG_TIMEOUT, Client, Cluster, ctl, wait_until
 from redis_server import Reader, RedisServer, has_redis_7
 
@@ -61,7 +63,15 @@ PATTERN_PARTS = "a a b . . %a %d %S %W %z %. %% * * + - ? ( ) (.) (a*) () [ab] [
 UNBOUNDED = "local t = {} for high = 0, 31 do for i = 1, 8193 do t[2 ^ 52 + high * 2 ^ 32 + i * (2 ^ 19 - 1) - high] = 1 end end"
 
 
-def replies_equal_those_of_redis(cluster):
+@pytest.fixture
+def cluster(serving):
+    return serving(Cluster(extra=LONG_TIMEOUT))
+
+
+@pytest.mark.long
+def test_replies_equal_those_of_redis(cluster):
+    if not has_redis_7():
+        pytest.skip("needs redis-tools of version 7")
     rng = random.Random(1)
     sha = hashlib.sha1(b"return 7").hexdigest()
     commands = [(name, source, 1, "k", "v", "") for source in COMPARED for name in ["EVAL", "EVAL_RO"]]
@@ -83,7 +93,8 @@ def replies_equal_those_of_redis(cluster):
                 assert theirs == ours or command[0] == "HELLO", "RESP%d %r\nRedis: %r\nSynod: %r" % (protocol, command, theirs, ours)
 
 
-def replicas_agree(cluster):
+@pytest.mark.main_use
+def test_replicas_agree(cluster):
     """Node c has another history, and its C library uses no FMA instructions."""
     source = """local t, sum = {}, 0 for i = 1, 2000 do t[{}] = i sum = sum + math.frexp((i / 7919) ^ 1.7) * 2 ^ 53 % 65536 end
                 redis.call('rpush', 'results', sum, select(2, next(t)), tostring(t), math.random(), redis.call('time')[2], gcinfo())"""
@@ -102,14 +113,15 @@ def replicas_agree(cluster):
     assert "reached lua stack limit" in str(deepest), "the deepest reply reaches the client: %r" % deepest
 
 
-def a_script_stops_at_the_known_step(cluster):
+@pytest.mark.main_use
+def test_a_script_stops_at_the_known_step(cluster):
     source = pathlib.Path(__file__).with_name("endless.lua").read_text()
     client = cluster.client("a", timeout=60)
     client.pipeline([("EVAL", source, 0)])
     assert " step %s," % client("GET", "steps").decode() in source, "the script stops at step %r" % client("GET", "steps")
 
 
-def restore_skips_a_script_without_bound():
+def test_restore_skips_a_script_without_bound():
     with Cluster(layout={"a": ["acceptor", "leader", "replica", "gateway"]}) as cluster:
         cluster.wait_for_service()
         client = cluster.client("a")
@@ -127,14 +139,3 @@ def restore_skips_a_script_without_bound():
         cluster.start("a")
         cluster.wait_for_service()
         assert cluster.client("a", timeout=90)("MGET", "before", "script") == [b"1", None], "only the script has failed"
-
-
-with Cluster(extra=LONG_TIMEOUT) as nodes:
-    nodes.wait_for_service()
-    if has_redis_7():
-        replies_equal_those_of_redis(nodes)
-        print("scripts: replies equal those of Redis")
-    replicas_agree(nodes)
-    a_script_stops_at_the_known_step(nodes)
-restore_skips_a_script_without_bound()
-print("scripts: replicas agree, and limits hold")

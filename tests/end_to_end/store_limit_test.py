@@ -24,7 +24,8 @@ class LimitedCluster(Cluster):
         assert self.client(name).retry("GET", "refused", limit=60) is None, "a refused command took effect"
 
 
-with LimitedCluster(extra='[state-machine]\nstore-limit = "1MiB"\n') as cluster:
+def test_the_limit_survives_restarts_joins_and_restores(start):
+    cluster = start(LimitedCluster(extra='[state-machine]\nstore-limit = "1MiB"\n'))
     config = "--config-file=" + cluster.config
     client = cluster.client("a")
     client.retry("SET", "large", bytes(FIRST))
@@ -63,4 +64,3 @@ with LimitedCluster(extra='[state-machine]\nstore-limit = "1MiB"\n') as cluster:
         ctl(config, "--node=" + each, "restore", cluster.dir + "/backup", cluster.data(each))
     cluster.start(*"abc")
     expect_limit(cluster, RAISED, "abc")
-print("store_limit: the limit is replicated state")
