@@ -109,13 +109,12 @@ def check_data(cluster, name, before, after):
     client.close()
 
 
-def consistent_at_one_slot(cluster, path):
-    """Takes a backup under load. Returns lower and upper bounds for the counters in it, and its duration."""
+def back_up_under_load(cluster, path):
+    """Takes a backup under load. Returns lower and upper bounds for the counters in it."""
+    fill(cluster)
     counting = Counting(cluster)
     before = dict(counting.acknowledged)
-    started = time.monotonic()
     report = json.loads(succeeds("--config-file=" + cluster.config, "--json", "backup", path))
-    took = time.monotonic() - started
     after = counting.stop()
     for key in after:
         after[key] += 1  # One increment may be in flight.
@@ -123,10 +122,27 @@ def consistent_at_one_slot(cluster, path):
     assert "is intact" in succeeds("verify", path), "verify"
     refused("already exists", "--config-file=" + cluster.config, "backup", path)
     assert os.listdir(os.path.dirname(path)) == [os.path.basename(path)], "the backup left temporary files"
-    return before, after, took
+    return before, after
 
 
-def restore_into(path, before, after, names):
+@pytest.fixture
+def cluster(serving):
+    return serving(Cluster(extra=EXTRA))
+
+
+@pytest.fixture
+def path(cluster, scratch):
+    """The path of a backup."""
+    fill(cluster)
+    path = os.path.join(scratch, "backup")
+    succeeds("--config-file=" + cluster.config, "backup", path)
+    return path
+
+
+@pytest.mark.parametrize("names", [["one"], pytest.param(list("abc"), marks=pytest.mark.main_use), list("vwxyz")], ids="-".join)
+def test_a_backup_under_load_restores_the_state_of_one_slot(cluster, scratch, names):
+    path = os.path.join(scratch, "backup")
+    before, after = back_up_under_load(cluster, path)
     with Restored(names, path) as cluster:
         cluster.wait_for_service(limit=20)
         for name in names:
@@ -144,8 +160,9 @@ def restore_into(path, before, after, names):
         check_data(cluster, names[-1], before, after)
 
 
-def join_and_damage_after_restore(path, before, after):
-    """A restored cluster works like any other: a node can join, and a node recovers from damaged snapshots."""
+def test_a_restored_cluster_accepts_a_new_node_and_repairs_damaged_snapshots(cluster, scratch):
+    path = os.path.join(scratch, "backup")
+    before, after = back_up_under_load(cluster, path)
     with Restored("abc", path, cluster="grows") as cluster:
         cluster.wait_for_service(limit=20)
         cluster.address["d"], cluster.resp["d"] = free_ports(2)
@@ -186,8 +203,7 @@ def flip(path, at):
         f.write(bytes([byte[0] ^ 1]))
 
 
-def bad_input(cluster, path, scratch):
-    """Damaged backups, unusable directories and unknown nodes are refused."""
+def test_damaged_backups_unusable_directories_and_unknown_nodes_are_refused(cluster, path, scratch):
     config = "--config-file=" + cluster.config
     changed = os.path.join(scratch, "changed")
     for at in (20, os.path.getsize(path) // 2, os.path.getsize(path) - 5):
@@ -216,7 +232,7 @@ def bad_input(cluster, path, scratch):
     refused("is reachable", "--config-file=" + elsewhere, "backup", os.path.join(scratch, "none"))
 
 
-def node_not_restored(path):
+def test_a_node_that_was_not_restored_is_refused(path):
     """A restored cluster refuses a node that was not restored, because it would vote as if nothing had been decided."""
     with Restored("abc", path) as cluster:
         cluster.terminate("c")
@@ -239,8 +255,7 @@ def node_not_restored(path):
         cluster.wait_for_service("ab", limit=20)
 
 
-def in_one_process(path, scratch):
-    """synod-dev refuses to start if only some of its nodes were restored."""
+def test_synod_dev_starts_only_if_all_its_nodes_were_restored(path, scratch):
     file = os.path.join(scratch, "dev.conf")
     ports = free_ports(6)
     with open(file, "w") as f:
@@ -265,8 +280,7 @@ def in_one_process(path, scratch):
     dev.stdout.close()
 
 
-def custom_role_and_state_machine(path, scratch):
-    """Restore accepts a cluster file with a custom role, but refuses one with a different state machine."""
+def test_restore_accepts_a_custom_role_but_no_other_state_machine(path, scratch):
     file = os.path.join(scratch, "own.conf")
     with open(file, "w") as f:
         f.write('cluster = "own"\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nroles = ["acceptor", "leader", "replica", "teller"]\n'
@@ -280,28 +294,12 @@ def custom_role_and_state_machine(path, scratch):
             path, os.path.join(scratch, "other"))
 
 
-with Cluster(extra=EXTRA) as cluster:
-    cluster.wait_for_service()
-    scratch = os.path.join(cluster.dir, "backups")
-    os.mkdir(scratch)
-    path = os.path.join(scratch, "first")
-    succeeds("--config-file=" + cluster.config, "backup", path)  # an almost empty cluster
-    os.remove(path)
+def test_a_backup_needs_a_majority_but_not_the_leader(cluster, scratch):
+    config = "--config-file=" + cluster.config
+    succeeds(config, "backup", os.path.join(scratch, "first"))  # an almost empty cluster
     fill(cluster)
-    before, after, took = consistent_at_one_slot(cluster, path)
-    print("a backup under load: %d bytes in %.2f s" % (os.path.getsize(path), took))
-    bad_input(cluster, path, scratch)
-    # A backup needs only a majority, even if the leader's node is down.
     cluster.kill(cluster.leader())
-    succeeds("--config-file=" + cluster.config, "backup", os.path.join(scratch, "second"))
+    succeeds(config, "backup", os.path.join(scratch, "second"))
     cluster.kill(*list(cluster.processes)[:1])
-    refused("no linearizable read", "--config-file=" + cluster.config, "backup", os.path.join(scratch, "third"))
+    refused("no linearizable read", config, "backup", os.path.join(scratch, "third"))
     assert not os.path.exists(os.path.join(scratch, "third")), "a backup was written without a majority"
-    for names in (["one"], list("abc"), list("vwxyz")):
-        restore_into(path, before, after, names)
-        print("restored into %d nodes" % len(names))
-    join_and_damage_after_restore(path, before, after)
-    node_not_restored(path)
-    in_one_process(path, scratch)
-    custom_role_and_state_machine(path, scratch)
-print("backup: ok")

@@ -34,7 +34,7 @@ def restores_from_quarantine(cluster):
     assert "quarantined" not in output, "restore prefers the older snapshot of another replica: " + output
 
 
-def one_differs():
+def test_a_replica_that_differs_is_quarantined_and_can_be_repaired():
     with cluster_with("007", '[replica]\nsnapshot-after = "64KiB"\ncompare-interval = "1ms"\n') as cluster:
         cluster.wait_for_service()
         change(cluster, "move-leader", "c")
@@ -68,7 +68,7 @@ def one_differs():
         wait_until(lambda: not cluster.problems(), "the quarantine does not return")
 
 
-def all_differ():
+def test_a_backup_chooses_the_state_if_all_replicas_differ():
     with cluster_with("123") as cluster:
         cluster.wait_for_service()
         cluster.client("a")("ORDER.LOCAL")
@@ -87,8 +87,3 @@ def all_differ():
         cluster.wait_for_service()
         change(cluster, "compare-states")
         assert totals(cluster) == [2, 2, 2], "the new cluster has the chosen state"
-
-
-for test in one_differs, all_differ:
-    test()
-    print(test.__name__ + ": done", flush=True)

@@ -11,11 +11,12 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import time
 
+import pytest
+
 from cluster import EVERY_ROLE, Cluster, Load, ReplyError, ctl, free_ports, wait_until
-from disks import Disk, enter_mount_namespace
+from disks import Disk
 
 DISK = 48 << 20
 RESERVE = 12 << 20
@@ -58,11 +59,6 @@ int io_uring_submit(struct io_uring *ring) {
 """
 
 
-def skip(why):
-    print("skipped: " + why)
-    sys.exit(77)
-
-
 class SmallDisks(Cluster):
     """Every node has a disk of its own, of DISK bytes."""
 
@@ -71,8 +67,7 @@ class SmallDisks(Cluster):
         try:
             self.disks = {name: Disk(os.path.join(self.dir, "disk-" + name), DISK) for name in self.layout}
         except OSError as problem:
-            shutil.rmtree(self.dir, ignore_errors=True)
-            skip(str(problem))
+            pytest.skip(str(problem))
 
     def __exit__(self, kind, value, trace):
         for name in list(self.processes):
@@ -145,7 +140,9 @@ def reads_everywhere(cluster):
         client.close()
 
 
-def full_and_free(cluster):
+@pytest.mark.long
+def test_full_disks_refuse_writes_serve_reads_and_lose_nothing(mounts, serving):
+    cluster = serving(SmallDisks("%dMiB" % (RESERVE >> 20)))
     client = cluster.client("a")
     client("SET", "kept", "since the beginning")
     leader = cluster.leader()
@@ -214,8 +211,8 @@ def full_and_free(cluster):
              sum(x["unknown"] for x in counts.values()), 1000 * max(times), took))
 
 
-def without_reserve(cluster):
-    """Without disk-reserve, writes are accepted until no new log segment can be created."""
+def test_without_a_reserve_writes_are_accepted_until_no_segment_can_be_created(mounts, serving):
+    cluster = serving(SmallDisks("0"))
     client = cluster.client("a", timeout=30)
     client("SET", "kept", "since the beginning")
     for name in cluster.layout:
@@ -240,8 +237,10 @@ def without_reserve(cluster):
     print("without a reserve: %d writes before the first refusal; recovered in %.1f s" % (written, took))
 
 
-def lost_replica_and_a_witness(cluster):
+@pytest.mark.long
+def test_replacing_a_lost_replica_frees_the_disks_that_the_logs_have_filled(mounts, serving):
     """Nothing frees disk space here except log truncation."""
+    cluster = serving(SmallDisks("%dMiB" % (RESERVE >> 20), {"a": EVERY_ROLE, "b": EVERY_ROLE, "w": ["acceptor"]}))
     client = cluster.client("a", timeout=30)
     cluster.kill("b")
     wait_until(lambda: "snapshot of replica b;" in cluster.problems().get("truncation-waits", ""), "status names the replica", 60)
@@ -263,8 +262,19 @@ def lost_replica_and_a_witness(cluster):
     print("a witness: writes resume after replace-node; %d writes had filled the disks" % written)
 
 
-def failing(cluster, fails, why):
-    """Disk writes fail at the leader's node. That node exits, and the others continue."""
+@pytest.mark.parametrize("environment, why", [({"NO_RING": "1"}, "Input/output error"), ({}, "Bad file descriptor")], ids=["sync", "io_uring"])
+def test_a_leader_whose_disk_fails_exits_and_the_others_continue(serving, environment, why):
+    if not shutil.which("cc"):
+        pytest.skip("needs a C compiler")
+    cluster = Cluster()
+    library = os.path.join(cluster.dir, "failing_sync.so")
+    subprocess.run(["cc", "-shared", "-fPIC", "-x", "c", "-", "-o", library], input=FAILING_SYNC, text=True, check=True)
+    fails = {name: os.path.join(cluster.dir, "fails-" + name) for name in cluster.layout}
+    for name in cluster.layout:
+        cluster.environment[name] = {"LD_PRELOAD": library, "SYNC_FAILS_IF_EXISTS": fails[name], **environment}
+    serving(cluster)
+    if cluster.logged("a", "io_uring cannot be used") and not environment:
+        pytest.skip("io_uring is not available")
     reads = cluster.client("b", timeout=30)
     reads("SET", "kept", "since the beginning")
     victim = cluster.leader()
@@ -280,37 +290,3 @@ def failing(cluster, fails, why):
     cluster.start(victim)
     cluster.wait_for_service([victim], limit=20)
     print("failing disk (%s): the other nodes serve after %.1f s" % (why, took))
-
-
-def main():
-    if not enter_mount_namespace():
-        skip("no file system may be mounted here")
-    with SmallDisks("%dMiB" % (RESERVE >> 20)) as cluster:
-        cluster.wait_for_service()
-        full_and_free(cluster)
-    with SmallDisks("0") as cluster:
-        cluster.wait_for_service()
-        without_reserve(cluster)
-    with SmallDisks("%dMiB" % (RESERVE >> 20), {"a": EVERY_ROLE, "b": EVERY_ROLE, "w": ["acceptor"]}) as cluster:
-        cluster.wait_for_service()
-        lost_replica_and_a_witness(cluster)
-    compiler = shutil.which("cc")
-    if not compiler:
-        print("failing disk: skipped: no C compiler")
-        return
-    for environment, why in (({"NO_RING": "1"}, "Input/output error"), ({}, "Bad file descriptor")):
-        cluster = Cluster()
-        library = os.path.join(cluster.dir, "failing_sync.so")
-        subprocess.run([compiler, "-shared", "-fPIC", "-x", "c", "-", "-o", library], input=FAILING_SYNC, text=True, check=True)
-        fails = {name: os.path.join(cluster.dir, "fails-" + name) for name in cluster.layout}
-        for name in cluster.layout:
-            cluster.environment[name] = {"LD_PRELOAD": library, "SYNC_FAILS_IF_EXISTS": fails[name], **environment}
-        with cluster:
-            cluster.wait_for_service()
-            if "io_uring cannot be used" in open(cluster.log("a")).read() and not environment:
-                print("failing disk: skipped: io_uring is not available")
-                return
-            failing(cluster, fails, why)
-
-
-main()

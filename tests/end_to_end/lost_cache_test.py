@@ -6,10 +6,11 @@ data is only in memory, so a copy of the outer image lacks it. Skipped without p
 import os
 import shutil
 import signal
-import sys
+
+import pytest
 
 from cluster import Cluster
-from disks import Disk, enter_mount_namespace
+from disks import Disk
 
 KEYS = 200
 
@@ -25,7 +26,7 @@ def make(image, size):
     Disk.run("mkfs.ext4", "-q", "-m", "0", image)
 
 
-def main():
+def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts):
     with Cluster(layout={"a": ["replica", "leader", "acceptor", "gateway"]}, extra='[acceptor]\nsegment-size = "1MiB"\ndisk-reserve = "1MiB"\n') as cluster:
         cluster.kill("a")
         shutil.rmtree(cluster.data("a"))
@@ -40,8 +41,7 @@ def main():
                 mount(os.path.join(mount_point, "device"), cluster.data("a"))
                 mounted.append(cluster.data("a"))
             except OSError as why:
-                print("lost_cache: skipped: no file can be mounted here: %s" % why)
-                sys.exit(77)
+                pytest.skip("no file can be mounted here: %s" % why)
             cluster.start("a")
             cluster.wait_for_service()
             Disk.run("sync", "--file-system", mount_point)
@@ -72,10 +72,3 @@ def main():
             cluster.kill(*cluster.processes)
             for each in reversed(mounted):
                 Disk.run("umount", "--lazy", each)
-
-
-if not enter_mount_namespace():
-    print("lost_cache: skipped: this user may not mount anything")
-    sys.exit(77)
-main()
-print("lost_cache: %d acknowledged writes survived the loss of the disk's cache" % KEYS)

@@ -54,7 +54,7 @@ def copy_between_starts(cluster):
     return copy
 
 
-def copy_of_stopped_node():
+def test_an_older_copy_of_a_stopped_node_exits():
     with Cluster(extra=EXTRA) as cluster:
         cluster.wait_for_service()
         copy = copy_between_starts(cluster)
@@ -62,7 +62,7 @@ def copy_of_stopped_node():
         roll_back(cluster, copy)
 
 
-def copy_of_running_node():
+def test_an_older_copy_of_a_running_node_exits():
     """The copy is taken while the node runs, like a snapshot of a virtual machine."""
     with Cluster(extra=EXTRA) as cluster:
         cluster.wait_for_service()
@@ -76,7 +76,7 @@ def copy_of_running_node():
         roll_back(cluster, copy)
 
 
-def on_another_host():
+def test_a_copy_on_another_host_exits_and_the_original_continues():
     """A second process starts from a copy of a running node's directory. The copy exits and the original continues."""
     with Cluster(extra=EXTRA) as cluster:
         cluster.wait_for_service()
@@ -94,8 +94,3 @@ def on_another_host():
         assert cluster.processes["c"].poll() is None, "the original node has exited"
         cluster.kill("b")
         cluster.wait_for_service(["a", "c"])
-
-
-for test in (copy_of_stopped_node, copy_of_running_node, on_another_host):
-    test()
-    print("old_copies: " + test.__name__, flush=True)

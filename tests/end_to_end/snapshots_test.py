@@ -3,6 +3,8 @@
 import os
 import subprocess
 
+import pytest
+
 from cluster import BIN, Client, Cluster, wait_until
 
 SNAPSHOT_AFTER = 256 << 10
@@ -74,7 +76,12 @@ def check_values(cluster, name, prefix):
     client.close()
 
 
-def stays_flat(cluster):
+@pytest.fixture
+def cluster(serving):
+    return serving(Cluster(extra=EXTRA))
+
+
+def test_disk_and_memory_use_stay_flat(cluster):
     client = Client(cluster.resp["a"], timeout=30)
     write(client, 40, "warm")
     # The documented limit: three snapshots of KEYS small values, plus the untruncated log.
@@ -94,9 +101,11 @@ def stays_flat(cluster):
     client.close()
 
 
-def catches_up_from_snapshot(cluster):
+@pytest.mark.main_use
+def test_a_node_catches_up_from_a_snapshot(cluster):
     """A node is down until the slots that it lacks are truncated, so it must fetch a snapshot."""
     cluster.kill("c")
+    cluster.wait_for_service("a")
     client = Client(cluster.resp["a"], timeout=30)
     write(client, 60, "away")
     client.close()
@@ -106,7 +115,9 @@ def catches_up_from_snapshot(cluster):
     wait_for_log(cluster, "c", offset, "installed a snapshot of slot")
 
 
-def restarts_from_snapshots(cluster):
+@pytest.mark.main_use
+def test_all_nodes_restart_from_their_snapshots(cluster):
+    write(cluster.client("a", timeout=30), 60, "away")
     for name in cluster.layout:
         cluster.terminate(name)
     for name in cluster.layout:
@@ -117,7 +128,8 @@ def restarts_from_snapshots(cluster):
         check_values(cluster, name, "away")
 
 
-def damaged(cluster):
+def test_a_node_recovers_from_damaged_snapshots(cluster):
+    write(cluster.client("a", timeout=30), 60, "away")
     status, output = verify(cluster.data("c"))
     assert status == 1 and "another process uses" in output, "verify of a running node printed\n%s" % output
     for count in (1, 2):
@@ -144,16 +156,3 @@ def damaged(cluster):
             wait_until(lambda: files[-1] not in snapshots(cluster, "c"), "the damaged snapshot removed")
         else:
             wait_for_log(cluster, "c", offset, "no snapshot can be used")
-
-
-def main():
-    with Cluster(extra=EXTRA) as cluster:
-        cluster.wait_for_service()
-        stays_flat(cluster)
-        catches_up_from_snapshot(cluster)
-        restarts_from_snapshots(cluster)
-        damaged(cluster)
-    print("snapshots: 24 MB of values were written, and data directories stayed small")
-
-
-main()

@@ -7,6 +7,8 @@ import signal
 import subprocess
 import sys
 
+import pytest
+
 from cluster import BIN, Cluster, free_ports, wait_until
 
 GATEWAY = '[gateway]\nrequest-timeout = "8s"\n'  # No write may time out, even on a busy machine.
@@ -58,7 +60,8 @@ def wait_for_acceptor(cluster, node):
 
 
 def check_data(client, prefix, count):
-    missing = [i for i in range(count) if client("GET", "%s:%d" % (prefix, i)) != b"%d" % i]
+    values = client.pipeline([("GET", "%s:%d" % (prefix, i)) for i in range(count)])
+    missing = [i for i in range(count) if values[i] != b"%d" % i]
     assert not missing, "of %d keys %s: %d are missing, the first one is %d" % (count, prefix, len(missing), (missing or [0])[0])
 
 
@@ -76,7 +79,9 @@ class FirstTwo(Cluster):
         return self
 
 
-def one_disk_is_left(extra, count):
+@pytest.mark.long
+@pytest.mark.parametrize("extra, count", [(GATEWAY, 200), (SNAPSHOTS, 2000)], ids=["log", "snapshot"])
+def test_one_disk_of_three_restores_all_writes(extra, count):
     """The restored cluster consists of the surviving node only, regardless of the cluster file. Other nodes can join."""
     with FirstTwo(extra=extra) as cluster:
         cluster.wait_for_service()
@@ -98,7 +103,6 @@ def one_disk_is_left(extra, count):
         wait_until(lambda: ctl(cluster, "add-node", "d")[0] == 0, "a node is added to the new cluster", 30)
         check_data(cluster.client("d"), "key", count)
         client.close()
-        return report
 
 
 def copy_with_gap(cluster, node, copy):
@@ -114,7 +118,7 @@ def copy_with_gap(cluster, node, copy):
     return "GAP" in out
 
 
-def restore_with_gap():
+def test_a_restore_passes_a_gap_only_on_request():
     """The survivor has missed slots. --past-gaps keeps the later commands, even of sessions that lost commands in the gap."""
     with Cluster(extra=GATEWAY) as cluster:
         cluster.wait_for_service()
@@ -154,8 +158,8 @@ def restore_with_gap():
         assert status == 1 and "belongs to a different cluster" in err, "directories of two clusters are mixed: " + err
 
 
-def damage():
-    """A flipped bit loses only the write in its record."""
+@pytest.mark.main_use
+def test_a_flipped_bit_loses_only_the_write_in_its_record():
     with FirstTwo(extra=GATEWAY) as cluster:
         write(cluster, "a", "before", 20)
         assert cluster.client("a")("SET", "damaged", "a unique value") == "OK", "a write failed"
@@ -178,8 +182,7 @@ def damage():
         client.close()
 
 
-def a_slot_fails():
-    """With --fail-slot, the commands of that slot have no effect."""
+def test_the_commands_of_a_failed_slot_have_no_effect():
     with Cluster(extra=GATEWAY) as cluster:
         cluster.wait_for_service()
         write(cluster, "a", "before", 5)
@@ -203,7 +206,7 @@ def a_slot_fails():
         client.close()
 
 
-def refused():
+def test_invalid_restores_are_refused():
     with Cluster(extra=GATEWAY) as cluster:
         cluster.wait_for_service()
         new = os.path.join(cluster.dir, "new")
@@ -213,15 +216,3 @@ def refused():
                                   ("not a data directory", 2, ["--node=c", "restore", cluster.log("c"), cluster.data("b"), new])):
             got, out, err = ctl(cluster, *args)
             assert got == status and why in err, "%s gave %d, %r: expected %r" % (" ".join(args), got, out + err, why)
-
-
-one_disk_is_left(GATEWAY, 200)
-one_disk_is_left(SNAPSHOTS, 2000)
-print("survivors: one disk of three is left, with and without a snapshot; another node joins")
-restore_with_gap()
-print("survivors: with a gap")
-damage()
-print("survivors: a flipped bit")
-a_slot_fails()
-refused()
-print("survivors: --fail-slot works, and invalid restores are refused")
