@@ -3,8 +3,9 @@ and sessions survive. The scenario clock-jumps of synod-sim checks that keys do 
 
 import glob
 import os
-import sys
 import time
+
+import pytest
 
 from cluster import Cluster, wait_until
 
@@ -36,44 +37,45 @@ def measure_lifetime(client, key, limit):
     return time.monotonic() - begin
 
 
-def main():
+@pytest.fixture
+def cluster(serving):
     if not FAKETIME:
-        print("clocks: skipped: libfaketime is missing (tests/run installs it)")
-        sys.exit(77)
+        pytest.skip("libfaketime is missing; tests/run installs it")
     cluster = Cluster()
-    clocks = {name: Clock(cluster, name) for name in cluster.layout}
-    with cluster:
-        cluster.wait_for_service()
-        leader = cluster.leader()
-        clock, c = clocks[leader], cluster.client(leader)
-        assert c("TIME")[0].isdigit() and abs(int(c("TIME")[0]) - time.time()) < 3, "the clock must be correct at the start"
-        requested = time.monotonic()
-        assert c("SET", "lock", "v", "EX", 600) == "OK", "a lock for 10 minutes"
-        taken = time.monotonic()
-        for step in (60, 3600, -40, 0):
-            clock.step(step)
-            assert abs(int(c("TIME")[0]) - time.time() - step) < 3, "the clock did not jump by %d s" % step
-            lived = measure_lifetime(c, "short", 15)
-            assert lived > 1.8, "with the clock %+d s off, EX 2 lives %.2f s" % (step, lived)
-            asked = time.monotonic()
-            age = 600 - c("PTTL", "lock") / 1000
-            # Both commands were performed between their sending and their reply, so these bounds also hold on a busy machine.
-            assert asked - taken - 0.5 < age < time.monotonic() - requested + 0.5, \
-                "with the clock %+d s off, the lock is %.2f s old, not %.2f" % (step, age, asked - taken)
-        wait_until(lambda: cluster.logged(leader, "wall clock is far from the others'"), "the wrong clock is logged")
-
-        # Keys that expire during an outage of all nodes are gone immediately afterwards.
-        assert c("SET", "old", "v", "EX", 3) == "OK" and c("SET", "long", "v", "EX", 1000) == "OK", "two keys"
-        for name in list(cluster.processes):
-            cluster.kill(name)
-        for each in clocks.values():
-            each.step(500)
-        cluster.start(*cluster.layout)
-        cluster.wait_for_service()
-        c = cluster.client(leader)
-        assert c("GET", "old") is None, "a key that expired during the outage still exists"
-        assert 450 < c("TTL", "long") < 510, "wrong TTL after the outage: %s" % c("TTL", "long")
-    print("clocks: jumps of one wall clock expire no key early")
+    cluster.clocks = {name: Clock(cluster, name) for name in cluster.layout}
+    return serving(cluster)
 
 
-main()
+def test_jumps_of_one_wall_clock_expire_no_key_early(cluster):
+    leader = cluster.leader()
+    clock, c = cluster.clocks[leader], cluster.client(leader)
+    assert c("TIME")[0].isdigit() and abs(int(c("TIME")[0]) - time.time()) < 3, "the clock must be correct at the start"
+    requested = time.monotonic()
+    assert c("SET", "lock", "v", "EX", 600) == "OK", "a lock for 10 minutes"
+    taken = time.monotonic()
+    for step in (60, 3600, -40, 0):
+        clock.step(step)
+        assert abs(int(c("TIME")[0]) - time.time() - step) < 3, "the clock did not jump by %d s" % step
+        lived = measure_lifetime(c, "short", 15)
+        assert lived > 1.8, "with the clock %+d s off, EX 2 lives %.2f s" % (step, lived)
+        asked = time.monotonic()
+        age = 600 - c("PTTL", "lock") / 1000
+        # Both commands were performed between their sending and their reply, so these bounds also hold on a busy machine.
+        assert asked - taken - 0.5 < age < time.monotonic() - requested + 0.5, \
+            "with the clock %+d s off, the lock is %.2f s old, not %.2f" % (step, age, asked - taken)
+    wait_until(lambda: cluster.logged(leader, "wall clock is far from the others'"), "the wrong clock is logged")
+
+
+def test_keys_that_expire_during_an_outage_are_gone_afterwards(cluster):
+    leader = cluster.leader()
+    c = cluster.client(leader)
+    assert c("SET", "old", "v", "EX", 3) == "OK" and c("SET", "long", "v", "EX", 1000) == "OK", "two keys"
+    for name in list(cluster.processes):
+        cluster.kill(name)
+    for each in cluster.clocks.values():
+        each.step(500)
+    cluster.start(*cluster.layout)
+    cluster.wait_for_service()
+    c = cluster.client(leader)
+    assert c("GET", "old") is None, "a key that expired during the outage still exists"
+    assert 450 < c("TTL", "long") < 510, "wrong TTL after the outage: %s" % c("TTL", "long")

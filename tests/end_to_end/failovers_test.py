@@ -1,12 +1,13 @@
 """A leader that gets SIGTERM hands over before it stops, and no write fails.
 
-With --measure, prints the longest wait for a write in each of 40 failovers after SIGKILL and after SIGTERM instead."""
+With --measure, prints the longest wait for a write in each of 40 failovers after SIGKILL and after SIGTERM."""
 
 import statistics
-import sys
 import time
 
-from cluster import Cluster, Load, check, wait_until
+import pytest
+
+from cluster import Load, wait_until
 
 
 def longest_wait(cluster, stop):
@@ -20,11 +21,16 @@ def longest_wait(cluster, stop):
             started = time.monotonic()
             client("INCR", "n")
             waits.append(time.monotonic() - started)
+
+    def await_writes(count):
+        first = len(waits)
+        for wanted in range(first, first + count + 1, 100):  # A busy machine is slow, so the time limit applies to each step.
+            wait_until(lambda: len(waits) > wanted or load.problems, "100 further writes", 60)
+
     load.run(write)
-    wait_until(lambda: len(waits) > 300 or load.problems, "writes before the stop", 60)
+    await_writes(300)
     stop(leader)
-    before = len(waits)
-    wait_until(lambda: len(waits) > before + 1000 or load.problems, "writes after the stop", 60)
+    await_writes(1000)
     load.stop()
     client.close()
     cluster.start(leader)
@@ -32,13 +38,16 @@ def longest_wait(cluster, stop):
     return 1000 * max(waits)
 
 
-with Cluster() as running:
-    running.wait_for_service()
-    if sys.argv[1:] == ["--measure"]:
-        for name, action in ("SIGKILL", running.kill), ("SIGTERM", running.terminate):
-            times = [longest_wait(running, action) for _ in range(40)]
-            print("%s: median %.0f ms, longest %.0f ms" % (name, statistics.median(times), max(times)), flush=True)
-    else:
-        longest_wait(running, lambda node: check(running.terminate(node) == 0, "the leader does not stop cleanly"))
-        assert any(running.logged(node, "transfers its leadership") for node in "abc"), "the leader has not handed over"
-        print("failovers: " + __doc__.splitlines()[0])
+@pytest.mark.main_use
+def test_a_leader_hands_over_before_it_stops_and_no_write_fails(cluster):
+    def stop(node):
+        assert cluster.terminate(node) == 0, "the leader does not stop cleanly"
+    longest_wait(cluster, stop)
+    assert any(cluster.logged(node, "transfers its leadership") for node in "abc"), "the leader has not handed over"
+
+
+@pytest.mark.measurement
+@pytest.mark.parametrize("name", ["SIGKILL", "SIGTERM"])
+def test_writes_continue_through_40_failovers(cluster, name):
+    times = [longest_wait(cluster, cluster.kill if name == "SIGKILL" else cluster.terminate) for _ in range(40)]
+    print("%s: median %.0f ms, longest %.0f ms" % (name, statistics.median(times), max(times)))

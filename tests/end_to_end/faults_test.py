@@ -5,11 +5,14 @@ total. A suspended node costs the others a bounded amount of memory.
 
 Service must return after each fault. The scenarios of synod-sim check how soon."""
 
+import contextlib
 import random
 import signal
 import time
 
-from cluster import Cluster, Load, ReplyError
+import pytest
+
+from cluster import Load, ReplyError, wait_until
 
 ACCOUNTS = 8
 TOTAL = 1000 * ACCOUNTS
@@ -131,36 +134,69 @@ def check_appends(value, state, key):
     assert not missing, "%s lost acknowledged appends: %s" % (key, sorted(missing)[:5])
 
 
-def main():
-    with Cluster() as cluster:
-        await_service(cluster, "abc", "start")
-        c = cluster.client("a")
-        c("MSET", *[x for n in range(ACCOUNTS) for x in ("account:%d" % n, 1000)])
-        load = Load()
-        acknowledged, appends = {}, {}
-        counts = {}
-        for node in "abc":
-            for i in range(2):
-                load.run(writer, Session(cluster, node, load), "key:%s%d" % (node, i), acknowledged)
-            counts[node] = {"tried": 0, "acknowledged": 0}
-            load.run(incrementer, Session(cluster, node, load), "counter", counts[node])
-            appends[node] = {"next": 0, "acknowledged": set()}
-            load.run(appender, Session(cluster, node, load), "list:" + node, appends[node])
-            load.run(transferrer, Session(cluster, node, load), node)
-            load.run(auditor, Session(cluster, node, load))
-        time.sleep(2)
+@contextlib.contextmanager
+def mixed_load(cluster):
+    """Runs clients on all nodes, and checks the data afterwards. Yields a function that waits for their progress on some nodes."""
+    c = cluster.client("a")
+    c("MSET", *[x for n in range(ACCOUNTS) for x in ("account:%d" % n, 1000)])
+    load = Load()
+    acknowledged, appends = {}, {}
+    counts = {}
+    for node in "abc":
+        for i in range(2):
+            load.run(writer, Session(cluster, node, load), "key:%s%d" % (node, i), acknowledged)
+        counts[node] = {"tried": 0, "acknowledged": 0}
+        load.run(incrementer, Session(cluster, node, load), "counter", counts[node])
+        appends[node] = {"next": 0, "acknowledged": set()}
+        load.run(appender, Session(cluster, node, load), "list:" + node, appends[node])
+        load.run(transferrer, Session(cluster, node, load), node)
+        load.run(auditor, Session(cluster, node, load))
+
+    def await_progress(nodes):
+        wanted = {node: counts[node]["acknowledged"] + 50 for node in nodes}
+        wait_until(lambda: load.problems or all(counts[node]["acknowledged"] >= wanted[node] for node in nodes), "50 increments", 60)
+        assert not load.problems, "a client failed"
+
+    await_progress("abc")
+    yield await_progress
+    await_progress("abc")
+    load.stop()
+    for name in "abc":
+        c = cluster.client(name)
+        for key, (acked, tried) in acknowledged.items():
+            value = int(c("GET", key) or 0)
+            assert acked <= value <= tried, "%s is %d at %s, acknowledged %d, tried %d" % (key, value, name, acked, tried)
+        counter = int(c("GET", "counter"))
+        acked = sum(x["acknowledged"] for x in counts.values())
+        tried = sum(x["tried"] for x in counts.values())
+        assert acked <= counter <= tried, "counter is %d, acknowledged %d, tried %d" % (counter, acked, tried)
+        for node, state in appends.items():
+            check_appends(c("GET", "list:" + node), state, "list:" + node)
+    print("acknowledged: %d sets, %d increments, %d appends" % (sum(a for a, _ in acknowledged.values()), acked,
+                                                                sum(len(x["acknowledged"]) for x in appends.values())))
+    for name in "abc":
+        assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
+
+
+@pytest.mark.long
+@pytest.mark.main_use
+def test_no_write_is_lost_or_repeated_when_nodes_are_killed(cluster):
+    with mixed_load(cluster) as await_progress:
         for victim in ["a", "b", "c", cluster.leader()]:
             cluster.kill(victim)
             await_service(cluster, [n for n in "abc" if n != victim], "killed %s" % victim)
-            time.sleep(0.5)
+            await_progress("abc".replace(victim, ""))
             cluster.start(victim)
             await_service(cluster, "abc", "restarted %s" % victim)
-            assert not load.problems, "a client failed: %s" % load.problems
         for name in "abc":
             cluster.kill(name)
         cluster.start(*"abc")
         await_service(cluster, "abc", "killed all three")
-        time.sleep(1)
+
+
+@pytest.mark.long
+def test_a_suspended_leader_costs_the_other_nodes_bounded_memory(cluster):
+    with mixed_load(cluster):
         victim = cluster.leader()
         others = [n for n in "abc" if n != victim]
         before = {n: cluster.resident_bytes(n) for n in others}
@@ -172,23 +208,3 @@ def main():
         assert max(grown.values()) < 160 << 20, "a stopped node cost %s" % grown
         cluster.signal(victim, signal.SIGCONT)
         await_service(cluster, "abc", "continued %s" % victim)
-        time.sleep(2)
-        load.stop()
-        for name in "abc":
-            c = cluster.client(name)
-            for key, (acked, tried) in acknowledged.items():
-                value = int(c("GET", key) or 0)
-                assert acked <= value <= tried, "%s is %d at %s, acknowledged %d, tried %d" % (key, value, name, acked, tried)
-            counter = int(c("GET", "counter"))
-            acked = sum(x["acknowledged"] for x in counts.values())
-            tried = sum(x["tried"] for x in counts.values())
-            assert acked <= counter <= tried, "counter is %d, acknowledged %d, tried %d" % (counter, acked, tried)
-            for node, state in appends.items():
-                check_appends(c("GET", "list:" + node), state, "list:" + node)
-        print("acknowledged: %d sets, %d increments, %d appends" % (sum(a for a, _ in acknowledged.values()), acked,
-                                                                    sum(len(x["acknowledged"]) for x in appends.values())))
-        for name in "abc":
-            assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
-
-
-main()

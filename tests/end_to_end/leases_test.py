@@ -1,7 +1,7 @@
 """With a lease, the active leader's node answers reads locally, but never returns stale data.
 
 Under load, the leader is suspended until another leader has written, then killed, then moved. Every read at any node must see all
-writes acknowledged before it was sent. Read latency and failover time are printed but not checked."""
+writes acknowledged before it was sent. Failover times are printed but not checked."""
 
 import os
 import signal
@@ -35,7 +35,7 @@ def connected(cluster, node, load, use):
             time.sleep(0.02)
             continue
         try:
-            while not load.stopping.is_set():
+            while not load.stopping.wait(0.005):
                 use(c)
         except (OSError, ConnectionError, ReplyError):
             c.close()
@@ -66,7 +66,7 @@ def wait_for_lease(cluster, among, limit=20):
         for name, x in cluster.status().items():
             if name in among and x.get("roles", {}).get("leader", {}).get("lease") == "held":
                 return name
-        time.sleep(0.02)
+        time.sleep(0.1)
     pytest.fail("no leader of %s holds the lease within %s s" % (among, limit))
 
 
@@ -80,19 +80,12 @@ def wait_for_leased_reads(cluster, limit=30):
     while time.monotonic() - begin < limit:
         leader = wait_for_lease(cluster, "abc")
         before = leased_rounds(cluster, leader)
-        us_per_read(cluster, leader)
+        client = cluster.client(leader)
+        for _ in range(2000):
+            client("GET", "some key")
         if leased_rounds(cluster, leader) >= before + 1000:
             return leader
     pytest.fail("reads at the leader's node are not answered by its lease")
-
-
-def us_per_read(cluster, node, reads=2000):
-    c = cluster.client(node)
-    begin = time.monotonic()
-    for _ in range(reads):
-        c("GET", "some key")
-    c.close()
-    return (time.monotonic() - begin) / reads * 1e6
 
 
 def wait_for_failover(cluster, others, what):
@@ -127,8 +120,14 @@ def suspend_leader(cluster, register, turn):
     c.close()
 
 
-def changed_lease_is_refused(cluster, name):
+@pytest.fixture
+def cluster(serving):
+    return serving(Cluster(extra=EXTRA % "1s"))
+
+
+def test_a_changed_lease_is_refused(cluster):
     """A node refuses to start with a different lease duration, because it must honour leases granted before the restart."""
+    name = "c"
     cluster.terminate(name)
     changed = os.path.join(cluster.dir, "changed.conf")
     with open(cluster.config) as f:
@@ -141,59 +140,54 @@ def changed_lease_is_refused(cluster, name):
         assert done.returncode == 2 and "lease 1000 ms" in done.stderr, \
             "with another lease %s started: %d, %s" % (name, done.returncode, done.stderr)
     cluster.start(name)
+    cluster.wait_for_service(limit=20)
 
 
-def main():
-    with Cluster(extra=EXTRA % "1s") as cluster:
-        cluster.wait_for_service()
-        leader = wait_for_leased_reads(cluster)
-        times = {n: us_per_read(cluster, n) for n in "abc"}
-        print("a read takes %.0f us at the leader's node, %s us at the others"
-              % (times[leader], ", ".join("%.0f" % t for n, t in times.items() if n != leader)), flush=True)
+@pytest.mark.main_use
+def test_the_lease_holder_answers_reads_locally(cluster):
+    wait_for_leased_reads(cluster)
 
-        load, counts = Load(), {}
-        registers = [Register("register:%s" % n) for n in "abc"]
-        for node, register in zip("abc", registers):
-            load.run(write, cluster, node, load, register)
-            load.run(read, cluster, node, load, registers, counts)
-        mine = Register("mine")
-        for turn in range(4):
-            time.sleep(0.5)
-            suspend_leader(cluster, mine, turn)
-            assert not load.problems, "a client failed: %s" % load.problems
-        for short in (0.2, 0.9, 1.1):
-            leader = wait_for_lease(cluster, "abc")
-            cluster.signal(leader, signal.SIGSTOP)
-            time.sleep(short * LEASE)
-            cluster.signal(leader, signal.SIGCONT)
-            cluster.wait_for_service(limit=20)
-        for _ in range(2):
-            leader = wait_for_lease(cluster, "abc")
-            cluster.kill(leader)
-            wait_for_failover(cluster, [n for n in "abc" if n != leader], "killed %s" % leader)
-            cluster.start(leader)
-            cluster.wait_for_service(limit=20)
+
+@pytest.mark.long
+def test_no_read_is_stale_when_the_lease_holder_is_suspended_killed_or_moved(cluster):
+    load, counts = Load(), {}
+    registers = [Register("register:%s" % n) for n in "abc"]
+    for node, register in zip("abc", registers):
+        load.run(write, cluster, node, load, register)
+        load.run(read, cluster, node, load, registers, counts)
+    mine = Register("mine")
+    for turn in range(4):
+        time.sleep(0.5)
+        suspend_leader(cluster, mine, turn)
+        assert not load.problems, "a client failed: %s" % load.problems
+    for short in (0.2, 0.9, 1.1):
         leader = wait_for_lease(cluster, "abc")
-        to = next(n for n in "abc" if n != leader)
-        begin = time.monotonic()
-        subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "move-leader", to], check=True,
-                       stdout=subprocess.DEVNULL, timeout=60)
-        assert wait_for_lease(cluster, to) == to, "%s does not lead" % to
-        print("moved from %s to %s, which holds the lease after %.2f s" % (leader, to, time.monotonic() - begin), flush=True)
-        load.stop()
-        assert min(counts.get(n, 0) for n in "abc") > 100, "there were too few reads: %s" % counts
-        print("%d reads, %d writes under load" % (sum(counts.values()), sum(r.acknowledged for r in registers)))
-        cluster.kill(*"abc")
-        cluster.start(*"abc")
+        cluster.signal(leader, signal.SIGSTOP)
+        time.sleep(short * LEASE)
+        cluster.signal(leader, signal.SIGCONT)
         cluster.wait_for_service(limit=20)
-        for each in registers:
-            c = cluster.client("a")
-            each.check_read(each.acknowledged, c("GET", each.key), "a")
-            c.close()
-        changed_lease_is_refused(cluster, "c")
+    for _ in range(2):
+        leader = wait_for_lease(cluster, "abc")
+        cluster.kill(leader)
+        wait_for_failover(cluster, [n for n in "abc" if n != leader], "killed %s" % leader)
+        cluster.start(leader)
         cluster.wait_for_service(limit=20)
-        for name in "abc":
-            assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
-
-
-main()
+    leader = wait_for_lease(cluster, "abc")
+    to = next(n for n in "abc" if n != leader)
+    begin = time.monotonic()
+    subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "move-leader", to], check=True,
+                   stdout=subprocess.DEVNULL, timeout=60)
+    assert wait_for_lease(cluster, to) == to, "%s does not lead" % to
+    print("moved from %s to %s, which holds the lease after %.2f s" % (leader, to, time.monotonic() - begin), flush=True)
+    load.stop()
+    assert min(counts.get(n, 0) for n in "abc") > 100, "there were too few reads: %s" % counts
+    print("%d reads, %d writes under load" % (sum(counts.values()), sum(r.acknowledged for r in registers)))
+    cluster.kill(*"abc")
+    cluster.start(*"abc")
+    cluster.wait_for_service(limit=20)
+    for each in registers:
+        c = cluster.client("a")
+        each.check_read(each.acknowledged, c("GET", each.key), "a")
+        c.close()
+    for name in "abc":
+        assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name

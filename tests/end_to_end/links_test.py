@@ -4,12 +4,21 @@ import json
 import os
 import socket
 
+import pytest
+
 from cluster import BIN, EVERY_ROLE, Load, wait_until
-from hosts import HOSTS, TAG, Hosts
+from hosts import HOSTS, TAG
 
 
-def recorded_traffic(hosts):
-    """Recorded traffic contains no key and no value."""
+@pytest.fixture
+def hosts(start_hosts):
+    # A busy test machine must not cause an election. A heartbeat that waited for the flood would be 16 s late.
+    hosts = start_hosts("flooding-node", EVERY_ROLE + ["flooder"], '[leader]\nmin-timeout = "4s"\n')
+    wait_until(lambda: hosts.logged("leader is active"), "the first election", 60)
+    return hosts
+
+
+def test_recorded_traffic_contains_no_key_and_no_value(hosts):
     every_protocol = 3
     packets, load = [], Load()
     with socket.socket(socket.AF_PACKET, socket.SOCK_RAW) as tap:
@@ -26,7 +35,8 @@ def recorded_traffic(hosts):
     assert not any(b"private-" in each for each in packets), "a key or value is sent in plain text"
 
 
-def flood(hosts):
+@pytest.mark.long
+def test_a_flooding_role_causes_no_election_and_closes_no_link(hosts):
     """A role that sends 1 GiB to slow hosts causes no election and closes no link."""
     def flooder(name):
         status = hosts.run(name, os.path.join(BIN, "synod-ctl"), "--config-file=" + hosts.config, "--node=" + name, "--json", "status")
@@ -34,7 +44,7 @@ def flood(hosts):
 
     wait_until(lambda: hosts.logged("connected with node") >= 6, "connected")
     if not hosts.slow_down():
-        return print("links: this kernel cannot slow down a link")
+        pytest.skip("this kernel cannot slow down a link")
     leader = hosts.leader()
     follower = next(each for each in HOSTS if each != leader)
     events = lambda: (hosts.logged("leader is active"), hosts.logged("lost connection to node"))
@@ -49,10 +59,3 @@ def flood(hosts):
     assert hosts.logged("16 MiB of unsent messages") > 0, "dropped messages are not logged"
     hosts.speed_up()
     wait_until(lambda: flooder(follower).get("received", 0) >= 16 << 20, "received what was queued", 60)
-
-
-# A busy test machine must not cause an election. A heartbeat that waited for the flood would be 16 s late.
-with Hosts("flooding-node", EVERY_ROLE + ["flooder"], '[leader]\nmin-timeout = "4s"\n') as three:
-    for test in (recorded_traffic, flood):
-        test(three)
-        print("links: " + test.__doc__, flush=True)

@@ -5,14 +5,14 @@ frozen or cut off from its peers. The test prints their longest pauses; the scen
 With --measure, each fault is repeated on every node, three times."""
 
 import base64
-import signal
 import ssl
 import statistics
-import sys
 import time
 
+import pytest
+
 from cluster import Client, Load, ReplyError, ctl, make_certificate, wait_until, write_private
-from hosts import HOSTS, TAG, Hosts, enter_own_network, ip
+from hosts import HOSTS, TAG, ip
 from monitoring import example, get, program, server
 from secure_cluster import PASSWORD
 
@@ -80,7 +80,24 @@ def spread_clients():
     return clients
 
 
-def rolling_restart(hosts):
+@pytest.fixture
+def hosts(start_hosts):
+    hosts = start_hosts(extra="allow-plain-traffic = true\n", ports='resp = "HOST:7201"\nhttp = "HOST:%d"' % HTTP_PORT)
+    ip("address", "add", OWN_ADDRESS + "/24", "dev", TAG)
+    wait_until(lambda: all(map(is_ready, HOSTS)), "all nodes are ready", PATIENCE)
+    return hosts
+
+
+@pytest.fixture
+def haproxy(start, hosts):
+    with open(hosts.dir + "/haproxy.cfg", "w") as config:
+        config.write(example("haproxy.cfg", {"127.0.0.1:%d port %d" % (7201 + i, 7401 + i): "%s:7201 port %d" % (address, HTTP_PORT)
+                                             for i, address in enumerate(HOSTS.values())}))
+    start(server(program("haproxy"), "-f", config.name))
+
+
+@pytest.mark.long
+def test_a_rolling_restart_causes_no_error_and_loses_no_reply(hosts, haproxy):
     clients = spread_clients()
     for name in HOSTS:
         ctl("--config-file=" + hosts.config, "ok-to-stop", "--wait", name)
@@ -96,34 +113,23 @@ def rolling_restart(hosts):
     print("rolling restart: %d commands, no error, longest pause %.2f s" % (sum(performed), clients.longest_pause))
 
 
-def faults(hosts):
-    def kill(name):
-        hosts.processes[name].kill()
-        hosts.processes[name].wait()
-
-    def each_link(change):
-        return lambda name: [change(name, other) for other in HOSTS if other != name]
-
-    def send(number):
-        return lambda name: hosts.processes[name].send_signal(number)
-
-    for title, begin, end in [("killed", kill, hosts.start), ("frozen", send(signal.SIGSTOP), send(signal.SIGCONT)),
-                              ("cut off from its peers", each_link(hosts.cut), each_link(hosts.heal)),
-                              ("cut off from everything", hosts.cut, hosts.heal)]:
-        pauses = []
-        for name in [*HOSTS] * 3 if "--measure" in sys.argv else [hosts.leader()]:
-            clients = spread_clients()
-            begin(name)
-            for _ in range(3):  # The first replies may have been in flight.
-                clients.wait_for_all()
-            clients.load.stop()
-            end(name)
-            wait_until(lambda: is_ready(name), "node %s is ready again" % name, PATIENCE)
-            pauses.append(clients.longest_pause)
-        print("a node is %s: longest pause %.2f s, median of %d trials %.2f s" % (title, max(pauses), len(pauses), statistics.median(pauses)))
+@pytest.mark.parametrize("fault", ["killed", "frozen", "cut-off-from-peers", "cut-off-from-all"])
+def test_clients_continue_when_a_node_fails(hosts, haproxy, pytestconfig, fault):
+    begin, end = hosts.fault(fault)
+    pauses = []
+    for name in [*HOSTS] * 3 if pytestconfig.getoption("measure") else [hosts.leader()]:
+        clients = spread_clients()
+        begin(name)
+        for _ in range(3):  # The first replies may have been in flight.
+            clients.wait_for_all()
+        clients.load.stop()
+        end(name)
+        wait_until(lambda: is_ready(name), "node %s is ready again" % name, PATIENCE)
+        pauses.append(clients.longest_pause)
+    print("a node is %s: longest pause %.2f s, median of %d trials %.2f s" % (fault, max(pauses), len(pauses), statistics.median(pauses)))
 
 
-def metrics_need_a_login(hosts):
+def test_other_hosts_need_a_login_for_the_metrics(hosts):
     def restart(top, end=""):
         with open(hosts.config, "w") as f:
             f.write(top + plain_file + end)
@@ -147,15 +153,3 @@ def metrics_need_a_login(hosts):
     found = [status("/livez"), status("/livez", tls=tls), status("/metrics", tls=tls), status("/metrics", "scraper", "wrong", tls),
              status("/metrics", "app", tls=tls), status("/metrics", "scraper", tls=tls)]
     assert found == [0, 200, 401, 401, 403, 200], "statuses with TLS and users: %s" % found
-
-
-enter_own_network()
-with Hosts(extra="allow-plain-traffic = true\n", ports='resp = "HOST:7201"\nhttp = "HOST:%d"' % HTTP_PORT) as three:
-    ip("address", "add", OWN_ADDRESS + "/24", "dev", TAG)
-    with open(three.dir + "/haproxy.cfg", "w") as config:
-        config.write(example("haproxy.cfg", {"127.0.0.1:%d port %d" % (7201 + i, 7401 + i): "%s:7201 port %d" % (address, HTTP_PORT)
-                                             for i, address in enumerate(HOSTS.values())}))
-    with server(program("haproxy"), "-f", config.name):
-        rolling_restart(three)
-        faults(three)
-    metrics_need_a_login(three)

@@ -6,9 +6,12 @@ isolated host catches up afterwards. A reset connection causes no election.
 The scenarios of synod-sim check how soon service returns, and that leaders do not duel."""
 
 import os
+import random
 import time
 
-from hosts import HOSTS, Hosts
+import pytest
+
+from hosts import HOSTS
 
 LARGEST_VALUE = 8 << 20
 
@@ -27,14 +30,22 @@ def wait_until(condition, text, limit):
         time.sleep(0.05)
 
 
-def large_value(hosts):
-    """A link that needs seconds for one message must not be closed."""
+@pytest.fixture
+def hosts(start_hosts):
+    hosts = start_hosts()
+    for name in HOSTS:
+        wait_for(hosts, name, 30)
+    return hosts
+
+
+@pytest.mark.long
+def test_a_link_that_needs_seconds_for_one_message_stays_open(hosts):
     lost = hosts.logged("lost connection to node")
     value = os.path.join(hosts.dir, "value")
     with open(value, "wb") as f:
-        f.write(os.urandom(LARGEST_VALUE))
+        f.write(random.Random(1).randbytes(LARGEST_VALUE))
     if not hosts.slow_down():
-        return print("network: this kernel cannot slow down a link")
+        pytest.skip("this kernel cannot slow down a link")
 
     def set_at_a():
         with open(value, "rb") as f:
@@ -54,16 +65,10 @@ def large_value(hosts):
     wait_until(set_when_idle, "a large value is not accepted", 180)
     wait_until(lambda: hosts.command("b", "STRLEN", "large")[0] == str(LARGEST_VALUE), "the large value is missing", 60)
     wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)
-    print("network: a large value over slow links")
 
 
-with Hosts() as hosts:
-    for name in HOSTS:
-        wait_for(hosts, name, 30)
-    large_value(hosts)
-    hosts.increment("a", 1, 120)  # The nodes may still be busy with the large values.
-    for name in HOSTS:  # No replica may still be fetching the large values from the host that is cut off next.
-        wait_for(hosts, name, 60)
+def test_the_majority_continues_without_an_isolated_leader_which_then_catches_up(hosts):
+    hosts.increment("a", 1, 120)
     wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)
     victim = hosts.leader()
     others = [n for n in HOSTS if n != victim]
@@ -83,8 +88,9 @@ with Hosts() as hosts:
     wait_for(hosts, victim, 30)
     value = int(hosts.command(victim, "GET", "n")[0])
     assert value in (3, 100), "after healing: %s" % value
-    print("network: the active leader's host cut off and healed")
 
+
+def test_all_hosts_serve_while_the_leader_is_cut_off_from_one(hosts):
     victim = hosts.leader()
     other = [n for n in HOSTS if n != victim][0]
     hosts.command("a", "SET", "n", "0")
@@ -94,10 +100,11 @@ with Hosts() as hosts:
         hosts.increment("abc"[i % 3], i, 15)
     hosts.heal(victim, other)
     wait_for(hosts, victim, 30)
-    print("network: the active leader cut from one other host only")
 
-# The leader stays active only while the third node receives its pongs. The default intervals are too short for a busy machine.
-with Hosts(extra='[leader]\nmin-timeout = "4s"\nping-interval = "1s"\n') as hosts:
+
+def test_a_reset_connection_causes_no_election(start_hosts):
+    # The leader stays active only while the third node receives its pongs. The default intervals are too short for a busy machine.
+    hosts = start_hosts(extra='[leader]\nmin-timeout = "4s"\nping-interval = "1s"\n')
     for name in HOSTS:
         wait_for(hosts, name, 60)
     victim = hosts.leader()
@@ -107,10 +114,7 @@ with Hosts(extra='[leader]\nmin-timeout = "4s"\nping-interval = "1s"\n') as host
     for i in range(1, 9):
         wait_until(lambda: hosts.connections(victim, other), "the hosts do not connect", 30)
         if not hosts.reset(victim, other):
-            print("network: this kernel resets no connections")
-            break
+            pytest.skip("this kernel resets no connections")
         hosts.increment("abc"[i % 3], i, 15)
-    else:
-        assert hosts.logged("lost connection to node") > 0, "the nodes have noticed no reset"
-        assert hosts.logged("leader is active") == elections, "a reset connection caused an election"
-        print("network: connections of the active leader reset")
+    assert hosts.logged("lost connection to node") > 0, "the nodes have noticed no reset"
+    assert hosts.logged("leader is active") == elections, "a reset connection caused an election"

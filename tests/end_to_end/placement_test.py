@@ -28,7 +28,7 @@ class Example(Cluster):
         pathlib.Path(self.config).write_text(text)
 
 
-def separate_acceptors():
+def test_acceptors_can_run_apart_from_the_replicas():
     with Example("separate-acceptors.conf") as cluster:
         cluster.wait_for_service("pq")
         p, q = cluster.client("p"), cluster.client("q")
@@ -46,10 +46,9 @@ def separate_acceptors():
         cluster.kill("x")
         cluster.wait_for_service("pq")
         assert cluster.client("q")("INCR", "n") == 2, "each INCR must be performed once"
-    print("placement: three acceptors apart from two replicas")
 
 
-def witness():
+def test_a_witness_votes_and_stores_only_a_log():
     with Example("witness.conf") as cluster:
         cluster.wait_for_service()
         assert cluster.client("a")("INCR", "n") == 1, "a write with all nodes"
@@ -60,10 +59,9 @@ def witness():
         cluster.start("a")
         wait_until(lambda: not cluster.problems(), "the problem disappears", 60)
         assert sorted(os.listdir(cluster.data("a"))) == sorted(os.listdir(cluster.data("w")) + ["replica"]), "a witness stores only a log"
-    print("placement: a witness")
 
 
-def read_replica():
+def test_a_read_replica_returns_the_latest_write_and_has_no_vote():
     with Example("read-replica.conf") as cluster:
         cluster.wait_for_service()
         a, r = cluster.client("a"), cluster.client("r")
@@ -74,10 +72,9 @@ def read_replica():
         assert reads() >= before + 100, "the read replica must answer from its own state"
         cluster.kill("r", "c")
         cluster.wait_for_service("ab")  # Two of four nodes are left, but the read replica has no vote.
-    print("placement: a read replica")
 
 
-def gateway_alone():
+def test_a_gateway_only_node_survives_the_loss_of_any_replica():
     with Example("gateway-only.conf") as cluster:
         cluster.wait_for_service("g")
         assert cluster.client("g")("SET", "k", "v") == "OK", "a gateway alone serves"
@@ -86,10 +83,9 @@ def gateway_alone():
             cluster.wait_for_service("g")
             assert cluster.client("g")("GET", "k") == b"v", "an acknowledged write is lost"
             cluster.start(name)
-    print("placement: a gateway alone")
 
 
-def missing_role():
+def test_a_missing_role_is_reported():
     """synod-ctl reports a role that the cluster file assigns to a node but that the node does not run."""
     with Cluster() as cluster:
         cluster.wait_for_service()
@@ -106,10 +102,9 @@ def missing_role():
         wait_until(lambda: cluster.status()["c"].get("silent") == ["gateway"], "only the gateway of node c is missing")
         result = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + whole, "status"], stdout=subprocess.PIPE, text=True)
         assert "role gateway of node c is not running" in result.stdout, result.stdout
-    print("placement: a missing role is reported")
 
 
-def no_collisions():
+def test_clients_on_all_nodes_see_their_own_writes_and_cause_no_collisions():
     with Cluster() as cluster:
         cluster.wait_for_service()
         cluster.leader()
@@ -137,10 +132,9 @@ def no_collisions():
             print("node %s: %d commands, %d slots, %d collisions" % (name, replica["commands performed"], replica["slot_out"],
                                                                       replica["slot collisions"]))
             assert replica["slot collisions"] == before[name], "slots collided without any fault"
-    print("placement: no collisions of slots")
 
 
-def no_majority():
+def test_nothing_is_acknowledged_without_a_majority():
     with Cluster(extra="[gateway]\nrequest-timeout = \"700ms\"\n") as cluster:
         cluster.wait_for_service()
         c = cluster.client("a", timeout=60)
@@ -166,13 +160,3 @@ def no_majority():
         cluster.start("b")
         cluster.wait_for_service("a")
         assert cluster.client("a").retry("GET", "k") in (b"v", b"w"), "expected the old value or the unacknowledged one"
-    print("placement: no majority, no acknowledgement")
-
-
-separate_acceptors()
-witness()
-read_replica()
-gateway_alone()
-missing_role()
-no_collisions()
-no_majority()

@@ -6,24 +6,20 @@ five times."""
 
 import json
 import os
-import signal
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 
 import pytest
 import redis
 
 from cluster import Load, openssl, wait_until, write_private
-from hosts import HOSTS, TAG, Hosts, enter_own_network, ip
+from hosts import HOSTS, TAG, ip
 from secure_cluster import PASSWORD
 
 PORT, PATIENCE = 7201, 60
-LIBRARIES = {"redis-py": (sys.executable, "redis_py.py")}
-if "--all-libraries" in sys.argv:
-    LIBRARIES.update({"ioredis": ("node", "ioredis.js"), "redis-rb": ("ruby", "redis_rb.rb")})
+LIBRARIES = {"redis-py": (sys.executable, "redis_py.py"), "ioredis": ("node", "ioredis.js"), "redis-rb": ("ruby", "redis_rb.rb")}
 
 
 class Application:
@@ -102,57 +98,55 @@ def expect_unready(name, subscriber, settings):
     assert client.sentinel_get_master_addr_by_name("mymaster") is None and not client.sentinel_masters(), "an unready node names a master"
 
 
-def faults(hosts, title, settings):
-    def kill(name):
-        hosts.processes[name].kill()
-        hosts.processes[name].wait()
+@pytest.fixture(params=["plain", "users-and-tls"])
+def settings(request, scratch):
+    """The settings of the clients."""
+    if request.param == "plain":
+        return {}
+    write_private(scratch + "/users", "app read,write %s\n" % PASSWORD["hash"])
+    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=nodes", "-keyout", scratch + "/key",
+            "-addext", "subjectAltName=" + ",".join("IP:" + address for address in HOSTS.values()), "-out", scratch + "/certificate")
+    return {"user": "app", "password": PASSWORD["password"], "certificate": scratch + "/certificate"}
 
-    def each_link(change):
-        return lambda name: [change(name, other) for other in HOSTS if other != name]
 
-    def send(number):
-        return lambda name: hosts.processes[name].send_signal(number)
+@pytest.fixture
+def hosts(start_hosts, settings, scratch):
+    if not settings:  # SENTINEL must not name a wildcard.
+        return start_hosts(extra="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:%d"' % PORT)
+    return start_hosts(extra='users-file = "{0}/users"\n[resp-tls]\ncertificate = "{0}/certificate"\nkey = "{0}/key"\n'.format(scratch),
+                       ports='resp = "HOST:%d"' % PORT)
 
+
+@pytest.mark.parametrize("fault", ["killed", "frozen", "cut-off-from-peers"])
+def test_libraries_follow_the_new_master_and_lose_no_write(hosts, settings, pytestconfig, fault):
+    libraries = LIBRARIES if pytestconfig.getoption("all_libraries") else ["redis-py"]
+    title = "users and TLS" if settings else "plain"
+    begin, end = hosts.fault(fault)
     ip("address", "add", "10.77.0.9/24", "dev", TAG)
     agreed_master(settings)
-    applications = [Application(library, {**settings, "sentinels": [(address, PORT) for address in HOSTS.values()]}) for library in LIBRARIES]
+    applications = [Application(library, {**settings, "sentinels": [(address, PORT) for address in HOSTS.values()]}) for library in libraries]
     try:
-        for fault, begin, end in [("killed", kill, hosts.start), ("frozen", send(signal.SIGSTOP), send(signal.SIGCONT)),
-                                  ("cut off", each_link(hosts.cut), each_link(hosts.heal))]:
-            pauses = {application: [] for application in applications}
-            for _ in range(5 if "--measure" in sys.argv else 1):
-                agreed_master(settings)
-                subscribers = {name: subscribe(name, settings) for name in HOSTS}
-                for application in applications:
-                    application.wait_for_service()
-                victim = agreed_master(settings)
-                while subscribers[victim].can_read():  # A stall of a busy machine also moves the master.
-                    subscribers[victim].read_response()
-                begin(victim)
-                for name in HOSTS.keys() - {victim}:
-                    expect_switch_from(victim, subscribers[name])
-                for application in applications:
-                    pauses[application].append(application.wait_for_service())
-                if fault == "cut off":
-                    expect_unready(victim, subscribers[victim], settings)
-                end(victim)
-                wait_until(lambda: connect(victim, settings).sentinel_masters(), "node %s is ready again" % victim, PATIENCE)
-            for application, seconds in pauses.items():
-                print("%s, %s, node %s: longest pause %.2f s, median of %d trials %.2f s" % (
-                    application.library, title, fault, max(seconds), len(seconds), statistics.median(seconds)), flush=True)
+        pauses = {application: [] for application in applications}
+        for _ in range(5 if pytestconfig.getoption("measure") else 1):
+            agreed_master(settings)
+            subscribers = {name: subscribe(name, settings) for name in HOSTS}
+            for application in applications:
+                application.wait_for_service()
+            victim = agreed_master(settings)
+            while subscribers[victim].can_read():  # A stall of a busy machine also moves the master.
+                subscribers[victim].read_response()
+            begin(victim)
+            for name in HOSTS.keys() - {victim}:
+                expect_switch_from(victim, subscribers[name])
+            for application in applications:
+                pauses[application].append(application.wait_for_service())
+            if fault == "cut-off-from-peers":
+                expect_unready(victim, subscribers[victim], settings)
+            end(victim)
+            wait_until(lambda: connect(victim, settings).sentinel_masters(), "node %s is ready again" % victim, PATIENCE)
+        for application, seconds in pauses.items():
+            print("%s, %s, node %s: longest pause %.2f s, median of %d trials %.2f s" % (
+                application.library, title, fault, max(seconds), len(seconds), statistics.median(seconds)), flush=True)
     finally:
         for application in applications:
             application.stop()
-
-
-enter_own_network()
-with Hosts(extra="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:%d"' % PORT) as three:  # SENTINEL must not name a wildcard.
-    faults(three, "plain", {})
-
-with tempfile.TemporaryDirectory() as folder:
-    write_private(folder + "/users", "app read,write %s\n" % PASSWORD["hash"])
-    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=nodes", "-keyout", folder + "/key",
-            "-addext", "subjectAltName=" + ",".join("IP:" + address for address in HOSTS.values()), "-out", folder + "/certificate")
-    with Hosts(extra='users-file = "{0}/users"\n[resp-tls]\ncertificate = "{0}/certificate"\nkey = "{0}/key"\n'.format(folder),
-               ports='resp = "HOST:%d"' % PORT) as three:
-        faults(three, "users and TLS", {"user": "app", "password": PASSWORD["password"], "certificate": folder + "/certificate"})

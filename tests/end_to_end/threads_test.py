@@ -4,20 +4,19 @@ Meant for the thread sanitizer, whose reports fail the test, but runs in every b
 
 import glob
 import os
-import shutil
 import signal
 import subprocess
-import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
+
+import pytest
 
 from cluster import BIN, Client, Cluster, free_ports
 
 SECONDS = 4
-REPORTS = tempfile.mkdtemp(prefix="synod-reports-")
 SUPPRESSIONS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../tools/thread-suppressions.txt")
-os.environ["TSAN_OPTIONS"] = ":".join(("log_path=%s/report" % REPORTS, "suppressions=" + SUPPRESSIONS, "history_size=4",
-                                       "second_deadlock_stack=1", os.environ.get("TSAN_OPTIONS", "")))
+
+pytestmark = pytest.mark.sanitized
 
 
 def load(port, clients, pipeline, seconds=SECONDS):
@@ -59,7 +58,17 @@ def poll_status(cluster, seconds=SECONDS):
         cluster.status()
 
 
-def processes():
+@pytest.fixture(autouse=True)
+def no_sanitizer_reports(monkeypatch, scratch):
+    options = "log_path=%s/report:suppressions=%s:history_size=4:second_deadlock_stack=1" % (scratch, SUPPRESSIONS)
+    monkeypatch.setenv("TSAN_OPTIONS", options, prepend=":")
+    yield
+    if reports := [open(path, errors="replace").read()[:20000] for path in sorted(glob.glob(scratch + "/*"))]:
+        pytest.fail("the thread sanitizer reports:\n" + "\n".join(reports))
+
+
+@pytest.mark.long
+def test_nodes_have_no_data_race_under_load_and_faults():
     with Cluster() as cluster:
         cluster.wait_for_service(limit=60)
         ports = cluster.resp
@@ -83,7 +92,7 @@ def processes():
             t.result()
 
 
-def one_process():
+def test_synod_dev_has_no_data_race_under_load():
     port = free_ports(3)[0]
     dev = subprocess.Popen([os.path.join(BIN, "synod-dev"), "--resp-port=%d" % port], stdout=subprocess.PIPE, text=True)
     try:
@@ -91,22 +100,9 @@ def one_process():
             if line.startswith("Ctrl-C"):
                 break
         while isinstance(Client(port, timeout=60).pipeline([["SET", "waits", "1"]])[0], Exception):
-            pass  # No leader yet.
+            time.sleep(0.05)  # The first election is in progress.
         for t in start_threads((load, port, 20, 1), (load, port + 1, 20, 16), (abort_connections, port + 2)):
             t.result()
     finally:
         dev.terminate()
         assert dev.wait(60) == 0, "synod-dev did not stop cleanly"
-
-
-try:
-    processes()
-    one_process()
-finally:
-    reports = sorted(glob.glob(REPORTS + "/*"))
-    for path in reports:
-        print("---- %s" % path)
-        print(open(path, errors="replace").read()[:20000])
-    shutil.rmtree(REPORTS)
-assert not reports, "the thread sanitizer has %d reports" % len(reports)
-print("threads: sockets, disk, links and roles at once")
