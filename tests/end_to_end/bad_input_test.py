@@ -14,7 +14,11 @@ import tempfile
 import time
 import tty
 
-from cluster import BIN, CONFIG, Client, Cluster, ReplyError, free_ports, wait_until
+import pytest
+
+from cluster import BIN, CONFIG, LONG_TIMEOUT, Client, Cluster, ReplyError, free_ports, wait_until
+
+pytestmark = pytest.mark.sanitized
 
 
 def run(*args, program="synod-node", environment=None):
@@ -34,7 +38,17 @@ def options(cluster, node="a", config=None, data=None):
     return ["--config-file=" + (config or cluster.config), "--node=" + node, "--data-dir=" + (data or cluster.data(node))]
 
 
-def bad_options():
+@pytest.fixture
+def cluster(serving):
+    # On a busy machine, writing the 9 MB value takes longer than the default request-timeout.
+    cluster = serving(Cluster(extra=LONG_TIMEOUT + 'unread-timeout = "1s"\n'))
+    yield cluster
+    for name in list(cluster.processes):  # The sanitizers report leaks at the exit.
+        assert cluster.terminate(name) == 0, "node %s did not stop cleanly:\n%s" % (name, open(cluster.log(name)).read()[-4000:])
+
+
+@pytest.mark.main_use
+def test_bad_options_are_refused():
     conf = os.path.join(CONFIG, "three-nodes.conf")
     refused(2, "--config-file is required")
     refused(2, "--nope", "--config-file=" + conf, "--node=a", "--data-dir=/tmp/none", "--nope")
@@ -53,7 +67,8 @@ def bad_options():
         assert code == 0 and out[0].isdigit(), "%s --version" % program
 
 
-def bad_cluster_files(cluster):
+@pytest.mark.main_use
+def test_bad_cluster_files_are_refused(cluster):
     valid = open(cluster.config).read()
     path = os.path.join(cluster.dir, "bad.conf")
     for text, expected in [("clustr = 'x'\n" + valid, ":1: unknown key 'clustr'"), (valid + "[replica]\nwindow = 'x'\n", "wrong type"),
@@ -75,7 +90,7 @@ def content_of(directory):
     return {path: open(path, "rb").read() for path in paths}
 
 
-def conflicts_at_startup(cluster):
+def test_a_node_refuses_a_directory_or_port_of_another_node(cluster):
     refused(1, "another process uses this data directory", *options(cluster))
 
     def changes_nothing():
@@ -103,8 +118,7 @@ def conflicts_at_startup(cluster):
     cluster.start("b")
 
 
-def foreign_directories(cluster):
-    """A node does not modify a directory that is not a Synod data directory."""
+def test_a_node_does_not_modify_a_foreign_directory(cluster):
     foreign = os.path.join(cluster.dir, "photos")
     os.mkdir(foreign)
     with open(os.path.join(foreign, "photo.jpg"), "w"):
@@ -116,8 +130,7 @@ def foreign_directories(cluster):
     assert sorted(os.listdir(foreign)) == ["identity", "photo.jpg"], "the refused directory was modified: %s" % os.listdir(foreign)
 
 
-def port_zero():
-    """With port 0, the program listens on a free port and prints it."""
+def test_with_port_zero_a_program_prints_the_port_that_it_has_chosen():
     first = free_ports(3)
     with tempfile.TemporaryDirectory() as scratch:
         config = os.path.join(scratch, "cluster.conf")
@@ -140,8 +153,7 @@ def port_zero():
                 assert process.wait(10) == 0, "%s did not stop cleanly" % program
 
 
-def interrupted_starts():
-    """Stopping synod-dev during startup produces no error."""
+def test_stopping_synod_dev_during_startup_produces_no_error():
     port = free_ports(3)[0]
     for milliseconds in range(0, 400, 40):
         dev = subprocess.Popen([os.path.join(BIN, "synod-dev"), "--resp-port=%d" % port], stderr=subprocess.PIPE, text=True,
@@ -165,11 +177,14 @@ def append_torn_record(log):
         f.write(header.pack(1, last + 1, durable, words, kind))
 
 
-def damaged_logs(cluster):
-    cluster.wait_for_service()
+def write_keys(cluster):
     c = cluster.client("a")
     for i in range(300):
         c("SET", "k%d" % i, "x" * 200)
+
+
+def test_a_damaged_log_is_refused_and_a_torn_tail_is_cut(cluster):
+    write_keys(cluster)
     cluster.kill("c")
     log = os.path.join(cluster.data("c"), "acceptor", "000000000001.log")
     kept = log + ".kept"
@@ -193,8 +208,9 @@ def damaged_logs(cluster):
     assert cluster.client("c")("GET", "k299") == b"x" * 200, "the torn tail lost an acknowledged write"
 
 
-def full_disk(cluster):
+def test_a_node_that_cannot_write_exits_and_loses_nothing(cluster):
     """A file size limit makes writes fail as a full disk does."""
+    write_keys(cluster)
     cluster.terminate("c")
     args = " ".join(options(cluster, node="c"))
     done = subprocess.run(["bash", "-c", "ulimit -f 1000; exec %s %s" % (cluster.program, args)], stdout=subprocess.PIPE,
@@ -225,7 +241,7 @@ def raw(port, data, expected, closes, limit=30.0):
         s.close()
 
 
-def bad_bytes_from_clients(cluster):
+def test_bad_bytes_from_a_client_get_an_error_and_harm_no_other_client(cluster):
     port = cluster.resp["a"]
     for data, expected, closes in [
             (b"*1\r\n$-5\r\n", b"-ERR Protocol error: invalid bulk length", True),
@@ -257,7 +273,11 @@ def bad_bytes_from_clients(cluster):
     assert c("GET", key) == b"binary", "binary keys"
     half.sendall(b"lf\r\n$1\r\nv\r\n")
     assert half.recv(100) == b"+OK\r\n", "half a command, silence, then the rest"
-    # A client that never reads its replies uses bounded memory.
+
+
+def test_a_client_that_reads_no_replies_uses_bounded_memory(cluster):
+    port, c = cluster.resp["a"], cluster.client("a")
+    c("SET", "inline", "a b")
     c("SET", "large", "x" * 1000000)
     before = cluster.resident_bytes("a")
     greedy = socket.create_connection(("127.0.0.1", port))
@@ -297,7 +317,7 @@ def cluster_with_open_files(count, **how):
             yield cluster
 
 
-def few_descriptors():
+def test_many_log_segments_need_few_descriptors():
     """The number of open files does not grow with the number of log segments, neither during writes nor during recovery."""
     with cluster_with_open_files(100, extra='[acceptor]\nsegment-size = "64KiB"\ncache-size = 0\n') as cluster:
         c = cluster.client("a")
@@ -316,8 +336,7 @@ def few_descriptors():
             assert cluster.client(name)("GET", "k159") == b"159" * 10000, "node %s did not recover its data" % name
 
 
-def hardly_any_descriptors():
-    """With any limit on descriptors, the node either starts or exits with the reason."""
+def test_with_any_limit_on_descriptors_a_node_starts_or_reports_the_reason():
     with tempfile.TemporaryDirectory() as scratch, Cluster() as cluster:
         cluster.kill("a")
         refusals = 0
@@ -336,7 +355,7 @@ def hardly_any_descriptors():
         assert 0 < refusals < 57, "some starts must fail and some succeed: %d failed" % refusals
 
 
-def connection_flood():
+def test_excess_clients_do_not_lock_out_other_nodes():
     """With far more connections than descriptors, excess clients get an error and other nodes can still connect."""
     with cluster_with_open_files(64) as cluster:
         cluster.kill("b")
@@ -359,10 +378,9 @@ def connection_flood():
         assert cluster.terminate("a") == 0, "node a did not stop cleanly"
 
 
-def few_threads():
-    """With any limit on threads, the node either starts or exits with the reason."""
+def test_with_any_limit_on_threads_a_node_starts_or_reports_the_reason():
     if os.getuid() != 0:
-        return  # The limit counts all threads of a user, and only root can switch to an unused user.
+        pytest.skip("the limit counts all threads of a user, and only root can switch to an unused user")
     user = 54321
     with tempfile.TemporaryDirectory() as scratch, Cluster() as cluster:
         cluster.kill("a")
@@ -385,7 +403,7 @@ def few_threads():
         assert 0 < refusals < 23, "some starts must fail and some succeed: %d failed" % refusals
 
 
-def limits_of_clients():
+def test_excess_clients_are_refused_and_idle_ones_are_disconnected():
     with Cluster(extra="[gateway]\nmax-clients = 5\nidle-timeout = \"3s\"\n") as cluster:
         cluster.wait_for_service("a")
         clients = []
@@ -404,8 +422,7 @@ def limits_of_clients():
         assert clients[0].file.read() == b"", "an idle connection must be closed"
 
 
-def blocked_log_pipe():
-    """Nodes keep serving while their log pipe is full, and later report the number of dropped lines."""
+def test_nodes_serve_while_their_log_pipe_is_full_and_report_dropped_lines():
     cluster = Cluster()
     pipes = {}
     for name in cluster.layout:
@@ -430,8 +447,7 @@ def blocked_log_pipe():
         os.close(each[1])
 
 
-def blocked_terminal():
-    """Nodes keep serving when their terminal blocks in the middle of a line."""
+def test_nodes_serve_while_their_terminal_blocks_in_the_middle_of_a_line():
     cluster = Cluster()
     terminal, side = pty.openpty()
     tty.setraw(side)
@@ -454,7 +470,7 @@ def blocked_terminal():
     os.close(terminal)
 
 
-def no_standard_descriptors():
+def test_a_node_runs_without_standard_descriptors():
     with Cluster() as cluster:
         cluster.wait_for_service()
         cluster.kill("c")
@@ -462,31 +478,3 @@ def no_standard_descriptors():
         cluster.wait_for_service(["c"])
         closed.terminate()
         assert closed.wait(10) == 0, "a node without standard descriptors did not stop cleanly"
-
-
-bad_options()
-blocked_log_pipe()
-blocked_terminal()
-no_standard_descriptors()
-# On a busy machine, writing the 9 MB value takes longer than the default request-timeout.
-with Cluster(extra="[gateway]\nunread-timeout = \"1s\"\nrequest-timeout = \"60s\"\n") as cluster:
-    bad_cluster_files(cluster)
-    cluster.wait_for_service()
-    bad_bytes_from_clients(cluster)
-    conflicts_at_startup(cluster)
-    foreign_directories(cluster)
-    for name in "abc":
-        assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
-with Cluster() as cluster:  # A new cluster, so that each log is a single segment.
-    damaged_logs(cluster)
-    full_disk(cluster)
-    for name in "abc":
-        assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
-limits_of_clients()
-few_descriptors()
-connection_flood()
-hardly_any_descriptors()
-few_threads()
-port_zero()
-interrupted_starts()
-print("bad input: refused")

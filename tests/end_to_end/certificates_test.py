@@ -4,6 +4,8 @@ import os
 import shutil
 import socket
 
+import pytest
+
 from cluster import make_certificate, openssl, wait_until, write_private
 from secure_cluster import RIGHTS, SecureCluster, failure_of, is_disconnected, run
 
@@ -18,7 +20,7 @@ def wait_for_problem(cluster, code, text):
     wait_until(lambda: text in cluster.problems().get(code, ""), "status reports %s: %s" % (code, text))
 
 
-def ciphers():
+def test_weak_ciphers_and_expensive_groups_are_refused():
     with SecureCluster(rsa_bits=2048) as cluster:
         for options in ("-tls1_3 -groups X25519", "-tls1_3 -groups P-256", "-tls1_2 -cipher ECDHE-RSA-AES128-GCM-SHA256"):
             assert accepts(cluster, *options.split()), options + " is refused"
@@ -29,7 +31,8 @@ def ciphers():
         assert accepts(cluster, "-tls1_3") and not accepts(cluster, "-tls1_2"), "min-version"
 
 
-def renewal():
+@pytest.mark.main_use
+def test_a_renewed_certificate_is_loaded_only_if_it_is_valid():
     with SecureCluster() as cluster:
         server = cluster.path("server")
         client, first = cluster.connect(), cluster.certificate
@@ -72,7 +75,7 @@ def revocation_list(cluster, issuer, revoked):
     return open(cluster.path("list")).read()
 
 
-def client_certificates():
+def test_only_clients_with_a_trusted_certificate_stay_connected():
     cluster = SecureCluster('client-authorities = "authorities"\n[gateway]\nmax-clients = 5\n', has_users=False)
     make = lambda name, issuer=None, **dates: make_certificate(cluster.path(name), issuer=issuer and cluster.path(issuer), **dates)
     root, other, middle = make("root"), make("other"), make("middle", "root")
@@ -109,7 +112,7 @@ def client_certificates():
             each.close()
 
 
-def credentials_in_status():
+def test_status_reports_credentials_that_differ_or_fail_to_load():
     with SecureCluster(nodes="ab", secret="the first secret, long enough\n") as cluster:
         wait_until(lambda: not cluster.problems(), "a healthy cluster")
         write_private(cluster.path("users"), "default raed 00\n")
@@ -126,8 +129,3 @@ def credentials_in_status():
         wait_until(lambda: cluster.status()["b"]["credentials"]["secret-file"]["id"].startswith(first + ","), "the second id is shown")
         os.remove(cluster.path("own.secret"))
         wait_for_problem(cluster, "reload-failed", "own.secret: cannot be read")
-
-
-for test in ciphers, renewal, client_certificates, credentials_in_status:
-    test()
-    print("certificates: " + test.__name__, flush=True)

@@ -1,6 +1,6 @@
 """Floods of strangers on all ports cause no election, a restarted member rejoins, and a new client can log in.
 
-With --measure, prints the rate and the latency of established clients with and without each flood instead."""
+With --measure, prints the rate and the latency of established clients with and without each flood."""
 
 import collections
 import contextlib
@@ -11,12 +11,12 @@ import json
 import multiprocessing
 import os
 import random
-import resource
 import select
 import socket
 import subprocess
-import sys
 import time
+
+import pytest
 
 from cluster import BIN, NO_HOST_POLICY, Load, wait_until
 from secure_cluster import PASSWORD, SecureCluster
@@ -63,13 +63,14 @@ def attack(flood, data, ports):
     os.nice(10)  # A real attacker has processors of its own.
     os.sched_setaffinity(0, PROCESSORS[-1:])
     poll, sockets, end = select.epoll(), {}, time.monotonic() + 300
+    rng = random.Random(1)
 
     def connect(port):
         s = socket.socket()
         s.setblocking(False)
         s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\1\0\0\0\0\0\0\0")  # No ports are lost to TIME_WAIT.
         if flood.hosts:
-            s.bind(("127.1.%d.%d" % divmod(random.randrange(flood.hosts), 250), 0))
+            s.bind(("127.1.%d.%d" % divmod(rng.randrange(flood.hosts), 250), 0))
         s.connect_ex(("127.0.0.1", port))
         sockets[s.fileno()] = s, port
         poll.register(s, select.EPOLLOUT)
@@ -119,7 +120,12 @@ def listener_seconds(cluster, name):
     return sum(int(stat[13]) + int(stat[14]) for stat in stats if stat[1] == "(synod.listener)") / os.sysconf("SC_CLK_TCK")
 
 
-def survives(has_tls, *names):
+@pytest.mark.long
+@pytest.mark.parametrize("has_tls, names", [
+    pytest.param(True, ["ffdhe8192 hellos", "X25519 hellos", "replayed member hellos", "member hellos with ffdhe8192"], id="hellos"),
+    pytest.param(True, ["hellos from 1500 hosts", "member hellos from 1500 hosts"], id="many-hosts"),
+    pytest.param(False, ["wrong passwords", "empty lines", "silent connections to node ports"], id="plain")])
+def test_a_flood_causes_no_election_and_locks_out_no_member_or_client(has_tls, names):
     with make_cluster(has_tls) as cluster:
         cluster.wait_for_service()
         leader = cluster.leader()
@@ -145,11 +151,15 @@ def survives(has_tls, *names):
             assert 0 < used < allowed, "the listeners have used %.1f s instead of at most %.1f s" % (used, allowed)
         load.stop()
         assert elections() == before, "the restart during the flood has caused an election"
-    print("floods: " + ", ".join(names), flush=True)
 
 
-def measure(name, flood):
+@pytest.mark.measurement
+@pytest.mark.parametrize("name", FLOODS)
+def test_established_clients_are_served_during_a_flood(request, name):
     """Measures one cluster without the flood, and then with it."""
+    flood = FLOODS[name]
+    os.sched_setaffinity(0, PROCESSORS[:-1])  # The last processor is the attacker's.
+    request.addfinalizer(lambda: os.sched_setaffinity(0, PROCESSORS))
     with make_cluster(flood.has_tls) as cluster:
         cluster.wait_for_service()
         bench = [os.path.join(BIN, "synod-bench"), *("--target=127.0.0.1:%d" % port for port in cluster.resp.values()), "--json",
@@ -165,14 +175,3 @@ def measure(name, flood):
                     print("%-33s %-8s %6d writes/s, p99 %6.1f ms, %d errors; a new client needs %.2f s" % (
                         name, "flood" if floods else "no flood", result["rate"], result["writes"]["p99"],
                         sum(result["errors"].values()) + result["lost_connections"], time.monotonic() - started), flush=True)
-
-
-resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
-if sys.argv[1:2] == ["--measure"]:
-    os.sched_setaffinity(0, PROCESSORS[:-1])  # The last processor is the attacker's.
-    for each in sys.argv[2:] or FLOODS:
-        measure(each, FLOODS[each])
-else:
-    survives(True, "ffdhe8192 hellos", "X25519 hellos", "replayed member hellos", "member hellos with ffdhe8192")
-    survives(True, "hellos from 1500 hosts", "member hellos from 1500 hosts")
-    survives(False, "wrong passwords", "empty lines", "silent connections to node ports")

@@ -1,26 +1,35 @@
 """Clients with TLS and passwords; users that change while the node runs; limits for clients without a login."""
 
 import hashlib
+import json
 import os
-import resource
+import random
 import socket
 import ssl
 import time
 
+import pytest
 import redis
 
-from cluster import BIN, wait_until, write_private
+from cluster import BIN, ctl, wait_until, write_private
 from secure_cluster import PASSWORD, RIGHTS, SecureCluster, failure_of, is_disconnected, reply_to, run
 
 
-def passwords(_):
-    assert hashlib.sha256(PASSWORD["password"].encode()).hexdigest() == PASSWORD["hash"], "the hash is not SHA-256"
+@pytest.fixture
+def cluster(serving):
+    return serving(SecureCluster("[gateway]\nmax-clients = 30\n"))
+
+
+def test_hash_password_prints_sha256_and_refuses_short_passwords():
+    generated = json.loads(ctl("--json", "hash-password"))
+    assert hashlib.sha256(generated["password"].encode()).hexdigest() == generated["hash"], "the hash is not SHA-256"
     own = lambda text: run(os.path.join(BIN, "synod-ctl"), "hash-password", "--stdin", text=text)
     assert own(PASSWORD["password"] + "\n").stdout == "hash %s\n" % PASSWORD["hash"], "hash-password --stdin"
     assert own("short\n").returncode == 2, "a short password is accepted"
 
 
-def real_clients(cluster):
+@pytest.mark.main_use
+def test_real_clients_log_in_over_tls(cluster):
     cli = ["redis-cli", "--tls", "--cacert", cluster.path("server.crt"), "-p", str(cluster.port)]
     assert run(*cli, "-3", "set", "k", "v", REDISCLI_AUTH=PASSWORD["password"]).stdout == "OK\n", "redis-cli --tls"
     assert "WRONGPASS" in run(*cli, "get", "k", REDISCLI_AUTH="wrong").stderr, "redis-cli with a wrong password"
@@ -38,7 +47,8 @@ def real_clients(cluster):
     assert done.returncode == 0 and "errors" not in done.stdout, "synod-bench: %s" % (done,)
 
 
-def rights(cluster):
+@pytest.mark.main_use
+def test_each_command_needs_its_right(cluster):
     needs = {("GET", "k"): "read", ("TTL", "k"): "read", ("WATCH", "k"): "read", ("SET", "k", "v"): "write", ("FLUSHALL",): "write",
              ("CLIENT", "LIST"): "admin", ("CLIENT", "KILL", "ID", 9999): "admin", ("CONFIG", "GET", "port"): "admin", ("INFO",): "",
              ("SENTINEL", "MASTERS"): "", ("ROLE",): "",
@@ -56,16 +66,17 @@ def rights(cluster):
         assert reply_to(client, *command).startswith(expected), "%s: expected %s" % (command, expected)
 
 
-def large_values_and_hostile_bytes(cluster):
-    client, value = cluster.connect(), os.urandom(2 << 20)
-    for data in (b"PING\r\n", os.urandom(5000), b"\x16\x03\x01\x00\x50" + os.urandom(80)):
+def test_tls_carries_large_values_and_refuses_hostile_bytes(cluster):
+    rng = random.Random(1)
+    client, value = cluster.connect(), rng.randbytes(2 << 20)
+    for data in (b"PING\r\n", rng.randbytes(5000), b"\x16\x03\x01\x00\x50" + rng.randbytes(80)):
         with socket.create_connection(("127.0.0.1", cluster.port)) as stranger:
             stranger.sendall(data)
     wait_until(lambda: cluster.logged("a", "is refused: TLS has failed"), "logged")
     assert client.pipeline([("SET", "large", value)] + [("GET", "large")] * 8) == ["OK"] + [value] * 8, "large values"
 
 
-def crowded_port(cluster):
+def test_only_clients_with_a_login_count_against_max_clients(cluster):
     client = cluster.connect()
     strangers = [socket.create_connection(("127.0.0.1", cluster.port)) for _ in range(40)] + [cluster.connect(None) for _ in range(40)]
     assert cluster.connect()("PING") == client("PING") == "PONG", "strangers lock out a user"
@@ -76,26 +87,28 @@ def crowded_port(cluster):
     wait_until(lambda: b"connected_clients:1\r" in client("INFO", "clients"), "closed connections are released")
 
 
-def wrong_passwords(cluster):
+def test_five_wrong_passwords_close_the_connection_and_are_counted(cluster):
     client = cluster.connect()
     count = lambda: int(client("INFO", "stats").decode().split("acl_access_denied_auth:")[1].split()[0])
     before, guesser = count(), cluster.connect(None)
     guesser.send(*[("AUTH", "operator", "guess")] * 100)
     assert all("WRONGPASS" in str(guesser.read()) for _ in range(5)) and is_disconnected(guesser), "the sixth guess is answered"
     assert count() == before + 5, "INFO does not count the failures"
+    assert reply_to(client, "CLIENT", "LIST").startswith("NOPERM")
     assert b"acl_access_denied_cmd:0" not in client("INFO", "stats"), "INFO does not count denied commands"
     is_counted = lambda: any("wrong password; user=operator" in line and "suppressed: count=3" in line for line in open(cluster.log("a")))
     wait_until(is_counted, "the suppressed failures are logged")
 
 
-def reads_in_the_log(cluster):
+def test_a_reader_cannot_fill_the_log_at_full_speed(cluster):
     """Ten ticks in a second allow 1.25 MiB, so this takes more than two seconds even on a fast machine."""
     reader, started = cluster.connect("reader"), time.monotonic()
     assert reader.pipeline([("TTL", "k" * 100_000)] * 30) == [-2] * 30, "large reads fail"
     assert time.monotonic() - started > 2, "a user without the right to write fills the log at full speed"
 
 
-def changed_users(cluster):
+@pytest.mark.main_use
+def test_a_changed_users_file_applies_to_open_connections(cluster):
     reader, writer = cluster.connect("reader"), cluster.connect("writer")
     cluster.set_users({"default": "read,write", "reader": "read,write", "new": "read"})
     wait_until(lambda: reply_to(reader, "SET", "k", "v") == "OK", "gave an open connection its new right")
@@ -106,7 +119,7 @@ def changed_users(cluster):
     os.chmod(cluster.path("users"), 0o644)
 
 
-def honest_storm():
+def test_a_storm_of_honest_clients_is_no_flood():
     """More clients than the listener holds connect at once, and log in only when all of them are connected.
 
     A handshake that waits for 5 s in a full queue counts as a flood. So they run one after the other, and the queue is short."""
@@ -124,7 +137,7 @@ def honest_storm():
         assert log_in(cluster, ssl.create_default_context(cadata=cluster.certificate)) == {b"+OK\r\n"}, "honest clients fail"
 
 
-def memory_of_strangers():
+def test_strangers_use_bounded_memory_and_lock_out_no_user():
     with SecureCluster(has_tls=False) as cluster:
         cluster.wait_for_service()
         before, strangers = cluster.resident_bytes("a"), []
@@ -139,13 +152,3 @@ def memory_of_strangers():
         endless.sock.sendall(b"\r\n" * 20000)
         endless.sock.settimeout(20)  # The time to log in is longer.
         assert is_disconnected(endless), "a stranger may send without end"
-
-
-with SecureCluster("[gateway]\nmax-clients = 30\n") as running:
-    running.wait_for_service()
-    for test in (passwords, real_clients, rights, large_values_and_hostile_bytes, crowded_port, wrong_passwords, reads_in_the_log, changed_users):
-        test(running)
-        print("logins: " + test.__name__, flush=True)
-resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
-honest_storm()
-memory_of_strangers()

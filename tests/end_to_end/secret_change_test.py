@@ -20,13 +20,13 @@ class ClusterWithOwnFiles(Cluster):
         wait_until(lambda: self.logged(name, expected) > before, "logged at node %s: %s" % (name, expected))
 
 
-old, new = ctl("make-secret"), ctl("make-secret")
-assert old != new and len(old.strip()) == 64, "make-secret prints %r" % old
-cluster = ClusterWithOwnFiles(secret=new)
-for node in "abc":
-    write_private(cluster.secret_file(node), old)
-with cluster:
-    cluster.wait_for_service()
+def test_the_secret_changes_without_an_outage_and_excludes_a_node_with_the_old_one(serving):
+    old, new = ctl("make-secret"), ctl("make-secret")
+    assert old != new and len(old.strip()) == 64, "make-secret prints %r" % old
+    cluster = ClusterWithOwnFiles(secret=new)
+    for node in "abc":
+        write_private(cluster.secret_file(node), old)
+    serving(cluster)
     cluster.client("a")("SET", "kept", "yes")
     cluster.kill("c")
     for content in (old + new, new + old, new):
@@ -49,4 +49,3 @@ with cluster:
         cluster.start(node)
         cluster.wait_for_service()
     assert cluster.client("c")("GET", "kept") == b"yes", "a write is lost"
-print("secret_change: " + __doc__)

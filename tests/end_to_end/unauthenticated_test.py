@@ -6,7 +6,6 @@ import hashlib
 import hmac
 import os
 import random
-import resource
 import select
 import socket
 import ssl
@@ -96,14 +95,14 @@ def wait_until(condition, text, limit=15.0):
         time.sleep(0.05)
 
 
-def serving(cluster):
+def start_load(cluster):
     """Starts a load on every node. All of its commands must succeed."""
     load = Load()
 
     def client(name):
         c = cluster.client(name, timeout=20)
         n = 0
-        while not load.stopping.is_set():
+        while not load.stopping.wait(0.005):
             n += 1
             assert c("INCR", "n:" + name) == n, "INCR at node %s" % name
     for name in "abc":
@@ -136,7 +135,6 @@ def random_bytes(cluster):
 
 def silent_connections(cluster):
     """Connections that send nothing use a bounded number of descriptors."""
-    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
     held = [connect(cluster.address["a"]) for _ in range(3000)]
     status_of(cluster, "a")  # This connection is accepted after all the others.
     used = len(os.listdir("/proc/%d/fd" % cluster.processes["a"].pid))
@@ -175,11 +173,11 @@ def other_version(cluster):
     assert b"\nc\n" in talk(cluster.address["c"], bytes(100), version="synod/11,synod/10"), "the next release is refused"
 
 
-def strangers():
+def test_all_kinds_of_strangers_together_cost_little_memory_and_fail_no_client():
     with Cluster(secret=SECRET) as cluster:
         cluster.wait_for_service()
         before = {name: cluster.resident_bytes(name) for name in "abc"}
-        load = serving(cluster)
+        load = start_load(cluster)
         for part in (frame_without_handshake, random_bytes, silent_connections, half_handshakes, replayed_handshake, random_frames,
                      other_version):
             part(cluster)
@@ -192,8 +190,7 @@ def strangers():
         assert log.count(" is refused: ") < 100, "refusals flood the log"
 
 
-def flooded_port():
-    """A restarted node can connect to a peer whose port is flooded with connections."""
+def test_a_restarted_node_connects_to_a_flooded_peer():
     with Cluster() as cluster:
         cluster.wait_for_service()
         cluster.kill("b")
@@ -214,7 +211,7 @@ def flooded_port():
         load.stop()
 
 
-def impostors():
+def test_a_node_refuses_impostors():
     """A node refuses a server with a certificate instead of the secret, and a connection that leads back to itself."""
     with Cluster(secret=SECRET) as cluster:
         cluster.kill("b")
@@ -234,8 +231,7 @@ def impostors():
                        "a reflected handshake is not refused", 60)
 
 
-def blamed_member():
-    """A stranger that claims a member's name does not appear in status."""
+def test_status_does_not_blame_a_member_for_a_stranger_with_its_name():
     with Cluster(secret=SECRET) as cluster:
         cluster.kill("b")
         talk(cluster.address["a"], name="b", key="00" * 32)
@@ -243,7 +239,7 @@ def blamed_member():
         assert "node-refused" not in cluster.problems(), "status blames the member: %s" % cluster.problems()
 
 
-def wrong_secret():
+def test_a_wrong_secret_is_refused_and_reported_on_both_sides():
     """A node or synod-ctl with a different secret is refused, and both sides report the reason."""
     cluster = Cluster()
     secrets = {}
@@ -276,8 +272,3 @@ def wrong_secret():
         cluster.start("b")
         cluster.wait_for_service()
         wait_until(lambda: not status_of(cluster, "a").get("problems") and not status_of(cluster, "c").get("problems"), "status still reports a problem")
-
-
-for test in (strangers, flooded_port, impostors, blamed_member, wrong_secret):
-    test()
-    print("%s: %s" % (test.__name__, (test.__doc__ or __doc__).splitlines()[0]), flush=True)
