@@ -8,6 +8,8 @@ import signal
 import subprocess
 import urllib.parse
 
+import pytest
+
 from cluster import ctl, free_ports, make_certificate, wait_until
 from monitoring import EXAMPLES, example, get, program, series_of, server
 from secure_cluster import PASSWORD, SecureCluster
@@ -21,7 +23,7 @@ def promtool(*arguments, text=None):
     assert done.returncode == 0, "promtool %s: %s%s" % (arguments, done.stdout, done.stderr)
 
 
-def rules_are_tested():
+def test_each_alert_has_an_action_and_passes_its_test():
     tests = os.path.join(os.path.dirname(__file__), "alerts_test.yml")
     promtool("check", "config", EXAMPLES / "prometheus.yml")
     promtool("test", "rules", tests)
@@ -54,7 +56,24 @@ class Prometheus:
         wait_until(lambda: self.fires(alert, node) == fires, "%s %s" % (alert, "fires" if fires else "ends"), PATIENCE)
 
 
-def metrics_are_valid(cluster):
+@pytest.fixture
+def cluster(serving):
+    cluster = serving(SecureCluster(EXTRA, nodes="abc", has_http=True))
+    client = cluster.client("a")
+    client.retry("SET", "private-key", "private-value")
+    client.retry("GET", "private-key")
+    return cluster
+
+
+@pytest.fixture
+def prometheus(start, cluster):
+    prometheus = Prometheus(cluster)
+    start(server(*prometheus.command))
+    wait_until(lambda: len(prometheus.query("synod_node_ready == 1")) == 3, "all nodes are scraped", PATIENCE)
+    return prometheus
+
+
+def test_metrics_are_valid_and_contain_no_user_data(cluster):
     used = set(re.findall(r"synod_\w+", re.sub(r"action: .*", "", (EXAMPLES / "alerts.yml").read_text())))
     for node in "abc":
         text = get(cluster.http[node], "/metrics")[1]
@@ -66,7 +85,7 @@ def metrics_are_valid(cluster):
         assert not missing, "the rules use unknown metrics: %s" % missing
 
 
-def dashboard_has_data(cluster, prometheus):
+def test_every_query_of_the_dashboard_returns_data(cluster, prometheus):
     client = cluster.client("a")
 
     def has_data(expression):
@@ -80,7 +99,7 @@ def dashboard_has_data(cluster, prometheus):
             wait_until(lambda: has_data(expression), "data for " + expression, PATIENCE)
 
 
-def exporter_works(cluster):
+def test_the_redis_exporter_reads_a_node(cluster):
     port = free_ports(1)[0]
     cluster.set_users({"default": "read,write", "exporter": "read,admin"})
     wait_until(lambda: cluster.connect(None).pipeline([("AUTH", "exporter", PASSWORD["password"])]) == ["OK"], "the new user")
@@ -96,7 +115,7 @@ def exporter_works(cluster):
         assert "redis_" + name in series, "the exporter lacks redis_" + name
 
 
-def certificate_and_backup(cluster, prometheus):
+def test_alerts_fire_for_an_old_backup_and_an_expiring_certificate(cluster, prometheus):
     prometheus.expect("SynodBackupIsOld")
     ctl("--config-file=" + cluster.config, "backup", cluster.path("backup"))
     prometheus.expect("SynodBackupIsOld", fires=False)
@@ -105,8 +124,10 @@ def certificate_and_backup(cluster, prometheus):
     prometheus.expect("SynodCertificateExpires", "a")
 
 
-def full_disk(cluster, prometheus):
+def test_alerts_fire_for_a_dead_node_and_a_full_disk(cluster, prometheus):
     """The reserve is larger than any disk."""
+    ctl("--config-file=" + cluster.config, "backup", cluster.path("backup"))
+    wait_until(lambda: prometheus.query('synod_node_last_backup_timestamp_seconds{node="c"} > 0'), "node c knows of the backup", PATIENCE)
     with open(cluster.path("full.conf"), "w") as f:
         f.write(open(cluster.config).read() + '[acceptor]\ndisk-reserve = "1000000GiB"\n')
     cluster.kill("c")
@@ -115,10 +136,10 @@ def full_disk(cluster, prometheus):
     cluster.launch("c", config=cluster.path("full.conf"))
     prometheus.expect("SynodDiskFull", "c")
     assert prometheus.query('synod_node_last_backup_timestamp_seconds{node="c"} > 0'), "a restart loses the time of the backup"
+
+
+def test_an_alert_fires_for_a_lagging_replica(cluster, prometheus):
     cluster.kill("c")
-
-
-def lagging_replica(cluster, prometheus):
     client = cluster.client("a")
     for i in range(200):  # Fetching the snapshot takes more than three minutes.
         client.retry("SET", "large:%d" % i, bytes(64 << 10), limit=PATIENCE)
@@ -129,7 +150,7 @@ def lagging_replica(cluster, prometheus):
     assert get(cluster.http["c"], "/readyz")[1].startswith("lagging"), "a lagging node is ready"
 
 
-def lost_majority(cluster, prometheus):
+def test_alerts_fire_for_a_lost_majority(cluster, prometheus):
     for node in "bc":
         cluster.signal(node, signal.SIGSTOP)
     prometheus.expect("SynodNoMajority", "a")
@@ -138,16 +159,3 @@ def lost_majority(cluster, prometheus):
     for node in "ab":
         cluster.signal(node, signal.SIGSTOP)
     prometheus.expect("SynodClusterDown")
-
-
-rules_are_tested()
-with SecureCluster(EXTRA, nodes="abc", has_http=True) as running:
-    running.wait_for_service()
-    scraper = Prometheus(running)
-    with server(*scraper.command):
-        dashboard_has_data(running, scraper)
-        metrics_are_valid(running)
-        exporter_works(running)
-        for test in certificate_and_backup, full_disk, lagging_replica, lost_majority:
-            test(running, scraper)
-print("alerts: Prometheus, the rules, the dashboard and the Redis exporter work with real nodes")

@@ -1,11 +1,13 @@
 """The HTTP port of real processes: probes during the start and the stop, hostile requests, ok-to-stop, and synod-dev."""
 
 import json
-import os
+import random
 import signal
 import socket
 import subprocess
 import time
+
+import pytest
 
 from cluster import BIN, Cluster, free_ports, wait_until
 from monitoring import get, metric, series_of
@@ -31,9 +33,17 @@ def exchange(port, request):
         return connection.makefile("rb").read()
 
 
-def hostile_requests(cluster):
+@pytest.fixture
+def cluster(start):
+    cluster = start(Cluster(has_http=True, top='drain-time = "10min"\n'))
+    for node in "abc":
+        wait_for_readiness(cluster, node, "ok", "/readyz?write")
+    return cluster
+
+
+def test_hostile_requests_are_refused_and_keep_no_probe_out(cluster):
     port = cluster.http["a"]
-    for request, status in [(b"SET key value\r\n\r\n", 400), (os.urandom(5000), 400), (b"GET /" + b"x" * 20000, 431),
+    for request, status in [(b"SET key value\r\n\r\n", 400), (random.Random(1).randbytes(5000), 400), (b"GET /" + b"x" * 20000, 431),
                             (b"GET /livez HTTP/1.1\r\nContent-Length: 99999999999\r\n\r\n" + bytes(10000), 413),
                             (b"DELETE /livez HTTP/1.1\r\n\r\n", 405), (b"GET /../etc/passwd HTTP/1.1\r\n\r\n", 404)]:
         reply = exchange(port, request)
@@ -46,7 +56,8 @@ def hostile_requests(cluster):
         connection.close()
 
 
-def stages_are_timed(cluster):
+@pytest.mark.main_use
+def test_each_stage_of_a_command_is_timed(cluster):
     leader = cluster.leader()
     client = cluster.client(leader)
     names = ["gateway_write", "gateway_read", "replica_batching", "replica_decision", "replica_perform", "replica_read_round",
@@ -64,7 +75,8 @@ def stages_are_timed(cluster):
     assert "synod_acceptor_syncs:" in client("INFO", "synod").decode(), "INFO synod lacks the acceptor"
 
 
-def stopping(cluster):
+@pytest.mark.main_use
+def test_a_stopping_node_is_unready_but_serves_and_no_other_node_may_stop(cluster):
     assert ok_to_stop(cluster, "--wait", "a") == (0, "node a may stop\n"), "a healthy cluster cannot spare a node"
     assert ok_to_stop(cluster, "x")[0] == 2, "an unknown node"
     client = cluster.client("a")
@@ -81,16 +93,17 @@ def stopping(cluster):
     assert ok_to_stop(cluster, "--wait", "a")[0] == 0, "a node that is down may not stop"
 
 
-def alone(cluster):
-    cluster.kill("b")
+@pytest.mark.main_use
+def test_a_node_without_a_majority_is_unready(cluster):
+    cluster.kill("a", "b")
     wait_for_readiness(cluster, "c", "no majority")
     assert "synod_majority:no" in cluster.client("c")("INFO", "replication").decode(), "INFO reports a majority"
     wait_until(lambda: metric(cluster, "c", "synod_problem", ',code="no-majority"') == 1, "the problem no-majority", PATIENCE)
 
 
-def joining(cluster):
+def test_a_joining_node_is_live_but_unready(cluster):
     """The node waits for a member, so its start does not end."""
-    cluster.kill("c")
+    cluster.kill(*"abc")
     cluster.layout["d"] = cluster.layout["a"]
     cluster.address["d"], cluster.resp["d"], cluster.http["d"] = free_ports(3)
     cluster.write_config(cluster.dir + "/d.conf", "abcd")
@@ -101,22 +114,22 @@ def joining(cluster):
     wait_for_readiness(cluster, "d", "joining")
 
 
-def only_node():
+def test_the_only_node_may_never_stop():
     with Cluster(layout={"a": ["acceptor", "leader", "replica", "gateway"]}, has_http=True) as single:
         wait_for_readiness(single, "a", "ok")
         status, text = ok_to_stop(single, "--wait", "a")
         assert status == 1 and "waiting does not help" in text, text
 
 
-def busy_port():
+def test_a_busy_port_is_reported():
     cluster = Cluster(has_http=True)
     with socket.create_server(("127.0.0.1", cluster.http["a"])):
         cluster.launch("a")
         assert cluster.processes["a"].wait(PATIENCE) == 1 and cluster.logged("a", "HTTP port: cannot listen") == 1, "a busy port"
-    cluster.__exit__(None, None, None)
 
 
-def all_nodes_in_one_process():
+@pytest.mark.main_use
+def test_synod_dev_has_one_port_for_all_nodes():
     port, first, _, _ = free_ports(4)
     dev = subprocess.Popen([BIN + "/synod-dev", "--resp-port=%d" % first, "--log-level=warn"], stdout=subprocess.DEVNULL)
     try:
@@ -128,14 +141,3 @@ def all_nodes_in_one_process():
     finally:
         dev.terminate()
     assert dev.wait(PATIENCE) == 0, "synod-dev does not stop cleanly"
-
-
-with Cluster(has_http=True, top='drain-time = "10min"\n') as running:
-    for each in "abc":
-        wait_for_readiness(running, each, "ok", "/readyz?write")
-    for test in hostile_requests, stages_are_timed, stopping, alone, joining:
-        test(running)
-only_node()
-busy_port()
-all_nodes_in_one_process()
-print("http_port: probes and metrics follow the state of the nodes")

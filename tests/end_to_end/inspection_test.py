@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import pty
 import re
 import socket
@@ -41,7 +42,13 @@ def slot_of(cluster, command):
     pytest.fail("%s is in none of the last slots" % command)
 
 
-def tables(cluster):
+@pytest.fixture
+def cluster(serving):
+    return serving(Cluster(extra=EXTRA))
+
+
+@pytest.mark.main_use
+def test_status_prints_a_table_for_each_role(cluster):
     leader = cluster.leader()
     status, text = ctl(cluster, "status")
     assert status == 0, "status exited with %d" % status
@@ -54,10 +61,10 @@ def tables(cluster):
                in cluster.client("c")("INFO", "replication").decode(), "INFO names the leader")
     statuses = cluster.status()
     assert all(x["resident bytes"] > 1 << 20 and x["uptime ms"] > 0 for x in statuses.values()), "memory and uptime: %s" % statuses
-    return text
 
 
-def explain_recent_slot(cluster):
+@pytest.mark.main_use
+def test_explain_shows_the_steps_of_a_recent_slot_in_order(cluster):
     c = cluster.client("b")
     before = time.time() * 1000
     c("SETRANGE", "k", 0, "value")
@@ -79,11 +86,12 @@ def explain_recent_slot(cluster):
     for part in ("Slot %d: chosen under ballot %s, proposed by node %s" % (slot, chosen["ballot"], leader), "SETRANGE",
                  "starts a commander", "vote is durable", "performs the commands"):
         assert part in text, "%r is not in\n%s" % (part, text)
-    return slot, text
 
 
-def explain_old_slot(cluster, slot):
+def test_explain_reads_an_old_slot_from_the_logs(cluster):
     """After a restart, `explain` reads the ballot and the commands from the acceptors' logs, until the slot is truncated."""
+    cluster.client("b")("SETRANGE", "k", 0, "value")
+    slot = slot_of(cluster, "SETRANGE")
     before = explain(cluster, slot)["chosen"]["ballot"]
     for _ in range(10):
         for name in "abc":
@@ -108,7 +116,7 @@ def explain_old_slot(cluster, slot):
     assert status == 0 and "no queried node has a record" in text and "has not performed the slot" in text, text
 
 
-def a_node_is_down(cluster):
+def test_status_and_explain_name_a_node_that_is_down(cluster):
     cluster.terminate("c")
     status, text = ctl(cluster, "status")
     assert status == 1 and "PROBLEM: node c at" in text, text
@@ -116,9 +124,9 @@ def a_node_is_down(cluster):
     assert status == 1 and "Node c at" in text, text
 
 
-def nodes_are_asked_in_parallel(cluster):
+def test_nodes_are_asked_in_parallel(cluster):
     """Silent listeners replace two nodes. `status` must connect to both before it gives up on one."""
-    for name in "ab":  # Node a would connect to the listeners too.
+    for name in "abc":  # Node a would connect to the listeners too.
         cluster.terminate(name)
     with socket.create_server(("127.0.0.1", cluster.address["b"])) as b, socket.create_server(("127.0.0.1", cluster.address["c"])) as c:
         for listener in b, c:
@@ -131,8 +139,10 @@ def nodes_are_asked_in_parallel(cluster):
             status.kill()
 
 
-def verify_on_a_terminal(directory):
-    """`verify` shows its progress on standard error, and only if that is a terminal."""
+def test_verify_shows_its_progress_only_on_a_terminal(cluster):
+    directory, client = cluster.data("c"), cluster.client("c")
+    wait_until(lambda: client.retry("SET", "k", bytes(100_000)) and any(pathlib.Path(directory).glob("replica/*.snapshot")), "a snapshot", 60)
+    cluster.terminate("c")
     args = [os.path.join(BIN, "synod-ctl"), "verify", directory]
     ours, theirs = pty.openpty()
     done = subprocess.run(args, stdout=subprocess.PIPE, stderr=theirs, text=True, timeout=60)
@@ -144,19 +154,3 @@ def verify_on_a_terminal(directory):
     assert "reading" not in done.stdout, done.stdout
     done = subprocess.run(args, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=60)
     assert done.stderr == "", "without a terminal: %r" % done.stderr
-
-
-def main():
-    with Cluster(extra=EXTRA) as cluster:
-        cluster.wait_for_service()
-        status_text = tables(cluster)
-        slot, explained = explain_recent_slot(cluster)
-        print(status_text + "\n" + explained, flush=True)
-        explain_old_slot(cluster, slot)
-        a_node_is_down(cluster)
-        nodes_are_asked_in_parallel(cluster)
-        verify_on_a_terminal(cluster.data("c"))
-    print("inspection: status, explain and verify print what the nodes know")
-
-
-main()

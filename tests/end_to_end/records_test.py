@@ -6,6 +6,8 @@ import re
 import subprocess
 import tempfile
 
+import pytest
+
 from cluster import BIN
 
 
@@ -24,7 +26,8 @@ def changes_of(record, table):
     return [(key, value) for name, key, value in record.get("changes", []) if re.fullmatch(table, name)]
 
 
-def causes_lead_from_the_reply_to_the_request():
+@pytest.mark.main_use
+def test_causes_lead_from_the_reply_to_the_request():
     records = export("--scenario=first-write", "--seed=1")["records"]
     by_number = {record["n"]: record for record in records}
     chosen = next(record for record in records if record["kind"] == "chosen" and "SET greeting hello" in record["text"])
@@ -40,7 +43,7 @@ def causes_lead_from_the_reply_to_the_request():
     assert [value and len(value["answered"]) for value in lives] == [0, 1, 2, None], "the life of the commander: %s" % lives
 
 
-def chosen_values_equal_those_of_the_checks():
+def test_chosen_values_equal_those_of_the_checks():
     """The checks count a vote only when it is reported. So the records may have more chosen slots, but no other values."""
     for seed in range(1, 7):
         options = ["--seed=%d" % seed, "--virtual-seconds=5", "--clients=2", "--faults=kill,power,drop,partition,pause"]
@@ -52,19 +55,20 @@ def chosen_values_equal_those_of_the_checks():
         assert len(checked) > 5 and not differing, "seed %d: these of %d slots differ: %s" % (seed, len(checked), differing)
 
 
-def acceptors_follow_a_change_of_members():
+def test_acceptors_follow_a_change_of_members():
     records = export("--scenario=lost-disk-is-replaced", "--seed=1")["records"]
     sets = [value for record in records for _, value in changes_of(record, "cluster")]
     assert sets[0] == ["a", "b", "c"] and len(sets[-1]) == 3 and sets[-1] != sets[0], "the acceptors: %s" % sets
 
 
-def long_run_keeps_its_latest_records():
+@pytest.mark.long
+def test_a_long_run_keeps_its_latest_records():
     recording = export("--seed=3", "--nodes=7", "--faults=none", "--clients=4", "--virtual-seconds=160")
     assert len(recording["records"]) == 100_000 and recording["omitted"] > 0, "%d records" % len(recording["records"])
     assert list(recording["before"]["nodes"].values()).count("up") >= 7, "the omitted records leave no state"
 
 
-def failure_ends_the_records():
+def test_a_failure_ends_the_records():
     found = run("--run", "forgets-ballot", "--seed=1", "--runs=50", program="find-mutants").stdout
     assert "add --view or --export=" in found, "the report does not mention the page: %s" % found
     options = re.search(r"To repeat it: +synod-sim (.*)", found)[1].split()
@@ -72,17 +76,8 @@ def failure_ends_the_records():
     assert last["kind"] == "broken" and last["text"].startswith("A1: "), "the last record: %s" % last
 
 
-def bad_options():
+def test_bad_options_are_refused():
     for args, status, text in [(["--export=/nowhere/page.html"], 2, "No such file"), (["--export=x", "--runs=2"], 2, "--runs=1"),
                                (["--export=x", "--trace=y"], 2, "--trace"), (["--scenario=first-write", "--export=/dev/full"], 1, "No space")]:
-        done = run(*args)
+        done = run("--seed=1", *args)
         assert done.returncode == status and text in done.stderr, "%s: %d %s" % (args, done.returncode, done.stderr)
-
-
-causes_lead_from_the_reply_to_the_request()
-chosen_values_equal_those_of_the_checks()
-acceptors_follow_a_change_of_members()
-long_run_keeps_its_latest_records()
-failure_ends_the_records()
-bad_options()
-print("records: the records agree with the protocol")

@@ -1,11 +1,14 @@
 """A node as a service: signals, notifications, logs, addresses, and files that others could change."""
 
+import functools
 import json
 import os
 import resource
 import signal
 import socket
 import subprocess
+
+import pytest
 
 from cluster import BIN, EVERY_ROLE, Client, Cluster, ctl, free_ports, wait_until, write_private
 from secure_cluster import SecureCluster, run
@@ -37,7 +40,8 @@ class ServiceManager:
             pass
 
 
-def reload_and_watchdog():
+@pytest.mark.main_use
+def test_a_node_notifies_the_watchdog_and_reloads_on_sighup():
     cluster = SecureCluster()
     manager = ServiceManager(cluster, "a")
     with cluster:
@@ -48,7 +52,8 @@ def reload_and_watchdog():
         assert cluster.terminate("a") == 0, "the node does not stop cleanly after SIGHUP"
 
 
-def core_dumps():
+def test_core_dumps_are_off_unless_requested(request):
+    request.addfinalizer(functools.partial(resource.setrlimit, resource.RLIMIT_CORE, resource.getrlimit(resource.RLIMIT_CORE)))
     resource.setrlimit(resource.RLIMIT_CORE, [resource.getrlimit(resource.RLIMIT_CORE)[1]] * 2)
     with single_node() as cluster:
         dumps_memory = lambda: int(open("/proc/%d/coredump_filter" % cluster.processes["a"].pid).read(), 16) != 0
@@ -58,7 +63,7 @@ def core_dumps():
         assert cluster.processes["a"].stdout.readline().startswith("ready") and dumps_memory(), "--core-dumps"
 
 
-def writable_files():
+def test_files_that_everybody_can_change_are_refused():
     with single_node() as cluster:
         for path, mode in (cluster.config, 0o666), (cluster.dir, 0o777):
             os.chmod(path, mode)
@@ -67,7 +72,7 @@ def writable_files():
             os.chmod(path, 0o700)
 
 
-def addresses():
+def test_a_node_listens_at_other_addresses_than_it_announces():
     cluster = single_node(secret="a secret, long enough")
     inner, = free_ports(1)
     edit(cluster, "resp = ", 'listen = "127.0.0.2"\nresp-listen = "127.1:%d"\nresp = ' % inner)  # Only the resolver knows this form.
@@ -77,19 +82,21 @@ def addresses():
         assert Client(inner)("PING") == "PONG", "resp-listen is not used"
         assert cluster.logged("a", "listening for nodes: address=127.0.0.2:%d" % cluster.address["a"]), "the bound address is not logged"
         assert cluster.logged("a", "the name 127.1 resolves to the loopback address 127.0.0.1"), "a name for loopback is not explained"
-        cluster.kill("a")
-        if run("unshare", "--map-root-user", "--net", "true").returncode != 0:
-            return print("service: skipped wildcard addresses, because network namespaces are not available")
-        edit(cluster, '"127.0.0.2"', '"0.0.0.0"')
-        edit(cluster, '"127.1:', '"0.0.0.0:')
-        write_private(os.path.join(cluster.dir, "isolated"), '#!/bin/sh\nexec unshare --map-root-user --net %s "$@"' % cluster.program)
-        cluster.program = os.path.join(cluster.dir, "isolated")
-        os.chmod(cluster.program, 0o700)
-        cluster.start("a")
-        assert cluster.logged("a", "clients need no password, so everybody"), "an open port without passwords gives no warning"
 
 
-def logs():
+def test_an_open_port_without_passwords_causes_a_warning(start):
+    if run("unshare", "--map-root-user", "--net", "true").returncode != 0:
+        pytest.skip("network namespaces are not available")
+    cluster = single_node(secret="a secret, long enough", top="allow-plain-traffic = true\n")
+    edit(cluster, "resp = ", 'listen = "0.0.0.0"\nresp-listen = "0.0.0.0:%d"\nresp = ' % free_ports(1)[0])
+    write_private(os.path.join(cluster.dir, "isolated"), '#!/bin/sh\nexec unshare --map-root-user --net %s "$@"' % cluster.program)
+    cluster.program = os.path.join(cluster.dir, "isolated")
+    os.chmod(cluster.program, 0o700)
+    start(cluster)
+    assert cluster.logged("a", "clients need no password, so everybody"), "an open port without passwords gives no warning"
+
+
+def test_logs_suit_json_readers_and_the_journal():
     with single_node() as cluster:
         for options in ["--nonsense"], []:  # A bad option, and a directory in use
             lines = [json.loads(line) for line in run_node(cluster, "--log-json", *options).stderr.splitlines()]
@@ -102,7 +109,7 @@ def logs():
         assert cluster.logged("a", "<6>a: started Synod"), "the journal gets no priority, or a time"
 
 
-def joining():
+def test_a_joiner_notifies_the_service_manager_and_join_is_ignored_after_a_restore():
     with Cluster({"a": EVERY_ROLE, "b": EVERY_ROLE}) as cluster:
         cluster.wait_for_service()
         cluster.client("a")("SET", "k", "v")
@@ -123,8 +130,3 @@ def joining():
             cluster.launch(name, "--join")
         cluster.wait_for_service()
         assert cluster.client("b")("GET", "k") == b"v" and cluster.logged("a", "--join is ignored"), "--join after a restore"
-
-
-for test in reload_and_watchdog, core_dumps, writable_files, addresses, logs, joining:
-    test()
-    print("service: " + test.__name__, flush=True)

@@ -4,7 +4,8 @@ import filecmp
 import os
 import re
 import subprocess
-import tempfile
+
+import pytest
 
 from cluster import BIN
 
@@ -14,20 +15,25 @@ def run(*args, program="synod-sim"):
     return done.returncode, done.stdout, done.stderr
 
 
-def passing_runs():
+@pytest.mark.long
+def test_results_do_not_depend_on_the_number_of_jobs():
     code, out, err = run("--seed=11", "--runs=6", "--virtual-seconds=20")
     assert code == 0 and "6 runs, seeds 11 to 16: no invariant is broken" in out, "passing runs: %d %s %s" % (code, out, err)
     numbers = [line for line in out.splitlines() if "operations of clients" in line or "starts of nodes" in line]
     code, again, _ = run("--seed=11", "--runs=6", "--virtual-seconds=20", "--jobs=1")
     for line in numbers:
         assert line in again, "the results depend on --jobs: %s" % line
-    first, second = run("--virtual-seconds=2")[1], run("--virtual-seconds=2")[1]
-    seed = re.search(r"seeds (\d+) to", first).group(1)
-    assert seed not in second, "two random seeds are the same: %s" % seed
 
 
-def traces(directory):
-    paths = [os.path.join(directory, name) for name in ("one", "two", "three")]
+def test_each_start_without_a_seed_draws_a_new_one():
+    """The outcome of these runs is ignored, because their seeds are not fixed."""
+    first, second = (re.search(r"seeds? (\d+)", run("--virtual-seconds=1", "--faults=none")[1])[1] for _ in range(2))
+    assert first != second
+
+
+@pytest.mark.long
+def test_the_seed_determines_the_trace(scratch):
+    paths = [os.path.join(scratch, name) for name in ("one", "two", "three")]
     for path, seed in zip(paths, (21, 21, 22)):
         code, out, err = run("--seed=%d" % seed, "--virtual-seconds=10", "--trace=" + path)
         assert code == 0 and not out and "no invariant is broken" in err, "a traced run: %d %s %s" % (code, out, err)
@@ -35,13 +41,14 @@ def traces(directory):
     assert not filecmp.cmp(paths[0], paths[2], shallow=False), "two seeds give the same trace"
     code, out, _ = run("--seed=21", "--virtual-seconds=10", "--trace=-")
     assert code == 0 and out == open(paths[0]).read(), "a trace on standard output"
-    code, _, err = run("--trace=" + os.path.join(directory, "none", "trace"))
+    code, _, err = run("--trace=" + os.path.join(scratch, "none", "trace"))
     assert code == 2 and "No such file" in err, "a trace that cannot be written: %d %s" % (code, err)
-    code, _, err = run("--virtual-seconds=2", "--trace=/dev/full")
+    code, _, err = run("--seed=21", "--virtual-seconds=2", "--trace=/dev/full")
     assert code == 1 and "No space left" in err, "a trace on a full disk: %d %s" % (code, err)
 
 
-def failing_runs(directory):
+@pytest.mark.long
+def test_a_failure_is_shrunk_and_can_be_repeated(scratch):
     """With a faulty role, the report shows the seed, the invariant and the last events. The seed reproduces the failure."""
 
     def run_mutant(*args):
@@ -58,7 +65,7 @@ def failing_runs(directory):
     assert small[0] == original[0] == "--seed=" + found.group(1), "shrinking changed the seed: %s" % out
     assert "--faults=all" in original and "--faults=all" not in small, "shrinking removed no faults: %s" % small
     for options in (small, original):
-        kept = [os.path.join(directory, name) for name in ("first", "second")]
+        kept = [os.path.join(scratch, name) for name in ("first", "second")]
         for path in kept:
             code, _, err = run_mutant(*options, "--trace=" + path)
             assert code == 1 and "breaks A1" in err, "the seed does not reproduce the failure: %d %s" % (code, err)
@@ -67,7 +74,7 @@ def failing_runs(directory):
         assert code == 0, "the correct roles must pass with this seed: %s" % err
 
 
-def bad_options():
+def test_bad_options_are_refused():
     for args, text in [(["--seed=x"], "--seed"), (["--runs=0"], "--runs"), (["--nodes=8"], "--nodes"), (["--clients=0"], "--clients"),
                        (["--faults=rain"], "unknown fault 'rain'"), (["--faults="], "fault"), (["--virtual-seconds=0"], "--virtual-seconds"),
                        (["--jobs=0"], "--jobs"), (["--trace=x", "--runs=2"], "--trace"), (["--nope"], "--nope"), (["more"], "more"),
@@ -80,11 +87,3 @@ def bad_options():
     assert code == 0 and out[0].isdigit(), "--version: %s" % out
     code, out, _ = run("--seed=18446744073709551615", "--virtual-seconds=1")
     assert code == 0 and "18446744073709551615" in out, "the largest seed: %s" % out
-
-
-with tempfile.TemporaryDirectory() as scratch:
-    passing_runs()
-    traces(scratch)
-    failing_runs(scratch)
-    bad_options()
-print("simulator: runs are reproducible from their seeds")
