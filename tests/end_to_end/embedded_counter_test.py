@@ -5,6 +5,8 @@ import random
 import subprocess
 import threading
 
+import pytest
+
 from cluster import BIN, Cluster, wait_until
 
 
@@ -35,7 +37,9 @@ class Counter:
         wait_until(lambda: len(self.totals) >= wanted, "50 further calls", 60)
 
 
-def main():
+@pytest.mark.long
+@pytest.mark.main_use
+def test_every_call_is_counted_once_although_processes_are_killed():
     cluster = Cluster(extra="[replica]\nsnapshot-after = 16384\n")
     cluster.start = lambda *names: None  # The counter prints no `ready` line.
     with cluster:
@@ -65,6 +69,3 @@ def main():
         assert value <= len(totals) + unanswered, "a call was counted twice"
         assert all(os.path.getsize(cluster.log(name)) == 0 for name in "abc"), "a node without a logger prints nothing"
     print("counter: %d calls returned, %d were in flight at a kill, the value is %d" % (len(totals), unanswered, value))
-
-
-main()

@@ -1,4 +1,4 @@
-"""The example scheduler on three hosts under kills, pauses and partitions, and after a restore. Needs root, like hosts.py."""
+"""The example scheduler on three hosts under kills, pauses and partitions, and after a restore."""
 
 import json
 import os
@@ -6,8 +6,10 @@ import shutil
 import signal
 import subprocess
 
+import pytest
+
 from cluster import BIN, EVERY_ROLE, Cluster, Load, ctl, free_ports, wait_until
-from hosts import HOSTS, Hosts
+from hosts import HOSTS
 
 ROLES = EVERY_ROLE + ["scheduler", "change-log"]
 SUBMIT = os.path.join(BIN, "submit")
@@ -34,52 +36,54 @@ def holder(hosts):
     return found[-1]
 
 
-def faults():
-    with Hosts("scheduler", ROLES, 'state-machine = "jobs"\n[scheduler]\nsingleton-ttl = "2s"\ninterval = "20ms"\n') as hosts:
-        load = Load()
+@pytest.mark.long
+def test_each_job_runs_once_under_kills_pauses_and_partitions(start_hosts):
+    hosts = start_hosts("scheduler", ROLES, 'state-machine = "jobs"\n[scheduler]\nsingleton-ttl = "2s"\ninterval = "20ms"\n')
+    load = Load()
 
-        def schedule(name):
-            while not load.stopping.wait(0.05):
-                try:
-                    hosts.command(name, "SCHEDULE", "job", "100", limit=1)
-                except subprocess.TimeoutExpired:
-                    pass
+    def schedule(name):
+        while not load.stopping.wait(0.05):
+            try:
+                hosts.command(name, "SCHEDULE", "job", "100", limit=1)
+            except subprocess.TimeoutExpired:
+                pass
 
-        def kill(name, number):
-            hosts.processes[name].send_signal(number)
-            assert hosts.processes[name].wait() == (0 if number == signal.SIGTERM else -number), "the exit status"
+    def kill(name, number):
+        hosts.processes[name].send_signal(number)
+        assert hosts.processes[name].wait() == (0 if number == signal.SIGTERM else -number), "the exit status"
 
-        for name in HOSTS:
-            load.run(schedule, name)
-        kinds = [(lambda x: kill(x, signal.SIGKILL), hosts.start), (lambda x: kill(x, signal.SIGTERM), hosts.start), (hosts.cut, hosts.heal),
-                 (lambda x: hosts.processes[x].send_signal(signal.SIGSTOP), lambda x: hosts.processes[x].send_signal(signal.SIGCONT))]
-        for begin, end in kinds * 2:
-            victim, token = holder(hosts)
-            witness = next(name for name in HOSTS if name != victim)
-            begin(victim)
-            wait_until(lambda: last_token(hosts, witness) > token, "another node runs jobs", 60)
-            end(victim)
-            wait_until(lambda: last_token(hosts, victim) > token, "the previous holder writes its change log again", 60)
-        load.stop()
-        output = hosts.run("b", SUBMIT, hosts.config, "last", "200", limit=60)
-        assert output.endswith("is finished"), "a client that is no member follows its job: " + output
+    for name in HOSTS:
+        load.run(schedule, name)
+    kinds = [(lambda x: kill(x, signal.SIGKILL), hosts.start), (lambda x: kill(x, signal.SIGTERM), hosts.start), (hosts.cut, hosts.heal),
+             (lambda x: hosts.processes[x].send_signal(signal.SIGSTOP), lambda x: hosts.processes[x].send_signal(signal.SIGCONT))]
+    for begin, end in kinds * 2:
+        victim, token = holder(hosts)
+        witness = next(name for name in HOSTS if name != victim)
+        begin(victim)
+        wait_until(lambda: last_token(hosts, witness) > token, "another node runs jobs", 60)
+        end(victim)
+        wait_until(lambda: last_token(hosts, victim) > token, "the previous holder writes its change log again", 60)
+    load.stop()
+    output = hosts.run("b", SUBMIT, hosts.config, "last", "200", limit=60)
+    assert output.endswith("is finished"), "a client that is no member follows its job: " + output
 
-        def logs():
-            return [changes(os.path.join(hosts.dir, name)) for name in HOSTS]
+    def logs():
+        return [changes(os.path.join(hosts.dir, name)) for name in HOSTS]
 
-        def ids(log, event):
-            return sorted(x[2] for x in log if x[1] == event)
+    def ids(log, event):
+        return sorted(x[2] for x in log if x[1] == event)
 
-        wait_until(lambda: (all := logs())[0] == all[1] == all[2] and ids(all[0], "scheduled") == ids(all[0], "finished"),
-                   "each job has finished once, and the change logs are equal", 60)
-        log = logs()[0]
-        tokens = [token for *_, token in log if token]
-        assert [number for number, *_ in log] == list(range(1, len(log) + 1)), "each change is in the log once"
-        assert tokens == sorted(tokens), "a command with a stale token was performed"
-        print("scheduler: %d changes in %d tenures" % (len(log), len(set(tokens))))
+    wait_until(lambda: (all := logs())[0] == all[1] == all[2] and ids(all[0], "scheduled") == ids(all[0], "finished"),
+               "each job has finished once, and the change logs are equal", 60)
+    log = logs()[0]
+    tokens = [token for *_, token in log if token]
+    assert [number for number, *_ in log] == list(range(1, len(log) + 1)), "each change is in the log once"
+    assert tokens == sorted(tokens), "a command with a stale token was performed"
+    print("scheduler: %d changes in %d tenures" % (len(log), len(set(tokens))))
 
 
-def restore():
+@pytest.mark.main_use
+def test_a_change_log_continues_after_a_restore():
     """A change log may continue in a restored cluster only if the backup contains its last change. Tokens keep rising."""
     with Cluster({"a": ROLES}, program="scheduler", state_machine="jobs", extra='[scheduler]\nsingleton-ttl = "1s"\n') as cluster:
         def run_job():
@@ -110,7 +114,8 @@ def restore():
         assert after[-1][3] > lost[-1][3], "the token has not risen"
 
 
-def join():
+@pytest.mark.main_use
+def test_an_embedded_node_joins_and_receives_all_changes():
     with Cluster({"a": ROLES}, program="scheduler", state_machine="jobs") as cluster:
         cluster.layout["b"], cluster.address["b"] = [role for role in ROLES if role != "gateway"], free_ports(1)[0]
         cluster.write_config(cluster.config, cluster.layout)
@@ -119,8 +124,3 @@ def join():
         assert cluster.processes["b"].stdout.readline().startswith("ready"), "an embedded node joins"
         ctl("--config-file=" + cluster.config, "--node=a", "add-node", "b")
         wait_until(lambda: not cluster.problems() and len(changes(cluster.data("b"))) == 3, "the new node has all changes", 60)
-
-
-join()
-restore()
-faults()

@@ -82,7 +82,13 @@ def check_offices(cluster, kills):
         assert count("d", "head-office", "clerks") > 1, "a lost clerk is replaced"
 
 
-def in_one_process(cluster):
+def bank_cluster():
+    extra = '[auditor]\nwindow = 2048\n[payer]\ninterval = "1ms"\n[state-machine]\nname = "bank"\nmax-amount = 1000\n'
+    return Cluster(LAYOUT, extra=extra, program=os.path.join(BANK, "bank-node"))
+
+
+def test_the_bank_runs_in_one_process():
+    cluster = bank_cluster()
     data = os.path.join(cluster.dir, "one-process")
     process = subprocess.Popen([os.path.join(BANK, "bank-dev"), "--config-file=" + cluster.config, "--data-dir=" + data],
                                stdout=subprocess.PIPE, text=True)
@@ -101,19 +107,14 @@ def in_one_process(cluster):
         assert process.wait(10) == 0, "bank-dev did not stop cleanly"
 
 
-def main():
-    with Cluster(LAYOUT, extra="[auditor]\nwindow = 2048\n[payer]\ninterval = \"1ms\"\n[state-machine]\nname = \"bank\"\nmax-amount = 1000\n", program=os.path.join(BANK, "bank-node")) as cluster:
-        cluster.leader()
-        use_bank(cluster.resp.values())
-        check_auditor(cluster)
-        check_payer(cluster, True)
-        check_offices(cluster, True)
-        for name in "dabc":
-            assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
-        verified = subprocess.run([os.path.join(BANK, "bank-ctl"), "verify", cluster.data("a")], stdout=subprocess.PIPE, text=True)
-        assert verified.returncode == 0, "bank-ctl verify: " + verified.stdout
-        in_one_process(cluster)
-    print("extension: a bank and its roles, as processes and in one process")
-
-
-main()
+def test_the_bank_runs_as_separate_processes(start):
+    cluster = start(bank_cluster())
+    cluster.leader()
+    use_bank(cluster.resp.values())
+    check_auditor(cluster)
+    check_payer(cluster, True)
+    check_offices(cluster, True)
+    for name in "dabc":
+        assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
+    verified = subprocess.run([os.path.join(BANK, "bank-ctl"), "verify", cluster.data("a")], stdout=subprocess.PIPE, text=True)
+    assert verified.returncode == 0, "bank-ctl verify: " + verified.stdout

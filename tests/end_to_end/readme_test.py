@@ -1,6 +1,7 @@
 """Runs the commands that the documentation prints, and checks its links. The programs of SYNOD_BIN take the place of `apps/run`."""
 
 import contextlib
+import fcntl
 import os
 import pathlib
 import re
@@ -9,7 +10,10 @@ import signal
 import subprocess
 import tempfile
 
+import pytest
+
 from cluster import BIN, CONFIG, Cluster
+from isolation import own_network
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/examples/README.md"
@@ -17,9 +21,9 @@ RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
     "config/operations/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
 PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "actors/README.md", "actors/http/README.md",
          "actors/records/README.md", "actors/redis/applications.md", "apps/compare/README.md", "tests/README.md",
-         *(str(page.relative_to(ROOT)) for page in ROOT.glob("config/operations/*.md"))]
+         *(str(page.relative_to(ROOT)) for page in sorted(ROOT.glob("config/operations/*.md")))]
 
-# The sections whose commands are tested. blocks() adds those that run here; other tests run the ones listed below.
+# The sections whose commands are tested. commands() adds those that run here; other tests run the ones listed below.
 covered = {
     ("README.md", "Two commands"),  # tests/package/check-source and .ci/run
     ("README.md", "Three hosts"),  # tests/package/check-service
@@ -35,7 +39,7 @@ covered = {
     (EXAMPLE, "The reference"),  # tests/end_to_end/installed
     (EXAMPLE, "Installing from source"),  # tests/end_to_end/installed
     ("tests/README.md", "Unit tests"),  # tests/end_to_end/installed
-    ("tests/README.md", "Real processes"),  # the test end-to-end-soak, for one minute
+    ("tests/README.md", "Real processes"),  # tests/soak, for one minute
 }
 
 
@@ -46,8 +50,31 @@ def sections(page):
 
 
 def blocks(page, *titles, language="sh"):
-    covered.update((page, title) for title in titles)
     return [block for title in titles for block in re.findall(r"```%s\n(.*?)```" % language, sections(page)[title], re.S)]
+
+
+def commands(page, *titles):
+    """Returns the shell blocks, and counts their sections as tested. Call it outside a case, because cases run in any order."""
+    covered.update((page, title) for title in titles)
+    return blocks(page, *titles)
+
+
+SECURITY_TITLES = "The secret", "Users", "TLS for clients"
+FIRST_SESSION = commands("README.md", "A first session")
+MEASURE_LOAD = commands("apps/compare/README.md", "Measuring your own load")
+RESTORE_SURVIVOR = commands(BACKUP, "After losing a majority of disks")
+REPAIR_REPLICA = commands(RUNBOOK, "Replicas that differ")
+START_NODES = commands(OPERATIONS, "Starting nodes")
+INSPECT = commands(RUNBOOK, "Runbook")
+MONITOR = commands(MONITORING, "Monitoring", "Rolling restarts")
+RAISE_VERSION = commands(UPGRADES, "Raising the version")
+BACK_UP = commands(BACKUP, "Backup and restore")
+RESTORE_COPIES = commands(RUNBOOK, "Older copies of several nodes")
+CHANGE_MEMBERS = commands(MEMBERS, "Changing members")
+SECURE = commands(SECURITY, *SECURITY_TITLES)
+SIMULATE = commands("tests/README.md", "The simulator", "Scenarios")
+VIEW = commands("actors/http/README.md", "A simulated cluster")
+EXPORT = commands("actors/http/README.md", "Exporting a run")
 
 
 def run(folder, *scripts):
@@ -87,16 +114,34 @@ def synod_dev(folder):
     assert not os.path.exists(data), "the temporary directory is deleted"
 
 
-def first_session(folder):
+@pytest.fixture
+def folder(start, scratch):
+    """A directory with the example cluster file. Reserves the fixed ports of the documentation for the case."""
+    try:
+        start(own_network())
+    except PermissionError:
+        fcntl.flock(start(open(__file__)), fcntl.LOCK_EX)  # Without root, these cases run one at a time.
+    shutil.copy(os.path.join(CONFIG, "three-nodes.conf"), scratch + "/cluster.conf")
+    return scratch
+
+
+@pytest.mark.main_use
+def test_the_first_session_works_as_printed(folder):
     with synod_dev(folder):
-        output = run(folder, *blocks("README.md", "A first session"))
+        output = run(folder, *FIRST_SESSION)
         assert output.split() == ["OK", "hello", "1"], "the first session: %r" % output
-        for script in blocks("apps/compare/README.md", "Measuring your own load"):
+
+
+@pytest.mark.long
+def test_the_benchmark_commands_get_no_error(folder):
+    with synod_dev(folder):
+        for script in MEASURE_LOAD:
             output = run(folder, script)
             assert "commands a second" in output and "errors" not in output, "load: %r" % output
 
 
-def application_examples(folder):
+@pytest.mark.main_use
+def test_the_examples_for_applications_print_what_the_page_shows(folder):
     with synod_dev(folder):
         session = "".join(blocks(APPLICATIONS, *sections(APPLICATIONS), language="console"))
         assert session, "the page for applications has examples"
@@ -106,31 +151,35 @@ def application_examples(folder):
             assert output.split() == expected.split(), "%s prints %r instead of %r" % (command, output, expected)
 
 
-def backup_and_disaster(folder):
-    restore, start = blocks(BACKUP, "After losing a majority of disks")[0].splitlines()
-    compare, repair = blocks(RUNBOOK, "Replicas that differ")
+@pytest.mark.long
+@pytest.mark.main_use
+def test_the_commands_for_monitoring_backups_and_disasters_work(folder):
+    restore, start = RESTORE_SURVIVOR[0].splitlines()
+    compare, repair = REPAIR_REPLICA
     # Node c may have connected late and missed slots. The page then advises --past-gaps.
     accepted = "until synod-ctl --config-file=cluster.conf --node=c --json status | grep '\"highest slot\": *[1-9]'; do %s; done" % wait_for(7201)
-    output = run(folder, *blocks(OPERATIONS, "Starting nodes"), accepted, *blocks(RUNBOOK, "Runbook"),
-                 *blocks(MONITORING, "Monitoring", "Rolling restarts"), *blocks(UPGRADES, "Raising the version"), compare,
-                 *blocks(BACKUP, "Backup and restore"), STOP_NODES, *blocks(RUNBOOK, "Older copies of several nodes"),
+    output = run(folder, *START_NODES, accepted, *INSPECT,
+                 *MONITOR, *RAISE_VERSION, compare,
+                 *BACK_UP, STOP_NODES, *RESTORE_COPIES,
                  "%s || %s --past-gaps" % (restore, restore), start, wait_for(7203), STOP_NODES, repair)
     assert "\nOK\nhello\n" in output and "state active" in output, "three processes: %s" % output
     assert sorted(os.listdir(folder + "/data/restored")) == ["a", "b", "c"], "restore creates a directory for each node"
 
 
-def changing_members(folder):
+@pytest.mark.long
+@pytest.mark.main_use
+def test_the_commands_for_changing_members_work(folder):
     with open(folder + "/cluster.conf", "a") as config:
         config.write(*blocks(LEASES, "Leases", language="toml"))
-    output = run(folder, *blocks(OPERATIONS, "Starting nodes"), "kill $!; wait $!; rm -r data/c", *blocks(MEMBERS, "Changing members"),
+    output = run(folder, *START_NODES, "kill $!; wait $!; rm -r data/c", *CHANGE_MEMBERS,
                  wait_for(7203), "redis-cli -p 7203 get greeting", STOP_NODES)
     assert output.count("hello\n") == 2, "the new node has the data: %s" % output
 
 
-def secured_cluster(_):
-    titles = "The secret", "Users", "TLS for clients"
-    *prepare, use = blocks(SECURITY, *titles)
-    *top, end = blocks(SECURITY, *titles, language="toml")
+@pytest.mark.main_use
+def test_the_commands_for_tls_and_users_work(folder):
+    *prepare, use = SECURE
+    *top, end = blocks(SECURITY, *SECURITY_TITLES, language="toml")
     cluster = Cluster(top="".join(top), extra=end)
     cluster.resp["a"] = 7201
     cluster.write_config(cluster.config, cluster.layout)
@@ -141,17 +190,24 @@ def secured_cluster(_):
         assert output.startswith("app\n"), "clients with TLS and a password: %s" % output
 
 
-def simulation(folder):
-    output = run(folder, *blocks("tests/README.md", "The simulator", "Scenarios"))
-    assert "20 runs" in output and os.path.getsize(folder + "/seven.trace") > 0, "the simulator: %s" % output
-    view = blocks("actors/http/README.md", "A simulated cluster")[0].strip()
+@pytest.mark.long
+def test_the_simulator_commands_pass(scratch):
+    output = run(scratch, *SIMULATE)
+    assert "20 runs" in output and os.path.getsize(scratch + "/seven.trace") > 0, "the simulator: %s" % output
+
+
+@pytest.mark.main_use
+def test_the_simulator_serves_and_exports_its_page(folder):
+    view = VIEW[0].strip()
     output = run(folder, view + " &", "curl -fsS --retry 30 --retry-connrefused --retry-delay 1 http://127.0.0.1:7110/", STOP_NODES)
     assert "<title>Synod" in output, "the simulator's page: %s" % output
-    run(folder, *blocks("actors/http/README.md", "Exporting a run"))
+    run(folder, *EXPORT)
     assert "SET value kept" in open(folder + "/survives.html", encoding="utf-8").read(), "the exported page lacks the command"
 
 
-def check_page(page):
+@pytest.mark.main_use
+@pytest.mark.parametrize("page", PAGES)
+def test_a_page_has_no_untested_command_and_no_broken_link(page):
     for title, text in sections(page).items():
         assert "```sh" not in text or (page, title) in covered, "no test runs the commands of '%s' in %s" % (title, page)
         for path, anchor in re.findall(r"\]\(([\w./-]*)#?([\w-]*)\)", re.sub(r"```.*?```", "", text, flags=re.S)):
@@ -160,13 +216,8 @@ def check_page(page):
                 "%s has a broken link: %s#%s" % (page, path, anchor)
 
 
-for page, title in ("README.md", "A replicated counter"), (EXAMPLE, "The counter"):
+@pytest.mark.main_use
+@pytest.mark.parametrize("page, title", [("README.md", "A replicated counter"), (EXAMPLE, "The counter")], ids=["readme", "examples"])
+def test_the_counter_is_printed_completely_in_20_lines(page, title):
     source = (ROOT / "apps/examples/counter/counter.cpp").read_text()
-    assert blocks(page, title, language="cpp")[0] == source and source.count("\n") <= 20, "%s shows the counter, in 20 lines" % page
-for test in first_session, application_examples, backup_and_disaster, changing_members, secured_cluster, simulation:
-    with tempfile.TemporaryDirectory() as scratch:
-        shutil.copy(os.path.join(CONFIG, "three-nodes.conf"), scratch + "/cluster.conf")
-        test(scratch)
-for each in PAGES:
-    check_page(each)
-print("readme: the documented commands work as printed")
+    assert blocks(page, title, language="cpp")[0] == source and source.count("\n") <= 20
