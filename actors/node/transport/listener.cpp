@@ -174,9 +174,10 @@ bool listener::accept_some(size_t at_most) {
     if (pending_.size() >= options_.max_pending)
       evict();
     auto id = next_id_++;
+    auto now = clock::now();
     auto& added =
-      pending_[id] = {accepted.socket, {accepted.from, accept_cost}, clock::now() + options_.timeout, options_.make_handshake()};
-    queue_.add(id, accepted.from.host, clock::now());
+      pending_[id] = {accepted.socket, {accepted.from, accept_cost, now}, now + options_.timeout, options_.make_handshake()};
+    queue_.add(id, accepted.from.host, now);
     if (added.steps->is_complete())
       queue_.set_ready(id);
     else if (!watch(EPOLL_CTL_ADD, added.socket, id, one_input))

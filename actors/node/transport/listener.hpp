@@ -46,6 +46,7 @@ public:
   struct arrival {
     endpoint from;
     std::chrono::nanoseconds cost; ///< charged to `budget` so far
+    std::chrono::steady_clock::time_point accepted_at{};
   };
 
   /// Returns how many handshakes may be incomplete at one port if the node may have this many open files.

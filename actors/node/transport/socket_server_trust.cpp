@@ -47,7 +47,8 @@ void socket_server::set_stranger(uint64_t id, bool is_stranger) {
   if (!is_stranger)
     return listener_.on_proved({connection.record.from, std::exchange(connection.record.cost, {})});
   strangers_[id] = 0;
-  eviction_order_.add(id, connection.record.from.host, std::chrono::steady_clock::now());
+  // During a flood, the listener passes new clients on first. They must not count as older than the strangers that they overtook.
+  eviction_order_.add(id, connection.record.from.host, connection.record.accepted_at);
 }
 
 void socket_server::count_stranger_input(accepted_socket& connection, size_t bytes) {

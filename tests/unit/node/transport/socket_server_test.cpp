@@ -8,11 +8,15 @@
 #include <doctest/doctest.h>
 #include <spdlog/spdlog.h>
 
+#include <arpa/inet.h>
 #include <fcntl.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <future>
+#include <map>
 #include <utility>
 
 namespace synod::socket_server_test {
@@ -69,7 +73,68 @@ private:
   std::promise<std::vector<int>> result_;
 };
 
+/// Treats all clients as strangers, and reports the host of the first one that is closed.
+struct first_eviction : socket_events {
+  bool on_connect(uint64_t id, std::string remote, std::string, std::string&) override {
+    hosts[id] = remote.substr(0, remote.find(':'));
+    server->set_stranger(id, true);
+    return true;
+  }
+  void on_bytes(uint64_t, std::string_view) override {}
+  void on_end(uint64_t) override {}
+  void on_sent(uint64_t) override {}
+  void on_close(uint64_t id) override {
+    if (!std::exchange(is_reported, true))
+      host.set_value(hosts.at(id));
+  }
+  void on_turn_end() override {}
+
+  sockets* server = nullptr;
+  std::map<uint64_t, std::string> hosts;
+  bool is_reported = false;
+  std::promise<std::string> host;
+};
+
+/// Returns a socket that is connected from `host` to a port of 127.0.0.1.
+int connect_from(const char* host, uint16_t port) {
+  sockaddr_in from{AF_INET, 0, {::inet_addr(host)}, {}}, to{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
+  auto socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  REQUIRE(::bind(socket, reinterpret_cast<sockaddr*>(&from), sizeof from) == 0);
+  REQUIRE(::connect(socket, reinterpret_cast<sockaddr*>(&to), sizeof to) == 0);
+  return socket;
+}
+
 } // namespace
+
+TEST_CASE("a client that overtakes older strangers in the listener is not evicted before them") {
+  first_eviction seen; // These three must outlive the system, whose loop uses them.
+  std::atomic<int> accepted = 0;
+  std::promise<void> four_are_accepted;
+  auto count_client = [&] {
+    if (++accepted == 4)
+      four_are_accepted.set_value();
+    return tls_context{};
+  };
+  system_config settings;
+  caf::actor_system system{settings};
+  constexpr uint64_t open_files = 32; // The listener and the server then hold four strangers each.
+  auto subject = socket_server::make(system, spdlog::default_logger(), count_client, open_files, 0);
+  seen.server = subject.get();
+  subject->events(&seen);
+  REQUIRE_FALSE(subject->listen("127.0.0.1", 0));
+  // The listener serves hosts in the order of their addresses, so it reverses these clients.
+  std::vector<int> clients;
+  for (auto* host : {"127.0.0.5", "127.0.0.4", "127.0.0.3", "127.0.0.2"})
+    clients.push_back(connect_from(host, subject->port()));
+  REQUIRE(four_are_accepted.get_future().wait_for(std::chrono::seconds{30}) == std::future_status::ready);
+  auto evicted = seen.host.get_future();
+  subject->start();
+  clients.push_back(connect_from("127.0.0.6", subject->port()));
+  REQUIRE(evicted.wait_for(std::chrono::seconds{30}) == std::future_status::ready);
+  CHECK(evicted.get() == "127.0.0.5");
+  for (auto socket : clients)
+    ::close(socket);
+}
 
 TEST_CASE("end_turn_soon ends the turn after all ready actors have run") {
   order_of_turns seen; // Must outlive the system, whose loop calls it.
