@@ -293,7 +293,8 @@ def compare(seed, theirs, ours):
 
 def pytest_generate_tests(metafunc):
     if "seed" in metafunc.fixturenames:
-        metafunc.parametrize("seed", metafunc.config.getoption("seed") or SEEDS)
+        fixed = [pytest.param(SEEDS[0], marks=pytest.mark.main_use), *SEEDS[1:]]
+        metafunc.parametrize("seed", metafunc.config.getoption("seed") or fixed)
 
 
 def sequence_seeds(seed):
