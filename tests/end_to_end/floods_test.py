@@ -120,7 +120,8 @@ def listener_seconds(cluster, name):
     return sum(int(stat[13]) + int(stat[14]) for stat in stats if stat[1] == "(synod.listener)") / os.sysconf("SC_CLK_TCK")
 
 
-@pytest.mark.long
+# Floods run one at a time, because an overloaded host causes elections by itself.
+@pytest.mark.xdist_group("floods")
 @pytest.mark.parametrize("has_tls, names", [
     pytest.param(True, ["ffdhe8192 hellos", "X25519 hellos", "replayed member hellos", "member hellos with ffdhe8192"], id="hellos"),
     pytest.param(True, ["hellos from 1500 hosts", "member hellos from 1500 hosts"], id="many-hosts"),
@@ -146,6 +147,7 @@ def test_a_flood_causes_no_election_and_locks_out_no_member_or_client(has_tls, n
             wait_until(lambda: cluster.logged(restarted, "connected with node " + leader) > 1, "the member rejoins", 60)
             # The restarted node knows no client's host, so it cannot distinguish this one from the many hosts of a flood.
             cluster.wait_for_service("abc".replace(restarted, "") if FLOODS[names[0]].hosts else "abc", limit=60)
+            wait_until(lambda: listener_seconds(cluster, leader) > 0, "the listeners have used one tick of the clock", 120)
             # Each of the two threads has a burst of 0.5 s and a sixteenth of the time. The rest allows for this test's clients.
             used, allowed = listener_seconds(cluster, leader), 2 * (1 + (time.monotonic() - started) / 12)
             assert 0 < used < allowed, "the listeners have used %.1f s instead of at most %.1f s" % (used, allowed)

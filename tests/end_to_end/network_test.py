@@ -35,6 +35,7 @@ def hosts(start_hosts):
     hosts = start_hosts()
     for name in HOSTS:
         wait_for(hosts, name, 30)
+    wait_until(lambda: hosts.logged("connected with node") >= 6, "the hosts do not connect", 30)
     return hosts
 
 
