@@ -50,7 +50,7 @@ def failure_of(action):
     try:
         action()
     except (OSError, redis.RedisError) as problem:
-        return repr(problem)
+        return "%s: %s" % (type(problem).__name__, problem)
     raise Failure("an action succeeds that must fail")
 
 
