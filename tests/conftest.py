@@ -24,6 +24,7 @@ def pytest_addoption(parser):
 
 def pytest_collection_modifyitems(config, items):
     if not config.getoption("measure"):
+        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("measurement")])
         items[:] = [item for item in items if not item.get_closest_marker("measurement")]
     items.sort(key=lambda item: not item.get_closest_marker("long"))
 
