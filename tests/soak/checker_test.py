@@ -1,7 +1,8 @@
-#!/usr/bin/python3
 """The soak test's checker agrees with an exhaustive search on small random histories, both valid and invalid."""
 
 import random
+
+import pytest
 
 from checker import UNKNOWN, Operation, check_client_order, check_counter, check_list, check_register, check_sequence
 
@@ -94,7 +95,13 @@ def play_list(rng, operations):
             each.saw = items if rng.random() < 0.9 else tuple(rng.sample(items, len(items)))[:rng.randint(0, 3)]
 
 
-def compare(name, play, check, state, step, lost=0.0):
+@pytest.mark.parametrize("name, play, check, state, step, lost", [
+    ("register", play_register, check_register, (None,), register_step, 0.0),
+    ("counter", play_counter, check_sequence, 0, counter_step, 0.0),
+    ("list", play_list, check_list, (), list_step, 0.0),
+    ("counter with lost results", play_counter, check_sequence, 0, counter_step, 0.3),
+    ("list with lost results", play_list, check_list, (), list_step, 0.3)])
+def test_the_checker_agrees_with_an_exhaustive_search(name, play, check, state, step, lost):
     rng = random.Random(name)
     valid = overlooked = 0
     for _ in range(HISTORIES):
@@ -108,7 +115,7 @@ def compare(name, play, check, state, step, lost=0.0):
     assert overlooked < (HISTORIES - valid) / 10, "%s: the checker accepts %d of %d invalid histories" % (name, overlooked, HISTORIES - valid)
 
 
-def single_cases():
+def test_pipelines_and_missing_results_are_judged_correctly():
     """Handwritten cases. The commands of a pipeline share one call time, so the times do not show their order."""
     valid = [Operation("c", 1, 5, "x", 1), Operation("c", 1, 6, None, 1), Operation("c", 1, 7, "x", 2)]
     assert check_counter(valid) is None
@@ -120,12 +127,3 @@ def single_cases():
     assert check_counter(forgotten) is not None, "a performed write must be visible even if its result is lost"
     late = [Operation("c", 1, UNKNOWN, "x"), Operation("c", 2, 3, "y", 1), Operation("d", 4, 5, None, ("y", "x"))]
     assert check_list(late) is None, "a write of unknown outcome may be performed later"
-
-
-compare("register", play_register, check_register, (None,), register_step)
-compare("counter", play_counter, check_sequence, 0, counter_step)
-compare("list", play_list, check_list, (), list_step)
-compare("counter with lost results", play_counter, check_sequence, 0, counter_step, 0.3)
-compare("list with lost results", play_list, check_list, (), list_step, 0.3)
-single_cases()
-print("soak-checker: agrees with an exhaustive search on %d histories of each kind" % HISTORIES)

@@ -1,15 +1,10 @@
-#!/usr/bin/python3
 """The soak test's checks detect invalid histories and excessive resource use, and accept correct runs."""
 
 import os
 import subprocess
-import sys
 import tempfile
 import time
 from types import SimpleNamespace
-
-sys.dont_write_bytecode = True
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../end_to_end"))
 
 import workload
 from cluster import Failure, ReplyError
@@ -48,7 +43,7 @@ def written_and_read(kind, words, wrote, written, read):
     return CHECKS[kind](window.operations[key])
 
 
-def a_refused_write_must_have_no_effect():
+def test_a_refused_write_must_have_no_effect():
     value = value_of("c0-1", 30).encode()
     for kind, words, wrote, stored, reply in (("r", "SET", "c0-1", value, "OK"), ("c", "INCR", "c0-1", b"1", 1),
                                              ("l", "APPEND", ITEM_OF_TEST, ITEM_OF_TEST.encode(), ITEM)):
@@ -61,7 +56,7 @@ def a_refused_write_must_have_no_effect():
         assert written_and_read(kind, words, wrote, reply, None) is not None, "%s was acknowledged but is lost" % words
 
 
-def diskfull_requires_a_full_disk():
+def test_diskfull_requires_a_full_disk():
     window = Window(1)
     key = window.key("r", 0)
     of = lambda full: workload.Command(client(full), window, key, ["SET", key], "c0-1")
@@ -76,7 +71,7 @@ def diskfull_requires_a_full_disk():
     assert Sites.full_disks(sites, 9) == 3 and Sites.full_disks(sites, 10) == 0
 
 
-def damaged_values_are_found():
+def test_damaged_values_are_found():
     good = value_of("c0-1", 30)
     for damaged in (good[:-1], good[:-1] + "y", good.replace("c0-1", "c0-7")):
         assert written_and_read("r", "SET", "c0-1", "OK", damaged.encode()) is not None, damaged
@@ -93,7 +88,7 @@ def watched(directory, *processes):
     return Watch(OneNode(dir=directory, layout={"a": []}, processes=dict(processes)))
 
 
-def a_directory_above_its_bound_is_found():
+def test_a_directory_above_its_bound_is_found():
     with tempfile.TemporaryDirectory() as directory, subprocess.Popen(["sleep", "60"]) as process:
         watch = watched(directory, ("a", process), ("a1", process))
         for name in ("a", "a1"):  # a1 is a joining node.
@@ -107,7 +102,7 @@ def a_directory_above_its_bound_is_found():
         process.kill()
 
 
-def an_unexpected_exit_is_found():
+def test_an_unexpected_exit_is_found():
     with tempfile.TemporaryDirectory() as directory:
         process = subprocess.Popen(["true"])
         os.waitid(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT)
@@ -117,7 +112,7 @@ def an_unexpected_exit_is_found():
         assert not fails(watch.sample, "a"), "a node that a fault has killed is not reported"
 
 
-def leaks_are_found():
+def test_leaks_are_found():
     def samples(process, **grows):
         each = {"memory": 20 * MIB, "descriptors": 24, "threads": 13, "disk": MIB}
         return [Sample(t, process, **{what: value + t * grows.get(what, 0) for what, value in each.items()}) for t in range(3 * MIN_SAMPLES)]
@@ -132,8 +127,3 @@ def leaks_are_found():
             # Growth in the longest-lived process is detected even if the node restarted later.
             watch.samples["a"] = samples(1, **{what: per_second}) + samples(2)[:MIN_SAMPLES]
             assert any("one process of node a: %s has grown" % what in each for each in watch.find_leaks()), what
-
-
-for test in (a_refused_write_must_have_no_effect, diskfull_requires_a_full_disk, damaged_values_are_found,
-             a_directory_above_its_bound_is_found, an_unexpected_exit_is_found, leaks_are_found):
-    test()
