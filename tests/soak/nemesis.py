@@ -17,6 +17,9 @@ from cluster import Failure, check
 from resources import DISK_RESERVE
 
 PAUSE = (0.5, 4.0)  # seconds between two faults
+# Ranges for the seconds that a fault lasts. Some bugs show only between two timeouts, such as those of elections (0.5 to 5 s)
+# and of requests (3 s), so every range is used equally often.
+DURATIONS = ((0.2, 0.5), (0.5, 1.0), (1.0, 2.0), (2.0, 3.0), (3.0, 5.0), (5.0, 10.0))
 TWO_SHARE = 0.35  # probability that a second fault is added
 START_LIMIT = 60  # seconds for starting or stopping nodes
 SERVICE_LIMIT = 30.0  # seconds until every node acknowledges writes again
@@ -43,7 +46,6 @@ class Fault:
     affected = 0  # the number of nodes that the fault targets
     serves = False  # whether these nodes must still serve their clients
     restarts = False  # whether their processes exit
-    duration = (0.2, 3.0)  # seconds
 
     def __init__(self, nemesis, nodes):
         self.cluster, self.resets, self.nodes = nemesis.cluster, nemesis.resets, nodes
@@ -77,7 +79,6 @@ class Kill(Fault):
 
 class KillAll(Kill):
     name, affected = "all killed", 3
-    duration = (0.0, 1.0)
 
 
 class Terminate(Kill):
@@ -105,7 +106,6 @@ class LoseSnapshot(Kill):
 
 class Stop(Fault):
     name, affected = "stopped", 1
-    duration = (0.5, 8.0)
 
     def begin(self):
         self.signal(signal.SIGSTOP)
@@ -122,7 +122,6 @@ class ResetClients(Fault):
     """The clients reset their own connections right after sending commands."""
 
     name = "clients reset"
-    duration = (0.2, 2.0)
 
     def begin(self):
         self.resets.ask()
@@ -135,7 +134,6 @@ class ResetLinks(Fault):
     """Resets all connections between nodes."""
 
     name = "links reset"
-    duration = (0.2, 2.0)
 
     @classmethod
     def possible(cls, cluster):
@@ -207,7 +205,6 @@ class FullDisk(Fault):
     The node counts as affected because it accepts no new values. The other acceptors do, so writes continue at all nodes."""
 
     name, affected, serves = "disk full", 1, True
-    duration = (0.5, 6.0)
 
     def __init__(self, nemesis, nodes):
         super().__init__(nemesis, nodes)
@@ -249,6 +246,7 @@ class Nemesis:
         self.possible = [each for each in FAULTS if each.possible(cluster)]
         self.unsupported = [each.name for each in FAULTS if each not in self.possible]
         self.deck = []
+        self.durations = []  # a second deck
         self.done = Counter()
         self.recent = deque(maxlen=20)  # printed if the test fails
 
@@ -262,20 +260,24 @@ class Nemesis:
             self.round(load)
 
     def round(self, load):
-        faults = self.draw()
+        faults, seconds = self.draw(), self.draw_duration()
         name = " and ".join(sorted(each.name for each in faults))
         self.pauses.begin_fault(name, [node for each in faults for node in each.nodes if not each.serves])
-        self.log("%s: %s" % (name, ", ".join(self.cluster.node_name(node) for each in faults for node in each.nodes) or "-"))
+        self.log("%s for %.1f s: %s" % (name, seconds, ", ".join(self.cluster.node_name(node) for each in faults for node in each.nodes) or "-"))
         with time_limit(START_LIMIT + 10, name):
             for each in faults:
                 each.begin()
-            load.stopping.wait(self.rng.uniform(*faults[0].duration))
+            load.stopping.wait(seconds)
             for each in faults:
                 each.end()
         took = self.cluster.wait_for_service(limit=SERVICE_LIMIT)
         self.pauses.end_fault()
         self.log("all nodes serve, after %.2f s" % took)
         self.done.update(each.name for each in faults)
+
+    def draw_duration(self):
+        self.durations = self.durations or self.rng.sample(DURATIONS, len(DURATIONS))
+        return self.rng.uniform(*self.durations.pop())
 
     def draw(self):
         first = self.deal(len(self.nodes))
