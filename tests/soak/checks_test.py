@@ -1,6 +1,7 @@
 """The soak test's checks detect invalid histories and excessive resource use, and accept correct runs."""
 
 import os
+import random
 import subprocess
 import tempfile
 import time
@@ -8,8 +9,9 @@ from types import SimpleNamespace
 
 import workload
 from cluster import Failure, ReplyError
-from history import CHECKS, ITEM, Window, value_of
+from history import CHECKS, ITEM, KINDS, MAX_IDLE_WINDOWS, History, Window, value_of
 from sites import Sites
+from structures import Queue
 from resources import MIN_SAMPLES, MIB, Sample, Watch, disk_bound
 
 DISKFULL = "DISKFULL the command was not performed: the disks of too many nodes are full (a, b)"
@@ -75,6 +77,37 @@ def test_damaged_values_are_found():
     good = value_of("c0-1", 30)
     for damaged in (good[:-1], good[:-1] + "y", good.replace("c0-1", "c0-7")):
         assert written_and_read("r", "SET", "c0-1", "OK", damaged.encode()) is not None, damaged
+
+
+def request_of(kind, window, structure):
+    sender = client(full=3)
+    sender.rng, sender.fresh_name, structure.MIX = random.Random(1), lambda: "c0-1", {kind: 1}
+    return workload.StructureRequest(sender, window, structure)
+
+
+def test_only_a_pop_without_a_result_excuses_a_loss_and_only_an_element_is_progress():
+    for reply, passes in ((ReplyError(UNKNOWN_OUTCOME), True), (ReplyError(workload.RESULT_LOST), True), (b"c0-1", True),
+                          (ReplyError(DISKFULL), False), (ReplyError("TRYAGAIN"), False), (None, False)):
+        window = Window(1)
+        queue = Queue(window)
+        request_of("RPUSH", window, queue).answered(0, 1)
+        request_of("LPOP", window, queue).answered(0, reply)
+        assert (not fails(queue.check, [], [])) == passes, reply
+        assert ("LPOP" in window.succeeded) == (reply == b"c0-1")
+
+
+def test_a_workload_without_progress_is_found():
+    def window(number, succeeded):
+        return SimpleNamespace(number=number, succeeded=succeeded, operations={}, structures=[])
+
+    history, others = History(None), set(KINDS) - {"BLPOP"}
+    history.windows.clear()
+    history.check(window(1, others))
+    assert "no BLPOP has succeeded" in fails(history.finish)
+    history.check(window(2, KINDS))
+    history.finish()
+    history.check(window(1 + MAX_IDLE_WINDOWS, others))
+    assert "no BLPOP has succeeded" in fails(history.check, window(2 + MAX_IDLE_WINDOWS, others))
 
 
 class OneNode(SimpleNamespace):

@@ -9,9 +9,11 @@ be read; after `PATIENCE` the test fails."""
 
 import threading
 import time
+from collections import Counter
 
 from checker import UNKNOWN, Operation, check_counter, check_list, check_register
-from cluster import ReplyError, check
+from cluster import Failure, ReplyError, check
+from structures import STRUCTURES, multi
 
 WINDOW = 5.0  # seconds
 KEPT = 2
@@ -20,6 +22,8 @@ READ_TIMEOUT = 4.0  # seconds for one node to return a window's keys
 ITEM = 16  # bytes per list item
 REGISTERS, COUNTERS, LISTS = 250, 4, 4
 CHECKS = {"r": check_register, "c": check_counter, "l": check_list}
+KINDS = ("SET", "GET", "INCR", "APPEND", *(kind for each in STRUCTURES for kind in each.MIX))
+MAX_IDLE_WINDOWS = 24  # Each kind of request must succeed once in this many windows, because an empty history passes every check.
 
 
 def value_of(name, size):
@@ -48,6 +52,9 @@ class Window:
         self.begin = time.monotonic()
         self.lock = threading.Lock()
         self.operations = {self.key(kind, i): [] for kind, count in (("r", REGISTERS), ("c", COUNTERS), ("l", LISTS)) for i in range(count)}
+        self.structures = [each(self) for each in STRUCTURES]
+        self.final_states = {}  # by structure, then by node: the replies to its final reads
+        self.succeeded = set()  # kinds of requests; a pop counts only if it has returned an element
         self.active_clients = 0
 
     def key(self, kind, i):
@@ -71,7 +78,8 @@ class History:
         self.cluster = cluster
         self.lock = threading.Lock()
         self.windows = [Window(1)]  # oldest first; the last one is current
-        self.checked = {"windows": 0, "operations": 0, "of unknown outcome": 0}
+        self.checked = Counter({"windows": 0, "operations": 0, "of unknown outcome": 0})
+        self.last_success = dict.fromkeys(KINDS, 0)  # window numbers
 
     def enter(self):
         """Returns the current window, which is not checked until the caller has called leave()."""
@@ -95,6 +103,7 @@ class History:
             answered = self.read(window)
             check(answered == len(self.cluster.layout), "only %d nodes answer" % answered)
             self.check(self.windows.pop(0))
+        self.check_progress(since=1)
 
     def retire(self, stopping):
         """Reads, checks and deletes the oldest window. Returns early if the load stops."""
@@ -120,13 +129,16 @@ class History:
         call = time.monotonic_ns()
         try:
             replies = self.ask(node, [["GET", key] for key in keys])
+            states = [self.ask(node, multi(each.final_reads()))[-1] for each in window.structures]
         except OSError:
             return False
-        if any(isinstance(reply, ReplyError) for reply in replies):
+        if any(isinstance(reply, ReplyError) for reply in replies + states):
             return False
         end = time.monotonic_ns()
         for key, reply in zip(keys, replies):
             window.add(key, Operation("the last reader at " + node, call, end, None, seen_value(key[0], reply)))
+        for structure, state in zip(window.structures, states):
+            window.final_states.setdefault(structure, {})[node] = state
         return True
 
     def ask(self, node, commands):
@@ -137,9 +149,10 @@ class History:
             client.close()
 
     def remove(self, window):
+        keys = [*window.operations, *(key for each in window.structures for key in each.keys)]
         for node in self.cluster.layout:
             try:
-                if not isinstance(self.ask(node, [["DEL", *window.operations]])[0], ReplyError):
+                if not isinstance(self.ask(node, [["DEL", *keys]])[0], ReplyError):
                     return True
             except OSError:
                 pass  # Try the next node.
@@ -149,7 +162,24 @@ class History:
         for key, operations in window.operations.items():
             problem = CHECKS[key[0]](operations)
             check(problem is None, "the history of key %s is not linearizable: %s" % (key, problem))
+        for structure in window.structures:
+            self.check_structure(structure, window.final_states[structure])
+        self.last_success.update(dict.fromkeys(window.succeeded, window.number))
+        self.check_progress(since=window.number - MAX_IDLE_WINDOWS + 1)
         self.checked["windows"] += 1
         for operations in window.operations.values():
             self.checked["operations"] += len(operations)
             self.checked["of unknown outcome"] += sum(each.end == UNKNOWN for each in operations)
+
+    def check_structure(self, structure, states):
+        """Checks the history against each node's final state. These can differ by late writes of unknown outcome."""
+        for node, state in states.items():
+            try:
+                counts = structure.check(*state)
+            except Failure as problem:
+                raise Failure("the history of %s, with the final read at node %s: %s" % (", ".join(structure.keys), node, problem)) from None
+        self.checked.update(counts)
+
+    def check_progress(self, since):
+        idle = [kind for kind, number in self.last_success.items() if number < since]
+        check(not idle, "no progress: no %s has succeeded since window %d" % (" and no ".join(idle), since))

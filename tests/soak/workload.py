@@ -9,11 +9,11 @@ import time
 from checker import UNKNOWN, Operation
 from cluster import Failure, ReplyError, check
 from history import COUNTERS, ITEM, LISTS, REGISTERS, seen_value, value_of
+from structures import NO_RESULT
 
-PER_NODE = 4
+PER_NODE = 4  # clients of each class
 TIMEOUT = 4.0  # seconds for a reply: longer than request-timeout
 MAX_PIPELINED = 6
-PAUSE = 0.04  # maximum seconds between two pipelines; leaves processor time for other tests
 SIZES = (30, 1500)  # bytes of a register's value
 # The number of contended registers, and their share of the accesses.
 HOT, HOT_SHARE = 4, 0.5
@@ -49,20 +49,74 @@ class Counts:
             return dict(self.of)
 
 
-class Command:
-    """A command on one key. Records its outcome in the key's window."""
+class Request:
+    """One command, or the commands of a transaction. The last reply shows the outcome, which a subclass records."""
 
-    def __init__(self, client, window, key, words, wrote):
-        self.client, self.window, self.key, self.words, self.wrote = client, window, key, words, wrote
+    def __init__(self, client, commands, writes):
+        self.client, self.commands, self.writes = client, commands, writes
+        self.words = commands[-1]
+
+    def record(self, operation, reply):
+        raise NotImplementedError
+
+    def read_reply(self, connection):
+        for words in self.commands[:-1]:
+            reply = connection.read()
+            check(reply in ("OK", "QUEUED"), "%s returned %r" % (words, reply))
+        return connection.read()
 
     def answered(self, call, reply):
         """Records the reply. Returns whether it acknowledges a write."""
         if isinstance(reply, ReplyError):
             return self.refused(call, str(reply))
-        saw = self.saw(reply)
-        self.window.add(self.key, Operation(self.client.name, call, time.monotonic_ns(), self.wrote, saw))
-        self.client.counts.add("reads" if self.wrote is None else "acknowledged writes")
-        return self.wrote is not None
+        self.record(Operation(self.client.name, call, time.monotonic_ns()), reply)
+        wrote = self.writes and reply is not None  # A blocking command can also time out without a majority.
+        self.client.counts.add("acknowledged writes" if wrote else "reads")
+        return wrote
+
+    def refused(self, call, text):
+        if text == RESULT_LOST:
+            self.performed(call)
+        elif text.startswith("UNKNOWN"):  # Also for reads: those that follow a write in flight go through the log.
+            self.lost(call)
+        elif text.startswith("DISKFULL the command was not performed: "):
+            full = self.client.cluster.full_disks(call)
+            check(full > 0, "%s returned %s, but no disk is full" % (self.words[:2], text))
+            # A single full disk causes refusals only if the leader also cannot reach another node.
+            self.client.counts.add("refused by full disks" if full > 1 else "refused by one full disk")
+        else:
+            fits = text.startswith("TRYAGAIN") or (not self.writes and text.startswith("TIMEOUT"))
+            check(fits, "%s returned %s" % (self.words[:2], text))
+            self.client.counts.add("not performed")
+        return False
+
+    def performed(self, call):
+        """Records a write that was performed but has no result, because the replica loaded a snapshot that already contains
+        it."""
+        if self.writes:
+            self.record(Operation(self.client.name, call, time.monotonic_ns()), NO_RESULT)
+            self.client.counts.add("performed with a lost result")
+
+    def lost(self, call):
+        """Records a write of unknown outcome."""
+        if self.writes:
+            self.record(Operation(self.client.name, call, UNKNOWN), NO_RESULT)
+            self.client.counts.add("writes of unknown outcome")
+
+
+class Command(Request):
+    """A command on one string. Records its outcome in the key's window."""
+
+    def __init__(self, client, window, key, words, wrote):
+        super().__init__(client, [words], wrote is not None)
+        self.window, self.key, self.wrote = window, key, wrote
+
+    def record(self, operation, reply):
+        operation.wrote = self.wrote
+        if reply is not NO_RESULT:
+            operation.saw = self.saw(reply)
+            self.window.succeeded.add(self.words[0])
+        self.window.add(self.key, operation)
 
     def saw(self, reply):
         if self.words[0] == "GET":
@@ -76,39 +130,26 @@ class Command:
         check(reply % ITEM == 0, "APPEND of %d bytes returned %r" % (ITEM, reply))
         return reply // ITEM
 
-    def refused(self, call, text):
-        if text == RESULT_LOST:
-            self.performed(call)
-        elif text.startswith("UNKNOWN"):  # Also for reads: those that follow a write in flight go through the log.
-            self.lost(call)
-        elif text.startswith("DISKFULL the command was not performed: "):
-            full = self.client.cluster.full_disks(call)
-            check(full > 0, "%s returned %s, but no disk is full" % (self.words[:2], text))
-            # A single full disk causes refusals only if the leader also cannot reach another node.
-            self.client.counts.add("refused by full disks" if full > 1 else "refused by one full disk")
-        else:
-            fits = text.startswith("TRYAGAIN") or (self.wrote is None and text.startswith("TIMEOUT"))
-            check(fits, "%s returned %s" % (self.words[:2], text))
-            self.client.counts.add("not performed")
-        return False
 
-    def performed(self, call):
-        """Records a write that was performed but has no result, because the replica loaded a snapshot that already contains
-        it."""
-        if self.wrote is not None:
-            self.window.add(self.key, Operation(self.client.name, call, time.monotonic_ns(), self.wrote))
-            self.client.counts.add("performed with a lost result")
+class StructureRequest(Request):
+    """A random request of one of the workloads in structures.py."""
 
-    def lost(self, call):
-        """Records a write of unknown outcome."""
-        if self.wrote is None:
-            return
-        self.window.add(self.key, Operation(self.client.name, call, UNKNOWN, self.wrote))
-        self.client.counts.add("writes of unknown outcome")
+    def __init__(self, client, window, structure):
+        self.window = window
+        self.kind = client.rng.choices(list(structure.MIX), structure.MIX.values())[0]
+        commands, self.record_in_structure = structure.draw(self.kind, client.rng, client.fresh_name().encode())
+        super().__init__(client, commands, any(words[0] not in ("MULTI", "EXEC", "LRANGE", "XREAD") for words in commands))
+
+    def record(self, operation, reply):
+        self.record_in_structure(operation, reply)
+        if reply and reply is not NO_RESULT and self.words[0] == self.kind:  # A stream may have sent another command instead.
+            self.window.succeeded.add(self.kind)
 
 
 class Client:
-    """A client of one node. Reconnects whenever the connection is lost."""
+    """A client of one node, which uses strings. Reconnects whenever the connection is lost."""
+
+    PAUSE = 0.04  # maximum seconds between two pipelines; leaves processor time for other tests
 
     def __init__(self, number, node, cluster, history, counts, pauses, resets, seed):
         self.name, self.node = "c%d" % number, node
@@ -129,7 +170,7 @@ class Client:
                     self.pipeline([self.draw(window) for _ in range(self.rng.randint(1, MAX_PIPELINED))])
                 finally:
                     window.leave()
-                load.stopping.wait(self.rng.uniform(0, PAUSE))
+                load.stopping.wait(self.rng.uniform(0, self.PAUSE))
         finally:
             self.drop()
 
@@ -167,20 +208,20 @@ class Client:
         self.written += 1
         return "%s-%d" % (self.name, self.written)
 
-    def pipeline(self, commands):
+    def pipeline(self, requests):
         call = time.monotonic_ns()
         answered = 0
         try:
-            self.connection.send(*[each.words for each in commands])
+            self.connection.send(*[words for each in requests for words in each.commands])
             self.reset_if_asked()
-            for each in commands:
-                reply = self.connection.read()
+            for each in requests:
+                reply = each.read_reply(self.connection)
                 answered += 1
                 if each.answered(call, reply):
                     self.pauses.acknowledged(self.node)
         except OSError:
             self.drop()
-            for each in commands[answered:]:
+            for each in requests[answered:]:
                 each.lost(call)
         except UnicodeDecodeError as problem:
             raise Failure("a reply is damaged: %s" % problem) from problem
@@ -193,8 +234,17 @@ class Client:
             raise ConnectionResetError("by the client itself")
 
 
+class StructureClient(Client):
+    """A client that uses transactions, queues and streams."""
+
+    PAUSE = 0.1
+
+    def draw(self, window):
+        return StructureRequest(self, window, self.rng.choice(window.structures))
+
+
 def spawn(load, cluster, history, counts, pauses, resets, seed):
-    """Starts PER_NODE clients for each node."""
-    nodes = [node for node in cluster.resp for _ in range(PER_NODE)]
-    for number, node in enumerate(nodes):
-        load.run(Client(number, node, cluster, history, counts, pauses, resets, seed).run, load)
+    """Starts the clients of all nodes."""
+    clients = [(kind, node) for kind in (Client, StructureClient) for node in cluster.resp for _ in range(PER_NODE)]
+    for number, (kind, node) in enumerate(clients):
+        load.run(kind(number, node, cluster, history, counts, pauses, resets, seed).run, load)
