@@ -1,5 +1,6 @@
 // Measures the calls of a typed client next to requests to the client actor, on three nodes in one process.
 // Usage: calls-benchmark DIRECTORY [ROUNDS]     the directory must not exist, and is deleted at the end
+//        calls-benchmark --batches              the load for tests/tools/instructions
 #include "synod/actors/client/client.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/synod.hpp"
@@ -10,6 +11,7 @@
 #include <ctime>
 #include <deque>
 #include <future>
+#include <iostream>
 
 namespace {
 
@@ -147,11 +149,40 @@ void measure(const std::filesystem::path& directory, int rounds) {
   }
 }
 
+/// Adds 1 until the total is `goal`. Callbacks make the calls in the loop's thread, so the size of a batch does not depend on
+/// timing.
+void call_in_batches(const synod::typed_client<counter>& client, int64_t total, int64_t goal, std::promise<bool>& finished) {
+  constexpr int batch_size = 64;
+  for (int i = 1; i <= batch_size; ++i)
+    client.call(add{1}).then([&, goal, expected = total + i, is_last = i == batch_size](const synod::future<int64_t>& result) {
+      if (result.get() != expected || expected == goal)
+        finished.set_value(result.get() == expected);
+      else if (is_last)
+        call_in_batches(client, expected, goal, finished);
+    });
+}
+
+/// Reads numbers of calls, which are multiples of 64, from standard input. Makes the calls on one node, and prints the verdict.
+void run_batches() {
+  std::deque<std::promise<bool>> rounds;
+  synod::local_cluster cluster{synod::machine<counter>("counter").command<add>("add"), 1};
+  auto client = cluster[0].client();
+  for (int64_t total = 0, calls = 0; std::cin >> calls; total += calls) {
+    auto finished = rounds.emplace_back().get_future();
+    call_in_batches(client, total, total + calls, rounds.back());
+    std::cout << (finished.get() ? "ok" : "wrong result") << std::endl;
+  }
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
+  if (argc == 2 && std::string_view{argv[1]} == "--batches") {
+    run_batches();
+    return 0;
+  }
   if (argc < 2 || argc > 3 || argv[1][0] == '-' || std::filesystem::exists(argv[1])) {
-    fmt::print(stderr, "usage: calls-benchmark NEW-DIRECTORY [ROUNDS]\n");
+    fmt::print(stderr, "usage: calls-benchmark NEW-DIRECTORY [ROUNDS] | --batches\n");
     return 2;
   }
   measure(argv[1], argc > 2 ? std::max(1, std::atoi(argv[2])) : 5);
