@@ -17,3 +17,4 @@ foreach(target example_jobs counter scheduler scheduler-sim submit)
 endforeach()
 
 add_test(NAME scheduler-simulation COMMAND scheduler-sim --seed=1 --runs=20)
+set_tests_properties(scheduler-simulation PROPERTIES LABELS extended)

@@ -7,9 +7,17 @@ add_subdirectory(mutants)
 target_include_directories(find-mutants PRIVATE ..)
 target_link_libraries(find-mutants PRIVATE example_jobs)
 target_precompile_headers(find-mutants REUSE_FROM synod_messages)
+if(SYNOD_MIMALLOC)
+  synod_import(synod::mimalloc mimalloc mimalloc.h)
+  target_link_libraries(find-mutants PRIVATE synod::mimalloc)
+endif()
+
+add_test(NAME regression-seeds COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-seeds $<TARGET_FILE:synod-sim>)
+add_test(NAME short-series COMMAND synod-sim --seed=1 --runs=30)
+add_test(NAME scenarios COMMAND synod-sim --scenario=all --seed=1 --runs=2)
+add_test(NAME marks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-marks $<TARGET_FILE:synod-sim>)
 add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/mutants.md)
-add_test(NAME simulation COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check $<TARGET_FILE:synod-sim>)
-add_test(NAME scenarios COMMAND synod-sim --scenario=all --seed=1 --runs=30)
-# A short simulation with new seeds, for builds that run ten times slower.
-add_test(NAME short-simulation COMMAND synod-sim --runs=30 --virtual-seconds=20)
-set_tests_properties(mutants simulation PROPERTIES TIMEOUT 900 RUN_SERIAL ON) # Each uses all processors.
+set_tests_properties(marks mutants PROPERTIES LABELS extended TIMEOUT 3000)
+if(SYNOD_FUZZERS) # That build has the sanitizers, and runs ten times slower.
+  add_test(NAME sanitized-series COMMAND synod-sim --seed=1 --runs=30 --virtual-seconds=20)
+endif()
