@@ -85,9 +85,9 @@ std::optional<std::string> objection_to(const command* found, arguments args, co
 }
 
 /// Performs `run.words`, and leaves the reply in `run.answer`.
-[[gnu::noinline]] void perform_words(script_run& run) {
+[[gnu::noinline]] void perform_words(script_run& run, reply_budget& reply_bytes) {
   arguments args = run.words;
-  reply result{*run.answer.emplace()};
+  reply result{*run.answer.emplace(), reply_bytes};
   auto* found = find_command(*run.target, args);
   if (!found && answer_gateway_command(*run.target, args, result))
     return;
@@ -142,11 +142,16 @@ int call_command(lua_State* lua) {
   if (error) {
     push_wrapped(lua, "err", error);
   } else {
-    perform_words(*running);
+    // MGET can name a large value thousands of times. The script pays for each byte that it receives, so it stops before the
+    // dropped content. The margin exceeds the largest value.
+    reply_budget reply_bytes{running->budget.left() / price::byte + reply_limit_bytes};
+    perform_words(*running, reply_bytes);
     charge(1); // Stops the script if the command has used up the budget.
     if ((*running->answer)->isError())
       charge(2 * price::error);
     push_reply(lua, (*running->answer)->asReader());
+    if (reply_bytes.exceeded())
+      stop(stop_reason::work);
   }
   return RaisesErrors && (error || (*running->answer)->isError()) ? lua_error(lua) : 1;
 }

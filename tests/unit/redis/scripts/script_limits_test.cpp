@@ -80,6 +80,14 @@ TEST_CASE_FIXTURE(scripts_fixture, "inputs that crash Lua 5.1 or Redis's librari
   }
 }
 
+TEST_CASE_FIXTURE(scripts_fixture, "a command builds no reply that is far larger than its script can pay for") {
+  run({"CONFIG|SET", "synod-script-limit", "30000000"});
+  run({"SET", "k", std::string(8'000'000, 'x')});
+  std::string source = "local t = {} for i = 1, ARGV[1] do t[i] = 'k' end return #redis.pcall('mget', unpack(t))[#t]";
+  CHECK(run({"EVAL", source, "0", "3"}) == ":8000000");
+  CHECK(run({"EVAL", source, "0", "7000"}).starts_with(work_error)); // 56 GB
+}
+
 TEST_CASE_FIXTURE(scripts_fixture, "a stopped script keeps its earlier writes") {
   CHECK(eval("redis.call('set', 'k', 1) while true do end").starts_with(work_error));
   CHECK(run({"GET", "k"}) == "$1");
