@@ -12,8 +12,9 @@
 namespace synod::redis {
 
 std::optional<int64_t> parse_integer(std::string_view text) {
+  constexpr size_t max_digits = 19; // `from_chars` would read all digits of a large value, and no command pays for that.
   auto digits = text.starts_with('-') ? text.substr(1) : text;
-  if (digits.empty() || (digits[0] == '0' && (digits.size() > 1 || text.size() > 1)))
+  if (digits.empty() || digits.size() > max_digits || (digits[0] == '0' && (digits.size() > 1 || text.size() > 1)))
     return std::nullopt;
   int64_t number = 0;
   auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);

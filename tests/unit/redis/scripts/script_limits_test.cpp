@@ -110,3 +110,13 @@ TEST_CASE_FIXTURE(scripts_fixture, "the scripts of a transaction share one limit
   subject.end_transaction();
   CHECK(run({"EVALSHA", sha, "0", "800000"}) == ":1");
 }
+
+TEST_CASE_FIXTURE(scripts_fixture, "an increment refuses a long value of digits without reading it") {
+  std::string digits(8'000'000, '1');
+  run({"SET", "k", digits});
+  run({"HSET", "h", "f", digits});
+  CHECK(eval("while true do redis.pcall('incr', 'k') redis.pcall('hincrby', 'h', 'f', 1) end").starts_with(work_error));
+  CHECK(run({"INCR", "k"}) == "-ERR value is not an integer or out of range");
+  run({"SET", "k", "-9223372036854775808"});
+  CHECK(run({"INCRBY", "k", "9223372036854775807"}) == ":-1");
+}
