@@ -1,4 +1,4 @@
-foreach(target client http link member script)
+foreach(target client http link member script store)
   add_executable(fuzz-${target} ${target}.cpp)
   target_include_directories(fuzz-${target} PRIVATE ../unit)
   target_link_libraries(fuzz-${target} PRIVATE synod_simulation -fsanitize=fuzzer)
@@ -10,3 +10,5 @@ add_test(NAME fuzz-http COMMAND fuzz-http ${briefly} -runs=20000 -dict=${CMAKE_C
 add_test(NAME fuzz-link COMMAND fuzz-link ${briefly} -runs=5000)
 add_test(NAME fuzz-member COMMAND fuzz-member ${briefly} -runs=1000)
 add_test(NAME fuzz-script COMMAND fuzz-script ${briefly} -runs=20000)
+# libFuzzer's search for leaks repeats inputs, which shortens the series. The sanitizer still reports leaks at the exit.
+add_test(NAME fuzz-store COMMAND fuzz-store --fixed-series -seed=1 -max_len=4096 -timeout=60 -runs=450 -entropic=0 -detect_leaks=0)
