@@ -212,7 +212,7 @@ def test_a_page_has_no_untested_command_and_no_broken_link(page):
         assert "```sh" not in text or (page, title) in covered, "no test runs the commands of '%s' in %s" % (title, page)
         for path, anchor in re.findall(r"\]\(([\w./-]*)#?([\w-]*)\)", re.sub(r"```.*?```", "", text, flags=re.S)):
             target = (ROOT / page).parent / path if path else ROOT / page
-            assert target.exists() and (not anchor or anchor in [x.lower().replace("/", "").replace(" ", "-") for x in sections(target)]), \
+            assert target.exists() and (not anchor or anchor in [re.sub("[,/]", "", x.lower()).replace(" ", "-") for x in sections(target)]), \
                 "%s has a broken link: %s#%s" % (page, path, anchor)
 
 
