@@ -102,8 +102,10 @@ def test_disk_and_memory_use_stay_flat(cluster):
 
 
 @pytest.mark.main_use
-def test_a_node_catches_up_from_a_snapshot(cluster):
+def test_a_node_catches_up_from_a_snapshot_and_all_nodes_restart_from_theirs(cluster):
     """A node is down until the slots that it lacks are truncated, so it must fetch a snapshot."""
+    write(cluster.client("a", timeout=30), 40, "before")
+    wait_until(lambda: len(snapshots(cluster, "c")) >= 2, "two snapshots at c")
     cluster.kill("c")
     cluster.wait_for_service("a")
     client = Client(cluster.resp["a"], timeout=30)
@@ -113,11 +115,6 @@ def test_a_node_catches_up_from_a_snapshot(cluster):
     cluster.start("c")
     check_values(cluster, "c", "away")
     wait_for_log(cluster, "c", offset, "installed a snapshot of slot")
-
-
-@pytest.mark.main_use
-def test_all_nodes_restart_from_their_snapshots(cluster):
-    write(cluster.client("a", timeout=30), 60, "away")
     for name in cluster.layout:
         cluster.terminate(name)
     for name in cluster.layout:
