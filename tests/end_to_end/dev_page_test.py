@@ -13,7 +13,7 @@ import urllib.request
 
 import pytest
 
-from cluster import BIN, Client, Load, ReplyError, free_ports, wait_until
+from cluster import BIN, Client, Load, ReplyError, free_ports
 
 
 class Page:
@@ -135,12 +135,15 @@ def is_disconnected(viewer):
 
 
 @pytest.mark.long
-def test_a_viewer_that_reads_nothing_is_disconnected(page):
+def test_a_viewer_that_reads_nothing_blocks_nobody_and_is_disconnected(page):
     client = Client(page.resp["a"], 30)
     for _ in range(300):  # The records must exceed the socket's buffers.
         client.retry("SET", "k", "v")
     idle = start_viewer_that_reads_nothing(page)
-    wait_until(lambda: is_disconnected(idle), "the viewer is disconnected", 60)
+    page.switch("stop", "b")
+    page.switch("start", "b")
+    assert client.retry("GET", "k") == b"v", "node a serves"
+    page.wait_for_record("the viewer is disconnected", lambda _: is_disconnected(idle))
 
 
 @pytest.mark.main_use
