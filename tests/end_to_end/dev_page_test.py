@@ -63,7 +63,7 @@ def test_writes_survive_stops_and_starts(page):
     counts, load, rng = {"acknowledged": 0, "unknown": 0}, Load(), random.Random(1)
 
     def write():
-        while not load.stopping.wait(0.02):
+        while not load.stopping.is_set():
             try:
                 client = Client(page.resp[rng.choice("abc")], 30)
             except OSError:

@@ -35,7 +35,7 @@ def connected(cluster, node, load, use):
             time.sleep(0.02)
             continue
         try:
-            while not load.stopping.wait(0.005):
+            while not load.stopping.is_set():
                 use(c)
         except (OSError, ConnectionError, ReplyError):
             c.close()

@@ -102,7 +102,7 @@ def start_load(cluster):
     def client(name):
         c = cluster.client(name, timeout=20)
         n = 0
-        while not load.stopping.wait(0.005):
+        while not load.stopping.is_set():
             n += 1
             assert c("INCR", "n:" + name) == n, "INCR at node %s" % name
     for name in "abc":
