@@ -1,12 +1,14 @@
-"""A node that starts with an older copy of its data directory logs the reason and exits."""
+"""A node that starts with an older copy of its data directory logs the reason and exits. Clones never meet the real cluster."""
 
 import os
 import shutil
 import signal
 import subprocess
+import sys
 import time
 
-from cluster import Cluster, free_ports, wait_until
+from cluster import EVERY_ROLE, Cluster, free_ports, wait_until
+from members import change, join, wait_for_exit
 
 EXTRA = '[gateway]\nrequest-timeout = "2s"\n'
 
@@ -94,3 +96,52 @@ def test_a_copy_on_another_host_exits_and_the_original_continues():
         assert cluster.processes["c"].poll() is None, "the original node has exited"
         cluster.kill("b")
         cluster.wait_for_service(["a", "c"])
+
+
+def test_a_staging_clone_never_contacts_the_real_cluster():
+    """Copies of all directories start at other addresses, while the real cluster is idle and while it is busy."""
+    with Cluster(extra=EXTRA) as real:
+        real.wait_for_service()
+        join(real, "d", "a")
+        change(real, "replace-node", "c", "d")  # From now on, the directories contain the addresses.
+        wait_for_exit(real, "c")
+        write(real, "a")
+        for is_busy in (False, True):
+            staging = Cluster({name: EVERY_ROLE for name in "abd"}, extra=EXTRA)
+            try:
+                for name in "abd":
+                    real.signal(name, signal.SIGSTOP)
+                for name in "abd":
+                    shutil.copytree(real.data(name), staging.data(name))
+                    real.signal(name, signal.SIGCONT)
+                write(real, "a", 20 * is_busy)
+                staging.start("a", "b")
+                wait_until(lambda: all(staging.logged(name, "peer=d") for name in "ab"), "staging has looked for d")
+                staging.start("d")
+                assert staging.client("a").retry("FLUSHALL") == "OK", "staging does not serve"
+                staging.wait_for_service()
+                assert {node["address"] for node in staging.status().values()} == {"127.0.0.1:%d" % x for x in staging.address.values()}, \
+                    "synod-ctl ignores the addresses of its cluster file"
+                assert all(real.client(name)("EXISTS", "key:19") == 1 for name in "abd"), "the real cluster has lost data"
+                assert not any(real.logged(name, "cannot work with") for name in "abd"), "staging has contacted the real cluster"
+            finally:
+                staging.__exit__(*sys.exc_info())
+
+
+def test_a_clone_of_a_stopped_node_is_refused():
+    """A copy at another address is refused, and the real node can return."""
+    with Cluster(extra=EXTRA) as cluster:
+        cluster.wait_for_service()
+        cluster.terminate("a")
+        shutil.copytree(cluster.data("a"), cluster.data("a") + ".real")
+        real_port, cluster.address["a"] = cluster.address["a"], free_ports(1)[0]
+        cluster.write_config(cluster.config + ".clone", cluster.layout)
+        cluster.address["a"] = real_port
+        cluster.launch("a", config=cluster.config + ".clone")
+        for name in "bc":
+            wait_until(lambda: "claims to be node 'a'" in cluster.refusal(name, "a"), "node %s refuses the clone" % name)
+        cluster.kill("a")
+        shutil.rmtree(cluster.data("a"))
+        os.rename(cluster.data("a") + ".real", cluster.data("a"))
+        cluster.start("a")
+        cluster.wait_for_service()

@@ -1,5 +1,6 @@
 """After the permanent loss of a majority of disks, a new cluster is restored from the surviving data directories."""
 
+import contextlib
 import json
 import os
 import shutil
@@ -9,7 +10,7 @@ import sys
 
 import pytest
 
-from cluster import BIN, Cluster, free_ports, wait_until
+from cluster import BIN, Cluster, Failure, free_ports, wait_until
 
 GATEWAY = '[gateway]\nrequest-timeout = "8s"\n'  # No write may time out, even on a busy machine.
 # With these options snapshots are frequent. Without them, the test takes none.
@@ -105,7 +106,7 @@ def test_one_disk_of_three_restores_all_writes(extra, count):
         client.close()
 
 
-def copy_with_gap(cluster, node, copy):
+def copy_with_gap(cluster, node, copy, gap="GAP"):
     """Copies the node's directory as it is now. Returns whether the copy has a gap; without one it is removed."""
     cluster.signal(node, signal.SIGSTOP)
     shutil.copytree(cluster.data(node), copy)
@@ -113,9 +114,9 @@ def copy_with_gap(cluster, node, copy):
     unused = os.path.join(cluster.dir, "unused")
     _, out, _ = ctl(cluster, "--node=" + node, "restore", copy, unused)
     shutil.rmtree(unused, ignore_errors=True)
-    if "GAP" not in out:
+    if gap not in out:
         shutil.rmtree(copy)
-    return "GAP" in out
+    return gap in out
 
 
 def test_a_restore_passes_a_gap_only_on_request():
@@ -156,6 +157,58 @@ def test_a_restore_passes_a_gap_only_on_request():
         cluster.kill("c")
         status, _, err = ctl(cluster, "--node=c", "restore", cluster.data("c"), kept, os.path.join(cluster.dir, "new"))
         assert status == 1 and "belongs to a different cluster" in err, "directories of two clusters are mixed: " + err
+
+
+def hide_openings(cluster):
+    """Node c accepts values that are never chosen. Nodes a and b restart, and open their sessions in the same slots."""
+    def highest_slot():
+        return json.loads(ctl(cluster, "--node=c", "--json", "status")[1])[0]["roles"]["acceptor"]["highest slot"]
+
+    wait_until(lambda: ctl(cluster, "move-leader", "c")[0] == 0, "node c leads")
+    cluster.wait_for_service()
+    wait_for_acceptor(cluster, "c")
+    clients = [cluster.client("c") for _ in range(2)]
+    for name in "ab":
+        cluster.signal(name, signal.SIGSTOP)
+    for client in clients:
+        before = highest_slot()
+        client.send(["SET", "in flight", "never chosen"])
+        with contextlib.suppress(Failure):  # On a busy machine, c may notice the outage first. The caller then finds no gap.
+            wait_until(lambda: highest_slot() > before, "only node c accepts a write")
+    cluster.kill("a", "b", "c")
+    cluster.start("a", "b")
+    cluster.wait_for_service(["a", "b"])
+    cluster.start("c")
+    cluster.wait_for_service(["c"])
+    cluster.signal("b", signal.SIGSTOP)  # Forces c to accept a write, so that it misses none of the following ones.
+    cluster.wait_for_service(["a"])
+    cluster.signal("b", signal.SIGCONT)
+    cluster.wait_for_service()
+    wait_for_acceptor(cluster, "c")
+
+
+def test_a_restore_keeps_the_commands_of_sessions_with_hidden_openings():
+    """A value that was never chosen hides the opening of a session. --past-gaps keeps the commands of that session."""
+    with FirstTwo(extra=GATEWAY) as cluster:
+        for _ in range(30):  # The leader decides the hidden slots again if c asks for them before it has reached both peers.
+            hide_openings(cluster)
+            if copy_with_gap(cluster, "c", os.path.join(cluster.dir, "copy"), "never chosen"):
+                break
+        for name in "ab":
+            write(cluster, name, "through " + name, 500)
+        wait_for_acceptor(cluster, "c")
+        cluster.kill("a", "b", "c")
+        status, out, err = ctl(cluster, "--node=c", "restore", cluster.data("c"), os.path.join(cluster.dir, "new"))
+        assert status == 1 and "never chosen" in out and "will perform" in out, "restore must stop at the gap: %s%s" % (out, err)
+        report = restore(cluster, "c", [cluster.data("c")], "--past-gaps")
+        assert report["performed"] > 2000, report
+        cluster.start("c")
+        cluster.wait_for_service(["c"], limit=20)
+        client = cluster.client("c")
+        for name in "ab":
+            check_data(client, "through " + name, 500)
+        assert client("GET", "count") == b"1000", "an INCR was performed twice, or not at all"
+        client.close()
 
 
 @pytest.mark.main_use
