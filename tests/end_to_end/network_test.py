@@ -89,6 +89,9 @@ def test_the_majority_continues_without_an_isolated_leader_which_then_catches_up
     wait_for(hosts, victim, 30)
     value = int(hosts.command(victim, "GET", "n")[0])
     assert value in (3, 100), "after healing: %s" % value
+    for name in HOSTS:
+        wait_for(hosts, name, 30)
+    wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)
 
 
 def test_all_hosts_serve_while_the_leader_is_cut_off_from_one(hosts):
