@@ -138,7 +138,7 @@ def test_alerts_fire_for_a_dead_node_and_a_full_disk(cluster, prometheus):
     assert prometheus.query('synod_node_last_backup_timestamp_seconds{node="c"} > 0'), "a restart loses the time of the backup"
 
 
-def test_an_alert_fires_for_a_lagging_replica(cluster, prometheus):
+def test_alerts_fire_for_a_lagging_replica_and_then_for_a_lost_majority(cluster, prometheus):
     cluster.kill("c")
     client = cluster.client("a")
     for i in range(200):  # Fetching the snapshot takes more than three minutes.
@@ -148,9 +148,6 @@ def test_an_alert_fires_for_a_lagging_replica(cluster, prometheus):
     cluster.start("c")
     prometheus.expect("SynodReplicaLags", "c")
     assert get(cluster.http["c"], "/readyz")[1].startswith("lagging"), "a lagging node is ready"
-
-
-def test_alerts_fire_for_a_lost_majority(cluster, prometheus):
     for node in "bc":
         cluster.signal(node, signal.SIGSTOP)
     prometheus.expect("SynodNoMajority", "a")

@@ -39,9 +39,9 @@ def options(cluster, node="a", config=None, data=None):
 
 
 @pytest.fixture
-def cluster(serving):
+def cluster(request, serving):
     # On a busy machine, writing the 9 MB value takes longer than the default request-timeout.
-    cluster = serving(Cluster(extra=LONG_TIMEOUT + 'unread-timeout = "1s"\n'))
+    cluster = serving(Cluster(extra=getattr(request, "param", LONG_TIMEOUT + 'unread-timeout = "1s"\n')))
     yield cluster
     for name in list(cluster.processes):  # The sanitizers report leaks at the exit.
         assert cluster.terminate(name) == 0, "node %s did not stop cleanly:\n%s" % (name, open(cluster.log(name)).read()[-4000:])
@@ -183,6 +183,7 @@ def write_keys(cluster):
         c("SET", "k%d" % i, "x" * 200)
 
 
+@pytest.mark.parametrize("cluster", [""], ids=["default-timeouts"], indirect=True)
 def test_a_damaged_log_is_refused_and_a_torn_tail_is_cut(cluster):
     write_keys(cluster)
     cluster.kill("c")
@@ -208,6 +209,7 @@ def test_a_damaged_log_is_refused_and_a_torn_tail_is_cut(cluster):
     assert cluster.client("c")("GET", "k299") == b"x" * 200, "the torn tail lost an acknowledged write"
 
 
+@pytest.mark.parametrize("cluster", [""], ids=["default-timeouts"], indirect=True)
 def test_a_node_that_cannot_write_exits_and_loses_nothing(cluster):
     """A file size limit makes writes fail as a full disk does."""
     write_keys(cluster)

@@ -1,4 +1,4 @@
-"""Real clients against the leader and a follower: redis-cli, redis-benchmark, redis-py, and hiredis in its own program; RESP2 and RESP3."""
+"""Real clients against every node: redis-cli, redis-benchmark, redis-py, and hiredis in its own program; RESP2 and RESP3."""
 
 import os
 import pty
@@ -26,10 +26,11 @@ def cluster(serving):
     return serving(Cluster(extra=LONG_TIMEOUT))
 
 
-@pytest.fixture(params=["leader", pytest.param("follower", marks=pytest.mark.main_use)])
+@pytest.fixture(params=["leader", pytest.param("follower", marks=pytest.mark.main_use), "other-follower"])
 def port(request, cluster):
     leader = cluster.leader()
-    return cluster.resp[leader if request.param == "leader" else "b" if leader == "a" else "a"]
+    first, second = "abc".replace(leader, "")
+    return cluster.resp[{"leader": leader, "follower": first, "other-follower": second}[request.param]]
 
 
 def test_redis_cli_works_with_both_protocols(port):

@@ -152,14 +152,15 @@ def mixed_load(cluster):
         load.run(transferrer, Session(cluster, node, load), node)
         load.run(auditor, Session(cluster, node, load))
 
-    def await_progress(nodes):
+    def await_progress(nodes, min_seconds):
         wanted = {node: counts[node]["acknowledged"] + 50 for node in nodes}
+        time.sleep(min_seconds)  # A fast machine would otherwise write very little between two faults.
         wait_until(lambda: load.problems or all(counts[node]["acknowledged"] >= wanted[node] for node in nodes), "50 increments", 60)
         assert not load.problems, "a client failed"
 
-    await_progress("abc")
+    await_progress("abc", min_seconds=2)
     yield await_progress
-    await_progress("abc")
+    await_progress("abc", min_seconds=2)
     load.stop()
     for name in "abc":
         c = cluster.client(name)
@@ -185,7 +186,7 @@ def test_no_write_is_lost_or_repeated_when_nodes_are_killed(cluster):
         for victim in ["a", "b", "c", cluster.leader()]:
             cluster.kill(victim)
             await_service(cluster, [n for n in "abc" if n != victim], "killed %s" % victim)
-            await_progress("abc".replace(victim, ""))
+            await_progress("abc".replace(victim, ""), min_seconds=0.5)
             cluster.start(victim)
             await_service(cluster, "abc", "restarted %s" % victim)
         for name in "abc":

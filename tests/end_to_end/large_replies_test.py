@@ -66,7 +66,7 @@ def test_pipelined_large_replies_use_bounded_memory(cluster):
         assert len(reader.read()) == 7 * MIB, "reply %d of 40" % i
     idle = cluster.client("a", timeout=PATIENCE)
     idle.send(*[("GET", "big")] * 64, ("INCR", "behind"), ("PING",))
-    other = cluster.client("a", timeout=PATIENCE)
+    other = cluster.client("a", timeout=60)
     for _ in range(100):
         assert other("GET", "other") == b"1", "others are served"
     for i in range(64):
