@@ -96,6 +96,7 @@ def write(cluster, name, count):
 
 
 @pytest.mark.parametrize("outage", [replaced_while_one_was_away, removed_while_one_was_away, all_replaced_but_one, another_majority])
-def test_a_majority_serves_reads_and_then_writes(serving, outage):
+@pytest.mark.parametrize("writes", [0, 50, 2000])
+def test_a_majority_serves_reads_and_then_writes(serving, outage, writes):
     cluster = serving(Cluster(extra=EXTRA))
-    print("first read after %.2f s, first write after another %.2f s" % serves(cluster, outage(cluster, writes=0)))
+    print("first read after %.2f s, first write after another %.2f s" % serves(cluster, outage(cluster, writes)))
