@@ -29,6 +29,13 @@ def test_hash_password_prints_sha256_and_refuses_short_passwords():
 
 
 @pytest.mark.main_use
+def test_a_user_logs_in_with_the_output_of_hash_password(cluster):
+    generated = json.loads(ctl("--json", "hash-password"))
+    write_private(cluster.path("users"), "new read %s\n" % generated["hash"])
+    wait_until(lambda: reply_to(cluster.connect(None), "AUTH", "new", generated["password"]) == "OK", "the new user logs in", 60)
+
+
+@pytest.mark.main_use
 def test_real_clients_log_in_over_tls(cluster):
     cli = ["redis-cli", "--tls", "--cacert", cluster.path("server.crt"), "-p", str(cluster.port)]
     assert run(*cli, "-3", "set", "k", "v", REDISCLI_AUTH=PASSWORD["password"]).stdout == "OK\n", "redis-cli --tls"
