@@ -17,7 +17,7 @@ from cluster import Failure, check
 
 class Step(NamedTuple):
     key: str
-    appended: object  # None for a read
+    appended: object  # the element, or None for a read
     saw: object = None  # the elements for a read, the new length for an append; None without a reply
 
 

@@ -1,4 +1,4 @@
-"""Increments a key through Sentinel, and prints each result. The argument has the settings from sentinel.py."""
+"""Increments a key through Sentinel, and prints each result. The argument has the settings from sentinel_test.py."""
 
 import json
 import sys
