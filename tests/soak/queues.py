@@ -48,8 +48,8 @@ def check_queue(pushes, pops, moves, remaining, moved):
                 raise Failure("skipped: %r was in the queue during (%s)" % (element, each))
 
     lost = {each.wrote for each in pushes if each.end != UNKNOWN}.difference(located)
-    check_excused("lost", lost, deadlines, pops)
-    check_excused("never delivered", set(moved).difference(removal_of), deadlines, moves)
+    check_excused("lost", lost, push_of, deadlines, pops)
+    check_excused("never delivered", set(moved).difference(removal_of), push_of, deadlines, moves)
     return len(lost)
 
 
@@ -59,12 +59,14 @@ def check_order(operations):
             raise Failure("out of order: (%s) took effect before (%s)" % (a, b))
 
 
-def check_excused(anomaly, elements, deadlines, removals):
-    """Checks that each element has its own removal without a result, which was called before the element's deadline."""
-    calls = sorted(each.call for each in removals if each.saw is None)
+def check_excused(anomaly, elements, push_of, deadlines, removals):
+    """Checks that each element has its own removal without a result, in flight between the element's push and its deadline."""
+    # Using the removal that returned first leaves the most choices for elements with later deadlines.
+    unused = sorted((each for each in removals if each.saw is None), key=lambda each: each.end)
     for i, element in enumerate(sorted(elements, key=deadlines.get)):
-        check(i < len(calls) and calls[i] <= deadlines[element],
-              "%s: %r; commands without a result explain only %d of %d such elements" % (anomaly, element, i, len(elements)))
+        possible = [each for each in unused if each.call <= deadlines[element] and push_of[element].call <= each.end]
+        check(possible, "%s: %r; commands without a result explain only %d of %d such elements" % (anomaly, element, i, len(elements)))
+        unused.remove(possible[0])
 
 
 def check_stream(additions, reads, entries):

@@ -13,10 +13,12 @@ ADDITIONS = [Operation("producer", 0, 1, "a", A[0]), Operation("producer", 0, 2,
 
 
 def queue(text, remaining="", moved=""):
-    """Checks commands that do not overlap: `+a` pushes a, `-a` pops it and `>a` moves it. `-` finds nothing, `-?` gets no reply."""
+    """Checks commands that do not overlap: `+a` pushes a, `-a` pops it and `>a` moves it. `-` finds nothing, `-?` gets no reply.
+
+    `-!` was performed, but its result is lost."""
     history = {kind: [] for kind in "+->"}
     for i, word in enumerate(text.split()):
-        wrote, saw = (word[1], None) if word[0] == "+" else (None, None if "?" in word else word[1:] or EMPTY)
+        wrote, saw = (word[1], None) if word[0] == "+" else (None, None if word[-1] in "?!" else word[1:] or EMPTY)
         history[word[0]].append(Operation(i, i, UNKNOWN if "?" in word else i + 0.5, wrote, saw))
     return check_queue(*history.values(), list(remaining), list(moved))
 
@@ -28,6 +30,8 @@ def queue(text, remaining="", moved=""):
     ("lost", "+a -? >a", "", ""),
     ("lost", "+a +b -b -?", "", ""),
     ("lost", "+a - -?", "", ""),
+    ("lost", "-! +a", "", ""),
+    ("never delivered", ">! +a", "", "a"),
     ("never delivered", "+a +b >? -?", "", "ab"),
     ("repeated", "+a -a -a", "", ""),
     ("repeated", "+a? -a", "a", ""),
@@ -53,6 +57,10 @@ def test_a_pipeline_must_keep_its_order():
 
 def test_each_pop_of_unknown_outcome_excuses_one_loss():
     assert queue("-? +a +b -? +c -c") == 2
+
+
+def test_a_pop_with_a_lost_result_excuses_the_loss_of_an_earlier_element():
+    assert queue("-? +a -! +b") == 2
 
 
 def test_random_histories_of_a_correct_queue_pass():
