@@ -1,12 +1,15 @@
 """The soak test's checks detect invalid histories and excessive resource use, and accept correct runs."""
 
+import itertools
 import os
 import random
 import subprocess
 import tempfile
 import time
 from types import SimpleNamespace
+from unittest.mock import Mock
 
+import nemesis
 import workload
 from cluster import Failure, ReplyError
 from history import CHECKS, ITEM, KINDS, MAX_IDLE_WINDOWS, History, Window, value_of
@@ -160,3 +163,16 @@ def test_leaks_are_found():
             # Growth in the longest-lived process is detected even if the node restarted later.
             watch.samples["a"] = samples(1, **{what: per_second}) + samples(2)[:MIN_SAMPLES]
             assert any("one process of node a: %s has grown" % what in each for each in watch.find_leaks()), what
+
+
+def test_a_slow_machine_gets_the_same_faults_as_a_fast_one(monkeypatch, tmp_path):
+    monkeypatch.setattr(nemesis, "FAULTS", (nemesis.Kill, nemesis.KillAll, nemesis.Stop, nemesis.ResetClients))
+
+    def calls(tick_seconds):
+        monkeypatch.setattr(nemesis, "time", Mock(monotonic=itertools.count(0, tick_seconds).__next__))
+        cluster = Mock(layout="abc", dir=tmp_path, node_name=str, wait_for_service=lambda limit: 0)
+        load = Mock(stopping=Mock(wait=lambda seconds: False))
+        nemesis.Nemesis(cluster, Mock(), Mock(), seed=7, seconds=60).follow(load)
+        return cluster.mock_calls
+
+    assert calls(0.1) == calls(10) != []

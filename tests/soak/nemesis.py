@@ -234,12 +234,15 @@ class Nemesis:
     """Draws faults from a shuffled deck, so that all kinds are equally frequent.
 
     Processes must live long enough to reveal leaks. In each third of the run, one node is therefore spared from individual
-    restarts, and all nodes are killed together only in the first half."""
+    restarts, and all nodes are killed together only in the first half.
+
+    Only the drawn pauses and durations count as time, so the faults of a seed do not depend on the machine's speed."""
 
     def __init__(self, cluster, resets, pauses, seed, seconds):
         self.cluster, self.resets, self.pauses = cluster, resets, pauses
         self.rng = random.Random("faults %s" % seed)
         self.begin, self.seconds = time.monotonic(), seconds
+        self.planned_seconds = 0  # the sum of the pauses and durations drawn so far
         self.nodes = list(cluster.layout)
         self.minority = (len(self.nodes) - 1) // 2
         self.spared = [self.rng.choice(self.nodes) for _ in range(3)]
@@ -252,12 +255,17 @@ class Nemesis:
 
     def part(self):
         """Returns the progress of the run in thirds, from 0 to just below 3."""
-        return min(2.999, 3 * (time.monotonic() - self.begin) / self.seconds)
+        return min(2.999, 3 * self.planned_seconds / self.seconds)
 
     def follow(self, load):
         """Injects faults until the time is up or a check has failed."""
-        while time.monotonic() < self.begin + self.seconds and not load.stopping.wait(self.rng.uniform(*PAUSE)):
+        while self.planned_seconds < self.seconds and not self.wait(load, self.rng.uniform(*PAUSE)):
             self.round(load)
+
+    def wait(self, load, seconds):
+        """Advances the run by `seconds`. Returns whether the load has stopped."""
+        self.planned_seconds += seconds
+        return load.stopping.wait(seconds)
 
     def round(self, load):
         faults, seconds = self.draw(), self.draw_duration()
@@ -267,7 +275,7 @@ class Nemesis:
         with time_limit(START_LIMIT + 10, name):
             for each in faults:
                 each.begin()
-            load.stopping.wait(seconds)
+            self.wait(load, seconds)
             for each in faults:
                 each.end()
         took = self.cluster.wait_for_service(limit=SERVICE_LIMIT)
