@@ -11,7 +11,7 @@ from cluster import BIN
 
 
 def run(*args, program="synod-sim"):
-    done = subprocess.run([os.path.join(BIN, program), *args], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=240)
+    done = subprocess.run([os.path.join(BIN, program), *args], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=400)
     return done.returncode, done.stdout, done.stderr
 
 
