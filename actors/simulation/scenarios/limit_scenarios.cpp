@@ -171,7 +171,7 @@ void replica_cannot_write_snapshots(scripted_cluster& cluster) {
 void replacement_on_full_disks(scripted_cluster& cluster) {
   constexpr scripted_cluster::node a = 0, b = 1, witness = 2;
   cluster.cut_power(b);
-  cluster.wait(10s);
+  cluster.wait(10s + 1ms); // The silence starts when the last report arrives, which may be in flight.
   cluster.check(acceptor_entry(cluster, witness, "truncation waits for") == "b", "status names the lost replica");
   for (auto node : {a, witness})
     cluster.host(node).disk().fill(1536 << 10);
