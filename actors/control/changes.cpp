@@ -6,8 +6,8 @@
 #include "synod/actors/node/members/change.hpp"
 #include "synod/actors/node/members/join.hpp"
 #include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/transport/system_config.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <nlohmann/json.hpp>

@@ -5,7 +5,7 @@
 #include "synod/actors/control/table.hpp"
 
 #include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/node/transport/system_config.hpp"
+#include "synod/actors/transport/system_config.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <nlohmann/json.hpp>

@@ -2,8 +2,8 @@
 
 #include "synod/actors/control/status_request.hpp"
 
-#include "synod/actors/node/transport/connector.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/transport/connector.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <random>

@@ -1,8 +1,8 @@
 // A connection with one node.
 #pragma once
 
-#include "synod/actors/node/transport/connector.hpp"
 #include "synod/actors/role/cluster.hpp"
+#include "synod/actors/transport/connector.hpp"
 #include "synod/messages/message.hpp"
 #include "synod/messages/node.capnp.h"
 

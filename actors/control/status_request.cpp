@@ -3,9 +3,9 @@
 #include "synod/actors/node/members/hello.hpp"
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/members/shared_settings.hpp"
-#include "synod/actors/node/transport/connector.hpp"
-#include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/transport/connector.hpp"
+#include "synod/actors/transport/system_config.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <algorithm>

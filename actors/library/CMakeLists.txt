@@ -27,3 +27,4 @@ synod_headers(synod
   tenure.hpp
   typed_client.hpp
 )
+synod_folders(embedding COLD embedding)

@@ -3,8 +3,6 @@
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/loop_activity.hpp"
 
-#include <cerrno>
-#include <ctime>
 #include <system_error>
 
 namespace synod {
@@ -17,13 +15,6 @@ thread_local const tenure* tenure_of_thread = nullptr;
 
 bool has_tenure_ended() {
   return tenure_of_thread && !tenure_of_thread->is_held();
-}
-
-std::chrono::nanoseconds real_boot_clock() {
-  timespec now{};
-  if (::clock_gettime(CLOCK_BOOTTIME, &now) != 0) // With a frozen clock, a lease would never expire.
-    throw std::system_error{errno, std::generic_category(), "the clock that leases need (CLOCK_BOOTTIME) cannot be read"};
-  return std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec};
 }
 
 std::shared_ptr<singleton_threads> singleton_threads::start(std::shared_ptr<call_backend> backend,

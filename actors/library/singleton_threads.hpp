@@ -2,15 +2,13 @@
 #pragma once
 
 #include "synod/actors/library/singleton_election.hpp"
+#include "synod/actors/node/process/boot_clock.hpp"
 
 #include <spdlog/logger.h>
 
 #include <thread>
 
 namespace synod {
-
-/// Returns the time of CLOCK_BOOTTIME, which also advances while the host is suspended. Throws `std::system_error`.
-std::chrono::nanoseconds real_boot_clock();
 
 /// Runs the election in one thread, and the function in a second one during each tenure. Thread-safe.
 class singleton_threads {

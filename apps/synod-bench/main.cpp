@@ -7,8 +7,8 @@
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/node/process/terminal_progress.hpp"
-#include "synod/actors/node/transport/certificates.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/transport/certificates.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>

@@ -1,7 +1,7 @@
 // The options of synod-bench.
 #pragma once
 
-#include "synod/actors/node/transport/tls_stream.hpp"
+#include "synod/actors/transport/tls_stream.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -1,6 +1,6 @@
 // synod-node with a role that sends 1 GiB to its peer on every other node, much faster than a slow network can carry it.
+#include "synod/actors/library/embedding/run.hpp"
 #include "synod/actors/node/process/built_in.hpp"
-#include "synod/actors/node/process/run.hpp"
 #include "synod/messages/status.hpp"
 
 namespace {

@@ -1,6 +1,6 @@
 // synod-node with the state machine "orders". Environment variables select the release (actors/simulation/workloads/orders.hpp).
+#include "synod/actors/library/embedding/run.hpp"
 #include "synod/actors/node/process/built_in.hpp"
-#include "synod/actors/node/process/run.hpp"
 #include "synod/actors/simulation/workloads/orders.hpp"
 
 #include <cstdlib>

@@ -1,8 +1,8 @@
 // Fuzzes the input of a link: the handshake of an unauthenticated peer, and the frames of a member.
-#include "synod/actors/node/transport/basp_link.hpp"
-#include "synod/actors/node/transport/link_handshake.hpp"
-#include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/transport/basp_link.hpp"
+#include "synod/actors/transport/link_handshake.hpp"
+#include "synod/actors/transport/system_config.hpp"
 
 #include <caf/io/basp/all.hpp>
 #include <fuzzer/FuzzedDataProvider.h>

@@ -3,8 +3,8 @@
 #include "synod/actors/control/import/key_copier.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/config_files.hpp"
-#include "synod/actors/node/transport/certificates.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/transport/certificates.hpp"
 
 #include <cstdio>
 #include <map>

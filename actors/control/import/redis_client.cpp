@@ -1,6 +1,6 @@
 #include "synod/actors/control/import/redis_client.hpp"
 
-#include "synod/actors/node/transport/tcp.hpp"
+#include "synod/actors/transport/tcp.hpp"
 
 #include <hiredis/hiredis.h>
 #include <poll.h>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/control/import/redis_url.hpp"
-#include "synod/actors/node/transport/tls_stream.hpp"
+#include "synod/actors/transport/tls_stream.hpp"
 
 #include <chrono>
 #include <deque>

@@ -1,6 +1,6 @@
 #include "synod/actors/node/members/change.hpp"
 
-#include "synod/actors/node/transport/tcp.hpp"
+#include "synod/actors/transport/tcp.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,9 +1,9 @@
 #include "synod/actors/node/members/join.hpp"
 
 #include "synod/actors/node/process/config_files.hpp"
-#include "synod/actors/node/transport/connector.hpp"
-#include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/transport/connector.hpp"
+#include "synod/actors/transport/system_config.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -5,11 +5,11 @@
 #include "synod/actors/node/members/hello.hpp"
 #include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/members/peer_identities.hpp"
-#include "synod/actors/node/transport/connector.hpp"
-#include "synod/actors/node/transport/remote_link.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/events.hpp"
+#include "synod/actors/transport/connector.hpp"
+#include "synod/actors/transport/remote_link.hpp"
 #include "synod/messages/roles.hpp"
 #include "synod/messages/status.hpp"
 

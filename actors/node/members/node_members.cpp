@@ -1,7 +1,7 @@
 // The part of the node actor that learns configurations and adapts the links to them.
 #include "synod/actors/node/members/node.hpp"
 
-#include "synod/actors/node/transport/actor_directory.hpp"
+#include "synod/actors/transport/actor_directory.hpp"
 
 #include <spdlog/fmt/ranges.h>
 #include <spdlog/spdlog.h>

@@ -1,7 +1,7 @@
 // The part of the node actor that answers requests for its status.
 #include "synod/actors/node/members/node.hpp"
 
-#include "synod/actors/node/transport/actor_directory.hpp"
+#include "synod/actors/transport/actor_directory.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <spdlog/fmt/fmt.h>

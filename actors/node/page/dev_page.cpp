@@ -1,9 +1,9 @@
 #include "synod/actors/node/page/dev_page.hpp"
 
-#include "synod/actors/node/transport/loop_scheduler.hpp"
-#include "synod/actors/node/transport/tcp.hpp"
 #include "synod/actors/redis/protocol/resp.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/transport/loop_scheduler.hpp"
+#include "synod/actors/transport/tcp.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -10,11 +10,9 @@ synod_sources(synod
   logging.cpp
   process.cpp
   program_options.cpp
-  run.cpp
   service_manager.cpp
   terminal_progress.cpp
 )
 synod_headers(synod
   built_in.hpp
-  run.hpp
 )

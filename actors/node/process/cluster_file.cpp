@@ -1,8 +1,8 @@
 #include "synod/actors/node/process/cluster_file.hpp"
 
 #include "synod/actors/node/process/config_files.hpp"
-#include "synod/actors/node/transport/tcp.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/transport/tcp.hpp"
 
 // Bad input is an error here, never an abort: the library asserts on some of it in builds without NDEBUG.
 #define TOML_ASSERT(expression) static_cast<void>(0)

@@ -1,9 +1,9 @@
 // The secrets, users and certificates of a process, reloaded while it runs.
 #pragma once
 
-#include "synod/actors/node/transport/certificates.hpp"
-#include "synod/actors/node/transport/cluster_keys.hpp"
 #include "synod/actors/role/user_table.hpp"
+#include "synod/actors/transport/certificates.hpp"
+#include "synod/actors/transport/cluster_keys.hpp"
 #include "synod/messages/status.hpp"
 
 #include <chrono>

@@ -3,9 +3,9 @@
 
 #include "synod/actors/node/members/node_start.hpp"
 #include "synod/actors/node/process/credentials.hpp"
-#include "synod/actors/node/transport/listener.hpp"
 #include "synod/actors/records/recorder.hpp"
 #include "synod/actors/role/registry.hpp"
+#include "synod/actors/transport/listener.hpp"
 
 #include <functional>
 #include <memory>

@@ -4,8 +4,8 @@
 #include "synod/actors/node/page/dev_page.hpp"
 #include "synod/actors/node/process/hosted_node.hpp"
 #include "synod/actors/node/process/http_port.hpp"
-#include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/registry.hpp"
+#include "synod/actors/transport/system_config.hpp"
 
 #include <filesystem>
 #include <functional>

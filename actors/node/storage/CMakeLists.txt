@@ -1,6 +1,5 @@
 synod_sources(synod
   data_directory.cpp
-  disk_ring.cpp
   local_disk.cpp
   local_file.cpp
   stored_commands.cpp

@@ -1,8 +1,8 @@
 // The `disk` interface on the local file system.
 #pragma once
 
-#include "synod/actors/node/transport/loop_scheduler.hpp"
 #include "synod/actors/role/disk.hpp"
+#include "synod/actors/transport/loop_scheduler.hpp"
 
 #include <array>
 #include <condition_variable>

@@ -4,10 +4,10 @@
 #include "synod/actors/node/page/page_json.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/logging.hpp"
-#include "synod/actors/node/transport/socket_server.hpp"
-#include "synod/actors/node/transport/system_config.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/simulation/view/requested_run.hpp"
+#include "synod/actors/transport/socket_server.hpp"
+#include "synod/actors/transport/system_config.hpp"
 
 #include <signal.h>
 #include <unistd.h>

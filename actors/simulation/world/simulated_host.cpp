@@ -1,11 +1,11 @@
 #include "synod/actors/simulation/world/simulated_host.hpp"
 
 #include "synod/actors/acceptor/log/recovery.hpp"
-#include "synod/actors/node/transport/actor_directory.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
 #include "synod/actors/simulation/workloads/client_endpoint.hpp"
 #include "synod/actors/simulation/world/simulated_transport.hpp"
+#include "synod/actors/transport/actor_directory.hpp"
 
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>

@@ -8,7 +8,7 @@ namespace {
 
 constexpr int handshake_round_trips = 3; // TCP, TLS, and CAF's handshake
 
-/// Behaves like the connector of the real transport (actors/node/transport/connector.hpp), with its delays and errors.
+/// Behaves like the connector of the real transport (actors/transport/connector.hpp), with its delays and errors.
 class simulated_connector : public caf::monitorable_actor {
 public:
   simulated_connector(caf::actor_config& config, run_context& context, simulated_host& own, std::string expected)

@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/world/wire_copy.hpp"
 
-#include "synod/actors/node/transport/bounded_reader.hpp"
-#include "synod/actors/node/transport/message_writer.hpp"
+#include "synod/actors/transport/bounded_reader.hpp"
+#include "synod/actors/transport/message_writer.hpp"
 
 #include <caf/binary_serializer.hpp>
 #include <caf/proxy_registry.hpp>

@@ -5,8 +5,8 @@
 #include "payer.hpp"
 
 #include <synod/actors/control/run_control.hpp>
+#include <synod/actors/library/embedding/run.hpp>
 #include <synod/actors/node/process/built_in.hpp>
-#include <synod/actors/node/process/run.hpp>
 
 #include <string_view>
 

@@ -3,3 +3,4 @@ synod_sources(unit-tests
   machine_test.cpp
   singleton_election_test.cpp
 )
+synod_folders(embedding embedding)

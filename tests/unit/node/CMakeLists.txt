@@ -1,7 +1,5 @@
-synod_folders(embedding embedding)
 add_subdirectory(health)
 add_subdirectory(members)
 add_subdirectory(process)
 add_subdirectory(restore)
 add_subdirectory(storage)
-add_subdirectory(transport)

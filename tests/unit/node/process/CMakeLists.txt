@@ -3,5 +3,4 @@ synod_sources(unit-tests
   credentials_test.cpp
   log_format_test.cpp
   process_test.cpp
-  run_test.cpp
 )

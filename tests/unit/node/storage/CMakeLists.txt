@@ -1,6 +1,5 @@
 synod_sources(unit-tests
   data_directory_test.cpp
-  disk_ring_test.cpp
   local_disk_test.cpp
   verify_test.cpp
 )

@@ -2,7 +2,7 @@
 #include "temporary_directory.hpp"
 
 #include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/node/transport/system_config.hpp"
+#include "synod/actors/transport/system_config.hpp"
 
 #include <doctest/doctest.h>
 

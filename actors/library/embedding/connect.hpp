@@ -1,0 +1,41 @@
+// A client in a process outside the cluster.
+#pragma once
+
+#include "synod/actors/library/embedding/node.hpp"
+
+namespace synod {
+
+/// The options of `connect`.
+struct connect_options {
+  std::filesystem::path secret_file{};       ///< overrides `secret-file` of the cluster file
+  std::chrono::milliseconds timeout{10'000}; ///< for reaching the first replica; a frozen node can add 4 s
+  std::shared_ptr<spdlog::logger> logger{};  ///< null: no log
+  client_options client{};
+};
+
+/// \cond
+std::shared_ptr<call_backend> connect_backend(const std::filesystem::path& config_file, const basic_machine* described,
+                                              const connect_options& options);
+/// \endcond
+
+/// Connects to the replicas that a cluster file names, and waits for the first one. The process needs the cluster's secret, so it
+/// is trusted like a node. The client then reconnects by itself, and learns of new members. Its threads stop with the last copy
+/// of the client and of its subscriptions.
+///
+/// After a restore of the cluster, its sessions have other ids. The client then stops, and its calls fail with `not_performed`.
+/// Connect again to use the restored cluster.
+///
+/// Throws `start_error` if the file is wrong, if the cluster has another state machine, or if no replica accepts the client
+/// within the timeout.
+template <class State>
+typed_client<State> connect(const std::filesystem::path& config_file, const machine<State>& described,
+                            const connect_options& options = {}) {
+  return {connect_backend(config_file, &described, options), std::make_shared<const basic_machine>(described)};
+}
+
+/// The same for any state machine. The client offers `call_words` and `query_words`.
+inline typed_client<> connect(const std::filesystem::path& config_file, const connect_options& options = {}) {
+  return {connect_backend(config_file, nullptr, options), nullptr};
+}
+
+} // namespace synod

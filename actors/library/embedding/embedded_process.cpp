@@ -1,0 +1,245 @@
+#include "synod/actors/library/embedding/embedded_process.hpp"
+
+#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+
+#include <spdlog/fmt/ranges.h>
+
+#include <unistd.h>
+
+#include <future>
+#include <random>
+#include <thread>
+
+namespace synod {
+
+void throw_start_error(const caf::error& problem) {
+  if (problem)
+    throw start_error{text_of(problem), problem == caf::sec::invalid_argument};
+}
+
+std::filesystem::path absolute_or_empty(const std::filesystem::path& path) {
+  return path.empty() ? path : std::filesystem::absolute(path);
+}
+
+std::filesystem::path make_temporary_directory(const std::string& prefix) {
+  std::error_code missing;
+  std::string pattern = (std::filesystem::temp_directory_path(missing) / (prefix + "-XXXXXX")).string();
+  if (missing || !::mkdtemp(pattern.data()))
+    throw start_error{"cannot create a temporary directory " + pattern, false};
+  return pattern;
+}
+
+void run_in_own_thread(const std::function<void()>& work) {
+  std::future<void> done;
+  try {
+    done = std::async(std::launch::async, work);
+  } catch (const std::system_error&) { // There are no further threads. This one must then also destroy the system.
+    return work();
+  }
+  done.get();
+}
+
+std::shared_ptr<spdlog::logger> logger_or_none(std::shared_ptr<spdlog::logger> given) {
+  if (given)
+    return given;
+  auto none = std::make_shared<spdlog::logger>("synod");
+  none->set_level(spdlog::level::off);
+  return none;
+}
+
+embedded_process::embedded_process(const registry* known, const basic_machine* described, embedding_options options,
+                                   const program_hooks* hooks)
+  : known_{std::make_unique<registry>(known ? *known : built_in())},
+    described_{described ? std::make_shared<const basic_machine>(*described) : nullptr},
+    options_{std::move(options)},
+    hooks_{hooks ? *hooks : program_hooks{library_options()}},
+    is_program_{hooks != nullptr} {
+  if (!described)
+    return;
+  known_->add(*described);
+  known_->set_default_machine(described->name());
+}
+
+process::options embedded_process::library_options() {
+  process::options made;
+  made.make_log = [log = logger_or_none(options_.logger)](const std::string& node) {
+    return log->name() == node ? log : log->clone(node);
+  };
+  made.before_exit = [this](const std::string& why) {
+    auto line = "synod: fatal error: " + why + "\n";
+    std::ignore = ::write(STDERR_FILENO, line.data(), line.size());
+    remove_temporary();
+  };
+  if (options_.on_fatal)
+    made.on_fatal = [this](const std::string& why) {
+      stop_singletons({});
+      try {
+        options_.on_fatal(why);
+      } catch (...) {
+        log_of("synod")->error("on_fatal has thrown: {}", text_of(std::current_exception()));
+      }
+      note_end(why);
+    };
+  made.spawn_client = [this](const role_context& context) {
+    return queue_of(context.self.self().name)->attach(context.environment, *context.self.config, context.self.node);
+  };
+  made.leave = [this] { note_end(std::nullopt); };
+  return made;
+}
+
+cluster embedded_process::checked(caf::expected<cluster> config) const {
+  if (!config)
+    throw start_error{text_of(config.error()), true};
+  if (described_ && config->state_machine != described_->name())
+    throw start_error{fmt::format("the cluster file selects the state machine '{}', but this program has '{}'",
+                                  config->state_machine, described_->name()),
+                      true};
+  return std::move(*config);
+}
+
+cluster embedded_process::read(const std::filesystem::path& file, const std::filesystem::path& secret_file) const {
+  return checked(read_cluster(file, *known_, secret_file));
+}
+
+cluster embedded_process::without_ports(size_t size, const std::vector<std::string>& roles, const std::string& settings) const {
+  constexpr size_t max_size = 9;
+  if (size < 1 || size > max_size)
+    throw start_error{fmt::format("expected 1 to {} nodes, found {}", max_size, size), true};
+  auto text = "cluster = \"local\"\n" + settings + "\n";
+  for (size_t i = 0; i < size; ++i)
+    text += fmt::format(
+      "[[node]]\nname = \"{}\"\nid = {}\naddress = \"127.0.0.1:{}\"\nroles = [\"replica\", \"leader\", \"acceptor\"{}]\n",
+      static_cast<char>('a' + i), i + 1, i + 1, roles.empty() ? "" : fmt::format(", \"{}\"", fmt::join(roles, "\", \"")));
+  auto config = checked(parse_cluster(text, "the settings of the cluster", *known_));
+  for (auto& node : config.nodes)
+    node.address.port = 0;
+  return config;
+}
+
+void embedded_process::start(std::shared_ptr<const cluster> config, const std::function<caf::error(process&)>& start_nodes) try {
+  caf::error problem;
+  run([&] {
+    probe_threads();
+    process_ = std::make_unique<process>(*known_, config, hooks_.process_options);
+    if (hooks_.before_start)
+      hooks_.before_start(*process_, *config);
+    problem = start_nodes(*process_);
+  });
+  if (std::lock_guard guard{mutex_}; failure_)
+    problem = runtime_failure(*failure_);
+  throw_start_error(problem);
+} catch (...) {
+  if (hooks_.on_failure)
+    hooks_.on_failure(std::current_exception());
+  stop();
+  try {
+    throw;
+  } catch (const start_error&) {
+    throw;
+  } catch (const std::runtime_error&) { // The process has too few threads or descriptors.
+    throw start_error{text_of(std::current_exception()), false};
+  }
+}
+
+std::shared_ptr<call_queue> embedded_process::queue_of(const std::string& node) {
+  std::lock_guard guard{mutex_};
+  auto& queue = queues_[node];
+  if (!queue)
+    queue = std::make_shared<call_queue>(options_.client, log_of(node));
+  return queue;
+}
+
+void embedded_process::with_process(const char* caller, const std::function<void(process&)>& use) {
+  check_may_wait(caller);
+  std::lock_guard guard{process_mutex_};
+  if (!process_)
+    throw stopped{"the node has stopped"};
+  run([&] { use(*process_); });
+}
+
+/// The node repeats its checks and its proposal whenever it is asked, as by synod-ctl.
+std::string embedded_process::raise_version(const std::string& node) {
+  constexpr std::chrono::milliseconds poll_interval{50};
+  builder<schema::Change> raise;
+  raise->setToken(uint64_t{std::random_device{}()} << 32 | std::random_device{}());
+  raise->setRaiseVersion();
+  auto change = raise.finish();
+  for (auto start = std::chrono::steady_clock::now();; std::this_thread::sleep_for(poll_interval)) {
+    message<schema::ChangeState> state;
+    with_process("raise_version", [&](process& running) { state = running.ask(node, change); });
+    if (!state)
+      throw outcome_unknown{"node " + node + " does not answer"};
+    if (state->getOutcome() == schema::ChangeState::Outcome::DONE)
+      return state->getText().cStr();
+    if (state->getOutcome() == schema::ChangeState::Outcome::REFUSED)
+      throw not_performed{state->getText().cStr()};
+    if (std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - start) >= options_.client.timeout)
+      throw outcome_unknown{std::string{"the version has not risen in time: "} + state->getText().cStr()};
+  }
+}
+
+void embedded_process::note_end(std::optional<std::string> failure) {
+  std::lock_guard guard{mutex_};
+  has_ended_ = true;
+  if (failure)
+    failure_ = std::move(failure);
+  ended_.notify_all();
+}
+
+void embedded_process::wait() {
+  check_may_wait("node::wait");
+  std::unique_lock guard{mutex_};
+  ended_.wait(guard, [this] { return has_ended_; });
+  if (failure_)
+    throw error{"the node has failed: " + *failure_};
+}
+
+void embedded_process::stop() {
+  constexpr std::chrono::seconds handover_time{3};
+  check_may_wait("node::stop");
+  stop_singletons({});
+  stop_singletons(handover_time); // A function may wait for a call, which fails only when the roles stop.
+  {
+    std::lock_guard stopping{process_mutex_};
+    run([this] {
+      if (process_ && !process_->stop()) { // The remaining actors still use these objects.
+        static_cast<void>(process_.release());
+        static_cast<void>(new std::shared_ptr{shared_from_this()});
+      } else if (!is_program_) { // Synod's programs exit next, and their other threads may still use the process.
+        process_.reset();
+      }
+    });
+    remove_temporary();
+  }
+  note_end(std::nullopt);
+  stop_singletons(no_timeout);
+}
+
+void embedded_process::stop_singletons(std::chrono::nanoseconds limit) {
+  std::unique_lock guard{mutex_};
+  auto queues = queues_;
+  guard.unlock();
+  for (auto& [node, queue] : queues)
+    queue->stop_singletons(limit);
+}
+
+void embedded_process::run(const std::function<void()>& work) const {
+  is_program_ ? work() : run_in_own_thread(work);
+}
+
+void embedded_process::stop_at_end() noexcept {
+  if (loop_activity::current)
+    std::thread{[self = shared_from_this()] { self->stop(); }}.detach();
+  else
+    stop();
+}
+
+void embedded_process::remove_temporary() const {
+  std::error_code ignored;
+  if (!temporary_.empty())
+    std::filesystem::remove_all(temporary_, ignored);
+}
+
+} // namespace synod

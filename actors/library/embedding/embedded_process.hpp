@@ -1,0 +1,75 @@
+// The state behind a `node` or a `local_cluster`.
+#pragma once
+
+#include "synod/actors/library/call_queue.hpp"
+#include "synod/actors/library/embedding/node.hpp"
+#include "synod/actors/library/embedding/program_hooks.hpp"
+
+namespace synod {
+
+/// Throws `problem` as a `start_error`, if it is an error.
+void throw_start_error(const caf::error& problem);
+std::filesystem::path absolute_or_empty(const std::filesystem::path& path);
+/// Creates a directory whose name starts with `prefix`. Throws `start_error`.
+std::filesystem::path make_temporary_directory(const std::string& prefix);
+/// Runs `work` in a new thread, and waits for it. CAF keeps a reference to an actor system in each thread that has spawned one of
+/// its actors, and the system's destructor waits for that reference. Threads of the user must therefore never spawn.
+void run_in_own_thread(const std::function<void()>& work);
+/// Returns `given`, or a logger that writes nothing.
+std::shared_ptr<spdlog::logger> logger_or_none(std::shared_ptr<spdlog::logger> given);
+
+/// Owns a `process`, its registry and the queues of its clients, and turns its errors into exceptions. Thread-safe after `start`.
+class embedded_process : public std::enable_shared_from_this<embedded_process> {
+public:
+  embedded_process(const registry* known, const basic_machine* described, embedding_options options, const program_hooks* hooks);
+
+  /// Reads a cluster file. Throws `start_error`, also if the file selects another state machine.
+  cluster read(const std::filesystem::path& file, const std::filesystem::path& secret_file = {}) const;
+  /// Returns a cluster of `size` nodes without ports, with the Paxos roles and `roles`. Throws `start_error`.
+  cluster without_ports(size_t size, const std::vector<std::string>& roles, const std::string& settings) const;
+
+  /// Creates the process and calls `start_nodes`, which throws or returns an error if it fails. Then cleans up and throws
+  /// `start_error`.
+  void start(std::shared_ptr<const cluster> config, const std::function<caf::error(process&)>& start_nodes);
+  /// Makes `stop` delete this directory.
+  void own_directory(std::filesystem::path temporary) { temporary_ = std::move(temporary); }
+
+  /// Calls `use`, and delays `stop` meanwhile. Throws `stopped` if the process has stopped.
+  void with_process(const char* caller, const std::function<void(process&)>& use);
+  std::shared_ptr<call_queue> queue_of(const std::string& node);
+  std::string raise_version(const std::string& node);
+  void wait();
+  void stop();
+  /// Like `stop`, for a destructor. In the loop's thread, another thread does the work.
+  void stop_at_end() noexcept;
+
+  const std::shared_ptr<const basic_machine>& described() const { return described_; }
+  const program_hooks& hooks() const { return hooks_; }
+  std::shared_ptr<spdlog::logger> log_of(const std::string& node) const { return hooks_.process_options.make_log(node); }
+
+private:
+  process::options library_options();
+  cluster checked(caf::expected<cluster> config) const;
+  void note_end(std::optional<std::string> failure);
+  void remove_temporary() const;
+  void stop_singletons(std::chrono::nanoseconds limit);
+  void run(const std::function<void()>& work) const;
+
+  std::unique_ptr<registry> known_;
+  std::shared_ptr<const basic_machine> described_; // may be null
+  embedding_options options_;
+  program_hooks hooks_;
+  bool is_program_; // one of Synod's own
+  std::filesystem::path temporary_;
+
+  std::mutex process_mutex_;
+  std::unique_ptr<process> process_;
+
+  std::mutex mutex_; // for the members below
+  std::condition_variable ended_;
+  std::map<std::string, std::shared_ptr<call_queue>> queues_; // by node
+  bool has_ended_ = false;
+  std::optional<std::string> failure_;
+};
+
+} // namespace synod

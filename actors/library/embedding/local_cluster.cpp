@@ -1,0 +1,70 @@
+#include "synod/actors/library/embedding/local_cluster.hpp"
+
+#include "synod/actors/library/embedding/embedded_process.hpp"
+#include "synod/actors/node/members/shared_settings.hpp"
+#include "synod/actors/node/storage/local_disk.hpp"
+
+namespace synod {
+
+namespace {
+
+/// Sets the origin and the first values of options from the nodes' data directories. Throws if their origins differ.
+void read_stored_settings(cluster& config, const std::filesystem::path& all) {
+  local_disk files;
+  const node_description* first = nullptr;
+  for (auto& node : config.nodes) {
+    auto settings = data_directory::shared_settings_in(files, all / node.name);
+    adopt_first_values(config, settings);
+    auto origin = origin_in(settings);
+    if (first && origin != config.origin)
+      throw start_error{
+        fmt::format("{}: node '{}' was restored from {}, node '{}' from {}: all nodes must be restored from the same backup",
+                    all.string(), first->name, config.origin.empty() ? "nothing" : config.origin, node.name,
+                    origin.empty() ? "nothing" : origin),
+        true};
+    first = &node;
+    config.origin = origin;
+  }
+}
+
+} // namespace
+
+basic_local_cluster::basic_local_cluster(const registry* known, const basic_machine* described, size_t size,
+                                         local_cluster_options options, const program_hooks* hooks)
+  : process_{std::make_shared<embedded_process>(known, described, options, hooks)} {
+  check_may_wait("the constructor of a local_cluster");
+  if (!hooks) // The program may change its working directory later.
+    for (auto* path : {&options.config_file, &options.data_directory})
+      *path = absolute_or_empty(*path);
+  auto config = hooks && hooks->config        ? *hooks->config
+                : options.config_file.empty() ? process_->without_ports(size, options.roles, options.settings)
+                                              : process_->read(options.config_file);
+  if (options.data_directory.empty())
+    process_->own_directory(options.data_directory = make_temporary_directory("synod-local"));
+  read_stored_settings(config, options.data_directory);
+  for (auto& node : config.nodes)
+    names_.push_back(node.name);
+  auto shared = std::make_shared<const cluster>(std::move(config));
+  process_->start(shared, [&](process& running) {
+    for (auto& name : names_)
+      if (auto problem = running.start({shared, name, options.data_directory / name}, false))
+        return problem;
+    auto problem = running.introduce();
+    return problem ? problem : running.publish();
+  });
+}
+
+basic_local_cluster::~basic_local_cluster() {
+  process_->stop_at_end();
+}
+
+void basic_local_cluster::shut_down() {
+  process_->stop();
+}
+
+void basic_local_cluster::set_running(size_t index, bool runs) {
+  process_->with_process("local_cluster::stop or start",
+                         [&](process& running) { throw_start_error(running.set_running(names_.at(index), runs)); });
+}
+
+} // namespace synod

@@ -1,0 +1,395 @@
+#include "synod/actors/library/embedding/run.hpp"
+
+#include "synod/actors/library/embedding/embedded_process.hpp"
+#include "synod/actors/library/embedding/local_cluster.hpp"
+#include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/config_files.hpp"
+#include "synod/actors/node/process/logging.hpp"
+#include "synod/actors/node/process/process.hpp"
+#include "synod/actors/node/process/program_options.hpp"
+#include "synod/actors/node/process/service_manager.hpp"
+#include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/transport/socket_server.hpp"
+#include "synod/messages/versions.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <pthread.h>
+#include <sched.h>
+#include <signal.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <condition_variable>
+#include <exception>
+#include <filesystem>
+#include <iostream>
+#include <mutex>
+#include <thread>
+
+namespace synod {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+constexpr std::chrono::seconds max_shutdown_time{8};  // after the drain time
+constexpr std::chrono::seconds default_drain_time{2}; // for a node with an HTTP port
+constexpr int removal_tries = 5;
+
+// Set before the second thread starts.
+std::string error_prefix;        // "node NAME: "
+std::string temporary_directory; // synod-dev's temporary data directory, or empty
+
+std::string describe_options(const registry& known) {
+  std::string text = "Options of the cluster file, with their defaults:\n"
+                     "drain-time = \"2s\"  # after SIGTERM, a node is unready and keeps serving for this time; without the key "
+                     "http, the default is 0\n"
+                     "http-tls = false  # the HTTP ports use the certificate of [resp-tls]\n"
+                     "metrics-open = false  # other hosts may read /metrics without a login\n";
+  auto list = [&](const std::string& name, const std::string& help, const std::vector<option_spec>& options) {
+    text += "[" + name + "]  # " + help + "\n";
+    for (auto& option : options) {
+      auto quote = option.type == option_spec::kind::number || option.type == option_spec::kind::flag ? "" : "\"";
+      text += "  " + option.name + " = " + quote + option.initial + quote + "  # " + option.help + "\n";
+    }
+  };
+  for (auto& [name, role] : known.roles())
+    list(name, role.help, role.options);
+  for (auto& [name, machine] : known.machines())
+    list("state-machine", "name = \"" + name + "\": " + machine.help, machine.options);
+  return text;
+}
+
+/// Tries several times, because roles may still be writing when a failure stops the process.
+void remove_temporary_directory() try {
+  if (temporary_directory.empty())
+    return;
+  std::error_code problem;
+  for (int i = 0; i < removal_tries; ++i)
+    if (fs::remove_all(temporary_directory, problem); !problem)
+      return;
+  print_warning("cannot delete " + temporary_directory + ": " + problem.message());
+} catch (...) { // Out of memory. The process is already exiting and reports its original reason.
+}
+
+/// Exits like a crash. Works from any thread, even if other threads are blocked.
+[[noreturn]] void exit_now(int status) {
+  remove_temporary_directory();
+  ::_exit(status);
+}
+
+/// Exits with status 0 while nodes are still starting.
+[[noreturn]] void abandon_start() {
+  // exec stops all other threads first. Otherwise they would report the deleted files as errors, or create them again.
+  if (!temporary_directory.empty()) {
+    ::unshare(CLONE_FS); // While exec prepares, Linux refuses new threads that would share this thread's working directory.
+    ::execl("/bin/rm", "rm", "-rf", "--", temporary_directory.c_str(), static_cast<char*>(nullptr));
+  }
+  exit_now(exit_status::clean);
+}
+
+/// Exits after all roles have stopped or failed to start. Skips CAF's shutdown, which waits until every detached actor is freed;
+/// messages in flight can keep those actors alive.
+[[noreturn]] void flush_and_exit(int status) {
+  std::cout.flush();
+  exit_now(status);
+}
+
+/// Makes an uncaught exception in any thread print its reason and exit the process.
+void report_uncaught_exceptions() {
+  std::set_terminate([] {
+    auto thrown = std::current_exception();
+    exit_now(failure(error_prefix + (thrown ? text_of(thrown) : "a thread was still running at exit")));
+  });
+}
+
+/// Makes errors at the start appear as log lines, if a program reads them. Does not need valid options.
+void choose_error_format(int argc, char** argv) {
+  std::string node = fs::path{argv[0]}.filename();
+  auto json = false;
+  for (int i = 1; i < argc; ++i) {
+    std::string_view word{argv[i]};
+    json |= word == "--log-json";
+    if (word.starts_with("--node=") || std::string_view{argv[i - 1]} == "--node")
+      node = word.substr(word.find('=') + 1);
+  }
+  if (json || logs_to_journal())
+    print_errors_with(make_logger(node, "warn", json));
+}
+
+enum class on_hangup { reload, stop };
+
+/// Blocks the signals, so that only `signal_waiter` receives them. Call it before starting any thread.
+sigset_t block_signals(on_hangup hangup) {
+  sigset_t waited_for;
+  sigemptyset(&waited_for);
+  sigaddset(&waited_for, SIGTERM);
+  sigaddset(&waited_for, SIGINT);
+  struct sigaction inherited {};
+  ::sigaction(SIGHUP, nullptr, &inherited);
+  if (hangup == on_hangup::reload || inherited.sa_handler != SIG_IGN) // nohup must prevent a stop.
+    sigaddset(&waited_for, SIGHUP);
+  pthread_sigmask(SIG_BLOCK, &waited_for, nullptr);
+  ::signal(SIGPIPE, SIG_IGN);
+  ::signal(SIGXFSZ, SIG_IGN); // Exceeding the file size limit then fails the write with an error.
+  return waited_for;
+}
+
+/// Raises the limit on open files to the hard limit, and lowers max-clients to fit it. Exits with an error if the limit is too
+/// low to start, because a library might otherwise abort without a message. The counts are those in this process.
+void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways, size_t http_ports) {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
+    return;
+  if (auto raised = rlimit{limit.rlim_max, limit.rlim_max}; ::setrlimit(RLIMIT_NOFILE, &raised) == 0)
+    limit = raised;
+  constexpr rlim_t min_clients = 2;
+  // Reserve descriptors for logs, segments, snapshots, links, handshakes and clients without a login.
+  auto reserved_of = [&](rlim_t open_files) {
+    auto share = open_files / nodes;
+    auto strangers = config.users_file.empty() ? 0 : socket_server::spare_sockets_for(share);
+    return 24 + 2 * config.nodes.size() + nodes * (11 + listener::max_pending_for(share))
+           + gateways * (socket_server::max_arriving_for(share) + strangers) + http_ports * descriptors_of_http_port(share);
+  };
+  auto min_open_files = reserved_of(0) + gateways * min_clients;
+  if (limit.rlim_cur < min_open_files)
+    flush_and_exit(failure(fmt::format("{}the limit on open files is too low: found {} (ulimit -n), expected at least {}",
+                                       error_prefix, limit.rlim_cur, min_open_files)));
+  auto found = config.role_options.find("gateway");
+  if (limit.rlim_cur == RLIM_INFINITY || gateways == 0 || found == config.role_options.end())
+    return;
+  auto reserved = std::max<rlim_t>(reserved_of(limit.rlim_cur), std::min<rlim_t>(256, limit.rlim_cur / 4));
+  auto for_clients = std::max(min_clients, (limit.rlim_cur - std::min(limit.rlim_cur, reserved)) / gateways);
+  auto wanted = found->second.number("max-clients");
+  if (for_clients >= static_cast<rlim_t>(wanted))
+    return;
+  print_warning(fmt::format("this process is limited to {} open files (ulimit -n): max-clients is {}, not {}", limit.rlim_cur,
+                            for_clients, wanted));
+  found->second.set("max-clients", static_cast<int64_t>(for_clients));
+}
+
+/// Waits for SIGTERM, SIGINT or SIGHUP on its own thread, for the life of the process.
+///
+/// Starting can take long, so a stop signal during the start exits at once; data directories tolerate a crash at any time.
+/// After the start, a stop signal makes the nodes unready. The drain time or a second signal then wakes `wait`, and the shutdown
+/// must finish within `max_shutdown_time`.
+class signal_waiter {
+public:
+  signal_waiter(const sigset_t& waited_for, on_hangup hangup) : waited_for_{waited_for}, hangup_{hangup} {
+    std::thread{[this] { run(); }}.detach();
+  }
+
+  /// Call it after all nodes have started. An earlier SIGHUP needs no reload, because changed files are also found by polling.
+  void mark_started(process& running, std::chrono::milliseconds drain_time) {
+    std::lock_guard guard{mutex_};
+    drain_time_ = drain_time;
+    running_ = &running;
+  }
+
+  void wait() {
+    std::unique_lock guard{mutex_};
+    changed_.wait(guard, [this] { return was_received_; });
+  }
+
+private:
+  [[noreturn]] void run() {
+    for (int received = 0; sigwait(&waited_for_, &received) == 0 && received == SIGHUP && hangup_ == on_hangup::reload;)
+      if (std::lock_guard guard{mutex_}; running_)
+        running_->reload_credentials();
+    if (std::lock_guard guard{mutex_}; !running_)
+      abandon_start();
+    drain();
+    {
+      std::lock_guard guard{mutex_};
+      was_received_ = true;
+      changed_.notify_one();
+    }
+    std::this_thread::sleep_for(max_shutdown_time);
+    exit_now(exit_status::failed);
+  }
+
+  void drain() {
+    notify_service_manager(
+      fmt::format("STOPPING=1\nEXTEND_TIMEOUT_USEC={}", 2 * (drain_time_ + max_shutdown_time) / std::chrono::microseconds{1}));
+    running_->announce_stop(drain_time_);
+    auto end = std::chrono::steady_clock::now() + drain_time_;
+    for (std::chrono::nanoseconds left; (left = end - std::chrono::steady_clock::now()).count() > 0;) {
+      timespec limit{left / std::chrono::seconds{1}, (left % std::chrono::seconds{1}).count()};
+      if (auto received = sigtimedwait(&waited_for_, nullptr, &limit); received == SIGTERM || received == SIGINT)
+        return;
+    }
+  }
+
+  sigset_t waited_for_;
+  on_hangup hangup_;
+  std::chrono::milliseconds drain_time_{0};
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  process* running_ = nullptr; // null during the start
+  bool was_received_ = false;
+};
+
+void print_dev_banner(const process& running, const cluster& config, const std::string& where,
+                      const std::optional<endpoint>& http) {
+  std::cout << "Synod " << release_version << ": " << config.nodes.size() << " nodes in this process, data in " << where << "\n";
+  std::optional<endpoint> first;
+  for (auto& node : config.nodes)
+    if (auto clients = running.clients_at(node.name)) {
+      std::cout << "  node " << node.name << ": Redis clients at " << to_string(*clients) << "\n";
+      first = first ? first : clients;
+    }
+  if (auto address = http ? (config.http_tls ? "https://" : "http://") + to_string(*http) : ""; http)
+    std::cout << "  health and metrics: " << address << "/readyz, " << address << "/metrics\n"
+              << "Watch Paxos at work: " << address << "\n";
+  if (first)
+    std::cout << "Try: redis-cli -h " << first->host << " -p " << first->port
+              << (config.state_machine == "key-value" ? " set greeting hello\n" : " command list\n");
+  std::cout << "Ctrl-C stops the cluster." << std::endl;
+}
+
+/// Opens the port that serves all nodes of synod-dev. A busy default port is no error, because the user may not need it.
+std::optional<endpoint> open_dev_http(process& running, const cluster& config, std::optional<uint16_t> wanted) {
+  auto first =
+    std::find_if(config.nodes.begin(), config.nodes.end(), [](auto& node) { return node.resp && node.resp->port > 0; });
+  auto port = wanted.value_or(first == config.nodes.end() ? 0 : first->resp->port - 1);
+  auto is_used = std::any_of(config.nodes.begin(), config.nodes.end(), [port](auto& node) {
+    return node.node_port().port == port || (node.resp && node.client_port().port == port);
+  });
+  auto bound = running.open_dev_http(is_used && !wanted ? uint16_t{0} : port);
+  if (!bound && (wanted || bound.error() == caf::sec::invalid_argument))
+    flush_and_exit(report_error(bound.error()));
+  if (!bound)
+    print_warning(text_of(bound.error()) + "; choose another port with --http-port");
+  return bound ? std::optional{*bound} : std::nullopt;
+}
+
+/// Reports that a removed node cannot start. Returns the exit status. A service that stays enabled must not fail at each boot.
+int report_removed(const std::string& name, const fs::path& directory) {
+  auto text = removed_node_error(name, directory);
+  if (!has_service_manager())
+    return bad_arguments(text);
+  print_warning(text + ". This service can be disabled");
+  notify_service_manager("READY=1\nSTATUS=this node was removed from the cluster");
+  return exit_status::clean;
+}
+
+/// Exits after a failed start. Skips the shutdown, which would only delay the report.
+[[noreturn]] void exit_after(const std::exception_ptr& thrown) {
+  try {
+    std::rethrow_exception(thrown);
+  } catch (const start_error& why) {
+    flush_and_exit(why.is_bad_input() ? bad_arguments(why.what()) : failure(why.what()));
+  } catch (...) {
+    flush_and_exit(failure(error_prefix + text_of(thrown)));
+  }
+}
+
+program_hooks hooks_for(const common_program_options& options) {
+  program_hooks hooks;
+  hooks.process_options.make_log = [options](auto& node) { return make_logger(node, options.log_level, options.log_json); };
+  hooks.process_options.before_exit = [](auto&) { remove_temporary_directory(); };
+  hooks.warn = print_warning;
+  hooks.on_failure = exit_after;
+  return hooks;
+}
+
+} // namespace
+
+int run_node(const registry& known, int argc, char** argv) try {
+  hold_standard_descriptors();
+  choose_error_format(argc, argv);
+  report_uncaught_exceptions();
+  node_program_options options;
+  if (auto problem = parse_options(options, describe_options(known), argc, argv))
+    return report_error(problem);
+  auto& name = options.node;
+  error_prefix = "node " + name + ": ";
+  auto& signal =
+    *new signal_waiter{block_signals(on_hangup::reload), on_hangup::reload}; // Never freed, because its thread never ends.
+  if (!options.allows_core_dumps)
+    forbid_core_dumps();
+
+  membership stored;
+  if (local_disk files; auto problem = stored.read(files, options.data_directory))
+    return bad_arguments(text_of(problem));
+  if (stored.has_left()) // The cluster file may no longer name this node.
+    return report_removed(name, options.data_directory);
+  process* running = nullptr;
+  std::chrono::milliseconds drain_time{0};
+  auto hooks = hooks_for(options);
+  hooks.process_options.report_status = [](const std::string& text) { notify_service_manager("STATUS=" + text); };
+  hooks.process_options.leave = [] { ::kill(::getpid(), SIGTERM); };
+  hooks.process_options.report_alive = feed_watchdog;
+  hooks.adjust = [&](cluster& config) {
+    auto& self = *config.find(name);
+    drain_time = config.drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0});
+    raise_descriptor_limit(config, 1, self.has("gateway"), self.http.has_value());
+  };
+  hooks.before_start = [&](process& created, const cluster&) { running = &created; };
+  hooks.on_waiting = [](const std::string& text) { // The service counts as started, because the boot would otherwise wait too.
+    notify_service_manager("READY=1\nSTATUS=" + text);
+    feed_watchdog();
+  };
+  basic_node node{
+    &known, nullptr, {{}, options.config_file, name, options.data_directory, options.secret_file, options.joins}, &hooks};
+  signal.mark_started(*running, drain_time);
+  std::cout << "ready node=" << name;
+  if (auto clients = running->clients_at(name))
+    std::cout << " resp=" << to_string(*clients);
+  std::cout << std::endl;
+  notify_service_manager("READY=1");
+  signal.wait();
+  node.stop();
+  flush_and_exit(exit_status::clean);
+} catch (...) {
+  exit_after(std::current_exception());
+}
+
+int run_dev(const registry& known, int argc, char** argv) try {
+  hold_standard_descriptors();
+  choose_error_format(argc, argv);
+  report_uncaught_exceptions();
+  dev_program_options options;
+  if (auto problem = parse_options(options, argc, argv))
+    return report_error(problem);
+  if (!options.allows_core_dumps && !options.config_file.empty()) // The default cluster has no secrets.
+    forbid_core_dumps();
+
+  auto config = options.config_file.empty() ? dev_cluster(options.nodes, options.first_port, known)
+                                            : read_cluster(options.config_file, known);
+  if (!config)
+    return bad_arguments(text_of(config.error()));
+  auto waited_for = block_signals(on_hangup::stop); // The terminal was closed.
+  auto http_ports = std::count_if(config->nodes.begin(), config->nodes.end(), [](auto& node) { return node.http.has_value(); });
+  raise_descriptor_limit(*config, config->nodes.size(), config->nodes_with("gateway").size(),
+                         1 + static_cast<size_t>(http_ports));
+  if (options.data_directory.empty())
+    options.data_directory = temporary_directory = make_temporary_directory("synod-dev");
+  auto& signal = *new signal_waiter{waited_for, on_hangup::stop}; // Never freed, because its thread never ends.
+  process* running = nullptr;
+  std::optional<endpoint> http;
+  auto hooks = hooks_for(options);
+  hooks.config = *config;
+  hooks.before_start = [&](process& created, const cluster& all) {
+    running = &created;
+    http = open_dev_http(created, all, options.http_port);
+  };
+  basic_local_cluster nodes{&known, nullptr, 0, {{}, options.data_directory}, &hooks};
+  signal.mark_started(*running, {}); // All nodes stop together, so clients have nowhere else to go.
+  print_dev_banner(*running, *config, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"), http);
+  signal.wait();
+  nodes.shut_down();
+  flush_and_exit(exit_status::clean);
+} catch (...) {
+  exit_after(std::current_exception());
+}
+
+} // namespace synod

@@ -1,0 +1,207 @@
+#include "synod/actors/transport/basp_link.hpp"
+
+#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/internal/hosted_flag.hpp"
+#include "synod/actors/role/internal/message_types.hpp"
+#include "synod/actors/transport/basp_codec.hpp"
+#include "synod/actors/transport/link_broker.hpp"
+#include "synod/actors/transport/message_writer.hpp"
+#include "synod/messages/roles.hpp"
+
+namespace synod {
+
+namespace basp = caf::io::basp;
+
+namespace {
+
+/// Returns whether sending may be delayed by a few turns. Only decisions may, so that this host can reply to its own clients
+/// first.
+bool may_wait(const caf::type_erased_tuple& frequent) {
+  return frequent.size() > 1 && frequent.get_as<caf::atom_value>(0) == decision_atom::value;
+}
+
+/// Without these small messages, an actor would wait for its timeout, or keep running without an owner.
+bool must_not_be_dropped(const caf::mailbox_element& envelope, const caf::message& content) {
+  return envelope.mid.is_response() ? content.match_elements<caf::error>() || content.match_elements<caf::strong_actor_ptr>()
+                                    : content.match_elements<caf::exit_msg>();
+}
+
+} // namespace
+
+basp_link::basp_link(link_broker& broker, peer_connection with, int64_t handle, remote_link::when_connected then)
+  : link_socket{loop_scheduler::of(broker.system()), std::move(with)},
+    handle{handle},
+    connects{then != nullptr},
+    broker_{broker},
+    broker_reference_{broker.ctrl()},
+    unit_{loop_scheduler::of(broker.system()).unit()},
+    then_{std::move(then)} {}
+
+void basp_link::connected(const caf::strong_actor_ptr& other) {
+  if (auto then = std::exchange(then_, nullptr))
+    then(other);
+}
+
+// -- sending --------------------------------------------------------------------------
+
+caf::error basp_link::check_capacity() const {
+  return bulk_.is_full() ? link_full_error() : caf::error{};
+}
+
+bool basp_link::send_frequent(caf::actor_id to, const caf::mailbox_element& element) {
+  auto& sender = *element.sender;
+  if (!is_open() || !element.mid.is_async() || !element.stages.empty() || is_hosted(*sender.get())
+      || bulk_.has_sender(sender.id()))
+    return false;
+  header frame{basp::message_type::direct_message, 0, 0, element.mid.integer_value(), sender.id(), to};
+  if (!basp_codec::write_frequent(output(), frame, element.content(), sent_))
+    return false;
+  note_output(!may_wait(element.content()));
+  end_if_overfull();
+  return true;
+}
+
+caf::error basp_link::send(const caf::abstract_actor& to, const caf::mailbox_element& envelope, const caf::message& content) {
+  auto& sender = envelope.sender;
+  auto is_own = sender && sender->node() == unit_.system().node();
+  auto is_protocol = is_protocol_message(content) && !(sender && is_hosted(*sender->get()));
+  if (auto problem = check_sendable(unit_.system(), content))
+    return problem;
+  if (!is_protocol && !must_not_be_dropped(envelope, content))
+    if (auto problem = check_capacity())
+      return problem;
+  if (is_protocol && to.node() == node && !(is_own && bulk_.has_sender(sender->id()))) {
+    if (auto problem = write(output(), to, envelope, content))
+      return problem;
+  } else {
+    if (auto problem = write(bulk_.buffer(), to, envelope, content))
+      return problem;
+    if (is_own && (!is_protocol || to.node() == node)) // A reply to a third process must not slow down a built-in role.
+      bulk_.note_sender(sender->id());
+  }
+  if (is_own && envelope.mid.is_request() && requests_.size() < max_requests)
+    requests_[{sender->id(), envelope.mid.response_id().integer_value()}] = caf::weak_actor_ptr{sender.get()};
+  note_output(true);
+  end_if_overfull();
+  return {};
+}
+
+caf::error basp_link::write(std::vector<char>& buffer, const caf::abstract_actor& to, const caf::mailbox_element& envelope,
+                            const caf::message& content) {
+  auto& sender = envelope.sender;
+  auto& source = sender ? sender->node() : unit_.system().node();
+  auto is_direct = to.node() == node && source == unit_.system().node();
+  auto type = is_direct ? basp::message_type::direct_message : basp::message_type::routed_message;
+  header frame{type, 0, 0, envelope.mid.integer_value(), sender ? sender->id() : caf::invalid_actor_id, to.id()};
+  caf::error problem;
+  auto payload = caf::make_callback([&](caf::serializer& sink) -> caf::error {
+    problem = is_direct ? sink(envelope.stages) : sink(source, to.node(), envelope.stages);
+    message_writer writer{sink};
+    return problem ? problem : problem = content.save(writer); // `writer(content)` would lose the error.
+  });
+  auto start = buffer.size();
+  try {
+    basp::instance::write(&unit_, buffer, frame, &payload);
+  } catch (...) { // From a user's `inspect`. Half a frame would break the link.
+    problem = caf::make_error(caf::sec::runtime_error, text_of(std::current_exception()));
+  }
+  if (!problem && buffer.size() - start > max_frame_bytes)
+    problem =
+      caf::make_error(caf::sec::invalid_argument, "the message is larger than " + std::to_string(max_frame_bytes >> 20) + " MiB");
+  if (problem)
+    buffer.resize(start);
+  return problem;
+}
+
+void basp_link::send_down(const caf::node_id& third, caf::actor_id actor) {
+  header frame{basp::message_type::down_message, 0, 0, 0, actor, caf::invalid_actor_id};
+  caf::error reason{caf::exit_reason::remote_link_unreachable};
+  auto payload = caf::make_callback([&](caf::serializer& sink) -> caf::error { return sink(third, node, reason); });
+  basp::instance::write(&unit_, control_output(), frame, &payload);
+  note_output(true);
+}
+
+void basp_link::write_queued_chunk() {
+  auto chunk = bulk_.chunk();
+  if (!bulk_.is_whole()) {
+    header frame{
+      basp::message_type::direct_message, header::named_receiver_flag, static_cast<uint32_t>(chunk.size()), 0, 0, chunk_receiver};
+    basp::instance::write(&unit_, output(), frame);
+  }
+  output().insert(output().end(), chunk.begin(), chunk.end());
+  bulk_.pop_chunk();
+}
+
+void basp_link::on_heartbeat(bool idle) {
+  ++heartbeats_;
+  if (!node && !is_new())
+    return end("no handshake was received");
+  if (idle && node)
+    broker_.instance.write_heartbeat(&unit_, output());
+}
+
+// -- receiving ------------------------------------------------------------------------
+
+std::optional<size_t> basp_link::read_frame(std::string_view bytes, bool is_in_chunk) {
+  if (bytes.size() < basp::header_size)
+    return 0;
+  auto frame = basp_codec::read_header(bytes);
+  if (!basp::valid(frame) || frame.payload_len > max_frame_bytes)
+    return std::nullopt;
+  auto size = basp::header_size + frame.payload_len;
+  if (bytes.size() < size)
+    return 0;
+  auto payload = bytes.substr(basp::header_size, frame.payload_len);
+  auto is_chunk = frame.has(header::named_receiver_flag) && frame.dest_actor == chunk_receiver;
+  auto good =
+    is_chunk ? !is_in_chunk && read_chunk(payload) : deliver_frequent(frame, payload) || broker_.on_frame(*this, frame, payload);
+  return good ? std::optional{size} : std::nullopt;
+}
+
+/// Returns false if the broker has to handle the frame. This includes each sender's first message, because only the broker
+/// creates proxies.
+bool basp_link::deliver_frequent(const header& frame, std::string_view payload) {
+  if (frame.operation != basp::message_type::direct_message || frame.flags != 0
+      || frame.operation_data != caf::make_message_id().integer_value())
+    return false;
+  if (!last_sender_ || last_sender_->id() != frame.source_actor)
+    last_sender_ = broker_.proxies().get(node, frame.source_actor);
+  auto element = last_sender_ ? basp_codec::read_frequent(payload, received_) : nullptr;
+  if (!element)
+    return false;
+  element->sender = last_sender_;
+  if (auto receiver = unit_.system().registry().get(frame.dest_actor))
+    receiver->enqueue(std::move(element), &unit_);
+  return true;
+}
+
+/// Returns false if the chunks contain a malformed frame.
+bool basp_link::read_chunk(std::string_view chunk) {
+  chunks_.append(chunk);
+  size_t used = 0;
+  std::optional<size_t> size = 0;
+  while (is_open() && (size = read_frame(std::string_view{chunks_}.substr(used), true)) > 0u)
+    used += *size;
+  if (used > 0)
+    chunks_.erase(0, used).shrink_to_fit();
+  return size.has_value();
+}
+
+void basp_link::on_end(const std::string& why) {
+  for (auto& [request, sender] : std::exchange(requests_, {}))
+    if (auto alive = sender.lock())
+      alive->enqueue(nullptr, caf::message_id{request.second}, caf::make_message(caf::error{caf::sec::request_receiver_down}),
+                     nullptr);
+  broker_.on_link_end(*this, why);
+  connected(nullptr);
+}
+
+void basp_link::release_buffers() {
+  bulk_ = {};
+  last_sender_ = nullptr;
+  broker_reference_ = nullptr; // Proxies in the broker's mailbox keep this link, which would form a cycle.
+  chunks_.erase().shrink_to_fit();
+  sent_ = received_ = {};
+}
+
+} // namespace synod

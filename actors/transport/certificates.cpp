@@ -1,0 +1,144 @@
+#include "synod/actors/transport/certificates.hpp"
+
+#include "synod/actors/role/internal/error_text.hpp"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include <algorithm>
+#include <ctime>
+#include <memory>
+#include <new>
+
+namespace synod {
+
+namespace {
+
+constexpr long max_presented_chain_bytes = 32 << 10;
+
+caf::error not_loaded(const std::filesystem::path& file, const std::string& expected) {
+  return invalid_input(file.string() + ": expected " + expected + " (" + openssl_reason() + ")");
+}
+
+std::chrono::sys_seconds seconds_of(const ASN1_TIME* time) {
+  std::tm parts{};
+  return std::chrono::sys_seconds{std::chrono::seconds{::ASN1_TIME_to_tm(time, &parts) == 1 ? ::timegm(&parts) : 0}};
+}
+
+void narrow(validity& period, const X509* certificate) {
+  period.from = std::max(period.from, seconds_of(::X509_get0_notBefore(certificate)));
+  period.until = std::min(period.until, seconds_of(::X509_get0_notAfter(certificate)));
+}
+
+validity validity_of(const STACK_OF(X509) * chain) {
+  validity period;
+  for (int i = 0; i < sk_X509_num(chain); ++i)
+    narrow(period, sk_X509_value(chain, i));
+  return period;
+}
+
+/// Called for each certificate of a chain. OpenSSL's own check uses only one list for each authority. It also refuses everybody
+/// if that list is missing or outdated.
+int refuse_revoked(int is_valid, X509_STORE_CTX* verification) {
+  auto* certificate = ::X509_STORE_CTX_get_current_cert(verification);
+  if (is_valid != 1 || !certificate)
+    return is_valid;
+  auto* lists = ::X509_STORE_CTX_get1_crls(verification, ::X509_get_issuer_name(certificate));
+  auto is_revoked = false;
+  for (int i = 0; i < sk_X509_CRL_num(lists); ++i)
+    is_revoked |= ::X509_CRL_get0_by_cert(sk_X509_CRL_value(lists, i), nullptr, certificate) == 1;
+  sk_X509_CRL_pop_free(lists, ::X509_CRL_free);
+  if (is_revoked)
+    ::X509_STORE_CTX_set_error(verification, X509_V_ERR_CERT_REVOKED);
+  return is_revoked ? 0 : 1;
+}
+
+} // namespace
+
+caf::expected<tls_context> load_certificates(tls_side side, const tls_files& files) {
+  auto context = make_tls_context();
+  auto* settings = context.get();
+  ::ERR_clear_error();
+  if (files.requires_tls_1_3)
+    SSL_CTX_set_min_proto_version(settings, TLS1_3_VERSION);
+  SSL_CTX_set_max_cert_list(settings, max_presented_chain_bytes);
+  ::SSL_CTX_set_default_passwd_cb(settings, [](char*, int, int, void*) { return -1; }); // OpenSSL would ask at the terminal.
+  if (side == tls_side::accepts || !files.certificate.empty()) {
+    if (::SSL_CTX_use_certificate_chain_file(settings, files.certificate.c_str()) != 1)
+      return not_loaded(files.certificate, "a certificate in PEM format");
+    if (::SSL_CTX_use_PrivateKey_file(settings, files.key.c_str(), SSL_FILETYPE_PEM) != 1
+        || ::SSL_CTX_check_private_key(settings) != 1)
+      return not_loaded(files.key, "the key of " + files.certificate.string() + " in PEM format, without a passphrase");
+  }
+  if (!files.authorities.empty()) {
+    if (::SSL_CTX_load_verify_file(settings, files.authorities.c_str()) != 1)
+      return not_loaded(files.authorities, "certificates in PEM format");
+    ::X509_STORE_set_flags(::SSL_CTX_get_cert_store(settings), X509_V_FLAG_PARTIAL_CHAIN); // An intermediate authority suffices.
+    if (!validity_of_authorities(context))
+      return invalid_input(files.authorities.string() + ": expected certificates, found only revocation lists");
+  } else if (side == tls_side::connects) {
+    ::SSL_CTX_set_default_verify_paths(settings);
+  }
+  if (!files.authorities.empty() || side == tls_side::connects)
+    ::SSL_CTX_set_verify(settings, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, &refuse_revoked);
+  return context;
+}
+
+validity validity_of_chain(const tls_context& context) {
+  STACK_OF(X509)* intermediates = nullptr;
+  SSL_CTX_get0_chain_certs(context.get(), &intermediates);
+  auto period = validity_of(intermediates);
+  narrow(period, ::SSL_CTX_get0_certificate(context.get()));
+  return period;
+}
+
+std::optional<validity> validity_of_authorities(const tls_context& context) {
+  auto* authorities = ::X509_STORE_get1_all_certs(::SSL_CTX_get_cert_store(context.get()));
+  auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  auto quality = [now](const validity& period) { return std::pair{period.from <= now && now <= period.until, period.until}; };
+  std::optional<validity> best;
+  for (int i = 0; i < sk_X509_num(authorities); ++i) {
+    validity period;
+    narrow(period, sk_X509_value(authorities, i));
+    if (!best || quality(period) > quality(*best))
+      best = period;
+  }
+  sk_X509_pop_free(authorities, ::X509_free);
+  return best;
+}
+
+std::optional<std::string> check_server_certificate(const tls_context& context) {
+  if (::X509_check_purpose(::SSL_CTX_get0_certificate(context.get()), X509_PURPOSE_SSL_SERVER, 0) != 1)
+    return "its key usage does not include servers";
+  tls_stream server{context, tls_side::accepts}, client{make_tls_context(), tls_side::connects};
+  for (int flights = 0; flights < 3 && !client.shake_hands(); ++flights) {
+    server.receive(client.take_output());
+    server.shake_hands();
+    client.receive(server.take_output());
+  }
+  if (client.is_established())
+    return std::nullopt;
+  return "a trial handshake fails: " + server.failure().value_or(client.failure().value_or("it does not end"));
+}
+
+std::optional<std::chrono::sys_seconds> expiry_of_peer(tls_stream& connection) {
+  auto* chain = ::SSL_get0_verified_chain(connection.native());
+  return sk_X509_num(chain) > 0 ? std::optional{validity_of(chain).until} : std::nullopt;
+}
+
+caf::expected<std::chrono::sys_seconds> verify_client(tls_stream& connection, const tls_context& context) {
+  std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> verification{::X509_STORE_CTX_new(), &::X509_STORE_CTX_free};
+  if (!verification
+      || ::X509_STORE_CTX_init(verification.get(), ::SSL_CTX_get_cert_store(context.get()),
+                               ::SSL_get0_peer_certificate(connection.native()), ::SSL_get_peer_cert_chain(connection.native()))
+           != 1)
+    throw std::bad_alloc{};
+  ::X509_STORE_CTX_set_default(verification.get(), "ssl_client");
+  ::X509_STORE_CTX_set_verify_cb(verification.get(), &refuse_revoked);
+  if (::X509_verify_cert(verification.get()) == 1)
+    return validity_of(::X509_STORE_CTX_get0_chain(verification.get())).until;
+  return invalid_input(::X509_verify_cert_error_string(::X509_STORE_CTX_get_error(verification.get())));
+}
+
+} // namespace synod

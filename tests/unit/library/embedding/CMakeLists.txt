@@ -1,0 +1,6 @@
+synod_sources(unit-tests
+  calls_test.cpp
+  node_test.cpp
+  roles_test.cpp
+  run_test.cpp
+)

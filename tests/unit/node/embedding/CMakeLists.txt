@@ -1,5 +1,0 @@
-synod_sources(unit-tests
-  calls_test.cpp
-  node_test.cpp
-  roles_test.cpp
-)

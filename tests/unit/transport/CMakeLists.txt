@@ -1,0 +1,16 @@
+synod_sources(unit-tests
+  actor_directory_test.cpp
+  basp_codec_test.cpp
+  bulk_queue_test.cpp
+  connector_test.cpp
+  disk_ring_test.cpp
+  handshake_queue_test.cpp
+  link_broker_test.cpp
+  link_handshake_test.cpp
+  listener_test.cpp
+  loop_scheduler_test.cpp
+  remote_link_test.cpp
+  socket_server_test.cpp
+  tcp_test.cpp
+  time_budget_test.cpp
+)
