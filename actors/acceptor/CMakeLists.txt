@@ -1,5 +1,5 @@
 synod_sources(synod
-  accepted.cpp
+  accepted_pvalues.cpp
   acceptor.cpp
   acceptor_disk.cpp
   acceptor_lease.cpp

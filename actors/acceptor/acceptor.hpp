@@ -1,12 +1,12 @@
 // The acceptor: the fault-tolerant memory of Paxos.
 #pragma once
 
-#include "synod/actors/acceptor/accepted.hpp"
 #include "synod/actors/acceptor/accepted_history.hpp"
+#include "synod/actors/acceptor/accepted_pvalues.hpp"
 #include "synod/actors/acceptor/disk_space.hpp"
 #include "synod/actors/acceptor/granted_lease.hpp"
 #include "synod/actors/acceptor/learn_flow_control.hpp"
-#include "synod/actors/acceptor/log/log.hpp"
+#include "synod/actors/acceptor/log/write_ahead_log.hpp"
 #include "synod/actors/acceptor/log_truncation.hpp"
 #include "synod/actors/acceptor/pending_replies.hpp"
 #include "synod/actors/role/backoff.hpp"

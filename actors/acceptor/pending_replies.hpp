@@ -1,7 +1,7 @@
 // The acceptor's replies that wait for the disk.
 #pragma once
 
-#include "synod/actors/acceptor/accepted.hpp"
+#include "synod/actors/acceptor/accepted_pvalues.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
 #include <caf/actor_control_block.hpp>

@@ -35,9 +35,9 @@ enum class client_fault : uint8_t {
 /// `subscribe` returns the notifications that follow a position, or an empty reply after about a second (messages/client.capnp).
 /// `typed_client` in library/ is an easier way to use all three.
 ///
-/// Replicas keep a bounded amount of results for retries (replica/sessions.hpp). If a retry needs a result that was not kept, the
-/// reply is "ERR the command was performed, its result is no longer kept". With the default `max_in_flight`, that can happen to
-/// results of more than about 7.5 KiB.
+/// Replicas keep a bounded amount of results for retries (replica/state/session_table.hpp). If a retry needs a result that was
+/// not kept, the reply is "ERR the command was performed, its result is no longer kept". With the default `max_in_flight`, that
+/// can happen to results of more than about 7.5 KiB.
 ///
 /// Bounds: `session.outstanding_limit_bytes` of operations, and as many bytes of queries, and `max_subscriptions`. Further
 /// requests fail with `not_performed`.

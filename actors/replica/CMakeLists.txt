@@ -1,13 +1,7 @@
 synod_sources(synod
-  catch_up.cpp
   decisions.cpp
-  execution.cpp
-  execution_reserved.cpp
-  held_reads.cpp
-  learner.cpp
   log_clock.cpp
   proposer.cpp
-  read_rounds.cpp
   replica.cpp
   replica_catch_up.cpp
   replica_comparison.cpp
@@ -20,9 +14,11 @@ synod_sources(synod
   replica_status.cpp
   replica_turns.cpp
   request_table.cpp
-  sessions.cpp
-  state_comparison.cpp
 )
+add_subdirectory(catch_up)
+add_subdirectory(comparison)
 add_subdirectory(notifications)
+add_subdirectory(reads)
 add_subdirectory(singletons)
 add_subdirectory(snapshots)
+add_subdirectory(state)

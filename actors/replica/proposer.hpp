@@ -1,8 +1,8 @@
 // Forms batches of requests and assigns them to slots.
 #pragma once
 
-#include "synod/actors/replica/execution.hpp"
 #include "synod/actors/replica/request_table.hpp"
+#include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/backoff.hpp"
 
 #include <chrono>

@@ -1,23 +1,23 @@
 // The replica: performs the decided batches and answers clients.
 #pragma once
 
-#include "synod/actors/replica/catch_up.hpp"
-#include "synod/actors/replica/clients.hpp"
-#include "synod/actors/replica/comparison_schedule.hpp"
+#include "synod/actors/replica/catch_up/catch_up.hpp"
+#include "synod/actors/replica/clients/clients.hpp"
+#include "synod/actors/replica/clients/followers.hpp"
+#include "synod/actors/replica/comparison/comparison_schedule.hpp"
+#include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/replica/decisions.hpp"
-#include "synod/actors/replica/execution.hpp"
-#include "synod/actors/replica/followers.hpp"
 #include "synod/actors/replica/full_disks.hpp"
 #include "synod/actors/replica/log_clock.hpp"
 #include "synod/actors/replica/notifications/subscribers.hpp"
 #include "synod/actors/replica/performed_history.hpp"
 #include "synod/actors/replica/proposer.hpp"
-#include "synod/actors/replica/read_rounds.hpp"
+#include "synod/actors/replica/reads/read_rounds.hpp"
 #include "synod/actors/replica/request_table.hpp"
 #include "synod/actors/replica/snapshots/snapshot_copy.hpp"
 #include "synod/actors/replica/snapshots/snapshot_serving.hpp"
 #include "synod/actors/replica/snapshots/snapshots.hpp"
-#include "synod/actors/replica/state_comparison.hpp"
+#include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/replica/version_choice.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
@@ -45,7 +45,7 @@ namespace synod {
 ///                   proposer           `slot_in`, `proposals`, batching
 ///                   decisions          `decisions` that are not performed yet
 ///                   execution          `state`, `slot_out`; applies batches to the state machine
-///                   session_table      performs each command once and in order (sessions.hpp)
+///                   session_table      performs each command once and in order (session_table.hpp)
 ///     batches       log_clock          the log time of a new batch
 ///                   version_choice     the version of a new batch
 ///     reads         read_rounds        linearizable reads without a slot, by quorum or lease (section 4.5)

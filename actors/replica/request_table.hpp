@@ -1,7 +1,7 @@
 // The requests that a replica has accepted and not performed.
 #pragma once
 
-#include "synod/actors/replica/execution.hpp"
+#include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/backoff.hpp"
 
 #include <deque>

@@ -3,7 +3,7 @@
 #include "harness.hpp"
 #include "temporary_directory.hpp"
 
-#include "synod/actors/acceptor/log/log.hpp"
+#include "synod/actors/acceptor/log/write_ahead_log.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 
 #include <fcntl.h>

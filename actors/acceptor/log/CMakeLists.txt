@@ -1,6 +1,6 @@
 synod_sources(synod
-  log.cpp
-  recovery.cpp
+  log_recovery.cpp
+  log_segments.cpp
   salvage.cpp
-  segments.cpp
+  write_ahead_log.cpp
 )

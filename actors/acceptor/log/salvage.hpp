@@ -1,7 +1,7 @@
 // Reads the intact records of a log that may be damaged.
 #pragma once
 
-#include "synod/actors/acceptor/log/recovery.hpp"
+#include "synod/actors/acceptor/log/log_recovery.hpp"
 
 #include <string>
 #include <vector>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/restore/surviving_slots.hpp"
-#include "synod/actors/replica/sessions.hpp"
+#include "synod/actors/replica/state/session_table.hpp"
 
 #include <map>
 #include <vector>

@@ -1,7 +1,7 @@
 // Recovers accepted pvalues from the logs of surviving acceptors.
 #pragma once
 
-#include "synod/actors/acceptor/log/segments.hpp"
+#include "synod/actors/acceptor/log/log_segments.hpp"
 #include "synod/actors/node/restore/restore_gap.hpp"
 #include "synod/actors/role/progress.hpp"
 #include "synod/messages/message.hpp"

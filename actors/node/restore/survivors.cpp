@@ -4,7 +4,7 @@
 #include "synod/actors/node/restore/restored_log.hpp"
 #include "synod/actors/node/restore/surviving_nodes.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
-#include "synod/actors/replica/state_comparison.hpp"
+#include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>

@@ -1,8 +1,8 @@
 // The file format of snapshots: reading, checking, copying and serializing.
 #pragma once
 
-#include "synod/actors/replica/execution.hpp"
-#include "synod/actors/replica/state_comparison.hpp"
+#include "synod/actors/replica/comparison/state_comparison.hpp"
+#include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/internal/record.hpp"
 #include "synod/actors/role/progress.hpp"
 #include "synod/messages/snapshot.capnp.h"

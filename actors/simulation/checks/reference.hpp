@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/notifications/notification_log.hpp"
-#include "synod/actors/replica/sessions.hpp"
+#include "synod/actors/replica/state/session_table.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/state_machine.hpp"
 #include "synod/actors/simulation/random.hpp"

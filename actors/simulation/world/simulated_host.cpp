@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/world/simulated_host.hpp"
 
-#include "synod/actors/acceptor/log/recovery.hpp"
+#include "synod/actors/acceptor/log/log_recovery.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
 #include "synod/actors/simulation/workloads/client_endpoint.hpp"

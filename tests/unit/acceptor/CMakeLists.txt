@@ -1,5 +1,5 @@
 synod_sources(unit-tests
-  accepted_test.cpp
+  accepted_pvalues_test.cpp
   acceptor_explain_test.cpp
   acceptor_full_test.cpp
   acceptor_lease_test.cpp

@@ -1,14 +1,7 @@
 synod_sources(unit-tests
-  catch_up_test.cpp
-  clients_test.cpp
   decisions_test.cpp
-  execution_test.cpp
-  followers_test.cpp
-  held_reads_test.cpp
   log_clock_test.cpp
-  notification_log_test.cpp
   proposer_test.cpp
-  read_rounds_test.cpp
   replica_lease_test.cpp
   replica_members_test.cpp
   replica_reading_test.cpp
@@ -17,8 +10,12 @@ synod_sources(unit-tests
   replica_snapshot_test.cpp
   replica_test.cpp
   request_table_test.cpp
-  sessions_test.cpp
-  state_comparison_test.cpp
   version_choice_test.cpp
 )
+add_subdirectory(catch_up)
+add_subdirectory(clients)
+add_subdirectory(comparison)
+add_subdirectory(notifications)
+add_subdirectory(reads)
 add_subdirectory(snapshots)
+add_subdirectory(state)

@@ -4,7 +4,7 @@
 #include "harness.hpp"
 
 #include "synod/actors/redis/store/machine.hpp"
-#include "synod/actors/replica/execution.hpp"
+#include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/simulation/workloads/orders.hpp"
 
 namespace synod::test {

@@ -1,6 +1,6 @@
 synod_sources(unit-tests
-  log_test.cpp
-  recovery_test.cpp
+  log_recovery_test.cpp
+  log_segments_test.cpp
   salvage_test.cpp
-  segments_test.cpp
+  write_ahead_log_test.cpp
 )

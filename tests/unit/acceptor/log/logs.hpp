@@ -3,7 +3,7 @@
 
 #include "harness.hpp"
 
-#include "synod/actors/acceptor/log/log.hpp"
+#include "synod/actors/acceptor/log/write_ahead_log.hpp"
 
 namespace synod::test {
 

@@ -4,7 +4,7 @@
 #include "acceptor/log/logs.hpp"
 #include "replica/fresh_state.hpp"
 
-#include "synod/actors/replica/execution.hpp"
+#include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>

@@ -5,7 +5,7 @@
 
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
-#include "synod/actors/replica/state_comparison.hpp"
+#include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 

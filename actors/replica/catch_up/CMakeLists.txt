@@ -1,0 +1,4 @@
+synod_sources(synod
+  catch_up.cpp
+  learner.cpp
+)

@@ -1,0 +1,141 @@
+#include "synod/actors/replica/catch_up/catch_up.hpp"
+
+#include <algorithm>
+
+namespace synod {
+
+namespace {
+
+constexpr std::chrono::milliseconds first_learn_pause{100};
+constexpr std::chrono::milliseconds last_learn_pause{1000};
+constexpr uint32_t max_failed_attempts = 8;
+constexpr slot_number max_normal_gap = 256;  // slots; a larger gap counts as lagging, even with a larger WINDOW
+constexpr slot_number min_leader_range = 64; // slots; a replica can store this many decisions, even with a smaller WINDOW
+
+} // namespace
+
+catch_up::catch_up(configurations members, uint64_t window, node_id here)
+  : members_{std::move(members)},
+    here_{here},
+    learner_{members_, window},
+    in_flight_{std::min(window, max_normal_gap)},
+    retry_{first_learn_pause, last_learn_pause} {}
+
+void catch_up::reconfigure(const configurations& members) {
+  members_ = members;
+  learner_.reconfigure(members);
+}
+
+slot_number catch_up::target(const pvalue_map& decisions, slot_number waited_for) const {
+  auto stored_below = decisions.empty() ? 0 : decisions.rbegin()->first + 1;
+  return std::max({decided_below_, seen_below_, stored_below, waited_for});
+}
+
+/// A phase 1 quorum includes, for every decided slot, an acceptor that accepted its value.
+bool catch_up::has_quorum(const node_set& connected, slot_number slot_out) const {
+  return !connected.empty() && members_.promised(slot_out, slot_out + 1, connected);
+}
+
+catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const node_set& connected, time_point now) {
+  if (slot_out + in_flight_ >= target)
+    lagging_since_.reset();
+  else if (!lagging_since_)
+    lagging_since_ = now;
+  if (slot_out != slot_out_) { // The replica has made progress since the last tick.
+    slot_out_ = slot_out;
+    failed_attempts_ = stranded_ = 0;
+    retry_ = backoff{first_learn_pause, last_learn_pause};
+    // The leader stops WINDOW slots after the most advanced replica. If that is this one, request the rest in steps of WINDOW.
+    if (asked_leader_ && slot_out == leader_asked_from_ + in_flight_ && slot_out < leader_asked_below_)
+      stepwise_below_ = std::exchange(leader_asked_below_, slot_out);
+    return is_leader_range_done(slot_out) ? continue_with_leader(slot_out, target) : plan{};
+  }
+  if ((has_reply_ && slot_out >= target) || !retry_.due(now))
+    return {};
+  retry_.tried(now);
+  stranded_ = has_quorum(connected, slot_out) ? 0 : stranded_ + 1;
+  if (failed_attempts_ >= max_failed_attempts) // The acceptors that chose the value may have left the cluster.
+    stranded_ = max_stranded;
+  ++source_;
+  learner_.forget();
+  auto request = ask(slot_out, connected);
+  asked_leader_ = false;
+  leader_asked_below_ = 0; // The earlier request, or some of its decisions, may be lost.
+  if (++failed_attempts_ > connected.size())
+    request.leader_below = ask_leader(slot_out, target).leader_below;
+  return request;
+}
+
+catch_up::plan catch_up::continue_with_leader(slot_number slot_out, slot_number target) {
+  asked_leader_ &= slot_out + in_flight_ < target;
+  return asked_leader_ ? ask_leader(slot_out, target) : plan{};
+}
+
+catch_up::plan catch_up::ask_leader(slot_number slot_out, slot_number target) {
+  asked_leader_ = true;
+  leader_asked_from_ = slot_out;
+  leader_asked_below_ = std::min(target, slot_out + std::max(in_flight_, slot_out < stepwise_below_ ? 1 : min_leader_range));
+  return {leader_asked_below_, {}};
+}
+
+catch_up::plan catch_up::on_acceptor(node_id acceptor, slot_number slot_out, const node_set& connected) {
+  acks_.erase(acceptor);
+  failed_attempts_ = stranded_ = 0; // Earlier attempts could not ask this acceptor.
+  retry_ = backoff{first_learn_pause, last_learn_pause};
+  return has_reply_ ? plan{} : ask(slot_out, connected);
+}
+
+catch_up::plan catch_up::ask(slot_number slot_out, const node_set& connected) {
+  if (!has_quorum(connected, slot_out))
+    return {};
+  learner_.begin(slot_out);
+  slot_out_ = slot_out;
+  // Start with the local acceptor as the source of values. Each retry moves on to the next acceptor.
+  std::vector<node_id> order{connected.begin(), connected.end()};
+  auto local = std::find(order.begin(), order.end(), here_);
+  auto first = local == order.end() ? 0u : static_cast<uint32_t>(local - order.begin());
+  auto source = order[(first + source_) % order.size()];
+  plan plan;
+  for (auto acceptor : order)
+    if (acceptor == source || learner_.needs_ballots(acceptor))
+      plan.acceptors.push_back({acceptor, acceptor == source, acks_[acceptor]});
+  return plan;
+}
+
+std::vector<message<schema::Pvalue>> catch_up::on_learned(const message<schema::Learned>& learned) {
+  has_reply_ = true;
+  note_decided_below(std::max(learned->getDecidedBelow(), learned->getFirstKept()));
+  first_kept_ = std::max(first_kept_, learned->getFirstKept());
+  auto& ack_offset = acks_[learned->getAcceptor()];
+  ack_offset = std::max(ack_offset, learned->getAckOffset());
+  learner_.on_learned(learned);
+  auto chosen = learner_.chosen();
+  asked_leader_ &= chosen.empty() || chosen.front()->getSlot() > slot_out_;
+  return chosen;
+}
+
+std::vector<message<schema::Pvalue>> catch_up::next_chosen(slot_number slot_out) {
+  learner_.begin(slot_out);
+  return learner_.chosen();
+}
+
+catch_up::plan catch_up::on_progress(slot_number slot_out, slot_number target, const node_set& connected, time_point now) {
+  failed_attempts_ = stranded_ = 0;
+  retry_.reset();
+  if (slot_out >= target)
+    return {};
+  retry_.tried(now);
+  return ask(slot_out, connected);
+}
+
+/// After rapid leader changes, acceptors may hold the decided value under different ballots, and only a leader can resolve that.
+/// In all other cases `on_tick` retries.
+catch_up::plan catch_up::on_no_progress(slot_number slot_out, slot_number target, const node_set& connected) {
+  if (slot_out >= target || slot_out < leader_asked_below_ || inconclusive_at_ == slot_out || !has_quorum(connected, slot_out)
+      || !learner_.is_inconclusive(connected))
+    return {};
+  inconclusive_at_ = slot_out;
+  return ask_leader(slot_out, target);
+}
+
+} // namespace synod

@@ -1,0 +1,113 @@
+// Decides how a replica obtains the decisions that it missed.
+#pragma once
+
+#include "synod/actors/replica/catch_up/learner.hpp"
+#include "synod/actors/role/backoff.hpp"
+
+#include <map>
+#include <optional>
+#include <vector>
+
+namespace synod {
+
+/// Tracks which slots are known to be decided, and plans the messages that fetch the missing ones. There are three steps:
+///
+/// 1. Learn: one acceptor sends values and the others send ballots (learner.hpp). Retries back off and rotate the source.
+/// 2. DecideAgain: the leader decides a range of slots again. This step starts when the replies show no quorum under one ballot,
+///    or after one failed attempt for each acceptor. It repeats while more slots are missing than are normally in flight.
+///    A slot is requested a second time only after a whole tick without progress.
+/// 3. Snapshot: if `needs_snapshot` returns true, the replica fetches one (snapshot_copy.hpp).
+///
+/// In all functions, `connected` is the set of connected acceptors and `target` is the result of `target()`.
+class catch_up {
+public:
+  using time_point = backoff::time_point;
+
+  /// The messages that the replica should send now.
+  struct plan {
+    slot_number leader_below = 0; ///< send DecideAgain for the slots from slot_out up to this one; 0: send none
+    struct learn_request {
+      node_id acceptor;
+      bool with_values;    ///< false: request ballots only
+      uint64_t ack_offset; ///< of this acceptor's last reply
+    };
+    std::vector<learn_request> acceptors;
+  };
+
+  catch_up(configurations members, uint64_t window, node_id here);
+
+  /// Call when a new configuration was decided.
+  void reconfigure(const configurations& members);
+
+  // -- slots that are known to be decided
+
+  /// Records a peer's report that every slot below `slot` is decided.
+  void note_decided_below(slot_number slot) { decided_below_ = std::max(decided_below_, slot); }
+  slot_number decided_below() const { return decided_below_; }
+  /// Records that a decision for `slot` arrived but could not be stored.
+  void note_dropped_decision(slot_number slot) { seen_below_ = std::max(seen_below_, slot + 1); }
+  /// Returns true if the missing slots were truncated, their configuration is unknown, or the replica is stranded.
+  bool needs_snapshot(slot_number slot_out) const {
+    return first_kept_ > slot_out || members_.first_slot() > slot_out || is_stranded();
+  }
+  /// Returns true if repeated attempts found no connected quorum or made no progress.
+  bool is_stranded() const { return stranded_ >= max_stranded; }
+  /// Returns true if, for `min_lag_duration`, more slots have been missing than are normally in flight.
+  bool is_lagging(time_point now) const { return lagging_since_ && now - *lagging_since_ >= min_lag_duration; }
+  /// Returns the slot_out to reach: all lower slots are decided, precede a decided slot, or are awaited by a read.
+  slot_number target(const pvalue_map& decisions, slot_number waited_for) const;
+
+  // -- learning
+
+  /// Call periodically. Starts a new attempt if slots are missing, slot_out has not advanced and the backoff has expired.
+  plan on_tick(slot_number slot_out, slot_number target, const node_set& connected, time_point now);
+  /// Call before `on_tick` if the replica is performing a long batch. It then lacks time and not slots, so it is not stranded.
+  void note_busy() { failed_attempts_ = stranded_ = 0; }
+  /// Call when an acceptor connects or disconnects. Resets its ack offset. After a start, asks as soon as a quorum is connected.
+  plan on_acceptor(node_id acceptor, slot_number slot_out, const node_set& connected);
+  /// Records an acceptor's reply. Returns the pvalues that are now known to be chosen, in slot order.
+  std::vector<message<schema::Pvalue>> on_learned(const message<schema::Learned>& learned);
+  /// Returns further chosen pvalues from the same replies, after slot_out has advanced.
+  std::vector<message<schema::Pvalue>> next_chosen(slot_number slot_out);
+  /// Call if a reply advanced slot_out. Requests the next slots.
+  plan on_progress(slot_number slot_out, slot_number target, const node_set& connected, time_point now);
+  /// Returns true while the replica catches up by DecideAgain.
+  bool asks_leader() const { return asked_leader_; }
+  /// Returns true if the replica has performed the range that the leader decides for one DecideAgain.
+  bool is_leader_range_done(slot_number slot_out) const { return asked_leader_ && slot_out >= leader_asked_below_; }
+  /// Requests the next range if the leader was asked before and many slots are still missing.
+  plan continue_with_leader(slot_number slot_out, slot_number target);
+  /// Call if a reply did not advance slot_out. Asks the leader, once per slot, if the acceptors cannot prove a value chosen.
+  plan on_no_progress(slot_number slot_out, slot_number target, const node_set& connected);
+
+private:
+  static constexpr uint32_t max_stranded = 5; // attempts
+  static constexpr std::chrono::seconds min_lag_duration{2};
+
+  bool has_quorum(const node_set& connected, slot_number slot_out) const;
+  plan ask(slot_number slot_out, const node_set& connected);
+  plan ask_leader(slot_number slot_out, slot_number target);
+
+  configurations members_;
+  node_id here_;
+  learner learner_;
+  slot_number in_flight_; // a gap of up to this many slots may just be in flight
+  slot_number decided_below_ = 1;
+  slot_number seen_below_ = 1;
+  slot_number first_kept_ = 1; // the highest truncation point that an acceptor has reported
+  bool has_reply_ = false;     // an acceptor has replied since the start
+  slot_number slot_out_ = 0;   // at the last tick or Learn
+  std::optional<time_point> lagging_since_;
+  backoff retry_;
+  uint32_t stranded_ = 0;        // consecutive attempts without a quorum; jumps to `max_stranded` after many failed attempts
+  uint32_t failed_attempts_ = 0; // since the last progress
+  bool asked_leader_ = false;
+  slot_number leader_asked_from_ = 0;  // start of the range that the leader is deciding
+  slot_number leader_asked_below_ = 0; // end of that range
+  slot_number stepwise_below_ = 0;     // below this slot, a range has at most WINDOW slots
+  slot_number inconclusive_at_ = 0;    // slot_out when `on_no_progress` last asked the leader
+  uint32_t source_ = 0;                // the source of values, as an offset from the local acceptor
+  std::map<node_id, uint64_t> acks_;
+};
+
+} // namespace synod

@@ -1,0 +1,3 @@
+synod_sources(synod
+  state_comparison.cpp
+)

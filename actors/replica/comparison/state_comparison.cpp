@@ -1,0 +1,74 @@
+#include "synod/actors/replica/comparison/state_comparison.hpp"
+
+#include "synod/actors/role/internal/durable_message.hpp"
+
+#include <algorithm>
+
+namespace synod {
+
+namespace {
+
+constexpr const char* digest_file_name = "digest";
+
+state_digest digest_in(schema::StateDigest::Reader report) {
+  return {report.getSlotOut(), report.getFormat(), report.getDigest()};
+}
+
+} // namespace
+
+state_comparison::state_comparison(schema::StateDigest::Reader stored)
+  : own_{digest_in(stored)}, is_quarantined_{stored.getQuarantined()} {}
+
+void state_comparison::on_report(schema::StateDigest::Reader report) {
+  others_[report.getNode()] = digest_in(report);
+}
+
+state_comparison::verdict state_comparison::judge(const node_set& replicas, node_id self) const {
+  std::map<uint64_t, size_t> votes; // by hash
+  for (auto& [node, digest] : others_)
+    if (replicas.contains(node) && digest.is_comparable_with(own_))
+      ++votes[digest.hash];
+  if (votes.empty())
+    return verdict::none;
+  votes[own_.hash] += replicas.contains(self);
+  for (auto& [hash, count] : votes)
+    if (2 * count > replicas.size())
+      return hash == own_.hash ? verdict::agreed : verdict::outvoted;
+  return votes.size() == 1 ? verdict::agreed : verdict::disputed;
+}
+
+node_set state_comparison::differing(const node_set& replicas) const {
+  node_set found;
+  for (auto& [node, digest] : others_)
+    if (replicas.contains(node) && digest.is_comparable_with(own_) && digest.hash != own_.hash)
+      found.insert(node);
+  return found;
+}
+
+message<schema::StateDigest> state_comparison::report(node_id self) const {
+  builder<schema::StateDigest> built;
+  built->setNode(self);
+  built->setSlotOut(own_.slot_out);
+  built->setFormat(own_.format);
+  built->setDigest(own_.hash);
+  built->setQuarantined(is_quarantined_);
+  return built.finish();
+}
+
+std::filesystem::path digest_path(const std::filesystem::path& directory) {
+  return directory / digest_file_name;
+}
+
+caf::expected<state_comparison> read_comparison(disk& files, const std::filesystem::path& directory) {
+  auto names = files.list(directory);
+  if (!names)
+    return names.error();
+  if (std::find(names->begin(), names->end(), digest_file_name) == names->end())
+    return state_comparison{};
+  auto stored = read_message<schema::StateDigest>(files, digest_path(directory));
+  if (!stored)
+    return stored.error();
+  return state_comparison{**stored};
+}
+
+} // namespace synod

@@ -1,0 +1,4 @@
+synod_sources(synod
+  held_reads.cpp
+  read_rounds.cpp
+)

@@ -1,0 +1,228 @@
+#include "synod/actors/replica/reads/read_rounds.hpp"
+
+#include "synod/actors/role/check_invariant.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+namespace synod {
+
+namespace {
+
+void append(std::vector<read_rounds::read>& all, std::vector<read_rounds::read> more) {
+  std::move(more.begin(), more.end(), std::back_inserter(all));
+}
+
+} // namespace
+
+read_rounds::read_rounds(configurations members, node_id here, size_t limit_bytes)
+  : members_{std::move(members)}, here_{here}, limit_bytes_{limit_bytes} {}
+
+bool read_rounds::add(const message<schema::Query>& query, const client& from) {
+  auto query_bytes = held_reads::bytes_of(query);
+  if (bytes_ + query_bytes > (holds(from) ? limit_bytes_ / 2 : limit_bytes_))
+    return false;
+  bytes_ += query_bytes;
+  waiting_.push_back({query, from, query_bytes});
+  return true;
+}
+
+bool read_rounds::complete(const asked_round& in_flight, slot_number slot_out) const {
+  return members_.promised(slot_out, configurations::no_end, in_flight.replied);
+}
+
+// -- asking -----------------------------------------------------------------------
+
+bool read_rounds::may_start_round(time_point now) const {
+  return rounds_.empty() || (now - last_start_ >= max_wait && rounds_.size() < max_rounds);
+}
+
+std::optional<read_rounds::time_point> read_rounds::next_round_time() const {
+  return waiting_.empty() || rounds_.empty() || rounds_.size() >= max_rounds ? std::nullopt
+                                                                             : std::optional{last_start_ + max_wait};
+}
+
+std::chrono::milliseconds read_rounds::first_pause() const {
+  return std::clamp(std::chrono::ceil<std::chrono::milliseconds>(4 * round_time_.value_or(max_first_pause)), min_first_pause,
+                    max_first_pause);
+}
+
+void read_rounds::restart_retry(time_point now) {
+  retry_ = backoff{first_pause(), last_pause};
+  retry_.tried(now);
+}
+
+node_set read_rounds::to_ask(const node_set& connected, slot_number slot_out, time_point now) {
+  if (!waiting_.empty() && may_start_round(now)) {
+    if (rounds_.empty())
+      restart_retry(now);
+    rounds_.push_back({++round_, std::exchange(waiting_, {}), now});
+    last_start_ = now;
+    if (!complete(rounds_.back(), slot_out))
+      return thrifty_quorum(connected, slot_out);
+    while (!rounds_.empty()) // The round is complete without any reply.
+      index_first(now);
+    return {};
+  }
+  if (rounds_.empty() || !retry_.due(now))
+    return {};
+  retry_.tried(now);
+  for (auto node : connected)
+    if (!rounds_.front().replied.contains(node))
+      slow_.insert(node);
+  return connected;
+}
+
+/// Returns a thrifty quorum. Starts at the local node and continues by node id, which spreads the load. Slow acceptors come last.
+node_set read_rounds::thrifty_quorum(const node_set& connected, slot_number slot_out) const {
+  std::vector<node_id> order{connected.begin(), connected.end()};
+  std::rotate(order.begin(), std::lower_bound(order.begin(), order.end(), here_), order.end());
+  std::stable_partition(order.begin(), order.end(), [this](auto acceptor) { return !slow_.contains(acceptor); });
+  auto members = members_.acceptors(slot_out, configurations::no_end);
+  node_set nodes;
+  for (auto acceptor = order.begin(); acceptor != order.end() && !members_.promised(slot_out, configurations::no_end, nodes);
+       ++acceptor)
+    if (members.contains(*acceptor))
+      nodes.insert(*acceptor);
+  return nodes;
+}
+
+// -- answers ----------------------------------------------------------------------
+
+/// A reply to round N also counts for all earlier rounds, because it was sent after they started. Rounds therefore complete in
+/// order.
+bool read_rounds::on_highest(node_id acceptor, uint64_t round, slot_number highest, slot_number slot_out, time_point now) {
+  auto in_time = !rounds_.empty() && rounds_.front().number <= round;
+  if (in_time)
+    slow_.erase(acceptor);
+  for (auto& waiting_round : rounds_)
+    if (waiting_round.number <= round && round <= round_) {
+      waiting_round.replied.insert(acceptor);
+      waiting_round.highest = std::max(waiting_round.highest, highest);
+    }
+  while (!rounds_.empty() && complete(rounds_.front(), slot_out))
+    index_first(now);
+  return in_time && round <= round_;
+}
+
+/// Includes the queries of rounds in flight, so that later queries do not overtake them.
+void read_rounds::use_lease(std::chrono::nanoseconds boot_clock) {
+  if (boot_clock.count() >= leased_->getUntil() || members_.empty() || leased_->getConfiguration() != members_.latest().number())
+    return;
+  auto all = take_asked();
+  if (all.empty())
+    return;
+  ++leased_rounds_;
+  index(leased_->getFreeSlot() - 1, std::move(all));
+}
+
+/// Completes the oldest round, and restarts the retry timer for the next one.
+void read_rounds::index_first(time_point now) {
+  auto first = std::move(rounds_.front());
+  rounds_.pop_front();
+  round_times_.add(now - first.started);
+  auto took = std::min<time_point::duration>(now - first.started, max_first_pause);
+  round_time_ = (7 * round_time_.value_or(took) + took) / 8;
+  restart_retry(now);
+  index(first.highest, std::move(first.reads));
+}
+
+void read_rounds::index(slot_number highest, std::vector<read> reads) {
+  if (reads.empty())
+    return;
+  waits_for_ = std::max(waits_for_, highest + 1);
+  indexed_.push_back({highest, members_.latest().number(), std::move(reads)});
+}
+
+/// Removes and returns the queries of all rounds in flight, then the waiting ones. The rounds continue, to detect slow acceptors.
+std::vector<read_rounds::read> read_rounds::take_asked() {
+  if (std::all_of(rounds_.begin(), rounds_.end(), [](auto& round) { return round.reads.empty(); }))
+    return std::exchange(waiting_, {});
+  std::vector<read> all;
+  for (auto& round : rounds_)
+    append(all, std::exchange(round.reads, {}));
+  append(all, std::exchange(waiting_, {}));
+  return all;
+}
+
+/// Repeats the rounds after a reconfiguration, because the new acceptors may have accepted an acknowledged write. Later reads are
+/// repeated too, or a client could see older data than before.
+void read_rounds::ask_again() {
+  std::vector<read> all;
+  for (auto& entry : indexed_)
+    append(all, std::move(entry.reads));
+  append(all, take_asked());
+  indexed_.clear();
+  rounds_.clear();
+  waiting_ = std::move(all);
+}
+
+std::optional<read_rounds::read> read_rounds::take(slot_number slot_out) {
+  if (answerable_.empty()) {
+    if (indexed_.empty() || indexed_.front().highest >= slot_out)
+      return std::nullopt;
+    if (indexed_.front().configuration != members_.latest().number()) {
+      ask_again();
+      return std::nullopt;
+    }
+    answerable_ = std::move(indexed_.front().reads);
+    indexed_.pop_front();
+    std::reverse(answerable_.begin(), answerable_.end());
+  }
+  auto next = std::move(answerable_.back());
+  answerable_.pop_back();
+  return next;
+}
+
+void read_rounds::done(const read& query) {
+  check_invariant(bytes_ >= query.counted_bytes, "bytes of reads", "byte count underflow: counted={} removed={}", bytes_,
+                  query.counted_bytes);
+  bytes_ -= query.counted_bytes;
+}
+
+void read_rounds::hold(read query) {
+  auto& queues = held_[query.from];
+  queues.add(std::move(query));
+}
+
+void read_rounds::end_turn(const client& from) {
+  if (auto found = held_.find(from); found != held_.end())
+    found->second.end_turn();
+}
+
+std::vector<read_rounds::client> read_rounds::holding() const {
+  std::vector<client> all;
+  for (auto& [from, queue] : held_)
+    all.push_back(from);
+  return all;
+}
+
+std::optional<read_rounds::read> read_rounds::take_held(const client& from) {
+  auto found = held_.find(from);
+  if (found == held_.end())
+    return std::nullopt;
+  auto next = found->second.take();
+  if (found->second.empty())
+    held_.erase(found);
+  return next;
+}
+
+void read_rounds::forget(const caf::actor_addr& ended) {
+  std::erase_if(held_, [&](auto& entry) {
+    auto ends = entry.first->address() == ended;
+    if (ends)
+      bytes_ -= entry.second.counted_bytes();
+    return ends;
+  });
+}
+
+void read_rounds::clear() {
+  waiting_.clear();
+  rounds_.clear();
+  indexed_.clear();
+  answerable_.clear();
+  held_.clear();
+  bytes_ = 0;
+}
+
+} // namespace synod

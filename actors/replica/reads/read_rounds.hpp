@@ -1,0 +1,140 @@
+// Linearizable reads, which take no slot.
+#pragma once
+
+#include "synod/actors/replica/reads/held_reads.hpp"
+#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/messages/roles.hpp"
+#include "synod/messages/status.hpp"
+
+#include <deque>
+#include <optional>
+#include <set>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace synod {
+
+/// Holds queries until the replica's state is recent enough to answer them (PMMC section 4.5). A query passes these stages:
+///
+/// 1. Waiting. One round serves all waiting queries. It starts when none is in flight, or `max_wait` after the last one.
+/// 2. In a round. A thrifty quorum of acceptors reports its highest accepted slot. After four times the usual duration
+///    of a round, all acceptors are asked.
+/// 3. Indexed. No earlier decision is above that slot (the read index), so the query is answered once that slot is performed.
+/// 4. Held, only if flow control blocks the reply. See held_reads.hpp for the order.
+///
+/// While the local leader holds a lease, it provides the read index and no round is needed.
+///
+/// Bounds: `max_rounds` in flight, and `limit_bytes` of queries. A client with held queries is refused from half of that limit.
+class read_rounds {
+public:
+  using client = caf::strong_actor_ptr; ///< stored and returned; this class sends nothing
+  using time_point = backoff::time_point;
+
+  static constexpr std::chrono::microseconds max_wait{1000}; ///< the longest batching delay before a round starts
+
+  using read = pending_read;
+
+  read_rounds(configurations members, node_id here, size_t limit_bytes);
+
+  /// Call when a new configuration was decided. Indexed queries repeat their round to include its acceptors (section 4.5).
+  void reconfigure(const configurations& members) { members_ = members; }
+
+  /// Adds a query. Returns false if it would exceed the byte limit.
+  bool add(const message<schema::Query>& query, const client& from);
+
+  /// Starts or retries a round if one is due. Returns the acceptors that should receive AskHighest with the number `round()`.
+  /// Call after `add` and `on_highest`, at `next_round_time`, and at `retry_time`.
+  node_set to_ask(const node_set& connected, slot_number slot_out, time_point now);
+  uint64_t round() const { return round_; }
+  /// Returns when the next round starts, or `nullopt` if no query waits for the batching delay.
+  std::optional<time_point> next_round_time() const;
+  /// Returns when the oldest round in flight is retried, or `nullopt` if there is none.
+  std::optional<time_point> retry_time() const { return rounds_.empty() ? std::nullopt : std::optional{retry_.next()}; }
+  /// Makes a retry due at once, because a newly connected acceptor may complete the quorum.
+  void on_acceptor() { retry_ = backoff{first_pause(), last_pause}; }
+  /// Records an acceptor's reply. Returns false if it counts for no round in flight.
+  bool on_highest(node_id acceptor, uint64_t round, slot_number highest, slot_number slot_out, time_point now);
+
+  /// Stores the local leader's latest lease report.
+  void on_leased(message<schema::Leased> lease) { leased_ = std::move(lease); }
+  /// Returns whether `use_lease` could have an effect. Saves reading the boot clock otherwise.
+  bool may_be_leased() const { return leased_ && leased_->getUntil() > 0 && (!waiting_.empty() || !rounds_.empty()); }
+  /// Indexes all pending queries without a round, if the lease is valid for the latest configuration.
+  void use_lease(std::chrono::nanoseconds boot_clock);
+  uint64_t leased_rounds() const { return leased_rounds_; }
+  const latency_histogram& round_times() const { return round_times_; }
+
+  /// Returns the next query that the state at `slot_out` can answer, or `nullopt` if there is none. Pass the query to `done` or
+  /// `hold`; its bytes count until `done`.
+  std::optional<read> take(slot_number slot_out);
+  void done(const read& query);
+  /// Keeps a query whose remaining answers are blocked by flow control.
+  void hold(read query);
+  bool holds(const client& from) const { return held_.contains(from); }
+  std::vector<client> holding() const;
+  /// Removes and returns the client's next held query, or `nullopt` if there is none.
+  std::optional<read> take_held(const client& from);
+  /// Lets the client's next stream continue.
+  void end_turn(const client& from);
+  /// Drops the held queries of a terminated client.
+  void forget(const caf::actor_addr& ended);
+
+  /// Returns the highest slot_out that any query has needed, or 0 if there was none.
+  slot_number waits_for() const { return waits_for_; }
+  size_t bytes() const { return bytes_; }
+  void clear();
+
+private:
+  static constexpr std::chrono::milliseconds min_first_pause{5}, max_first_pause{100}; // until a round is retried
+  static constexpr std::chrono::milliseconds last_pause{1000};
+  static constexpr auto& max_rounds = shrinkable<"replica: read rounds in flight", 128, 2>();
+
+  /// A round in flight.
+  struct asked_round {
+    uint64_t number;
+    std::vector<read> reads;
+    time_point started;
+    node_set replied{};
+    slot_number highest = 0; // among the replies
+  };
+
+  /// Queries with a known read index.
+  struct answered_round {
+    slot_number highest;
+    uint64_t configuration; // number of the latest configuration when the round completed
+    std::vector<read> reads;
+  };
+
+  bool complete(const asked_round& in_flight, slot_number slot_out) const;
+  bool may_start_round(time_point now) const;
+  node_set thrifty_quorum(const node_set& connected, slot_number slot_out) const;
+  std::chrono::milliseconds first_pause() const;
+  void restart_retry(time_point now);
+  void ask_again();
+  void index_first(time_point now);
+  void index(slot_number highest, std::vector<read> reads);
+  std::vector<read> take_asked();
+
+  configurations members_;
+  node_id here_;
+  size_t limit_bytes_;
+  size_t bytes_ = 0;
+  std::vector<read> waiting_;          // for the next round
+  std::deque<asked_round> rounds_;     // in flight, oldest first
+  std::deque<answered_round> indexed_; // until slot_out has passed the slot
+  std::vector<read> answerable_;       // in reverse order
+  std::unordered_map<client, held_reads> held_;
+  message<schema::Leased> leased_; // null before the first report
+  uint64_t round_ = 0;
+  uint64_t leased_rounds_ = 0;
+  time_point last_start_{};                        // start of the last round
+  std::set<node_id> slow_;                         // acceptors that did not answer in time
+  std::optional<time_point::duration> round_time_; // moving average
+  latency_histogram round_times_;
+  backoff retry_{max_first_pause, last_pause};
+  slot_number waits_for_ = 0;
+};
+
+} // namespace synod

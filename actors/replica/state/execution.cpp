@@ -1,0 +1,399 @@
+#include "synod/actors/replica/state/execution.hpp"
+
+#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <new>
+#include <stdexcept>
+#include <system_error>
+
+namespace synod {
+
+namespace {
+
+// Reading ahead stops at this number of arguments. An operation with that many arguments frees its buffer after use.
+constexpr auto& max_read_ahead_arguments = shrinkable<"replica: arguments that are read ahead", 4096, 2>();
+
+constexpr const char* restore_hint =
+  " (if this stops every replica, use synod-ctl restore --fail-slot to create a cluster in which the command has failed)";
+
+/// Copies a reply, which drops the unreachable bytes that a command wrote before it failed.
+message<schema::Reply> compact_copy(schema::Reply::Reader result) {
+  builder<schema::Reply> clean;
+  reply{*clean}.copy(result);
+  return clean.finish();
+}
+
+} // namespace
+
+std::optional<std::string> replicated_state::cannot_use(cluster_version wanted) const {
+  if (!newest_version().includes(wanted))
+    return fmt::format("needs version {}, and this program supports up to version {}; upgrade this node", to_string(wanted),
+                       to_string(newest_version()));
+  if (cluster_version oldest{rules_versions.oldest, machine->supported_versions().oldest}; !wanted.includes(oldest))
+    return fmt::format("has version {}, and this program supports version {} and later; keep the data directory, and use it "
+                       "with the program that wrote it",
+                       to_string(wanted), to_string(oldest));
+  return std::nullopt;
+}
+
+void replicated_state::use(cluster_version in_use) {
+  version = in_use;
+  machine->use_version(in_use.machine);
+}
+
+execution::execution(replicated_state initial) : state_{std::move(initial)}, commands_{state_.machine->commands()} {}
+
+replicated_state execution::install(replicated_state later) {
+  commands_ = command_table<>{later.machine->commands()}; // The names belong to the state machine.
+  mark_rare<"replica: installs a snapshot within a batch">(is_in_batch());
+  batch_.reset();
+  counted_work_ = later.machine->work();
+  return std::exchange(state_, std::move(later));
+}
+
+std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>& decided, replies& to) {
+  check_invariant(decided->getSlot() == slot_out(), "R2", "cannot perform slot {} while slot_out is {}", decided->getSlot(),
+                  slot_out());
+  if (!batch_)
+    begin_batch(decided);
+  for (auto requests = decided->getValue().getRequests(); batch_->request < requests.size(); ++batch_->request)
+    if (!can_perform() || !perform_request(requests[batch_->request], to)) {
+      mark_rare<"replica: a turn ends within a batch">();
+      batch_->was_interrupted = true;
+      return {};
+    }
+  state_.machine->emit_to(nullptr);
+  ++state_.slot_out; // R4
+  auto done = *std::exchange(batch_, std::nullopt);
+  last_batch_work_ = done.work;
+  if (done.was_interrupted) // Ends the turn, or reads would never find a moment between two batches.
+    batch_work_ = std::max(batch_work_, work_per_turn);
+  return std::move(done.outcomes);
+}
+
+void execution::begin_batch(const message<schema::Pvalue>& decided) {
+  auto& [machine, sessions, log_time, slot_out, members, window, commands_failed, version, notifications, singletons] = state_;
+  auto batch = decided->getValue();
+  auto requests = batch.getRequests().size();
+  check_invariant(requests <= max_requests, "batch", "slot {} has {} requests", slot_out, requests);
+  adopt_version(batch);
+  log_time = std::max(log_time, bounded_time(batch.getTime()));
+  notifications.begin_batch(slot_out);
+  notifications.keep(machine->kept_notification_bytes());
+  machine->emit_to(version.rules >= rules_with_notifications ? &notifications : nullptr);
+  machine->begin_batch(log_time, slot_out);
+  sessions.expire(log_time);
+  fails_ = batch.getFailed();
+  batch_ = unfinished_batch{};
+  batch_->outcomes.reserve(requests);
+  count_batch_work();
+}
+
+/// Returns false if commands of the request remain for the next turn.
+bool execution::perform_request(schema::Request::Reader request, replies& to) {
+  auto& outcomes = batch_->outcomes;
+  if (request.isOpen()) {
+    open(request.getOpen(), slot_out() * max_requests + batch_->request, outcomes);
+  } else if (request.isConfiguration()) {
+    perform_configuration(request.getConfiguration());
+    outcomes.push_back({outcome::kind::configured});
+  } else {
+    batch_->is_in_request = !perform_commands(request.getCommands(), to, outcomes);
+  }
+  return !batch_->is_in_request;
+}
+
+/// Returns the state machine's work since the last call.
+uint64_t execution::take_work() {
+  auto before = std::exchange(counted_work_, state_.machine->work());
+  return counted_work_ - before;
+}
+
+uint64_t execution::take_excess_work() {
+  auto before = batch_work_ + read_work_;
+  batch_work_ = std::min(batch_work_, work_per_turn);
+  read_work_ = std::min(read_work_, work_per_turn);
+  return before - batch_work_ - read_work_;
+}
+
+void execution::count_batch_work() {
+  auto work = take_work();
+  batch_work_ += work;
+  batch_->work += work;
+}
+
+/// Stops the process if this release cannot perform the batch, because other replicas would get another result.
+void execution::adopt_version(schema::Batch::Reader batch) {
+  if (batch.getRules() == 0 && batch.getRequests().size() == 0)
+    return; // A leader's no-op has no version.
+  auto needed = cluster_version::higher(state_.version, {batch.getRules(), std::max<uint16_t>(1, batch.getMachineVersion())});
+  if (needed == state_.version)
+    return;
+  auto obstacle = state_.cannot_use(needed);
+  check_invariant(!obstacle, "version", "slot {} {}", slot_out(), obstacle.value_or(""));
+  state_.use(needed);
+}
+
+/// Returns the error reply if the command is unknown in the version in use or has a wrong number of arguments, or `nullopt`.
+/// Sessions keep the reply, so it must not depend on the commands of later versions. Gateways do not know the version in use.
+std::optional<std::string> execution::check(arguments command) const {
+  auto found = commands_.look_up(command);
+  auto in_use = state_.version;
+  if (found.command && (found.command->since <= in_use.machine || !in_use.is_set())) // A new cluster may be read at once.
+    return found.error;
+  return fmt::format("{} in version {} of the state machine; a command of a later version needs synod-ctl raise-version",
+                     unknown_command_error(command.empty() ? "" : command[0]), std::max<uint16_t>(1, in_use.machine));
+}
+
+/// The configuration applies from slot + WINDOW on (section 2.1). It is skipped if the previous configuration does not apply yet,
+/// or if it is not a valid successor.
+void execution::perform_configuration(schema::Configuration::Reader proposed) {
+  auto& members = state_.members;
+  auto next = configuration_of(proposed);
+  if (state_.slot_out >= members.latest_from() && !check_successor(next, members.latest()))
+    members.add(std::move(next), state_.slot_out + state_.window);
+}
+
+/// Closes the replaced session first, so that none of its commands is performed after a command of the new session.
+void execution::open(schema::Open::Reader opening, uint64_t id, std::vector<outcome>& outcomes) {
+  auto& sessions = state_.sessions;
+  if (auto before = opening.getReplaces(); sessions.known(before)) {
+    sessions.close(before);
+    outcomes.push_back({outcome::kind::ended, before});
+  }
+  auto opened = sessions.open(opening.getNumber(), id, opening.getKeepResults(), state_.log_time);
+  outcomes.push_back({outcome::kind::opened, opened.value_or(0), opening.getNumber()});
+}
+
+/// Performs commands from the session's next cid on. Skips duplicates, and commands whose predecessors are missing. Returns false
+/// if the turn ends first. The next call then skips the performed commands like duplicates.
+bool execution::perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes) {
+  using turn = session_table::turn;
+  auto& sessions = state_.sessions;
+  auto session = commands.getSession();
+  auto count = commands.getOperations().getCount();
+  auto first = commands.getFirstCid();
+  auto is_resumed = batch_->is_in_request;
+  mark_rare<"replica: resumes within a request">(is_resumed);
+  if (auto lost = commands.getOperations().getLost(); lost != schema::Operations::Lost::NOTHING && !is_resumed)
+    sessions.resume_after_loss(session, first, lost == schema::Operations::Lost::SESSION, state_.log_time);
+  auto next = sessions.next_cid(session);
+  auto skip = next > first ? static_cast<unsigned>(std::min<uint64_t>(next - first, count)) : 0u;
+  skipped_ += is_resumed ? 0 : skip;
+  if (skip == count) {
+    outcomes.push_back({outcome::kind::performed, session, next});
+    return true;
+  }
+  if (auto position = sessions.turn_of(session, first + skip); position != turn::now) {
+    skipped_ += count - skip;
+    outcomes.push_back({position == turn::too_early ? outcome::kind::too_early : outcome::kind::ended, session, first});
+    return true;
+  }
+  auto keep_results = sessions.keeps_results(session);
+  auto cid = first + skip;
+  std::optional<reply_packer<commands_format>> replies;
+  if (to.wanted(session))
+    replies.emplace(commands_format{session, first}, skip, count - skip, to, &command_replies_);
+  for_each(commands.getOperations(), skip, [&](auto& op) {
+    apply(session, cid++, keep_results, op, replies ? replies->next() : reply{});
+    count_batch_work();
+    return can_perform() || !sessions.known(session); // A closed session has no next cid to resume from.
+  });
+  if (replies)
+    replies->finish();
+  if (cid < first + count)
+    return false;
+  outcomes.push_back({outcome::kind::performed, session, first + count});
+  if (!sessions.known(session)) // A command has closed the session.
+    outcomes.push_back({outcome::kind::ended, session});
+  return true;
+}
+
+/// Calls `use` for each operation from index `first` on, until it returns false. Reads ahead, so that the state machine can
+/// prefetch.
+template <class Use>
+void execution::for_each(schema::Operations::Reader all, unsigned first, Use use) {
+  operation_reader from{all};
+  for (; first > 0; --first)
+    from.next(ahead_.front());
+  for (auto more = true; more;) {
+    size_t count = 0;
+    prefetched_.clear();
+    for (auto texts = size_t{0}; texts < max_read_ahead_arguments && count < ahead_.size() && (more = from.next(ahead_[count]));
+         ++count) {
+      auto& op = ahead_[count];
+      texts += op.texts().size();
+      if (op.what() == operation::kind::command)
+        prefetched_.push_back(op.texts());
+    }
+    if (!prefetched_.empty() && !fails_)
+      state_.machine->prefetch(prefetched_);
+    for (size_t i = 0; i < count; ++i) {
+      if (!use(ahead_[i]))
+        return;
+      if (ahead_[i].texts().size() >= max_read_ahead_arguments)
+        ahead_[i] = {};
+    }
+  }
+}
+
+void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply output) {
+  if (!state_.sessions.advance(session, state_.log_time)) // An earlier command of this request closed the session.
+    return output.error("ERR the session has ended");
+  ++performed_;
+  if (!keep_result)
+    return apply_operation(session, requested, output);
+  // A result that is too large to keep is built only if a client waits here. All replicas measure it, so they keep the same
+  // results.
+  reply_budget budget{output.wanted() ? reply_limit_bytes : session_table::result_limit_bytes};
+  builder<schema::Reply> built;
+  apply_operation(session, requested, reply{*built, budget});
+  if (budget.exceeded())
+    return output.error(commands_format::too_large);
+  auto result = !budget.has_replaced() ? built.finish() : compact_copy(built->asReader());
+  output.copy(*result);
+  if (budget.taken() <= session_table::result_limit_bytes)
+    state_.sessions.keep(session, cid, std::move(result));
+}
+
+void execution::apply_operation(uint64_t session, const operation& requested, reply result) {
+  switch (requested.what()) {
+    case operation::kind::command:
+      return apply_command(requested.texts(), result);
+    case operation::kind::transaction:
+      return apply_transaction(requested, result);
+    case operation::kind::close:
+      result.status("OK");
+      return state_.sessions.close(session);
+    case operation::kind::keep_alive:
+      return result.status("OK");
+    case operation::kind::versions:
+      return write_versions(requested.texts(), result);
+  }
+}
+
+void execution::write_versions(arguments keys, reply result) const {
+  result.array(keys.size());
+  for (size_t i = 0; i < keys.size(); ++i)
+    result.element(i).integer(static_cast<int64_t>(state_.machine->version(keys[i])));
+}
+
+/// Applies all commands of the transaction, or none if one of them is unknown or a watched key has changed.
+void execution::apply_transaction(const operation& requested, reply result) {
+  for (size_t i = 0; i < requested.commands() && state_.version.rules >= rules_with_checked_transactions; ++i)
+    if (auto error = check(requested.command(i)))
+      return result.error("EXECABORT Transaction discarded because of: " + *error);
+  for (auto& [key, version] : requested.watched())
+    if (state_.machine->version(key) != version)
+      return result.no_array();
+  if (auto error = state_.machine->begin_transaction(requested))
+    return result.error(*error);
+  result.array(requested.commands());
+  for (size_t i = 0; i < requested.commands(); ++i)
+    apply_command(requested.command(i), result.element(i));
+  state_.machine->end_transaction();
+}
+
+void execution::apply_command(arguments command, reply result) {
+  if (reserved::includes(command) && state_.has_reserved_commands())
+    apply_reserved(command, result);
+  else
+    apply_to_machine(command, result);
+}
+
+void execution::apply_to_machine(arguments command, reply result) {
+  if (fails_) {
+    ++state_.commands_failed;
+    return result.replace_by_error(command_failed_error, result.taken());
+  }
+  if (auto error = check(command))
+    return result.error(*error);
+  if (!succeeds(command, result, [&] { state_.machine->apply(aligned_arguments{command, aligns_}, result); }))
+    ++state_.commands_failed;
+}
+
+/// Runs `perform`. Returns false, and replaces the reply by an error, if the command throws.
+template <class Perform>
+bool execution::succeeds(arguments command, reply result, Perform perform) const {
+  auto taken = result.taken();
+  auto describe = [&](const std::string& why) {
+    return fmt::format("slot {}: command '{}' has thrown: {}", slot_out(), excerpt(command[0]), why);
+  };
+  try {
+    perform();
+    return true;
+  } catch (const std::bad_alloc& why) {
+    throw std::runtime_error{describe(why.what()) + restore_hint};
+  } catch (const std::system_error& why) {
+    throw std::runtime_error{describe(why.what()) + restore_hint};
+  } catch (const std::exception& why) {
+    mark_rare<"replica: a command throws">();
+    result.replace_by_error(command_failed_error, taken);
+    if (on_failed)
+      on_failed(describe(why.what()));
+  } catch (...) {
+    throw std::runtime_error{describe("an exception that is not a std::exception") + restore_hint};
+  }
+  return false;
+}
+
+unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_sink<query_format>& sink) {
+  auto count = query.getOperations().getCount();
+  auto whole = false;
+  auto& op = ahead_.front(); // Reuse its buffer.
+  for (operation_reader all{query.getOperations()}; all.next(op);)
+    whole |= op.what() == operation::kind::versions;
+  reply_packer<query_format> replies{{query.getNumber()}, first, count - first, sink, &query_replies_};
+  auto i = first;
+  for_each(query.getOperations(), first, [&](auto& next) {
+    if (!can_read() && (i == first || !whole))
+      return false;
+    if (replies.at_boundary() && !whole) {
+      replies.finish();
+      if (!sink.can_send())
+        return false;
+    }
+    answer_operation(next, replies.next());
+    read_work_ += take_work();
+    ++i;
+    return true;
+  });
+  replies.finish();
+  reads_ += i - first;
+  return i;
+}
+
+void execution::answer_operation(const operation& requested, reply result) const {
+  if (requested.what() == operation::kind::command) {
+    if (reserved::includes(requested.texts()) && state_.has_reserved_commands())
+      answer_reserved(requested.texts(), result);
+    else
+      query_machine(requested.texts(), result);
+  } else if (requested.what() == operation::kind::versions) {
+    write_versions(requested.texts(), result);
+  } else {
+    result.error("ERR only single commands can be read");
+  }
+}
+
+void execution::query_machine(arguments command, reply result) const {
+  if (auto error = check(command))
+    return result.error(*error);
+  succeeds(command, result, [&] { state_.machine->query(aligned_arguments{command, aligns_}, result); });
+}
+
+bool execution::is_performed(schema::Request::Reader request) const {
+  if (request.isOpen())
+    return state_.sessions.opened_by(request.getOpen().getNumber()).has_value();
+  if (request.isConfiguration())
+    return request.getConfiguration().getNumber() <= state_.members.latest().number();
+  auto commands = request.getCommands();
+  auto last = commands.getFirstCid() + commands.getOperations().getCount() - 1;
+  return state_.sessions.turn_of(commands.getSession(), last) == session_table::turn::performed;
+}
+
+} // namespace synod

@@ -1,0 +1,184 @@
+// The replicated state, and the code that applies decided batches to it.
+#pragma once
+
+#include "synod/actors/replica/notifications/notification_log.hpp"
+#include "synod/actors/replica/singletons/singleton_table.hpp"
+#include "synod/actors/replica/state/reply_packer.hpp"
+#include "synod/actors/replica/state/session_table.hpp"
+#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/state_machine.hpp"
+#include "synod/messages/batch.hpp"
+#include "synod/messages/roles.hpp"
+
+#include <array>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace synod {
+
+/// `state` and `slot_out` of the paper's figure 1. Replicas with the same slot_out have the same state (R3). A snapshot stores
+/// this state.
+struct replicated_state {
+  std::unique_ptr<state_machine> machine;
+  session_table sessions;
+  int64_t log_time = 0; ///< milliseconds since 1970; the highest time of any performed batch
+  slot_number slot_out = 1;
+  configurations members = {}; ///< the decided configurations; empty in a joining replica until it installs a snapshot
+  uint64_t window = 1;         ///< WINDOW: a configuration that is decided in slot s applies from s + WINDOW on
+  uint64_t commands_failed = 0;
+  cluster_version version = {}; ///< the version in use: the highest of any performed batch
+  notification_log notifications = {};
+  singleton_table singletons = {};
+
+  /// Returns whether the version in use has notifications and singletons. A new cluster may be read before its first batch.
+  bool has_reserved_commands() const { return version.rules >= rules_with_notifications || !version.is_set(); }
+  /// Returns the newest version that this release can perform.
+  cluster_version newest_version() const { return {rules_versions.newest, machine->supported_versions().newest}; }
+  /// Returns why this release cannot perform batches under `wanted`, and what to do, or `nullopt` if it can.
+  std::optional<std::string> cannot_use(cluster_version wanted) const;
+  /// Makes `in_use` the version of this state and of its state machine.
+  void use(cluster_version in_use);
+};
+
+/// Applies decided batches to the replicated state in slot order, and answers reads from that state. A new session gets the id
+/// slot * max_requests + the index of its request in the batch, so ids are never reused.
+///
+/// Every replica applies every command, but builds the reply only if a client waits for it or the session keeps results.
+///
+/// A batch is performed under its own version or the version in use, whichever is higher. A command of a later version counts as
+/// unknown, so that the releases with and without that command have the same state and keep the same results.
+///
+/// A command whose `apply` throws has failed: every replica returns the same error, and the command's earlier changes remain.
+/// `std::bad_alloc`, `std::system_error` and non-standard exceptions propagate instead, because they may occur on one host only.
+class execution {
+public:
+  /// Receives the replies to commands.
+  class replies : public reply_sink<commands_format> {
+  public:
+    /// Returns whether a client waits here for this session's replies. The following calls of `send` are for that client.
+    virtual bool wanted(uint64_t session) = 0;
+  };
+
+  /// The effect of a request. The replica uses it to update its request table.
+  struct outcome {
+    enum class kind {
+      opened,     ///< `session` was opened for the client's `number`; session 0 means that the session table is full
+      configured, ///< a configuration was decided
+      performed,  ///< the session's commands below cid `number` are performed
+      too_early,  ///< the session's commands from `number` on were skipped, because earlier ones are missing
+      ended,      ///< the session was closed or does not exist
+    };
+    kind what;
+    uint64_t session = 0;
+    uint64_t number = 0;
+
+    bool operator==(const outcome&) const = default;
+  };
+
+  explicit execution(replicated_state initial);
+  virtual ~execution() = default;
+
+  /// Performs the batch that is decided for slot_out (R2, R3) and increments slot_out. Returns the outcomes in request order.
+  /// If the turn's work is used up before the end, returns nothing. Call it again with the same batch after `begin_turn`.
+  virtual std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to);
+
+  /// Returns whether `perform` has stopped within a batch. Reads, snapshots and subscribers must then wait.
+  bool is_in_batch() const { return batch_.has_value(); }
+  /// Allows `state_machine::work_per_turn` for batches, and the same for reads.
+  void begin_turn() { batch_work_ = read_work_ = 0; }
+  bool can_perform() const { return batch_work_ < work_per_turn; }
+  bool can_read() const { return read_work_ < work_per_turn && !is_in_batch(); }
+  /// Returns the work by which batches and reads have exceeded their turn, and forgets it. The turn stays used up.
+  uint64_t take_excess_work();
+  /// Returns the work of the batch that was completed last.
+  uint64_t last_batch_work() const { return last_batch_work_; }
+
+  /// Answers a query's operations from index `first` on, while flow control and `can_read` allow. Returns the index of the first
+  /// unanswered operation. A query that reads key versions is answered completely, so that versions and values come from the same
+  /// state.
+  unsigned answer(schema::Query::Reader query, unsigned first, reply_sink<query_format>& sink);
+
+  /// Replaces the state by that of a snapshot. Returns the previous state.
+  replicated_state install(replicated_state later);
+
+  const replicated_state& state() const { return state_; }
+  replicated_state& state() { return state_; }
+  slot_number slot_out() const { return state_.slot_out; }
+  const session_table& sessions() const { return state_.sessions; }
+
+  const configurations& members() const { return state_.members; }
+
+  /// Returns whether the whole request was already performed, so that proposing it again would waste a slot.
+  bool is_performed(schema::Request::Reader request) const;
+
+  /// Called with a description of each command that throws.
+  std::function<void(const std::string& text)> on_failed;
+
+  uint64_t commands_performed() const { return performed_; }
+  uint64_t commands_skipped() const { return skipped_; }
+  uint64_t reads() const { return reads_; }
+
+protected:
+  /// Returns whether the token of a `synod.fenced` is current.
+  virtual bool passes_fence(arguments command) const;
+
+private:
+  static constexpr auto& work_per_turn = shrinkable<"replica: work per turn", state_machine::work_per_turn, 500>();
+
+  struct unfinished_batch {
+    unsigned request = 0;       // index of the next request
+    bool is_in_request = false; // some commands of that request are performed
+    bool was_interrupted = false;
+    uint64_t work = 0;
+    std::vector<outcome> outcomes{};
+  };
+
+  void begin_batch(const message<schema::Pvalue>& decided);
+  bool perform_request(schema::Request::Reader request, replies& to);
+  uint64_t take_work();
+  void count_batch_work();
+  void adopt_version(schema::Batch::Reader batch);
+  std::optional<std::string> check(arguments command) const;
+  void perform_configuration(schema::Configuration::Reader proposed);
+  void open(schema::Open::Reader opening, uint64_t id, std::vector<outcome>& outcomes);
+  bool perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes);
+  template <class Use>
+  void for_each(schema::Operations::Reader all, unsigned first, Use use);
+  void apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply result);
+  void apply_operation(uint64_t session, const operation& requested, reply result);
+  void apply_transaction(const operation& requested, reply result);
+  void apply_command(arguments command, reply result);
+  void apply_reserved(arguments command, reply result);
+  void apply_to_machine(arguments command, reply result);
+  template <class Perform>
+  bool succeeds(arguments command, reply result, Perform perform) const;
+  void write_versions(arguments keys, reply result) const;
+  void answer_operation(const operation& requested, reply result) const;
+  void answer_reserved(arguments command, reply result) const;
+  void query_machine(arguments command, reply result) const;
+
+  replicated_state state_;
+  command_table<> commands_; // of the state machine
+  bool aligns_ = state_.machine->needs_aligned_arguments();
+  bool fails_ = false;                                         // the batch is marked as failed
+  std::array<operation, state_machine::max_prefetched> ahead_; // operations that were read ahead
+  std::vector<arguments> prefetched_;
+  recent_replies command_replies_;
+  recent_replies query_replies_;
+  std::optional<unfinished_batch> batch_;
+  uint64_t counted_work_ = state_.machine->work();
+  uint64_t batch_work_ = 0; // in this turn
+  uint64_t read_work_ = 0;  // in this turn
+  uint64_t last_batch_work_ = 0;
+  uint64_t performed_ = 0;
+  uint64_t skipped_ = 0;
+  uint64_t reads_ = 0;
+};
+
+} // namespace synod

@@ -1,0 +1,3 @@
+synod_sources(unit-tests
+  catch_up_test.cpp
+)

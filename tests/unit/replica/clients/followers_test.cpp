@@ -1,0 +1,100 @@
+#include "harness.hpp"
+
+#include "synod/actors/replica/clients/followers.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::followers_test {
+
+using namespace synod::test;
+
+namespace {
+
+struct fixture : actor_world {
+  /// Offers `decisions` decisions of 100 bytes each. Returns how many are sent to `to`.
+  uint64_t sent(const probe& to, uint64_t decisions) {
+    uint64_t count = 0;
+    for (; decisions > 0; --decisions)
+      subject.next(100, now, [&](const caf::strong_actor_ptr& handle, uint64_t ack_offset) {
+        count += handle == to.ptr();
+        if (handle == to.ptr())
+          last_ack_offset = ack_offset;
+      });
+    return count;
+  }
+
+  void received(const probe& from, uint64_t ack_offset) { counted.received(from.ptr(), ack_offset, now); }
+
+  clients counted{2000};
+  followers subject{counted};
+  followers::time_point now{std::chrono::hours{1}};
+  uint64_t last_ack_offset = 0;
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "each follower has its own window") {
+  probe first{*this}, second{*this};
+  CHECK(subject.follow(first.ptr(), 200));
+  CHECK(subject.follow(second.ptr(), 500));
+  CHECK(sent(second, 10) == 5);
+  received(first, 200);
+  CHECK(sent(first, 10) == 2);
+  CHECK(sent(second, 10) == 0);
+  received(second, 500);
+  CHECK(sent(second, 10) == 5);
+}
+
+TEST_CASE_FIXTURE(fixture, "a follower's window is capped at half of the limit for clients") {
+  probe one{*this};
+  subject.follow(one.ptr(), std::numeric_limits<uint64_t>::max());
+  CHECK(sent(one, 100) == 10);
+}
+
+TEST_CASE_FIXTURE(fixture, "acks are cumulative, and a probe recovers from the loss of all acks") {
+  probe one{*this};
+  subject.follow(one.ptr(), 300);
+  CHECK(sent(one, 5) == 3);
+  received(one, 300); // The first two acks were lost.
+  CHECK(sent(one, 5) == 3);
+  now += std::chrono::seconds{2};
+  CHECK(sent(one, 5) == 1);
+  received(one, last_ack_offset);
+  CHECK(sent(one, 5) == 3);
+}
+
+TEST_CASE_FIXTURE(fixture, "replies to a follower's own requests count against its window") {
+  probe one{*this};
+  subject.follow(one.ptr(), 300);
+  counted.sent(one.ptr(), 250, now);
+  CHECK(sent(one, 5) == 0);
+  received(one, 250);
+  CHECK(sent(one, 5) == 3);
+  CHECK(counted.can_send_query_replies(one.ptr(), now));
+}
+
+TEST_CASE_FIXTURE(fixture, "following again updates the window") {
+  probe one{*this};
+  CHECK(subject.follow(one.ptr(), 300));
+  CHECK(sent(one, 5) == 3);
+  CHECK_FALSE(subject.follow(one.ptr(), 500));
+  CHECK(sent(one, 5) == 2);
+  CHECK(subject.size() == 1);
+}
+
+TEST_CASE_FIXTURE(fixture, "the number of followers is limited, and a terminated follower frees its entry") {
+  std::vector<std::unique_ptr<probe>> all;
+  for (size_t i = 0; i <= followers::max_followers; ++i)
+    all.push_back(std::make_unique<probe>(*this));
+  for (size_t i = 0; i < followers::max_followers; ++i)
+    CHECK(subject.follow(all[i]->ptr(), 100));
+  auto& late = *all.back();
+  CHECK_FALSE(subject.follow(late.ptr(), 100));
+  CHECK(subject.size() == followers::max_followers);
+  CHECK(sent(late, 1) == 0);
+  subject.forget(all[3]->ptr()->address());
+  CHECK(subject.follow(late.ptr(), 100));
+  CHECK(sent(late, 1) == 1);
+}
+
+} // namespace synod::followers_test

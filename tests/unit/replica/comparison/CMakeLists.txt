@@ -1,0 +1,3 @@
+synod_sources(unit-tests
+  state_comparison_test.cpp
+)

@@ -1,0 +1,3 @@
+synod_sources(unit-tests
+  notification_log_test.cpp
+)

@@ -1,0 +1,4 @@
+synod_sources(unit-tests
+  held_reads_test.cpp
+  read_rounds_test.cpp
+)
