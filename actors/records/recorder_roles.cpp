@@ -135,7 +135,7 @@ void recorder::implementation::record_if_chosen(slot_number slot, ballot under) 
 
 void recorder::implementation::read_replica(const replica& role, const known_actor& known) {
   auto& record = step->record;
-  set(record, known.name, "slot_in", role.proposals().slot_in());
+  set(record, known.name, "slot_in", role.parts().proposals.slot_in());
   set(record, known.name, "slot_out", role.slot_out());
   if (auto& known_members = role.performed().members();
       !known_members.empty() && known_members.latest().number() >= latest_configuration) {
@@ -143,7 +143,7 @@ void recorder::implementation::read_replica(const replica& role, const known_act
     set(record, "cluster", "acceptors", names_of(known_members.latest().acceptors()));
   }
   auto table = known.name + " decisions";
-  auto& waiting = role.stored_decisions().all();
+  auto& waiting = role.parts().decisions.all();
   clear(record, table, [&](auto& decision) { return !waiting.contains(decision["slot"].template get<slot_number>()); });
   for (auto& [slot, pvalue] : waiting)
     if (auto key = std::to_string(slot); !state[table].contains(key))

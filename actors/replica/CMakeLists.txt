@@ -1,18 +1,13 @@
 synod_sources(synod
   decisions.cpp
   log_clock.cpp
+  progress_reports.cpp
   proposer.cpp
   replica.cpp
-  replica_catch_up.cpp
-  replica_comparison.cpp
-  replica_notifications.cpp
-  replica_peers.cpp
-  replica_reads.cpp
-  replica_requests.cpp
+  replica_parts.cpp
   replica_role.cpp
-  replica_snapshots.cpp
   replica_status.cpp
-  replica_turns.cpp
+  request_service.cpp
   request_table.cpp
 )
 add_subdirectory(catch_up)

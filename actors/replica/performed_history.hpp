@@ -28,6 +28,13 @@ public:
     times->performed_ms = now_ms;
   }
 
+  message<schema::RoleStatus> explain(slot_number slot, slot_number slot_out) const {
+    auto known = entries(slot);
+    add(known, "slot_out", static_cast<int64_t>(slot_out));
+    return role_status("replica", known);
+  }
+
+private:
   std::vector<status_entry> entries(slot_number slot) const {
     auto* times = slots_.find(slot);
     if (!times)
@@ -45,7 +52,6 @@ public:
     return all;
   }
 
-private:
   struct entry {
     ballot under; // of the decision
     node_id proposer = 0;

@@ -14,9 +14,11 @@ constexpr slot_number min_leader_range = 64; // slots; a replica can store this 
 
 } // namespace
 
-catch_up::catch_up(configurations members, uint64_t window, node_id here)
+catch_up::catch_up(configurations members, uint64_t window, node_id here, event_reporter events)
   : members_{std::move(members)},
     here_{here},
+    window_{window},
+    events_{events},
     learner_{members_, window},
     in_flight_{std::min(window, max_normal_gap)},
     retry_{first_learn_pause, last_learn_pause} {}
@@ -136,6 +138,32 @@ catch_up::plan catch_up::on_no_progress(slot_number slot_out, slot_number target
     return {};
   inconclusive_at_ = slot_out;
   return ask_leader(slot_out, target);
+}
+
+message<schema::Learn> catch_up::learn(const plan::learn_request& request, slot_gap gap) const {
+  if (request.with_values)
+    events_.changed("catching up by Learn", gap.missing() > 0 ? "decisions are missing" : "it has just started",
+                    {{"values_from", node_ref{request.acceptor}}, {"slot_out", gap.slot_out}, {"target", gap.target}});
+  builder<schema::Learn> built;
+  built->setFirstSlot(gap.slot_out);
+  built->setWithValues(request.with_values);
+  built->setAckOffset(request.ack_offset);
+  return built.finish();
+}
+
+message<schema::DecideAgain> catch_up::decide_again(node_id leader, slot_number end, slot_gap gap) const {
+  events_.changed("catching up by DecideAgain", "the acceptors did not prove a value chosen",
+                  {{"leader", node_ref{leader}}, {"slot_out", gap.slot_out}, {"target", gap.target}});
+  builder<schema::DecideAgain> built;
+  built->setFirstSlot(gap.slot_out);
+  built->setEndSlot(end);
+  return built.finish();
+}
+
+void catch_up::report_if_late(schema::Learned::Reader learned, slot_number slot_out) const {
+  if (events_.enabled() && learned.getAccepted().size() > 0 && learned.getNextSlot() <= slot_out)
+    events_.ignored("learned pvalues", "their slots were already performed",
+                    {{"acceptor", node_ref{learned.getAcceptor()}}, {"slot_out", slot_out}});
 }
 
 } // namespace synod

@@ -3,12 +3,20 @@
 
 #include "synod/actors/replica/catch_up/learner.hpp"
 #include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/events.hpp"
 
 #include <map>
 #include <optional>
 #include <vector>
 
 namespace synod {
+
+/// The slots that a replica has to perform in order to catch up.
+struct slot_gap {
+  slot_number slot_out;
+  slot_number target; ///< see `catch_up::target`
+  slot_number missing() const { return target - std::min(target, slot_out); }
+};
 
 /// Tracks which slots are known to be decided, and plans the messages that fetch the missing ones. There are three steps:
 ///
@@ -34,7 +42,7 @@ public:
     std::vector<learn_request> acceptors;
   };
 
-  catch_up(configurations members, uint64_t window, node_id here);
+  catch_up(configurations members, uint64_t window, node_id here, event_reporter events = {});
 
   /// Call when a new configuration was decided.
   void reconfigure(const configurations& members);
@@ -54,6 +62,8 @@ public:
   bool is_stranded() const { return stranded_ >= max_stranded; }
   /// Returns true if, for `min_lag_duration`, more slots have been missing than are normally in flight.
   bool is_lagging(time_point now) const { return lagging_since_ && now - *lagging_since_ >= min_lag_duration; }
+  /// Returns true if the replica is lagging, and lacks so many slots that it cannot propose.
+  bool is_behind(slot_gap gap, time_point now) const { return gap.missing() >= window_ && is_lagging(now); }
   /// Returns the slot_out to reach: all lower slots are decided, precede a decided slot, or are awaited by a read.
   slot_number target(const pvalue_map& decisions, slot_number waited_for) const;
 
@@ -80,6 +90,13 @@ public:
   /// Call if a reply did not advance slot_out. Asks the leader, once per slot, if the acceptors cannot prove a value chosen.
   plan on_no_progress(slot_number slot_out, slot_number target, const node_set& connected);
 
+  // -- messages
+
+  message<schema::Learn> learn(const plan::learn_request& request, slot_gap gap) const;
+  message<schema::DecideAgain> decide_again(node_id leader, slot_number end, slot_gap gap) const;
+  /// Reports an event if a reply has only slots below `slot_out`.
+  void report_if_late(schema::Learned::Reader learned, slot_number slot_out) const;
+
 private:
   static constexpr uint32_t max_stranded = 5; // attempts
   static constexpr std::chrono::seconds min_lag_duration{2};
@@ -90,6 +107,8 @@ private:
 
   configurations members_;
   node_id here_;
+  uint64_t window_;
+  event_reporter events_;
   learner learner_;
   slot_number in_flight_; // a gap of up to this many slots may just be in flight
   slot_number decided_below_ = 1;

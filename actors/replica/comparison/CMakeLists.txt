@@ -1,3 +1,4 @@
 synod_sources(synod
+  comparison_service.cpp
   state_comparison.cpp
 )

@@ -1,6 +1,7 @@
 synod_sources(synod
   snapshot_copy.cpp
   snapshot_file.cpp
+  snapshot_service.cpp
   snapshot_serving.cpp
   snapshots.cpp
 )

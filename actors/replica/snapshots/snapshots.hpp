@@ -68,8 +68,8 @@ public:
   }
   void begin(std::unique_ptr<state_snapshot> content);
   bool taking() const { return source_ != nullptr; }
-  /// Returns the slot_out of the snapshot that was started last.
-  slot_number last_started() const { return in_progress_.slot_out; }
+  /// Returns the slot_out of the snapshot in progress, or `nullopt` if there is none.
+  std::optional<slot_number> slot_in_progress() const { return source_ ? std::optional{in_progress_.slot_out} : std::nullopt; }
   /// Returns the digest of the snapshot that was completed last.
   const state_digest& last_digest() const { return last_digest_; }
   /// Returns true if the disk is too slow. `held_bytes` then exceeds the largest of `held_limit_bytes`, a third of the last

@@ -5,6 +5,7 @@
 #include "synod/actors/replica/singletons/singleton_table.hpp"
 #include "synod/actors/replica/state/reply_packer.hpp"
 #include "synod/actors/replica/state/session_table.hpp"
+#include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/actors/role/state_machine.hpp"
@@ -113,6 +114,8 @@ public:
   const session_table& sessions() const { return state_.sessions; }
 
   const configurations& members() const { return state_.members; }
+  /// Returns the name of a member for people, or its id if the name is unknown.
+  std::string name_of(node_id node) const { return name_or_id(node, members().empty() ? nullptr : &members().latest()); }
 
   /// Returns whether the whole request was already performed, so that proposing it again would waste a slot.
   bool is_performed(schema::Request::Reader request) const;

@@ -149,8 +149,9 @@ void invariants::check_replica(uint32_t node) {
   auto is_in_batch = role.performed().is_in_batch();
   if (!is_in_batch)
     check_performed_slot(node);
-  auto& limits = role.limits();
-  if (auto* latest = role.snapshots().latest())
+  auto parts = role.parts();
+  auto& limits = parts.limits;
+  if (auto* latest = parts.snapshots.latest())
     durable_[node] = std::max(durable_[node], latest->slot_out);
   if (view.next_slot == 0)
     view.next_slot = role.slot_out();
@@ -159,27 +160,27 @@ void invariants::check_replica(uint32_t node) {
       fail("R4", fmt::format("replica {} went back from slot_out {} to {}", name(node), view.slot_out, role.slot_out()));
     view.slot_out = role.slot_out();
     trace_.record(timeline_.now(), "replica {} has slot_out {}", name(node), view.slot_out);
-    if (role.is_quarantined() || role.verdict() == state_comparison::verdict::disputed)
+    if (parts.comparison.is_quarantined() || parts.comparison.verdict() == state_comparison::verdict::disputed)
       fail("one state", fmt::format("replica {} reports that its state differs from that of another replica", name(node)));
     if (view.next_slot != view.slot_out + is_in_batch)
       fail("R3", fmt::format("replica {} has slot_out {}, but performed the slots below {}", name(node), view.slot_out,
                              view.next_slot));
   }
-  auto last_proposed = role.proposals().last_proposed();
+  auto last_proposed = parts.proposals.last_proposed();
   if (last_proposed >= role.slot_out() + limits.window)
     fail("R5", fmt::format("replica {} proposes for slot {} with slot_out {} and WINDOW {}", name(node), last_proposed,
                            role.slot_out(), limits.window));
-  check_bound(node, "unacknowledged bytes from the replica to a peer", role.max_unacknowledged_bytes(),
+  check_bound(node, "unacknowledged bytes from the replica to a peer", parts.max_unacknowledged_peer_bytes,
               limits.peer_limit_bytes + max_probes * max_message_bytes_);
-  check_bound(node, "requests of clients, bytes", role.requests().client_bytes(), limits.waiting_limit_bytes);
-  check_bound(node, "requests, bytes", role.requests().bytes(),
+  check_bound(node, "requests of clients, bytes", parts.requests.client_bytes(), limits.waiting_limit_bytes);
+  check_bound(node, "requests, bytes", parts.requests.bytes(),
               2 * limits.waiting_limit_bytes + limits.window * std::max(limits.batch_limit_bytes, max_message_bytes_));
-  check_bound(node, "pending reads, bytes", role.reads().bytes(), limits.waiting_limit_bytes);
+  check_bound(node, "pending reads, bytes", parts.reads.bytes(), limits.waiting_limit_bytes);
   auto ahead = limits.decision_limits();
-  check_bound(node, "decisions ahead of slot_out", role.stored_decisions().all().size(), ahead.slots);
-  check_bound(node, "decisions ahead of slot_out, bytes", role.stored_decisions().bytes(), ahead.bytes + max_message_bytes_);
+  check_bound(node, "decisions ahead of slot_out", parts.decisions.all().size(), ahead.slots);
+  check_bound(node, "decisions ahead of slot_out, bytes", parts.decisions.bytes(), ahead.bytes + max_message_bytes_);
   // Refusals and errors may exceed each limit by one message. The bound is loose enough to include them.
-  check_bound(node, "unacknowledged bytes from the replica to a client", role.max_unacknowledged_client_bytes(),
+  check_bound(node, "unacknowledged bytes from the replica to a client", parts.clients.max_unacknowledged_bytes(),
               10 * limits.peer_limit_bytes + limits.waiting_limit_bytes + message_limit_bytes);
 }
 

@@ -22,11 +22,11 @@ void snapshot_check::on_begin(const replica& role) {
 }
 
 std::optional<std::string> snapshot_check::verify(const replica& role, disk& files, const machine_factory& make_machine) {
-  if (std::exchange(verified_, role.snapshots().taken()) == role.snapshots().taken())
+  if (std::exchange(verified_, role.parts().snapshots.taken()) == role.parts().snapshots.taken())
     return std::nullopt;
-  auto slot_out = role.snapshots().last_digest().slot_out;
+  auto slot_out = role.parts().snapshots.last_digest().slot_out;
   expected_.erase(expected_.begin(), expected_.lower_bound(slot_out));
-  auto& options = role.limits().snapshots;
+  auto& options = role.parts().limits.snapshots;
   replicated_state restored{make_machine(), session_table{0}};
   if (auto read = restore_snapshot(files, snapshot_path(options.directory, slot_out), options.origin, restored); !read)
     return text_of(read.error());

@@ -429,7 +429,7 @@ bool simulated_host::leads() const {
 
 slot_number simulated_host::durable_below() const {
   auto* replica = find<synod::replica>();
-  return replica ? replica->snapshots().durable_below() : 0;
+  return replica ? replica->parts().snapshots.durable_below() : 0;
 }
 
 std::optional<slot_number> simulated_host::slot_out() const {
@@ -444,7 +444,7 @@ uint64_t simulated_host::commands_performed() const {
 
 uint64_t simulated_host::leased_since_start() const {
   auto* found = find<replica>();
-  return found ? found->leased_rounds() : 0;
+  return found ? found->parts().reads.leased_rounds() : 0;
 }
 
 /// Stops the process after a fatal error. Any cause other than a simulated fault is a violation.

@@ -180,8 +180,8 @@ struct saves_nothing_for_snapshots : execution {
 struct snapshots_within_batches {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
     auto& performed = const_cast<execution&>(self.performed());
-    if (auto& taken = const_cast<snapshots&>(self.snapshots()); performed.is_in_batch() && !taken.taking())
-      taken.begin(std::make_unique<state_snapshot>(performed.state(), self.limits().snapshots.origin, 1));
+    if (auto& taken = const_cast<snapshots&>(self.parts().snapshots); performed.is_in_batch() && !taken.taking())
+      taken.begin(std::make_unique<state_snapshot>(performed.state(), self.parts().limits.snapshots.origin, 1));
     return content;
   }
 };
@@ -420,7 +420,7 @@ struct forgets_the_slot {
 };
 
 struct takes_any_round {
-  void operator()(replica& self, schema::Highest::Builder report) { report.setRound(self.reads().round()); }
+  void operator()(replica& self, schema::Highest::Builder report) { report.setRound(self.parts().reads.round()); }
 };
 
 struct ignores_fences : execution {

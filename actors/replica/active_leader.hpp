@@ -1,0 +1,76 @@
+// A replica's knowledge of the active leader.
+#pragma once
+
+#include "synod/actors/role/events.hpp"
+#include "synod/actors/role/peers.hpp"
+
+#include <optional>
+
+namespace synod {
+
+/// The highest ballot that is known to be adopted, and the latest heartbeat of its leader. The replica refuses writes while that
+/// heartbeat names acceptors with full disks. This report expires, because without heartbeats the problem is the missing leader.
+class active_leader {
+public:
+  using time_point = caf::actor_clock::time_point;
+
+  static constexpr std::chrono::seconds full_disks_lifetime{5};
+
+  active_leader(node_id here, std::chrono::milliseconds silence_limit, event_reporter events = {})
+    : here_{here}, silence_limit_{silence_limit}, events_{events} {}
+
+  /// Returns the active ballot, or `nullopt` if none is known.
+  const std::optional<ballot>& adopted() const { return adopted_; }
+  std::optional<node_id> node() const { return adopted_ ? std::optional{adopted_->leader} : std::nullopt; }
+  bool is_alive(time_point now) const { return adopted_ && heartbeat_at_ && now - *heartbeat_at_ < silence_limit_; }
+  const node_set& full_disks() const { return full_disks_; }
+  bool refuses_writes(time_point now) const { return !full_disks_.empty() && now - *heartbeat_at_ < full_disks_lifetime; }
+
+  /// Returns the replica on the active leader's node, or null if it is not connected.
+  const auto* proposer(const peers<replica_actor>& replicas) const {
+    return adopted_ ? replicas.find(adopted_->leader) : nullptr;
+  }
+  /// Returns the active leader, or else the local one, which relays messages. Returns null if neither is connected.
+  const auto* route(const peers<leader_actor>& leaders) const {
+    auto* direct = adopted_ ? leaders.find(adopted_->leader) : nullptr;
+    return direct ? direct : leaders.find(here_);
+  }
+
+  /// Returns true if the ballot replaces the active one.
+  bool on_ballot(ballot reported) {
+    if (adopted_ && reported <= *adopted_)
+      return false;
+    if (reported.round > max_round)
+      events_.ignored("ballot", "its round exceeds the limit", {{"ballot", reported}});
+    else
+      adopted_ = reported;
+    return adopted_ == reported;
+  }
+
+  void on_heartbeat(schema::Leading::Reader heartbeat, time_point now) {
+    heartbeat_at_ = now;
+    full_disks_.clear();
+    for (auto acceptor : heartbeat.getFull())
+      full_disks_.insert(acceptor);
+    report_full_disks(now);
+  }
+
+  /// Reports an event if `refuses_writes` has changed. Call periodically.
+  void report_full_disks(time_point now) {
+    auto full = events_.enabled() && refuses_writes(now);
+    if (std::exchange(reported_full_, full) != full)
+      events_.changed(full ? "refusing writes" : "accepting writes",
+                      full ? "the leader reports full disks" : "no leader reports full disks");
+  }
+
+private:
+  node_id here_;
+  std::chrono::milliseconds silence_limit_;
+  event_reporter events_;
+  std::optional<ballot> adopted_;
+  std::optional<time_point> heartbeat_at_;
+  node_set full_disks_;
+  bool reported_full_ = false; // in the last event
+};
+
+} // namespace synod

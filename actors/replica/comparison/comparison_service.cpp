@@ -1,0 +1,97 @@
+#include "synod/actors/replica/comparison/comparison_service.hpp"
+
+#include "synod/actors/role/internal/durable_message.hpp"
+
+#include <spdlog/spdlog.h>
+
+namespace synod {
+
+bool comparison_service::start(comparison_schedule::mark mark, std::optional<slot_number> snapshot, time_point now) {
+  if (is_quarantined() || execution_.slot_out() <= digests_.own().slot_out) {
+    events_.ignored("comparison", "the replica is quarantined or has this digest", {{"slot_out", execution_.slot_out()}});
+    return false;
+  }
+  if (snapshot == schedule_.marked() && mark == comparison_schedule::mark::ROUTINE) { // A slow replica would never finish one.
+    events_.ignored("comparison", "the previous one is in progress", {{"slot_out", execution_.slot_out()}});
+    return false;
+  }
+  schedule_.on_started(execution_.slot_out(), now);
+  return true;
+}
+
+void comparison_service::set_digest(state_digest digest) {
+  digests_.set_own(digest);
+  is_stored_ = false;
+  next_report_ = {};
+}
+
+void comparison_service::on_peer(node_id replica) {
+  digests_.forget(replica);
+  next_report_ = {};
+}
+
+state_comparison::verdict comparison_service::verdict() const {
+  auto& members = execution_.members();
+  return members.empty() ? state_comparison::verdict::none : digests_.judge(members.latest().replicas(), here_);
+}
+
+std::string comparison_service::differing_replicas() const {
+  std::string names;
+  if (auto& members = execution_.members(); !members.empty())
+    for (auto node : digests_.differing(members.latest().replicas()))
+      names += (names.empty() ? "" : ", ") + execution_.name_of(node);
+  return names;
+}
+
+bool comparison_service::judge() {
+  auto slot = digests_.own().slot_out;
+  auto result = verdict();
+  if (result == state_comparison::verdict::disputed && std::exchange(logged_dispute_, slot) != slot)
+    host_.log().warn("replica: the state before slot {0} differs from that of node {1}; see synod-ctl status; slot={0}", slot,
+                     differing_replicas());
+  if (result != state_comparison::verdict::outvoted || is_quarantined())
+    return false;
+  mark_rare<"replica: is quarantined">();
+  digests_.quarantine();
+  host_.log().error("replica: the state before slot {0} differs from that of a majority ({1}); the replica is quarantined "
+                    "and serves no clients; the runbook has the repair; slot={0}",
+                    slot, differing_replicas());
+  events_.changed("quarantined", "a majority has another state", {{"slot_out", slot}});
+  is_stored_ = false;
+  next_report_ = {};
+  return true;
+}
+
+std::optional<comparison_service::due_report> comparison_service::take_report(time_point now) {
+  if ((digests_.own().slot_out == 0 && is_stored_) || now < next_report_)
+    return std::nullopt;
+  next_report_ = now + report_interval;
+  auto report = digests_.report(here_);
+  if (std::exchange(is_stored_, true))
+    return due_report{report};
+  auto store = [&files = host_.files(), path = path_, report] { return write_in_place(files, path, report.content()); };
+  return due_report{report, disk_work{disk::lane::bulk, store}};
+}
+
+void comparison_service::describe(status_entries& to, std::optional<slot_number> snapshot) const {
+  auto& digest = digests_.own();
+  auto is_disputed = verdict() == state_comparison::verdict::disputed;
+  to.gauge("comparison slot", std::max(schedule_.marked(), digest.slot_out), "slot_out of the latest comparison")
+    .flag("comparing", snapshot == schedule_.marked(), "Whether the snapshot for a comparison is in progress")
+    .gauge("digest slot", digest.slot_out, "slot_out of the latest digest")
+    .text("digest", digest.slot_out != 0 ? fmt::format("{:016x}", digest.hash) : "-", "Hash of the state at that slot")
+    .text("digest format", fmt::format("{}.{}", digest.format >> 32, digest.format & UINT32_MAX), "Format of that digest")
+    .text("differs from", differing_replicas(), "Replicas with another digest")
+    .flag("disputed", is_disputed, "Whether digests differ and none has a majority")
+    .flag("quarantined", is_quarantined(), "Whether a majority had another digest")
+    .problem("replica-quarantined", is_quarantined(),
+             fmt::format("the replica of this node serves no clients, because its state before slot {} differs from that of a "
+                         "majority; repair it as the runbook describes",
+                         digest.slot_out))
+    .problem("states-differ", is_disputed && !is_quarantined(),
+             fmt::format("the state of this node before slot {} differs from that of node {}, and no state has a majority, so "
+                         "clients may get different replies; see the runbook",
+                         digest.slot_out, differing_replicas()));
+}
+
+} // namespace synod

@@ -1,0 +1,73 @@
+// A replica's side of the comparison of states.
+#pragma once
+
+#include "synod/actors/replica/comparison/comparison_schedule.hpp"
+#include "synod/actors/replica/comparison/state_comparison.hpp"
+#include "synod/actors/replica/state/execution.hpp"
+#include "synod/actors/role/environment.hpp"
+
+namespace synod {
+
+/// Runs a comparison: a marked batch starts a snapshot, the snapshot yields a digest, and the replicas exchange and judge their
+/// digests. The StateDigest is repeated every second, because messages may be lost. A failed write of it is repeated too.
+///
+/// Bounds: those of `state_comparison`.
+class comparison_service {
+public:
+  using time_point = backoff::time_point;
+
+  struct due_report {
+    message<schema::StateDigest> content; ///< for all other replicas
+    std::optional<disk_work> store{};     ///< if this job fails, call `on_store_failed`
+  };
+
+  /// `host` and `state` must outlive this object. `directory` holds the replica's snapshots.
+  comparison_service(environment& host, const execution& state, node_id here, const std::filesystem::path& directory,
+                     comparison_schedule schedule, state_comparison stored)
+    : host_{host},
+      execution_{state},
+      here_{here},
+      path_{digest_path(directory)},
+      schedule_{schedule},
+      digests_{std::move(stored)} {}
+
+  comparison_schedule& schedule() { return schedule_; }
+  const state_comparison& digests() const { return digests_; }
+  bool is_quarantined() const { return digests_.is_quarantined(); }
+  state_comparison::verdict verdict() const;
+
+  /// Call directly after performing a marked batch. Returns true if a snapshot must start now. `snapshot` is the slot_out of the
+  /// snapshot in progress, if there is one.
+  bool start(comparison_schedule::mark mark, std::optional<slot_number> snapshot, time_point now);
+  /// Replaces this replica's digest. An empty digest means that the state has been replaced.
+  void set_digest(state_digest digest);
+  void on_report(schema::StateDigest::Reader report) { digests_.on_report(report); }
+  /// Call when a replica connects or disconnects. Forgets its digest, because it may have been repaired.
+  void on_peer(node_id replica);
+  /// Call after each new digest. Returns true if the replica enters the quarantine.
+  bool judge();
+
+  /// Returns the report, or `nullopt` if none is due. Call periodically, and after each change.
+  std::optional<due_report> take_report(time_point now);
+  void on_store_failed() { is_stored_ = false; }
+
+  void describe(status_entries& to, std::optional<slot_number> snapshot) const;
+
+private:
+  static constexpr std::chrono::seconds report_interval{1};
+
+  std::string differing_replicas() const;
+
+  environment& host_;
+  event_reporter events_{host_, "replica"};
+  const execution& execution_;
+  node_id here_;
+  std::filesystem::path path_;
+  comparison_schedule schedule_;
+  state_comparison digests_;
+  time_point next_report_{};
+  bool is_stored_ = true;
+  slot_number logged_dispute_ = 0;
+};
+
+} // namespace synod

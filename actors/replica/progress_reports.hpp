@@ -1,0 +1,53 @@
+// Decides when a replica reports changes of its state.
+#pragma once
+
+#include "synod/actors/replica/catch_up/catch_up.hpp"
+#include "synod/actors/replica/state/execution.hpp"
+#include "synod/actors/role/environment.hpp"
+
+namespace synod {
+
+/// Remembers the slot_out, configuration and options that leaders, the node actor and the log know. Performed is due after
+/// each change. It is also repeated every second, because a lost report would leave a leader in an old configuration.
+class progress_reports {
+public:
+  using time_point = backoff::time_point;
+  using option_values = std::map<std::string, int64_t>;
+
+  enum class news {
+    none,
+    progress,
+    configuration, ///< every leader needs it, because its local replica may be lagging
+  };
+
+  /// `host` and `state` must outlive this object.
+  progress_reports(environment& host, const replicated_state& state, uint64_t window, option_values file_options);
+
+  /// Returns the reason to send Performed now.
+  news take_news(slot_gap gap, time_point now);
+  /// Makes a report due, for a peer that has just connected.
+  void repeat(news what) { due_ = std::max(due_, what); }
+  /// Returns true once for each newly decided configuration.
+  bool take_configuration();
+  /// Returns the number of that configuration.
+  uint64_t configuration() const { return configuration_.value_or(0); }
+  /// Logs if `slot` has raised the version from `before`.
+  void log_version(cluster_version before, slot_number slot) const;
+
+private:
+  void log_changed_options();
+
+  environment& host_;
+  event_reporter events_{host_, "replica"};
+  const replicated_state& state_;
+  uint64_t window_;
+  option_values file_options_;
+  option_values logged_options_ = file_options_;
+  std::optional<uint64_t> configuration_;
+  news due_ = news::configuration;
+  time_point next_repetition_{};
+  slot_number reported_slot_out_ = 0;
+  bool reported_lagging_ = false;
+};
+
+} // namespace synod

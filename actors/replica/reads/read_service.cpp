@@ -1,0 +1,137 @@
+#include "synod/actors/replica/reads/read_service.hpp"
+
+namespace synod {
+
+namespace {
+
+/// Passes the answers to a query to its client.
+class query_sink : public reply_sink<query_format> {
+public:
+  query_sink(client_outbox& outbox, const pending_read& query)
+    : outbox_{outbox}, client_{query.from}, offset_{query.offset}, is_held_{query.stream.has_value()} {}
+  bool can_send() override { return !is_turn_over_ && outbox_.can_answer_queries(client_); }
+  void send(builder<schema::QueryReplies>& part) override {
+    part->setFirst(offset_ + part->getFirst());
+    outbox_.add(client_, part);
+    is_turn_over_ = is_held_;
+  }
+
+private:
+  client_outbox& outbox_;
+  const caf::strong_actor_ptr& client_;
+  unsigned offset_;
+  bool is_held_;
+  bool is_turn_over_ = false; // of the query's stream (held_reads.hpp)
+};
+
+} // namespace
+
+bool read_service::on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client) {
+  if (comparison_.is_quarantined()) // After a refusal, the client would not try another replica.
+    events_.ignored("Query", "this replica is quarantined", {{"number", query->getNumber()}});
+  else if (query->getOperations().getCount() > max_operations)
+    refuse(query->getNumber(), client, "it has too many operations");
+  else if (!rounds_.add(query, client))
+    refuse(query->getNumber(), client, "too many bytes of reads are waiting");
+  else
+    return true;
+  return false;
+}
+
+void read_service::refuse(uint64_t number, const caf::strong_actor_ptr& client, std::string_view reason) {
+  if (!outbox_.flow().can_send_refusals(client))
+    return events_.ignored("Query", "flow control allows no reply to this client", {{"number", number}});
+  events_.refused("Query", reason, {{"number", number}, {"waiting_bytes", rounds_.bytes()}});
+  builder<schema::QueryReplies> reply;
+  reply->setNumber(number);
+  reply->setRefused(true);
+  outbox_.add(client, reply);
+}
+
+void read_service::on_highest(const message<schema::Highest>& highest, time_point now) {
+  if (!rounds_.on_highest(highest->getAcceptor(), highest->getRound(), highest->getSlot(), execution_.slot_out(), now))
+    events_.ignored("Highest", "its round is not in flight",
+                    {{"acceptor", node_ref{highest->getAcceptor()}}, {"round", highest->getRound()}});
+}
+
+// Leased: the local leader reports until when it holds a lease, by this host's boot clock, and which slots may be decided.
+void read_service::on_leased(const message<schema::Leased>& lease) {
+  rounds_.on_leased(lease);
+  if (!events_.enabled())
+    return;
+  report_lease_expiry();
+  std::chrono::nanoseconds until{lease->getUntil()};
+  if (until.count() > 0 && until <= host_.boot_clock())
+    return events_.ignored("Leased", "it arrived after the end of the lease");
+  auto had_lease = std::exchange(lease_until_, until).count() > 0;
+  if (had_lease && until.count() == 0)
+    events_.changed("reading without a lease", "the leader withdrew the lease");
+  else if (!had_lease && until.count() > 0)
+    events_.changed("reading with a lease", "the local leader holds one");
+}
+
+void read_service::report_lease_expiry() {
+  if (lease_until_.count() == 0 || host_.boot_clock() < lease_until_)
+    return;
+  lease_until_ = {};
+  events_.changed("reading without a lease", "the lease expired");
+}
+
+std::pair<message<schema::AskHighest>, node_set> read_service::next_round(const node_set& connected, time_point now) {
+  report_lease_expiry();
+  if (rounds_.may_be_leased())
+    rounds_.use_lease(host_.boot_clock());
+  auto acceptors = rounds_.to_ask(connected, execution_.slot_out(), now);
+  if (acceptors.empty())
+    return {};
+  builder<schema::AskHighest> request;
+  request->setRound(rounds_.round());
+  return {request.finish(), std::move(acceptors)};
+}
+
+void read_service::answer_ready() {
+  for (std::optional<pending_read> next; execution_.can_read() && (next = rounds_.take(execution_.slot_out()));)
+    rounds_.holds(next->from) ? hold(std::move(*next)) : answer(std::move(*next));
+}
+
+void read_service::answer(pending_read query) {
+  if (comparison_.is_quarantined()) {
+    events_.ignored("Query", "this replica is quarantined", {{"number", query.content->getNumber()}});
+    return rounds_.done(query);
+  }
+  query_sink sink{outbox_, query};
+  query.first = execution_.answer(*query.content, query.first, sink);
+  query.first < query.content->getOperations().getCount() ? hold(std::move(query)) : rounds_.done(query);
+}
+
+void read_service::hold(pending_read query) {
+  events_.delayed("Query", execution_.can_read() ? "the client must acknowledge earlier replies first" : "other actors run first",
+                  {{"number", query.content->getNumber()}, {"answered", query.first}});
+  auto client = query.from;
+  rounds_.hold(std::move(query));
+  rounds_.end_turn(client);
+}
+
+void read_service::answer_held(const caf::strong_actor_ptr& client) {
+  while (execution_.can_read() && outbox_.can_answer_queries(client)) {
+    auto next = rounds_.take_held(client);
+    if (!next)
+      return;
+    answer(std::move(*next));
+  }
+  rounds_.end_turn(client);
+}
+
+void read_service::answer_all_held() {
+  for (auto& client : rounds_.holding())
+    answer_held(client);
+}
+
+void read_service::describe(status_entries& to) const {
+  to.counter("reads", execution_.reads(), "Reads that were answered without a slot, including the probes of nodes")
+    .counter("read rounds", rounds_.round(), "Rounds in which the acceptors were asked for their highest slot")
+    .counter("leased read rounds", rounds_.leased_rounds(), "Rounds that a lease has saved")
+    .histogram("read round duration", rounds_.round_times(), "Time until a quorum has answered a read round");
+}
+
+} // namespace synod

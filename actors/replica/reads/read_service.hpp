@@ -1,0 +1,58 @@
+// Answers the queries of a replica's clients.
+#pragma once
+
+#include "synod/actors/replica/clients/client_outbox.hpp"
+#include "synod/actors/replica/comparison/state_comparison.hpp"
+#include "synod/actors/replica/reads/read_rounds.hpp"
+#include "synod/actors/replica/state/execution.hpp"
+#include "synod/actors/role/environment.hpp"
+
+namespace synod {
+
+/// Handles Query, Highest and Leased. `read_rounds` decides when the state is recent enough for a query. This class then reads
+/// the state, and puts the answers into the outbox.
+///
+/// Bounds: those of `read_rounds`. Answering stops when flow control blocks the client, or the turn's work is used up.
+class read_service {
+public:
+  using time_point = read_rounds::time_point;
+
+  /// The environment and the three parts must outlive this object.
+  read_service(environment& host, execution& state, const state_comparison& comparison, client_outbox& outbox, node_id here,
+               size_t limit_bytes)
+    : host_{host}, execution_{state}, comparison_{comparison}, outbox_{outbox}, rounds_{state.members(), here, limit_bytes} {}
+
+  read_rounds& rounds() { return rounds_; }
+  const read_rounds& rounds() const { return rounds_; }
+
+  /// Returns true if the query waits for a round, or false if it is refused or ignored.
+  bool on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client);
+  void on_highest(const message<schema::Highest>& highest, time_point now);
+  void on_leased(const message<schema::Leased>& lease);
+
+  /// Starts or retries a round if one is due. Returns its request and the acceptors that should get it, which may be none.
+  std::pair<message<schema::AskHighest>, node_set> next_round(const node_set& connected, time_point now);
+  /// Answers the queries whose read index is performed.
+  void answer_ready();
+  /// Continues with the queries that flow control or the end of a turn has stopped.
+  void answer_held(const caf::strong_actor_ptr& client);
+  void answer_all_held();
+
+  void describe(status_entries& to) const;
+
+private:
+  void refuse(uint64_t number, const caf::strong_actor_ptr& client, std::string_view reason);
+  void answer(pending_read query);
+  void hold(pending_read query);
+  void report_lease_expiry();
+
+  environment& host_;
+  event_reporter events_{host_, "replica"};
+  execution& execution_;
+  const state_comparison& comparison_;
+  client_outbox& outbox_;
+  read_rounds rounds_;
+  std::chrono::nanoseconds lease_until_{0}; // for events only; 0 without a lease
+};
+
+} // namespace synod

@@ -1,0 +1,436 @@
+// Part of class replica: sends the messages, and runs the disk jobs and timers, that its parts ask for.
+#include "synod/actors/replica/replica.hpp"
+#include "synod/actors/role/internal/error_text.hpp"
+
+#include <spdlog/spdlog.h>
+
+namespace synod {
+
+// -- clients ------------------------------------------------------------------
+
+/// Empties the outbox. If reads have used up their turn, the remaining answers follow in the next one.
+void replica::send_replies() {
+  for (auto& entry : outbox_.entries()) {
+    if (entry.needs_monitor)
+      monitor(entry.to);
+    auto send_content = [&]<class Content>(Content& content) {
+      if constexpr (std::is_same_v<Content, client_outbox::decision>)
+        send(caf::actor_cast<follower_actor>(std::move(entry.to)), decision_atom_v, std::move(content.pvalue),
+             content.ack_offset);
+      else
+        send(caf::actor_cast<client_actor>(std::move(entry.to)), std::move(content));
+    };
+    std::visit(send_content, entry.content);
+  }
+  outbox_.entries().clear();
+  if (!execution_->can_read() && !execution_->is_in_batch())
+    yield();
+}
+
+// Query: a read, which takes no slot (section 4.5).
+void replica::on_query(const message<schema::Query>& query) {
+  auto client = current_sender();
+  if (!client)
+    return events_.ignored("Query", "it has no sender", {{"number", query->getNumber()}});
+  if (query->getIsProbe() && !execution_->members().empty())
+    send(caf::actor_cast<node_actor>(client), progress_report());
+  if (!reads_.on_query(query, client))
+    return send_replies();
+  serve_reads();
+}
+
+/// Starts or retries a read round if one is due, and answers the queries that are ready.
+void replica::serve_reads() {
+  auto now = clock().now();
+  auto start_round = [this, now] {
+    auto [ask_highest, nodes] = reads_.next_round(connected_acceptors_, now);
+    for (auto node : nodes)
+      if (auto* to = acceptors_.find(node))
+        send(to->handle, ask_highest);
+  };
+  start_round();
+  reads_.answer_ready();
+  send_replies();
+  start_round(); // After a reconfiguration, queries may need another round.
+  for (auto next : {reads_.rounds().next_round_time(), reads_.rounds().retry_time()})
+    if (next)
+      wake_at(*next);
+}
+
+// Subscribe: send the next notifications, now or when there are some.
+void replica::on_subscribe(const message<schema::Subscribe>& request) {
+  auto& client = current_sender();
+  if (!client || comparison_.is_quarantined()) // Without a reply, the client tries another replica.
+    return events_.ignored("Subscribe", client ? "this replica is quarantined" : "it has no sender");
+  if (auto reply = subscribers_.add(client, *request, notification_source()))
+    send(caf::actor_cast<subscriber_actor>(client), reply);
+}
+
+void replica::serve_subscribers() {
+  if (comparison_.is_quarantined())
+    subscribers_.clear();
+  if (subscribers_.size() > 0 && !execution_->is_in_batch())
+    for (auto& [client, reply] : subscribers_.take_replies(notification_source()))
+      send(caf::actor_cast<subscriber_actor>(client), reply);
+}
+
+subscribers::source replica::notification_source() const {
+  auto& state = execution_->state();
+  return {state.notifications,      slot_out(), state.has_reserved_commands(), leader_.is_alive(clock().now()), clock().now(),
+          execution_->is_in_batch()};
+}
+
+// -- catching up --------------------------------------------------------------
+
+void replica::ask(const catch_up::plan& plan) {
+  if (auto* to = plan.leader_below > 0 ? leader_.route(leaders_) : nullptr)
+    send(to->handle, catch_up_.decide_again(to->node, plan.leader_below, gap()));
+  else if (plan.leader_below > 0 && gap().missing() > 0)
+    events_.delayed("DecideAgain", "no leader is connected", {{"slot_out", slot_out()}});
+  for (auto& learn : plan.acceptors)
+    if (auto* to = acceptors_.find(learn.acceptor))
+      send(to->handle, catch_up_.learn(learn, gap()));
+}
+
+/// A reply may contain more values than `decisions_` can store, so they are performed in between. `before` is slot_out at the
+/// time of the reply.
+void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before) {
+  auto has_values = !chosen.empty();
+  for (auto from = slot_out(); !chosen.empty();) {
+    for (auto& pvalue : chosen) {
+      if (decisions_.has(slot_out()) && !decisions_.can_store(pvalue, slot_out()))
+        perform_decided();
+      store_decision(pvalue);
+    }
+    perform_decided();
+    chosen.clear();
+    if (slot_out() > std::exchange(from, slot_out()))
+      chosen = catch_up_.next_chosen(slot_out()); // The configuration of the next WINDOW slots is known only now.
+  }
+  if (slot_out() > before && gap().missing() == 0)
+    events_.changed("caught up", "it has learned all missing slots", {{"slot_out", slot_out()}});
+  if (catch_up_.needs_snapshot(slot_out()))
+    return fetch_snapshot();
+  if (has_values && waits_for_turn())
+    learned_at_ = learned_at_.value_or(before);
+  if (!learned_at_)
+    ask(slot_out() > before ? catch_up_.on_progress(slot_out(), gap().target, connected_acceptors_, clock().now())
+                            : catch_up_.on_no_progress(slot_out(), gap().target, connected_acceptors_));
+}
+
+// -- snapshots ----------------------------------------------------------------
+
+/// `then` is called when the work is done or has failed.
+void replica::submit(disk_work work, std::function<void(const caf::error&)> then) {
+  environment_->files().submit(work.lane, std::move(work.run), {caf::actor_cast<caf::actor>(this), std::move(then)});
+}
+
+/// Starts a snapshot if one is due, and submits the next disk job.
+void replica::take_snapshot() {
+  auto start = clock().now();
+  if (auto work = snapshots_.next_write(start))
+    submit(std::move(*work), [this](auto& failure) {
+      if (auto digest = snapshots_.on_written(failure, clock().now());
+          digest && digest->slot_out == comparison_.schedule().marked()) {
+        comparison_.set_digest(*digest);
+        judge_state();
+        report_digest();
+      }
+      report_durable();
+      take_snapshot();
+    });
+  snapshots_.note_stall(clock().now() - start);
+}
+
+void replica::report_durable() {
+  auto report = snapshots_.take_report(gap(), clock().now());
+  if (!report)
+    return;
+  for (auto& to : acceptors_)
+    send(to.handle, report);
+  if (node_)
+    send(node_, report);
+}
+
+void replica::on_ask_snapshot(const message<schema::AskSnapshot>& request) {
+  auto& from = current_sender();
+  if (!from)
+    return events_.ignored("AskSnapshot", "it has no sender");
+  auto [read, refusal] = snapshots_.on_ask(request, from, clock().now());
+  if (read)
+    submit(std::move(*read),
+           [this, from](auto& failure) { send(caf::actor_cast<replica_actor>(from), snapshots_.on_read(from, failure)); });
+  else if (refusal)
+    send(caf::actor_cast<replica_actor>(from), refusal);
+}
+
+/// Requests the next snapshot chunk, if the replica can catch up only with a snapshot.
+void replica::fetch_snapshot() {
+  if (auto [source, ask_snapshot] = snapshots_.next_request(catch_up_, replicas_.nodes(), leader_.node(), clock().now());
+      ask_snapshot)
+    send(replicas_.handle_of(source), ask_snapshot);
+}
+
+void replica::on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk) {
+  auto fresh = !snapshots_.copy().in_progress();
+  if (auto work = snapshots_.on_chunk(chunk))
+    submit(std::move(*work), [this](auto& failure) { on_copied(failure); });
+  if (fresh && snapshots_.copy().in_progress())
+    report_durable(); // The acceptors must keep the slots after this snapshot.
+}
+
+void replica::on_copied(const caf::error& failure) {
+  using outcome = snapshot_copy::outcome;
+  switch (snapshots_.copy().done(failure, clock().now())) {
+    case outcome::needs_more:
+      return fetch_snapshot();
+    case outcome::complete:
+      return submit(snapshots_.copy().restore(options_.fresh_state()), [this](auto& why) { on_copied(why); });
+    case outcome::restored:
+      return install_snapshot();
+    case outcome::failed:
+      environment_->log().warn("replica: cannot use the fetched snapshot: {}; trying the next replica after a pause",
+                               snapshots_.copy().problem());
+  }
+}
+
+/// Continues from the fetched snapshot, as if its slots had been performed here.
+void replica::install_snapshot() {
+  auto now = clock().now();
+  if (!snapshots_.install(now))
+    return;
+  if (comparison_.digests().own().slot_out != 0) {
+    comparison_.set_digest({});
+    report_digest();
+  }
+  decisions_.skip_to(slot_out());
+  proposer_.jump_to(slot_out());
+  stamps_.clock().on_log_time(execution_->state().log_time, now);
+  announce_configuration();
+  requests_.requeue(next_cids_known());
+  send_requests();
+  perform_decided();
+  serve_reads();
+  schedule_expiry();
+  report_durable();
+  ask(catch_up_.on_progress(slot_out(), gap().target, connected_acceptors_, now));
+}
+
+// -- comparing states ---------------------------------------------------------
+
+void replica::judge_state() {
+  if (!comparison_.judge())
+    return;
+  snapshots_.local().give_up(clock().now()); // The replica has just entered the quarantine.
+  report_durable();
+  report_digest();
+}
+
+void replica::report_digest() {
+  auto report = comparison_.take_report(clock().now());
+  if (!report)
+    return;
+  for (auto& to : replicas_)
+    send(to.handle, report->content);
+  if (report->store)
+    submit(std::move(*report->store), [this](const caf::error& failure) {
+      if (!failure)
+        return;
+      comparison_.on_store_failed();
+      failure_log_.log({}, "cannot store the digest of the state: " + text_of(failure) + "; retrying", clock().now());
+    });
+}
+
+// -- peers --------------------------------------------------------------------
+
+void replica::on_peer(const peer& change) {
+  if (change.role == "replica")
+    stamps_.versions().on_peer(change.node, change.newest);
+  if (change.role == "leader") {
+    leaders_.renew(change);
+    progress_.repeat(progress_reports::news::configuration);
+    report_performed();
+  } else if (change.role == "node" && change.node == options_.node) {
+    node_ = caf::actor_cast<node_actor>(change.handle);
+    progress_.repeat(progress_reports::news::progress);
+    report_performed();
+  } else if (change.role == "acceptor") {
+    acceptors_.renew(change);
+    connected_acceptors_ = acceptors_.nodes();
+    snapshots_.repeat_report();
+    report_durable();
+    ask(catch_up_.on_acceptor(change.node, slot_out(), connected_acceptors_));
+    reads_.rounds().on_acceptor();
+    serve_reads();
+  } else if (change.role == "replica" && change.node != options_.node) {
+    replicas_.renew(change);
+    comparison_.on_peer(change.node);
+    report_digest();
+    if (change.handle && change.node == leader_.node()) { // Requests on the old connection may be lost.
+      requests_.requeue(next_cids_known());
+      send_requests();
+    }
+  }
+}
+
+// Received: the sender acknowledges bytes. Send the messages that flow control has delayed.
+void replica::on_received(const message<schema::Received>& received) {
+  auto& from = current_sender();
+  if (!from)
+    return events_.ignored("Received", "it has no sender");
+  auto node = received->getNode();
+  auto ack_offset = received->getAckOffset();
+  auto report_stale = [&] {
+    events_.ignored("Received", "it acknowledges no bytes in flight", {{"node", node_ref{node}}, {"ack_offset", ack_offset}});
+  };
+  if (leaders_.has(from)) {
+    if (events_.enabled() && !leaders_.awaits(node, ack_offset))
+      report_stale();
+    if (leaders_.received(node, ack_offset) && proposes())
+      send_proposals(proposer_.unsent());
+  } else if (replicas_.has(from)) {
+    if (events_.enabled() && !replicas_.awaits(node, ack_offset))
+      report_stale();
+    if (replicas_.received(node, ack_offset))
+      send_requests();
+  } else {
+    if (!outbox_.flow().received(from, ack_offset, clock().now()))
+      report_stale();
+    perform_decided();
+    reads_.answer_held(from);
+    send_replies();
+  }
+}
+
+void replica::note_ack_offset(uint64_t ack_offset) {
+  acks_.note(current_sender(), ack_offset);
+  if (acks_.urgent())
+    send_acks(*this, acks_, options_.node);
+}
+
+/// Reports slot_out and the configurations to leaders and the node actor. A leader needs the configurations to count votes. It
+/// should also not stay active for long while its local replica lags too far to propose.
+void replica::report_performed() {
+  auto news = progress_.take_news(gap(), clock().now());
+  if (news == progress_reports::news::none)
+    return;
+  auto report = progress_report();
+  // A leader gets progress from its local replica, or from all replicas if it has none. A replica that sends DecideAgain
+  // reports too, because the leader would otherwise ignore the request for the next range.
+  auto is_for_all = news == progress_reports::news::configuration || catch_up_.asks_leader();
+  for (auto& to : leaders_)
+    if (is_for_all || to.node == options_.node || !execution_->members().latest().replicas().contains(to.node))
+      send(to.handle, report);
+  if (node_)
+    send(node_, report);
+}
+
+message<schema::Performed> replica::progress_report() const {
+  auto now = clock().now();
+  builder<schema::Performed> performed;
+  performed->setNode(options_.node);
+  performed->setBelow(slot_out());
+  performed->setMissing(gap().missing());
+  performed->setIsBehind(catch_up_.is_behind(gap(), clock().now()));
+  execution_->state().version.write(*performed);
+  write(execution_->members(), performed->initConfigurations());
+  performed->setHasLeader(leader_.is_alive(clock().now()));
+  performed->setLeader(leader_.node().value_or(0));
+  performed->setQuarantined(comparison_.is_quarantined());
+  performed->setDisksAreFull(leader_.refuses_writes(now));
+  performed->setMachineIsFull(execution_->state().machine->is_full());
+  return performed.finish();
+}
+
+// -- timers and turns ---------------------------------------------------------
+
+void replica::on_tick() {
+  delayed_send(this, tick_interval, tick_atom_v);
+  auto now = clock().now();
+  failure_log_.flush(now);
+  send_acks(*this, acks_, options_.node);
+  if (!resumes_at_)
+    execution_->begin_turn(); // Light work never needs to yield.
+  perform_decided();
+  serve_reads();
+  reads_.answer_all_held();
+  send_replies();
+  serve_subscribers();
+  requests_.table().send_again(proposes(), next_cids_known(), now);
+  if (proposes())
+    send_proposals(proposer_.due(now));
+  send_requests();
+  schedule_expiry();
+  requests_.table().forget_unknown();
+  for (auto& idle : outbox_.forget_idle())
+    demonitor(idle->address());
+  report_performed(); // The leader needs the new slot_out before it can decide the next range again.
+  if (execution_->is_in_batch())
+    catch_up_.note_busy();
+  ask(catch_up_.on_tick(slot_out(), gap().target, connected_acceptors_, now));
+  take_snapshot();
+  fetch_snapshot();
+  report_durable();
+  report_digest();
+  leader_.report_full_disks(now);
+}
+
+/// Schedules a check of proposals, reads and deadlines. Ignores a time in the past.
+void replica::wake_at(time_point when) {
+  auto now = clock().now();
+  if (when <= now || (wakes_at_ > now && wakes_at_ <= when))
+    return;
+  wakes_at_ = when;
+  delayed_send(this, when - now, wake_atom_v);
+}
+
+/// Wakes the replica at the state machine's next deadline, so that it can advance log time with an empty batch. `on_tick` handles
+/// deadlines in the past and those after the next tick.
+void replica::schedule_expiry() {
+  auto deadline = execution_->state().machine->next_deadline();
+  if (!deadline || !proposes())
+    return;
+  auto now = clock().now();
+  auto log_time = stamps_.clock().read(now);
+  if (log_time && *deadline > *log_time && *deadline - *log_time <= tick_interval.count())
+    wake_at(now + std::chrono::milliseconds{*deadline - *log_time});
+}
+
+/// Continues after the other actors and the sockets have had their turn. A plain message could be handled before those.
+void replica::yield(std::chrono::nanoseconds pause) {
+  if (resumes_at_)
+    return;
+  resumes_at_ = clock().now() + pause;
+  delayed_send(this, pause, wake_atom_v);
+}
+
+/// After a very long command, the other actors first get a sixteenth of its counted work. Each message of their exchanges
+/// would otherwise wait for a further long command, and the node would conclude that no majority answers.
+void replica::resume_work() {
+  constexpr uint64_t long_work = 8 * state_machine::work_per_turn;
+  constexpr uint64_t max_work = 1'000'000'000; // A user's state machine may count too much.
+  resumes_at_.reset();
+  if (auto work = execution_->take_excess_work(); work >= long_work) {
+    mark_rare<"replica: pauses after a long command">();
+    return yield(std::chrono::nanoseconds{std::min(work, max_work) / 16});
+  }
+  execution_->begin_turn();
+  serve_reads();
+  reads_.answer_all_held();
+  send_replies();
+  serve_subscribers();
+  take_snapshot();
+  perform_decided();
+  if (learned_at_ && !waits_for_turn()) { // Otherwise each yield would stop the learning until a retry is due.
+    mark_rare<"replica: resumes learning after a turn">();
+    perform_learned(catch_up_.next_chosen(slot_out()), *std::exchange(learned_at_, std::nullopt));
+  }
+  step_in_background();
+}
+
+void replica::step_in_background() {
+  if (!resumes_at_ && execution_->state().machine->background_step())
+    yield();
+}
+
+} // namespace synod

@@ -1,0 +1,221 @@
+#include "synod/actors/replica/request_service.hpp"
+
+namespace synod {
+
+namespace {
+
+/// `session` is 0 if the session table is full.
+message<schema::Opened> opened_reply(uint64_t number, uint64_t session) {
+  builder<schema::Opened> reply;
+  reply->setNumber(number);
+  session != 0 ? reply->setSession(session) : reply->setTooMany();
+  return reply.finish();
+}
+
+} // namespace
+
+/// Passes the results of commands to the client that waits for them.
+class request_service::command_sink : public execution::replies {
+public:
+  explicit command_sink(request_service& service, caf::strong_actor_ptr client = nullptr)
+    : service_{service}, client_{std::move(client)} {}
+
+  bool wanted(uint64_t session) override {
+    client_ = service_.table_.client_of(session);
+    return client_ != nullptr;
+  }
+  bool can_send() override { return service_.outbox_.flow().can_send_command_replies(client_); }
+  void send(builder<schema::CommandReplies>& part) override {
+    if (!service_.comparison_.is_quarantined())
+      service_.outbox_.add(client_, part);
+  }
+
+private:
+  request_service& service_;
+  caf::strong_actor_ptr client_;
+};
+
+request_service::admission request_service::add(const request& request, const caf::strong_actor_ptr& client, conditions replica,
+                                                time_point now) {
+  if (!client)
+    report(event_kind::ignored, request, "it has no sender");
+  else if (request->isCommands()
+           && (request->getCommands().getOperations().getCount() == 0 || request->getCommands().getSession() == 0))
+    report(event_kind::ignored, request, "it has no commands or no session");
+  else if (comparison_.is_quarantined() && request->isOpen())
+    redirect(request, client, "this replica is quarantined");
+  else if (comparison_.is_quarantined())
+    refuse(request, client, "this replica is quarantined", now);
+  else if (answer_if_performed(request, client))
+    return admission::finished;
+  else if (replica.is_lagging && request->isOpen())
+    redirect(request, client, "this replica is lagging, so new sessions should use another one");
+  else
+    return admit(request, client, replica.next_cids_known, now);
+  return admission::finished;
+}
+
+/// The table also sees a request that cannot be accepted: it recognizes repetitions, and remembers refusals.
+request_service::admission request_service::admit(const request& request, const caf::strong_actor_ptr& client,
+                                                  bool next_cids_known, time_point now) {
+  auto obstacle = cannot_accept_now(request, client, now);
+  auto queued_before = table_.queued();
+  auto added = table_.add(request, client, !obstacle, next_cids_known);
+  if (added == request_table::outcome::taken)
+    return table_.queued() == queued_before ? admission::early : admission::queued;
+  if (added == request_table::outcome::refused)
+    refuse(request, client, obstacle.value_or(table_.refusal_reason()), now);
+  else if (request->isOpen() && leader_.refuses_writes(now))
+    refuse(request, client, "disks have become full since the first attempt", now);
+  else
+    report(event_kind::ignored, request, "it is already in progress");
+  return admission::finished;
+}
+
+std::optional<std::string_view> request_service::cannot_accept_now(const request& request, const caf::strong_actor_ptr& client,
+                                                                   time_point now) {
+  if (leader_.refuses_writes(now))
+    return "the disks of too many acceptors are full";
+  if (is_too_large(request))
+    return "it is too large";
+  if (!outbox_.flow().can_send_command_replies(client))
+    return "the client has too many unacknowledged bytes";
+  return std::nullopt;
+}
+
+bool request_service::is_too_large(const request& request) {
+  return request.size_bytes() > request_limit_bytes
+         || (request->isCommands() && request->getCommands().getOperations().getCount() > max_operations);
+}
+
+std::vector<execution::outcome> request_service::perform(const message<schema::Pvalue>& decided) {
+  command_sink sink{*this};
+  return execution_.perform(decided, sink);
+}
+
+void request_service::on_performed(const std::vector<execution::outcome>& outcomes, slot_number slot, time_point now) {
+  using kind = execution::outcome::kind;
+  for (auto& [what, session, number] : outcomes)
+    switch (what) {
+      case kind::opened:
+        if (auto client = table_.on_opened(number))
+          outbox_.add(client, opened_reply(number, session));
+        break;
+      case kind::configured:
+        table_.on_configured();
+        break;
+      case kind::performed:
+        table_.on_performed(session, number, now);
+        break;
+      case kind::too_early:
+        mark_rare<"replica: a request is decided before its predecessor">();
+        events_.delayed("request", "it was decided before an earlier request of its session",
+                        {{"session", session}, {"cid", number}, {"slot", slot}});
+        table_.on_too_early(session, number, slot);
+        break;
+      case kind::ended:
+        if (auto client = table_.on_ended(session))
+          send_session_ended(session, client);
+    }
+}
+
+void request_service::requeue(bool next_cids_known) {
+  for (auto& [request, client] : table_.queue_all(next_cids_known))
+    if (!answer_if_performed(request, client))
+      send_session_ended(request->getCommands().getSession(), client);
+}
+
+/// Returns true if the request was already performed, and then replies with the kept results.
+/// During a long batch, the first part of a request may be performed, and is then answered in the same way.
+bool request_service::answer_if_performed(const request& request, const caf::strong_actor_ptr& client) {
+  auto& sessions = execution_.sessions();
+  auto commands = request->isCommands() ? request->getCommands() : schema::Commands::Reader{};
+  auto session = commands.getSession(), first = commands.getFirstCid();
+  auto is_whole = execution_.is_performed(*request);
+  if (!is_whole && !(execution_.is_in_batch() && sessions.next_cid(session) > first && sessions.keeps_results(session)))
+    return false;
+  if (request->isOpen()) {
+    auto number = request->getOpen().getNumber();
+    outbox_.add(client, opened_reply(number, *sessions.opened_by(number)));
+    return true;
+  }
+  if (!outbox_.flow().can_send_refusals(client)) {
+    report(event_kind::ignored, request, "it was already performed, and flow control allows no reply to this client");
+    return is_whole;
+  }
+  mark_rare<"replica: answers a repeated request that is performed in part">(!is_whole);
+  auto count = is_whole ? commands.getOperations().getCount() : static_cast<unsigned>(sessions.next_cid(session) - first);
+  command_sink to{*this, client};
+  reply_packer<commands_format> replies{{session, first}, 0, count, to};
+  for (unsigned i = 0; i < count; ++i) {
+    auto reply = replies.next();
+    auto kept = sessions.result(session, first + i);
+    mark_rare<"replica: has dropped the result of a repeated request">(!kept);
+    if (kept)
+      reply.copy(*kept);
+    else
+      reply.error("ERR the command was performed, its result is no longer kept");
+  }
+  replies.finish();
+  return is_whole;
+}
+
+/// Makes the client open its session at another replica.
+void request_service::redirect(const request& request, const caf::strong_actor_ptr& client, std::string_view reason) {
+  report(event_kind::refused, request, reason);
+  builder<schema::Opened> reply;
+  reply->setNumber(request->getOpen().getNumber());
+  reply->setLagging();
+  outbox_.add(client, reply.finish());
+}
+
+void request_service::refuse(const request& request, const caf::strong_actor_ptr& client, std::string_view reason,
+                             time_point now) {
+  if (!outbox_.flow().can_send_refusals(client))
+    return report(event_kind::ignored, request, "flow control allows no reply to this client");
+  report(event_kind::refused, request, reason);
+  std::string why;
+  if (leader_.refuses_writes(now)) {
+    std::string names;
+    for (auto node : leader_.full_disks())
+      names += (names.empty() ? "" : ", ") + execution_.name_of(node);
+    why = "the disks of too many nodes are full (" + names + "): writes are refused until space is freed; reads still work";
+  }
+  if (request->isOpen()) {
+    builder<schema::Opened> reply;
+    reply->setNumber(request->getOpen().getNumber());
+    reply->setRefused();
+    reply->setReason(why);
+    return outbox_.add(client, reply.finish());
+  }
+  builder<schema::CommandReplies> reply;
+  reply->setSession(request->getCommands().getSession());
+  reply->setFirstCid(request->getCommands().getFirstCid());
+  reply->setRefused(true);
+  reply->setReason(why);
+  outbox_.add(client, reply);
+}
+
+void request_service::send_session_ended(uint64_t session, const caf::strong_actor_ptr& client) {
+  events_.refused("request", "its session has ended", {{"session", session}});
+  builder<schema::CommandReplies> reply;
+  reply->setSession(session);
+  reply->setSessionEnded(true);
+  outbox_.add(client, reply);
+}
+
+void request_service::report(event_kind kind, const request& request, std::string_view reason, const char* subject) const {
+  if (!events_.enabled())
+    return;
+  auto report_with = [&](event_reporter::fields fields) { events_.report(kind, subject, reason, fields); };
+  if (request->isCommands())
+    report_with({{"session", request->getCommands().getSession()},
+                 {"cid", request->getCommands().getFirstCid()},
+                 {"bytes", request.size_bytes()}});
+  else if (request->isOpen())
+    report_with({{"session_request", request->getOpen().getNumber()}});
+  else if (request->isConfiguration())
+    report_with({{"configuration", request->getConfiguration().getNumber()}});
+}
+
+} // namespace synod

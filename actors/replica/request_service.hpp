@@ -1,0 +1,70 @@
+// Accepts, refuses and answers the requests of a replica's clients.
+#pragma once
+
+#include "synod/actors/replica/active_leader.hpp"
+#include "synod/actors/replica/clients/client_outbox.hpp"
+#include "synod/actors/replica/comparison/state_comparison.hpp"
+#include "synod/actors/replica/request_table.hpp"
+
+namespace synod {
+
+/// Decides which requests enter the table, and puts all replies to requests into the outbox. Clients repeat requests when they
+/// switch replicas, so a request may be new, in progress, or already performed.
+///
+/// Bounds: those of `request_table`, which also explains `next_cids_known`.
+class request_service {
+public:
+  using request = request_table::request;
+  using time_point = request_table::time_point;
+
+  /// The state of the replica that decides about a new request.
+  struct conditions {
+    bool is_lagging = false; ///< and another replica is connected
+    bool next_cids_known = true;
+  };
+  enum class admission {
+    queued,
+    early,    ///< in the table, but an earlier request of its session is missing
+    finished, ///< answered, refused or ignored
+  };
+
+  /// The four parts must outlive this object.
+  request_service(execution& state, const active_leader& leader, const state_comparison& comparison, client_outbox& outbox,
+                  size_t limit_bytes, event_reporter events = {})
+    : execution_{state}, leader_{leader}, comparison_{comparison}, outbox_{outbox}, events_{events}, table_{state, limit_bytes} {}
+
+  request_table& table() { return table_; }
+  const request_table& table() const { return table_; }
+
+  admission add(const request& request, const caf::strong_actor_ptr& client, conditions replica, time_point now);
+  /// Performs the batch of slot_out, or as much of it as the turn allows, and answers its commands.
+  std::vector<execution::outcome> perform(const message<schema::Pvalue>& decided);
+  /// Updates the table with the result of `perform`, and reports opened and ended sessions to their clients.
+  void on_performed(const std::vector<execution::outcome>& outcomes, slot_number slot, time_point now);
+  /// Queues all requests of this replica's clients again, and answers those that a snapshot has shown to be performed.
+  void requeue(bool next_cids_known);
+
+  /// Repeats the transport's size checks, because requests from the same process bypass the transport.
+  static bool is_too_large(const request& request);
+  /// Reports that a request was ignored, refused or delayed, with the fields that identify it.
+  void report(event_kind kind, const request& request, std::string_view reason, const char* subject = "request") const;
+
+private:
+  class command_sink;
+
+  admission admit(const request& request, const caf::strong_actor_ptr& client, bool next_cids_known, time_point now);
+  std::optional<std::string_view> cannot_accept_now(const request& request, const caf::strong_actor_ptr& client, time_point now);
+  bool answer_if_performed(const request& request, const caf::strong_actor_ptr& client);
+  void redirect(const request& request, const caf::strong_actor_ptr& client, std::string_view reason);
+  void refuse(const request& request, const caf::strong_actor_ptr& client, std::string_view reason, time_point now);
+  void send_session_ended(uint64_t session, const caf::strong_actor_ptr& client);
+
+  execution& execution_;
+  const active_leader& leader_;
+  const state_comparison& comparison_;
+  client_outbox& outbox_;
+  event_reporter events_;
+  request_table table_;
+};
+
+} // namespace synod
