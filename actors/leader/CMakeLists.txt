@@ -1,14 +1,14 @@
 synod_sources(synod
   cluster_clock.cpp
   commander.cpp
+  elections.cpp
   failure_detector.cpp
   leader.cpp
   leader_acceptors.cpp
-  leader_elections.cpp
-  leader_lease.cpp
   leader_peers.cpp
   leader_role.cpp
   leader_status.cpp
+  lease_service.cpp
   pvalues.cpp
   scout.cpp
   slot_recovery.cpp

@@ -51,6 +51,11 @@ std::optional<cluster_clock::interval> cluster_clock::median(int64_t local_ms, t
   return estimate_ ? std::optional{shifted(estimate_->offsets, ms(now))} : std::nullopt;
 }
 
+void cluster_clock::on_report(schema::ClusterTime::Reader reported, time_point now) {
+  if (auto valid = interval_of(reported))
+    set_from_leader(*valid, now);
+}
+
 void cluster_clock::set_from_leader(interval reported, time_point now) {
   estimate_ = estimate{shifted(reported, -ms(now)), now};
 }

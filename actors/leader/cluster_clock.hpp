@@ -51,6 +51,8 @@ public:
   std::optional<interval> median(int64_t local_ms, time_point now);
   /// Stores the cluster time that the active leader reported.
   void set_from_leader(interval reported, time_point now);
+  /// Does the same for the field of a ping or pong, unless it is unset or invalid.
+  void on_report(schema::ClusterTime::Reader reported, time_point now);
 
   /// Returns true if the local wall clock has left the tolerance, false if it is back, or `nullopt` if no change is known.
   std::optional<bool> check_local_clock(int64_t local_ms, time_point now);

@@ -31,23 +31,27 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options s
     ballot_{0, options_.node, options_.incarnation},
     peers_{empty_peer_view(options_)},
     leaders_{options_.peer_limit_bytes},
-    failure_detector_{options_.node, options_.leading, environment_->random()},
-    transfer_{options_.window, options_.leading.ping_interval},
+    elections_{*environment_, ballot_, options_.members, options_.leading, options_.window},
     clock_{options_.node, options_.members.latest(), options_.clock_limit} {
   // The next configuration is decided at `latest_from` at the earliest, and applies WINDOW slots later.
   configured_below_ = options_.members.latest_from() + options_.window;
-  decided_below_ = options_.members.first_slot();
 }
 
 leader::behavior_type leader::make_behavior() {
   install_error_handlers(*this, environment_);
-  failure_detector_.start(options_.first, clock().now());
+  elections_.detector().start(options_.first, clock().now());
   delayed_send(this, tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
-    [this](explain_atom, uint64_t slot) { return explain(slot); },
-    [this](propose_atom, const message<schema::Pvalue>& proposal, uint64_t ack_offset) { on_propose(proposal, ack_offset); },
+    [this](explain_atom, uint64_t slot) { return role_status("leader", history_.entries(slot)); },
+    [this](propose_atom, const message<schema::Pvalue>& proposal, uint64_t ack_offset) {
+      if (ack_offset != 0 && current_sender())
+        acks_.note(current_sender(), ack_offset);
+      if (acks_.urgent())
+        send_acks(*this, acks_, options_.node);
+      on_propose(proposal);
+    },
     [this](const message<schema::P1b>& p1b) { on_p1b(p1b); },
     [this](const message<schema::P2b>& p2b) { on_p2b(p2b); },
     [this](adopted& result) { on_adopted(result); },
@@ -82,8 +86,7 @@ void leader::on_exit() {
 // -- the paper's handlers (figure 7) ------------------------------------------
 
 // propose: start a commander, unless the slot already has a proposal (C1).
-void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset) {
-  note_ack_offset(ack_offset);
+void leader::on_propose(const message<schema::Pvalue>& proposal) {
   auto* leading = std::get_if<active>(&state_);
   if (!leading)
     return forward_proposal(proposal);
@@ -96,12 +99,12 @@ void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_of
     return events_.ignored("propose", "the slot is already decided or in flight", {{"slot", slot}});
   if (auto reason = cannot_propose_now(*leading, proposal))
     return events_.ignored("propose", *reason, {{"slot", slot}, {"decided_below", leading->decided.below()}});
-  transfer_.on_proposal(clock().now());
+  elections_.transfer().on_proposal(clock().now());
   // With full disks, the reserve is only for changes of members. The replica proposes the displaced requests again later.
   auto is_displaced = !leading->blocking.empty() && has_client_requests(proposal->getValue());
   mark_rare<"leader: displaces requests while disks are full">(is_displaced);
   start_commander(*leading, slot,
-                  is_displaced ? no_op(ballot_, slot, leading->decided.below(), configuration_of(slot)) : proposal);
+                  is_displaced ? no_op(ballot_, slot, leading->decided.below(), peers_->configuration_of(slot)) : proposal);
 }
 
 // adopted: a quorum has promised the ballot. Become active, and propose every value that may have been chosen (pmax; A5, C2).
@@ -113,10 +116,8 @@ void leader::on_adopted(adopted& result) {
     return events_.ignored("adopted", "the scout belongs to an earlier election", {{"ballot", result.promised}});
   check_invariant(result.promised == ballot_, "C1", "the scout of leader {} reports ballot {} as adopted, expected {}",
                   options_.node, to_string(result.promised), to_string(ballot_));
-  check_invariant(last_active_ballot_ < ballot_, "C1", "leader {} would be active under {} for a second time", options_.node,
-                  to_string(ballot_));
   if (result.configuration != peers_->members.latest().number())
-    return restart_election(*election);
+    return start_election(elections_.repetition());
   // Skip pvalues of unknown configurations, because their votes cannot be counted. Waiting for such a configuration could
   // deadlock: a replica reports it only after performing its slot, which this leader may have to decide again first.
   std::erase_if(result.pvalues, [&](auto& entry) { return entry.second->getConfiguration() > result.configuration; });
@@ -128,18 +129,18 @@ void leader::on_adopted(adopted& result) {
     mark_rare<"leader: fills a hole with a no-op">(pmax == result.pvalues.end());
     start_commander(leading, slot,
                     pmax != result.pvalues.end() ? pmax->second
-                                                 : no_op(ballot_, slot, leading.first_slot, configuration_of(slot)));
+                                                 : no_op(ballot_, slot, leading.first_slot, peers_->configuration_of(slot)));
   }
   environment_->log().info("leader is active under ballot {}: node {} won the election; first_slot={}", to_string(ballot_),
-                           node_name(options_.node), leading.first_slot);
-  transfer_.on_proposal(clock().now());
+                           elections_.node_name(options_.node), leading.first_slot);
+  elections_.transfer().on_proposal(clock().now());
   update_full_acceptors(leading); // Before the heartbeat, or replicas would accept writes that cannot be decided.
   send_heartbeat(leading);
   for (auto& other : leaders_) // An idle predecessor would otherwise learn of this ballot only from the next periodic ping.
-    send_ping(other.handle, false);
-  ask_for_lease(leading);
-  if (is_retiring_)
-    transfer_if_needed(leading.decided.below(), clock().now());
+    send(other.handle, make_ping(ping_purpose::probe));
+  send_ask_lease(leading.lease.renew(peers_->members));
+  if (elections_.is_retiring())
+    ask_to_lead(elections_.successor(leading.decided.below(), leaders_.nodes(), clock().now()));
 }
 
 // preempted: a higher ballot exists. Become passive. The next election starts when that ballot's leader times out (section 3).
@@ -149,22 +150,18 @@ void leader::on_preempted(ballot by) {
   if (by.round > max_round)
     return events_.ignored("preempted", "the round is out of range", {{"by", by}});
   if (std::holds_alternative<passive>(state_))
-    return failure_detector_.on_higher_ballot(by, clock().now()); // The timeout grows only once for each lost ballot.
-  ++preemptions_;
-  failure_detector_.preempted(by, clock().now());
-  environment_->log().info("leader is passive: {} a higher ballot of node {}; ballot={} higher_ballot={} timeout_ms={}",
-                           leads() ? "preempted by" : "lost the election to", node_name(by.leader), to_string(ballot_),
-                           to_string(by), failure_detector_.timeout().count());
-  events_.changed("passive", "preempted by a higher ballot", {{"by", by}, {"leader", node_ref{by.leader}}});
+    return elections_.detector().on_higher_ballot(by, clock().now()); // The timeout grows only once for each lost ballot.
+  elections_.on_preempted(by, clock().now());
   step_down();
 }
 
 // All these conditions are temporary, and the replica retransmits its proposal.
 std::optional<std::string_view> leader::cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const {
   auto slot = proposal->getSlot();
+  auto configuration = peers_->configuration_of(slot);
   if (leading.disks_block(slot) && !is_change_of_members(proposal->getValue()) && slot >= peers_->members.latest_from())
     return "no quorum of acceptors has disk space";
-  if (!may_propose(leading, slot) || proposal->getConfiguration() != configuration_of(slot))
+  if (!leading.is_promised_by(configuration) || proposal->getConfiguration() != configuration)
     return "the proposal's configuration has not promised the ballot for this slot";
   if (slot >= leading.decided.below() + options_.window)
     return "the slot is beyond the window (R5)";
@@ -173,24 +170,31 @@ std::optional<std::string_view> leader::cannot_propose_now(const active& leading
   return std::nullopt;
 }
 
+void leader::start_election(const elections::cause& why) {
+  step_down();
+  ballot_ = elections_.start(why, clock().now());
+  state_ = candidate{start_scout(ballot_, elections_.decided_below(), 0)};
+}
+
 leader::active& leader::become_active(const adopted& result) {
-  last_active_ballot_ = ballot_;
-  ++adoptions_;
+  elections_.on_won();
   if (!peers_->deferred.empty()) { // Discard the thrifty quorum of an earlier ballot.
     auto view = std::make_shared<peer_view>(*peers_);
     view->deferred.clear();
     peers_ = std::move(view);
   }
   events_.changed("active", "a quorum promised the ballot", {{"ballot", ballot_}, {"pvalues", result.pvalues.size()}});
-  return state_.emplace<active>(std::max(decided_below_, result.decided_below), result.configuration, options_.leasing,
-                                clock().now());
+  return state_.emplace<active>(std::max(elections_.decided_below(), result.decided_below), result.configuration,
+                                lease_service{*environment_, options_.leasing, ballot_, result.configuration},
+                                elections_.detector(), clock().now());
 }
 
 void leader::step_down() {
   stop_scouts_and_commanders();
   if (auto* leading = std::get_if<active>(&state_)) {
-    decided_below_ = leading->decided.below();
-    give_up_lease(*leading);
+    elections_.note_decided_below(leading->decided.below());
+    send_leased(leading->lease.withdraw()); // Local reads must stop before the acceptors release the lease.
+    send_ask_lease(leading->lease.release());
   }
   state_ = passive{};
 }
@@ -208,7 +212,7 @@ leader::running_scout leader::start_scout(ballot under, slot_number first, slot_
 void leader::start_commander(active& leading, slot_number slot, const message<schema::Pvalue>& proposal) {
   auto pvalue = under_ballot(ballot_, proposal, leading.decided.below());
   history_.proposed(slot, ballot_, pvalue->getProposer(), environment_->wall_clock_ms());
-  publish_lease_limit(leading, slot + 1);
+  send_leased(leading.lease.raise_limit(slot + 1));
   auto commander = spawn<synod::commander>(environment_, leader_actor{this}, peers_, pvalue);
   defer_p2a(leading, pvalue);
   auto fresh = leading.proposals.insert(slot, std::move(pvalue), std::move(commander), clock().now());
@@ -217,7 +221,7 @@ void leader::start_commander(active& leading, slot_number slot, const message<sc
 }
 
 void leader::on_p1b(const message<schema::P1b>& p1b) {
-  note_wall_clock(p1b->getAcceptor(), p1b->getWallClock());
+  clock_.note(p1b->getAcceptor(), p1b->getWallClock(), clock().now());
   note_disk_state(p1b->getAcceptor(), p1b->getFull());
   auto* election = std::get_if<candidate>(&state_);
   auto* leading = std::get_if<active>(&state_);
@@ -232,7 +236,7 @@ void leader::on_p1b(const message<schema::P1b>& p1b) {
 }
 
 void leader::on_p2b(const message<schema::P2b>& p2b) {
-  note_wall_clock(p2b->getAcceptor(), p2b->getWallClock());
+  clock_.note(p2b->getAcceptor(), p2b->getWallClock(), clock().now());
   note_disk_state(p2b->getAcceptor(), p2b->getFull());
   peers_->acceptors.received(p2b->getAcceptor(), p2b->getAckOffset());
   auto under = ballot_of(p2b->getBallot());
@@ -271,7 +275,7 @@ void leader::on_decided(const decided& decision) {
   commander_times_.add(took);
   history_.decided(decision.slot, environment_->wall_clock_ms());
   if (leading->decided.insert(decision.slot)) { // A repeated decision does not count as progress.
-    failure_detector_.on_decisions(1);
+    elections_.detector().on_decisions(1);
     leading->thrifty.decided(took);
   }
 }
@@ -324,8 +328,9 @@ void leader::on_recovered(active& leading, adopted& result) {
   events_.changed("deciding slots again", "a quorum reported its pvalues", {{"first_slot", result.first_slot}});
   leading.recovery_scout = {};
   for (auto& [slot, pvalue] : leading.recovery.finish(std::move(result), leading.first_slot, leading.decided))
-    if (!leading.proposals.contains(slot) && may_propose(leading, slot))
-      start_commander(leading, slot, pvalue ? pvalue : no_op(ballot_, slot, leading.decided.below(), configuration_of(slot)));
+    if (!leading.proposals.contains(slot) && leading.is_promised_by(peers_->configuration_of(slot)))
+      start_commander(leading, slot,
+                      pvalue ? pvalue : no_op(ballot_, slot, leading.decided.below(), peers_->configuration_of(slot)));
 }
 
 // -- configurations -----------------------------------------------------------
@@ -334,7 +339,7 @@ void leader::on_recovered(active& leading, adopted& result) {
 void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
   if (report->getNode() == options_.node)
-    transfer_.set_local_progress(below);
+    elections_.transfer().set_local_progress(below);
   auto list = report->getConfigurations().getList();
   if (list.size() == 0)
     return events_.ignored("Performed", "it contains no configuration", {{"replica", node_ref{report->getNode()}}});
@@ -353,37 +358,32 @@ void leader::on_performed(const message<schema::Performed>& report) {
 
 // A candidate needs no promises from a configuration whose slots are all decided. Those acceptors may have left the cluster.
 void leader::skip_decided(slot_number below) {
-  auto before = std::exchange(decided_below_, std::max(decided_below_, below));
-  auto* election = std::get_if<candidate>(&state_);
-  if (election && configuration_of(before) != configuration_of(decided_below_))
-    restart_election(*election);
+  auto before = elections_.decided_below();
+  elections_.note_decided_below(below);
+  if (is_candidate() && peers_->configuration_of(before) != peers_->configuration_of(elections_.decided_below()))
+    start_election(elections_.repetition());
 }
 
 void leader::reconfigure(const configurations& members) {
   environment_->log().info("leader: configuration {} applies from slot {}", members.latest().number(), members.latest_from());
   auto view = std::make_shared<peer_view>(*peers_);
   view->members = members;
-  decided_below_ = std::max(decided_below_, members.first_slot());
+  elections_.reconfigure(members);
   clock_.reconfigure(members.latest());
-  update_peers(std::move(view), true);
-  auto* election = std::get_if<candidate>(&state_);
+  update_peers(std::move(view), open_requests::repeat);
   auto* leading = std::get_if<active>(&state_);
-  if (leading && may_lead()) {
-    start_election("the acceptors of the new configuration must promise a ballot", true, true);
+  if (leading && elections_.may_lead()) {
+    start_election({elections::trigger::plan, "the acceptors of the new configuration must promise a ballot"});
   } else if (leading) {
     publish_lease(*leading); // Revokes the lease, because the new configuration has not promised the ballot.
-  } else if (election && may_lead()) {
-    restart_election(*election);
-  } else if (election) {
-    auto* cause = is_retiring_ ? "this node is stopping" : "it was removed from the configuration";
+  } else if (is_candidate() && elections_.may_lead()) {
+    start_election(elections_.repetition());
+  } else if (is_candidate()) {
+    auto* cause = elections_.is_retiring() ? "this node is stopping" : "it was removed from the configuration";
     environment_->log().info("leader cancels its election: {}; ballot={}", cause, to_string(ballot_));
     events_.changed("passive", cause);
     step_down();
   }
-}
-
-bool leader::may_propose(const active& leading, slot_number slot) const {
-  return configuration_of(slot) <= leading.configuration;
 }
 
 // -- forwarding and flow control ----------------------------------------------
@@ -402,16 +402,8 @@ void leader::forward_proposal(const message<schema::Pvalue>& proposal) {
 
 // A message is forwarded only once. Otherwise two leaders that consider each other active would pass it back and forth forever.
 const peers<leader_actor>::entry* leader::forwarding_target() {
-  auto& watched = failure_detector_.watched();
+  auto& watched = elections_.detector().watched();
   return watched && !leaders_.has(current_sender()) ? leaders_.find(watched->leader) : nullptr;
-}
-
-void leader::note_ack_offset(uint64_t ack_offset) {
-  if (ack_offset == 0 || !current_sender())
-    return;
-  acks_.note(current_sender(), ack_offset);
-  if (acks_.urgent())
-    send_acks(*this, acks_, options_.node);
 }
 
 // Received: a replica acknowledges decisions, or a leader acknowledges forwarded proposals.

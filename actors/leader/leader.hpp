@@ -3,11 +3,10 @@
 
 #include "synod/actors/leader/cluster_clock.hpp"
 #include "synod/actors/leader/commander.hpp"
-#include "synod/actors/leader/failure_detector.hpp"
+#include "synod/actors/leader/elections.hpp"
 #include "synod/actors/leader/full_acceptors.hpp"
 #include "synod/actors/leader/in_flight_proposals.hpp"
-#include "synod/actors/leader/leader_transfer.hpp"
-#include "synod/actors/leader/lease.hpp"
+#include "synod/actors/leader/lease_service.hpp"
 #include "synod/actors/leader/proposal_history.hpp"
 #include "synod/actors/leader/scout.hpp"
 #include "synod/actors/leader/slot_recovery.hpp"
@@ -29,12 +28,12 @@ namespace synod {
 /// leader skips the slots that acceptors know to be decided, proposes the adopted pvalues, and fills holes with no-ops.
 ///
 /// Additions to the paper:
-/// - `failure_detector` detects the failure of the active leader. `leader_transfer` finds a successor if the local replica lags.
+/// - `elections` decides when to compete for leadership, and finds a successor if the local replica lags.
 /// - `slot_recovery` decides slots again whose values a replica cannot learn from acceptors.
 /// - Replicas report new configurations (section 2.1). The active leader then starts another election, because it needs promises
 ///   from the new acceptors. A leader that was removed asks another leader to take over.
 /// - `full_acceptors` stops clients' writes while no quorum has disk space. `thrifty_quorum` defers the p2a's to slow acceptors.
-/// - A `lease` lets the local replica answer reads without asking acceptors.
+/// - `lease_service` lets the local replica answer reads without asking acceptors.
 /// - `cluster_clock` computes the cluster time, which heartbeats carry to the replicas.
 ///
 /// Bounds: `max_proposals()` in flight, each at most `pvalue_limit_bytes`, and less than `window` slots after the first undecided
@@ -81,27 +80,36 @@ private:
   using time_point = caf::actor_clock::time_point;
 
   static constexpr std::chrono::milliseconds tick_interval{50};
-  static constexpr std::chrono::seconds min_transfer_pause{2};
-  static constexpr std::chrono::seconds max_transfer_pause{60};
+
+  enum class ping_targets { watched, all };
+  enum class ping_purpose { probe, request_election };
+  enum class open_requests { keep, repeat }; // the unanswered p1a's and p2a's
 
   struct running_scout {
     scout_actor scout;
     uint64_t number = 0;
     backoff retry{first_retry_pause, last_retry_pause};
     bool answered = false; // an acceptor has promised this ballot or a higher one
+
+    /// Returns true once for each retransmission that is due.
+    bool take_retry(time_point now) {
+      if (!scout || !retry.due(now))
+        return false;
+      retry.tried(now);
+      return true;
+    }
   };
 
   // The three states. The paper's `active` flag is false in `passive` and `candidate`.
   struct passive {};
   struct candidate {
     running_scout adoption;
-    bool requested = false; // by an operator, another leader or a reconfiguration, as opposed to a timeout
-    time_point since{};
   };
   struct active {
-    active(slot_number first, uint64_t latest, synod::lease::terms leasing, time_point now)
-      : first_slot{first}, configuration{latest}, decided{first}, lease{leasing}, thrifty{now} {}
+    active(slot_number first, uint64_t latest, lease_service leasing, const failure_detector& timeouts, time_point now)
+      : detector{timeouts}, first_slot{first}, configuration{latest}, decided{first}, lease{std::move(leasing)}, thrifty{now} {}
 
+    const failure_detector& detector;
     slot_number first_slot; // all lower slots were already decided when the ballot was adopted
     uint64_t configuration; // number of the latest configuration whose acceptors promised the ballot
     in_flight_proposals<commander_actor> proposals;
@@ -109,10 +117,7 @@ private:
     waiting_for_credit waiting;
     slot_recovery recovery;
     running_scout recovery_scout;
-    synod::lease lease;
-    bool lease_logged = false;
-    bool lease_was_held = false;             // at the last `report_lease_end`
-    message<schema::Leased> published_lease; // last sent to the local replica, or null
+    lease_service lease;
     time_point last_heartbeat{};
     time_point decided_at{};  // time of the latest decision
     bool had_majority = true; // as last logged
@@ -120,8 +125,11 @@ private:
     std::vector<message<schema::Pvalue>> deferred; // still to be sent to the acceptors outside the thrifty quorum
     size_t deferred_bytes = 0;
     node_set blocking; // acceptors whose full disks prevent a quorum
-    backoff transfer_backoff{min_transfer_pause, max_transfer_pause};
 
+    /// Returns whether the configuration with this number has promised the ballot, so that its slots may be proposed.
+    bool is_promised_by(uint64_t number) const { return number <= configuration; }
+    /// Returns whether a proposal has waited for a whole timeout in which no slot was decided.
+    bool is_stalled(time_point now) const;
     /// Returns the first slot after all slots that are in flight or known to be decided.
     slot_number free_slot() const { return std::max(decided.end(), proposals.end_slot()); }
     /// Returns whether full disks forbid proposing `slot`. Holes are still filled, because reads wait for the slots after them.
@@ -130,12 +138,13 @@ private:
 
   // -- the paper's handlers (figure 7) ----------------------------------------
 
-  void on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset);
+  void on_propose(const message<schema::Pvalue>& proposal);
   void on_adopted(adopted& result);
   void on_preempted(ballot by);
   /// Returns why no commander can start for the proposal now, or `nullopt` if one can. The reasons are full disks, a
   /// configuration that has not promised the ballot, a slot beyond the window, and too many proposals in flight.
   std::optional<std::string_view> cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const;
+  void start_election(const elections::cause& why);
   active& become_active(const adopted& result);
   void step_down();
 
@@ -158,12 +167,6 @@ private:
   void on_performed(const message<schema::Performed>& report);
   void skip_decided(slot_number below);
   void reconfigure(const configurations& members);
-  /// Returns whether the configuration that applies to `slot` has promised the ballot.
-  bool may_propose(const active& leading, slot_number slot) const;
-  uint64_t configuration_of(slot_number slot) const { return peers_->members.for_slot(slot).number(); }
-  caf::result<caf::ok_atom> on_retire();
-  void finish_handover();
-  bool may_lead() const { return !is_retiring_ && peers_->members.latest().leaders().contains(options_.node); }
 
   // -- forwarding and flow control --------------------------------------------
 
@@ -171,35 +174,24 @@ private:
   /// Returns the leader to which the current message should be forwarded, or null if no active leader is connected or the message
   /// was already forwarded once.
   const peers<leader_actor>::entry* forwarding_target();
-  /// Flow control: records how many bytes the current sender has sent so far, to acknowledge them later.
-  void note_ack_offset(uint64_t ack_offset);
   void on_received(const message<schema::Received>& received);
   void on_send_blocked(const send_blocked& blocked);
   void send_waiting(active& leading, node_id acceptor);
 
-  // -- elections (leader_elections.cpp) ---------------------------------------
+  // -- elections, transfers and pings (leader_peers.cpp) ----------------------
 
-  /// Becomes a candidate with a new ballot, and logs `cause`. If `requested`, the election continues even though the active
-  /// leader is alive. If `planned`, as for `move-leader` or a new configuration, the preempted leader's timeout does not grow.
-  /// An election is requested but not planned if another leader asks for it after a timeout.
-  void start_election(std::string_view cause, bool requested = false, bool planned = false);
-  void restart_election(const candidate& before);
   void start_election_if_due(time_point now);
+  void ask_to_lead(std::optional<node_id> successor);
   void on_higher_ballot(const message<schema::HigherBallot>& report);
-  /// Asks another leader to take over if this leader was removed or its replica lags.
-  void transfer_if_needed(slot_number decided_below, time_point now);
-  void ask_to_lead(node_id successor, const char* reason);
-  void on_asked_to_lead(schema::Ping::Reader ping, bool leader_alive);
-  void ping(bool all_leaders);
-  void send_ping(const leader_actor& to, bool requests_election);
+  caf::result<caf::ok_atom> on_retire();
+  void finish_handover();
+  void send_pings(ping_targets targets);
+  message<schema::Ping> make_ping(ping_purpose purpose);
   void on_ping(const message<schema::Ping>& ping);
   void on_pong(const message<schema::Pong>& pong);
-  void update_watched_leader(schema::Pong::Reader pong);
 
   // -- unresponsive, full and slow acceptors (leader_acceptors.cpp) -----------
 
-  /// Returns whether a proposal has waited for a whole timeout in which no slot was decided.
-  bool stalled(const active& leading) const;
   /// Returns whether a quorum of acceptors is connected and the leader is not stalled.
   bool has_majority(const active& leading) const;
   void log_majority_change(active& leading);
@@ -210,70 +202,43 @@ private:
   void defer_p2a(active& leading, const message<schema::Pvalue>& pvalue);
   void send_deferred();
 
-  // -- lease (leader_lease.cpp) -----------------------------------------------
+  // -- lease (leader_acceptors.cpp) -------------------------------------------
 
-  void ask_for_lease(active& leading);
-  void give_up_lease(active& leading);
-  void report_lease_end(active& leading);
-  void send_ask_lease(int64_t number, bool releases);
   void on_lease(const message<schema::Lease>& lease);
-  /// Returns when the lease expires without renewal, or 0 if there is no lease.
-  synod::lease::time holds_lease_until(const active& leading) const;
-  bool holds_lease(const active& leading) const { return environment_->boot_clock() < holds_lease_until(leading); }
-  /// Sends the local replica the lease's expiry time and the first free slot. Local reads wait for all earlier slots.
   void publish_lease(active& leading);
-  /// Raises the published free slot, so that local reads wait for all slots below `slot`.
-  void publish_lease_limit(active& leading, slot_number slot);
-  void send_leased(active& leading, synod::lease::time until, slot_number free_slot);
+  // Both functions ignore a null message.
+  void send_leased(const message<schema::Leased>& change);
+  void send_ask_lease(const message<schema::AskLease>& request);
 
   // -- cluster time (leader_peers.cpp) ----------------------------------------
 
-  void note_wall_clock(node_id node, int64_t wall_clock_ms);
-  void note_cluster_time(schema::ClusterTime::Reader reported);
   std::optional<cluster_clock::interval> cluster_time();
 
   // -- peers and timer (leader_peers.cpp) -------------------------------------
 
   void on_tick();
-  void retransmit(running_scout& running, time_point now);
   /// Sends `Leading` to all replicas.
   void send_heartbeat(active& leading);
   void on_peer(const peer& change);
-  /// Passes a new view to all scouts and commanders. With `resend`, they also repeat their unanswered requests.
-  void update_peers(std::shared_ptr<const peer_view> view, bool resend);
-
-  // -- status (leader_status.cpp) ---------------------------------------------
-
-  message<schema::RoleStatus> explain(slot_number slot) const;
-  /// Returns the name of a node for the log, or its id if the name is unknown.
-  std::string node_name(node_id id) const;
+  /// Passes a new view to all scouts and commanders.
+  void update_peers(peer_view_ptr view, open_requests unanswered);
 
   environment_ptr environment_;
   event_reporter events_;
   options options_;
   ballot ballot_;
   std::variant<passive, candidate, active> state_;
-  slot_number decided_below_ = 1; // all lower slots are decided; an active leader uses `active::decided` instead
-  ballot last_active_ballot_;
-  ballot planned_ballot_; // of this leader's latest planned election
-  ballot logged_winner_;  // the latest ballot of another leader that was logged as active
   peer_view_ptr peers_;
   slot_number configured_below_ = 1; // the configurations of all lower slots are known
   peers<leader_actor> leaders_;      // without this leader
-  failure_detector failure_detector_;
-  leader_transfer transfer_;
+  elections elections_;
   cluster_clock clock_;
   full_acceptors full_;
   time_point last_tick_{};
   bool deferred_timer_set_ = false; // a timer for `send_deferred` is running
   pending_acks acks_;               // for received proposals
-  size_t transfer_requests_ = 0;
-  bool is_retiring_ = false; // the node is about to stop
   caf::typed_response_promise<caf::ok_atom> handover_;
   uint64_t scouts_ = 0;
-  uint64_t elections_ = 0;
-  uint64_t adoptions_ = 0;
-  uint64_t preemptions_ = 0;
   uint64_t decisions_ = 0;
   latency_histogram commander_times_;
   proposal_history history_;

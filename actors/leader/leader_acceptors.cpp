@@ -1,4 +1,4 @@
-// Part of class leader: acceptors that are unresponsive, full or slow.
+// Part of class leader: acceptors that are unresponsive, full or slow, and their leases.
 #include "synod/actors/leader/leader.hpp"
 
 #include <spdlog/spdlog.h>
@@ -10,15 +10,13 @@ namespace synod {
 // -- unresponsive acceptors ---------------------------------------------------
 
 // A stalled leader should be replaced by one with better connections. Slow decisions under load do not count as a stall.
-bool leader::stalled(const active& leading) const {
-  if (leading.proposals.empty())
-    return false;
-  auto waits_since = std::max(leading.proposals.begin()->second.since, leading.decided_at);
-  return clock().now() - waits_since > failure_detector_.timeout();
+bool leader::active::is_stalled(time_point now) const {
+  return !proposals.empty() && now - std::max(proposals.begin()->second.since, decided_at) > detector.timeout();
 }
 
 bool leader::has_majority(const active& leading) const {
-  return !stalled(leading) && peers_->members.quorum(phase::accept, leading.free_slot()).satisfied_by(peers_->acceptors.nodes());
+  return !leading.is_stalled(clock().now())
+         && peers_->members.quorum(phase::accept, leading.free_slot()).satisfied_by(peers_->acceptors.nodes());
 }
 
 void leader::log_majority_change(active& leading) {
@@ -44,7 +42,7 @@ void leader::note_disk_state(node_id acceptor, bool full) {
 
 void leader::update_full_acceptors(active& leading) {
   auto accept = peers_->members.quorum(phase::accept, leading.free_slot());
-  auto disks = full_.assess(peers_->acceptors.nodes(), accept, stalled(leading), clock().now());
+  auto disks = full_.assess(peers_->acceptors.nodes(), accept, leading.is_stalled(clock().now()), clock().now());
   if (disks.skipped != peers_->skipped) {
     events_.changed(disks.skipped.empty() ? "skipping no acceptors" : "skipping full acceptors",
                     "disk space or connectivity changed", {{"skipped", disks.skipped.size()}});
@@ -64,27 +62,21 @@ void leader::update_full_acceptors(active& leading) {
     events_.changed("blocked", "no quorum of acceptors has disk space", {{"full_acceptors", leading.blocking.size()}});
     std::string names;
     for (auto acceptor : leading.blocking)
-      names += (names.empty() ? "" : ",") + node_name(acceptor);
+      names += (names.empty() ? "" : ",") + elections_.node_name(acceptor);
     environment_->log().error("leader: no majority has disk space, so writes fail with DISKFULL; reads still work; writes resume "
                               "without a restart when you free space; full_nodes={}",
                               names);
   }
   publish_lease(leading);
-  leading.transfer_backoff = backoff{min_transfer_pause, max_transfer_pause};
-  leading.transfer_backoff.tried(clock().now());
+  elections_.on_disks_changed(clock().now());
   send_heartbeat(leading);
 }
 
-// The connected acceptors lack disk space, but another leader may be connected to acceptors that have some.
 void leader::transfer_if_disks_full(active& leading) {
-  auto now = clock().now();
   auto slot = leading.free_slot();
-  if (leading.blocking.empty() || leaders_.empty() || !leading.transfer_backoff.due(now)
-      || !full_.quorum_may_have_space(peers_->members.for_slot(slot).acceptors(), peers_->members.quorum(phase::accept, slot)))
-    return;
-  leading.transfer_backoff.tried(now);
-  auto next = std::find_if(leaders_.begin(), leaders_.end(), [this](auto& node) { return node.node > options_.node; });
-  ask_to_lead((next == leaders_.end() ? leaders_.begin() : next)->node, "no connected quorum has disk space");
+  if (!leading.blocking.empty()
+      && full_.quorum_may_have_space(peers_->members.for_slot(slot).acceptors(), peers_->members.quorum(phase::accept, slot)))
+    ask_to_lead(elections_.successor_for_full_disks(leaders_.nodes(), clock().now()));
 }
 
 // -- thrifty quorum -----------------------------------------------------------
@@ -106,7 +98,7 @@ void leader::update_thrifty_quorum(active& leading) {
   send_deferred(); // Flush to the previous set first, so that commanders need not resend.
   auto view = std::make_shared<peer_view>(*peers_);
   view->deferred = deferred;
-  update_peers(std::move(view), false);
+  update_peers(std::move(view), open_requests::keep);
 }
 
 void leader::defer_p2a(active& leading, const message<schema::Pvalue>& pvalue) {
@@ -139,6 +131,39 @@ void leader::send_deferred() {
         on_send_blocked({node, slot});
     }
   }
+}
+
+// -- lease --------------------------------------------------------------------
+
+// Lease: an acceptor grants the lease, or reports that a higher ballot waits for its expiry.
+void leader::on_lease(const message<schema::Lease>& grant) {
+  auto* leading = std::get_if<active>(&state_);
+  if (!leading || ballot_of(grant->getBallot()) != ballot_)
+    return events_.ignored("Lease", "its ballot is not active", {{"acceptor", node_ref{grant->getAcceptor()}}});
+  if (auto waits = ballot_of(grant->getWaitingBallot()); waits != ballot{})
+    return on_preempted(waits);
+  leading->lease.on_grant(*grant, {peers_->members, leading->decided.below()});
+  publish_lease(*leading);
+}
+
+// Every slot that may be decided is below the free slot. While the leader cannot decide its proposals, reads would wait for them
+// indefinitely. The lease is then withheld, so that the replica asks the acceptors.
+void leader::publish_lease(active& leading) {
+  lease_service::undecided_slots slots{peers_->members, leading.decided.below()};
+  leading.lease.report_end(slots);
+  auto allows_reads = peers_->replicas.find(options_.node) && leading.blocking.empty() && !leading.is_stalled(clock().now());
+  send_leased(allows_reads ? leading.lease.publish(slots, leading.free_slot()) : leading.lease.withdraw());
+}
+
+void leader::send_leased(const message<schema::Leased>& change) {
+  if (change)
+    send(peers_->replicas.handle_of(options_.node), change);
+}
+
+void leader::send_ask_lease(const message<schema::AskLease>& request) {
+  if (request)
+    for (auto& to : peers_->acceptors)
+      send(to.handle, request);
 }
 
 } // namespace synod

@@ -1,4 +1,4 @@
-// Part of class leader: cluster time, peers and the timer.
+// Part of class leader: other leaders, cluster time, peers and the timer.
 #include "synod/actors/leader/leader.hpp"
 
 #include <spdlog/spdlog.h>
@@ -7,17 +7,135 @@
 
 namespace synod {
 
+// -- elections and transfers --------------------------------------------------
+
+void leader::start_election_if_due(time_point now) {
+  auto cause = elections_.timeout(leaders_.nodes(), now);
+  if (!cause || !peers_->can_reach_promise_quorum(elections_.decided_below()))
+    return;
+  if (auto relay = elections_.take_relay(*cause, leaders_.nodes(), now))
+    return ask_to_lead(relay);
+  start_election(*cause);
+}
+
+void leader::ask_to_lead(std::optional<node_id> successor) {
+  if (successor)
+    send(leaders_.handle_of(*successor), make_ping(ping_purpose::request_election));
+}
+
+// HigherBallot: an idle leader sends no p2a, so no acceptor preempts it. A replica reports the higher ballot instead.
+void leader::on_higher_ballot(const message<schema::HigherBallot>& report) {
+  if (!leads())
+    return events_.ignored("HigherBallot", "this leader is not active");
+  on_preempted(ballot_of(report->getBallot()));
+}
+
+// The node is about to stop. Start no further election, and reply when another leader has taken over or none can.
+caf::result<caf::ok_atom> leader::on_retire() {
+  elections_.retire();
+  // A candidate's p1a may have preempted the active leader, so a candidate first finishes its election.
+  if (std::holds_alternative<passive>(state_) || leaders_.empty())
+    return caf::ok_atom::value;
+  environment_->log().info("leader hands over, because this node is stopping; ballot={}", to_string(ballot_));
+  handover_ = make_response_promise<caf::ok_atom>();
+  if (auto* leading = std::get_if<active>(&state_)) {
+    send_heartbeat(*leading); // The next request to take over then waits for a whole ping interval.
+    ask_to_lead(elections_.successor(leading->decided.below(), leaders_.nodes(), clock().now()));
+  }
+  return handover_;
+}
+
+// The successor may need this node's acceptor, so the node stays until the successor is active.
+void leader::finish_handover() {
+  if (handover_.pending())
+    handover_.deliver(caf::ok_atom::value);
+}
+
+// -- pings --------------------------------------------------------------------
+
+void leader::send_pings(ping_targets targets) {
+  elections_.detector().pinged(clock().now());
+  auto& watched = elections_.detector().watched();
+  for (auto& to : leaders_)
+    if (targets == ping_targets::all || (watched && to.node == watched->leader))
+      send(to.handle, make_ping(ping_purpose::probe));
+}
+
+message<schema::Ping> leader::make_ping(ping_purpose purpose) {
+  builder<schema::Ping> ping;
+  ping->setNode(options_.node);
+  ping->setWallClock(environment_->wall_clock_ms());
+  ping->setRequestsElection(purpose == ping_purpose::request_election);
+  write(leads() ? ballot_ : elections_.detector().watched().value_or(ballot{}), ping->initBallot());
+  ping->setWasPlanned(leads() && elections_.was_planned());
+  if (leads())
+    write(cluster_time(), ping->initClusterTime());
+  return ping.finish();
+}
+
+void leader::on_ping(const message<schema::Ping>& ping) {
+  clock_.note(ping->getNode(), ping->getWallClock(), clock().now());
+  if (!leads()) // The active leader computes the cluster time itself, and ignores reports from former leaders.
+    clock_.on_report(ping->getClusterTime(), clock().now());
+  auto reported = ballot_of(ping->getBallot());
+  if (leads() && reported > ballot_) // An idle leader sends no p2a, so no acceptor preempts it.
+    on_preempted(reported);
+  if (reported > ballot_ && reported.leader == ping->getNode() && reported.round <= max_round) {
+    // The sender has won an election. A leader that still watched the previous ballot would start another one.
+    if (std::holds_alternative<passive>(state_))
+      elections_.detector().on_higher_ballot(reported, clock().now());
+    finish_handover();
+  }
+  if (ping->getWasPlanned())
+    elections_.detector().on_planned(reported);
+  auto leader_alive = elections_.detector().watched_is_alive(clock().now());
+  if (ping->getRequestsElection()) {
+    if (!std::holds_alternative<passive>(state_))
+      events_.ignored("request to lead", "this leader is already a candidate or active");
+    else if (auto cause = elections_.on_request(*ping, current_sender(), clock().now()))
+      start_election(*cause);
+  }
+  auto* leading = std::get_if<active>(&state_);
+  if (!current_sender())
+    return; // The local node sent the ping for an operator, and expects no pong.
+  // A passive leader omits its own ballot, which it may never have used. Other leaders would start to watch that ballot.
+  auto own = std::holds_alternative<passive>(state_) ? ballot{} : ballot_;
+  builder<schema::Pong> pong;
+  pong->setNode(options_.node);
+  write(std::max(elections_.detector().watched().value_or(ballot{}), own), pong->initBallot());
+  pong->setActive(leading && !leading->is_stalled(clock().now()));
+  pong->setHasLeaderContact(!leading && leader_alive);
+  pong->setWallClock(environment_->wall_clock_ms());
+  pong->setDecidedBelow(leading ? leading->decided.below() : elections_.decided_below());
+  pong->setPerformedBelow(elections_.transfer().local_progress());
+  if (leading)
+    write(cluster_time(), pong->initClusterTime());
+  send(caf::actor_cast<leader_actor>(current_sender()), pong.finish());
+  // The sender has probably noticed the same loss a moment later than this leader, and so may others. Ask again now.
+  if (std::holds_alternative<passive>(state_) && elections_.detector().take_doubted_relay(ping->getNode()))
+    send_pings(ping_targets::all);
+}
+
+void leader::on_pong(const message<schema::Pong>& pong) {
+  clock_.note(pong->getNode(), pong->getWallClock(), clock().now());
+  if (leaders_.find(pong->getNode()))
+    elections_.transfer().set_remote_progress(pong->getNode(), pong->getPerformedBelow(), clock().now());
+  if (leads())
+    return;
+  clock_.on_report(pong->getClusterTime(), clock().now());
+  if (auto winner = elections_.on_pong(*pong, leaders_.nodes(), clock().now())) {
+    auto* election = std::get_if<candidate>(&state_);
+    if (!election || *winner > ballot_)
+      finish_handover();
+    if (election && !election->adoption.answered && elections_.yields_to(*winner, clock().now()))
+      step_down();
+  }
+  skip_decided(pong->getDecidedBelow());
+  if (std::holds_alternative<passive>(state_) && elections_.detector().is_leader_lost(clock().now()))
+    start_election_if_due(clock().now()); // The pong may have confirmed the loss, so do not wait for the tick.
+}
+
 // -- cluster time -------------------------------------------------------------
-
-void leader::note_wall_clock(node_id node, int64_t wall_clock_ms) {
-  clock_.note(node, wall_clock_ms, clock().now());
-}
-
-// The active leader computes the cluster time itself, and ignores reports from former leaders.
-void leader::note_cluster_time(schema::ClusterTime::Reader reported) {
-  if (auto interval = interval_of(reported); interval && !std::holds_alternative<active>(state_))
-    clock_.set_from_leader(*interval, clock().now());
-}
 
 std::optional<cluster_clock::interval> leader::cluster_time() {
   return clock_.median(environment_->wall_clock_ms(), clock().now());
@@ -31,15 +149,15 @@ void leader::on_tick() {
   auto now = clock().now();
   auto late = last_tick_ == time_point{} ? time_point::duration{0} : now - last_tick_ - tick_interval;
   if (late > tick_interval)
-    failure_detector_.on_local_pause(std::chrono::duration_cast<std::chrono::milliseconds>(late), now);
+    elections_.detector().on_local_pause(std::chrono::duration_cast<std::chrono::milliseconds>(late), now);
   auto* blocker = loop_activity::current ? loop_activity::current->blocker.exchange(nullptr) : nullptr;
   if (late > options_.leading.min_timeout)
     environment_->log().warn(
       "this process was paused or overloaded for {} ms, which can cause elections; check the host's load and slow commands{}{}",
       late / std::chrono::milliseconds{1}, blocker ? "; running_role=" : "", blocker ? blocker : "");
   last_tick_ = now;
-  if (leads() || failure_detector_.watched_is_alive(now))
-    failure_detector_.on_quiet_time(tick_interval);
+  if (leads() || elections_.detector().watched_is_alive(now))
+    elections_.detector().on_quiet_time(tick_interval);
   // Check on the tick, because clock readings arrive with every p2b.
   if (auto wrong = clock_.check_local_clock(environment_->wall_clock_ms(), now); wrong && *wrong)
     environment_->log().warn("this node's wall clock is far from the others'; log time is not affected; check the time "
@@ -49,34 +167,29 @@ void leader::on_tick() {
     environment_->log().info("this node's wall clock agrees with the others' again");
   if (auto* leading = std::get_if<active>(&state_)) {
     leading->proposals.retransmit(now, [this](auto& entry) { send(entry.commander, tick_atom_v); });
-    retransmit(leading->recovery_scout, now);
+    if (leading->recovery_scout.take_retry(now))
+      send(leading->recovery_scout.scout, tick_atom_v);
     log_majority_change(*leading);
     update_full_acceptors(*leading);
     update_thrifty_quorum(*leading);
     transfer_if_disks_full(*leading);
-    ask_for_lease(*leading);
+    send_ask_lease(leading->lease.renew(peers_->members));
     publish_lease(*leading);
     if (now - leading->last_heartbeat >= options_.leading.ping_interval) {
       send_heartbeat(*leading);
-      ping(true);
-      transfer_if_needed(leading->decided.below(), now);
+      send_pings(ping_targets::all);
+      ask_to_lead(elections_.successor(leading->decided.below(), leaders_.nodes(), now));
     }
     return;
   }
   // Without contact to an active leader, ping all leaders to find one.
-  if (failure_detector_.ping_due(now))
-    ping(!failure_detector_.watched_is_alive(now));
-  if (auto* election = std::get_if<candidate>(&state_))
-    retransmit(election->adoption, now); // A candidate keeps its ballot until it is adopted or preempted.
-  else
+  if (elections_.detector().ping_due(now))
+    send_pings(elections_.detector().watched_is_alive(now) ? ping_targets::watched : ping_targets::all);
+  auto* election = std::get_if<candidate>(&state_);
+  if (!election)
     start_election_if_due(now);
-}
-
-void leader::retransmit(running_scout& running, time_point now) {
-  if (!running.scout || !running.retry.due(now))
-    return;
-  send(running.scout, tick_atom_v);
-  running.retry.tried(now);
+  else if (election->adoption.take_retry(now)) // A candidate keeps its ballot until it is adopted or preempted.
+    send(election->adoption.scout, tick_atom_v);
 }
 
 void leader::send_heartbeat(active& leading) {
@@ -100,13 +213,13 @@ void leader::on_peer(const peer& change) {
     if (change.node == options_.node)
       return;
     leaders_.renew(change);
-    transfer_.forget(change.node);
+    elections_.transfer().forget(change.node);
     if (change.handle) {
-      failure_detector_.on_connected(change.node, clock().now());
+      elections_.detector().on_connected(change.node, clock().now());
       if (!leads())
-        send_ping(leaders_.handle_of(change.node), false);
-    } else if (failure_detector_.on_disconnected(change.node) && !leads()) {
-      ping(true);
+        send(leaders_.handle_of(change.node), make_ping(ping_purpose::probe));
+    } else if (elections_.detector().on_disconnected(change.node) && !leads()) {
+      send_pings(ping_targets::all);
     }
     if (leaders_.empty())
       finish_handover();
@@ -119,10 +232,11 @@ void leader::on_peer(const peer& change) {
     view->replicas.renew(change);
   else
     return;
-  update_peers(std::move(view), change.role == "acceptor" && change.handle); // Messages on the previous connection may be lost.
+  // Messages on the previous connection with an acceptor may be lost.
+  update_peers(std::move(view), change.role == "acceptor" && change.handle ? open_requests::repeat : open_requests::keep);
   if (auto* leading = std::get_if<active>(&state_)) {
     if (change.role == "replica" && change.node == options_.node)
-      leading->published_lease = {}; // The new replica has not received the lease.
+      leading->lease.forget_published();
     publish_lease(*leading);
     send_heartbeat(*leading);
     update_full_acceptors(*leading);
@@ -130,11 +244,11 @@ void leader::on_peer(const peer& change) {
   }
 }
 
-void leader::update_peers(std::shared_ptr<const peer_view> view, bool resend) {
+void leader::update_peers(peer_view_ptr view, open_requests unanswered) {
   peers_ = std::move(view);
   auto notify = [&](auto& actor) {
     send(actor, peers_);
-    if (resend)
+    if (unanswered == open_requests::repeat)
       send(actor, tick_atom_v);
   };
   if (auto* election = std::get_if<candidate>(&state_))

@@ -16,6 +16,8 @@ struct peer_view {
   node_set skipped{};     ///< acceptors that get no p2a's because their disks are full
   node_set deferred{};    ///< acceptors outside the thrifty quorum; the leader sends their p2a's after a delay
 
+  /// Returns the number of the configuration that applies to `slot`.
+  uint64_t configuration_of(slot_number slot) const { return members.for_slot(slot).number(); }
   /// Returns whether the acceptor should get the p2a for `slot`.
   bool asks(node_id acceptor, slot_number slot) const {
     return members.for_slot(slot).acceptors().contains(acceptor) && !skipped.contains(acceptor);

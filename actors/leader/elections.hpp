@@ -1,0 +1,107 @@
+// Decides when a leader competes for leadership, and when it passes leadership on.
+#pragma once
+
+#include "synod/actors/leader/failure_detector.hpp"
+#include "synod/actors/leader/leader_transfer.hpp"
+#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/environment.hpp"
+#include "synod/messages/status.hpp"
+
+namespace synod {
+
+/// Chooses the ballots of one leader (C1), the causes for its elections, and its successors. `failure_detector` provides the
+/// timeouts, and `leader_transfer` the progress of the replicas. The leader runs the scouts and sends the pings.
+///
+/// In all functions, `connected` holds the nodes of the other connected leaders. Bound: a few values for each of them.
+class elections {
+public:
+  using time_point = caf::actor_clock::time_point;
+
+  enum class trigger {
+    timeout, ///< the candidate gives up if the active leader answers again
+    request, ///< after a timeout of another leader; the election continues although the active leader answers here
+    plan,    ///< a request for a transfer or a new configuration; the timeout of the preempted leader does not grow
+  };
+  struct cause {
+    trigger kind;
+    std::string text; ///< for the log
+  };
+
+  /// `first` is the ballot <0, leader> of the paper. `host` must outlive this object.
+  elections(environment& host, ballot first, const configurations& members, failure_detector::limits timing, uint64_t window);
+
+  failure_detector& detector() { return detector_; }
+  const failure_detector& detector() const { return detector_; }
+  leader_transfer& transfer() { return transfer_; }
+
+  /// Returns the first slot for the next scout. An active leader knows more decided slots.
+  slot_number decided_below() const { return decided_below_; }
+  void note_decided_below(slot_number slot) { decided_below_ = std::max(decided_below_, slot); }
+  void reconfigure(const configurations& members);
+  /// The node is about to stop, so this leader starts no further election.
+  void retire() { is_retiring_ = true; }
+  bool is_retiring() const { return is_retiring_; }
+  bool may_lead() const { return !is_retiring_ && members_.latest().leaders().contains(latest_.leader); }
+
+  // -- this leader's elections
+
+  /// Returns the cause for an election if the watched leader has timed out, or `nullopt`.
+  std::optional<cause> timeout(const node_set& connected, time_point now) const;
+  /// Returns the cause for the election that `ping` requests, or `nullopt` if this leader declines. An operator has no `sender`.
+  std::optional<cause> on_request(schema::Ping::Reader ping, const caf::strong_actor_ptr& sender, time_point now) const;
+  cause repetition() const { return {trigger_, "the configuration changed during the previous election"}; }
+  /// Returns the ballot for a new election, which is higher than all known ones.
+  ballot start(const cause& why, time_point now);
+  bool was_planned() const { return trigger_ == trigger::plan; }
+  void on_won();
+  void on_preempted(ballot by, time_point now);
+  /// Returns the sender's ballot if the sender is the active leader, or `nullopt`.
+  std::optional<ballot> on_pong(schema::Pong::Reader pong, const node_set& connected, time_point now);
+  /// Returns true if a candidate without any promise should give up, because the leader of `active` answers.
+  bool yields_to(ballot active, time_point now) const;
+
+  // -- other leaders' elections; each function returns the leader to ask for one, or `nullopt`
+
+  /// After a timeout, a leader that has contact with both this leader and the active one should lead.
+  std::optional<node_id> take_relay(const cause& why, const node_set& connected, time_point now);
+  /// An active leader needs a successor if it was removed, its node is stopping, or its replica lags.
+  std::optional<node_id> successor(slot_number decided_below, const node_set& connected, time_point now);
+  /// The connected acceptors lack disk space, but another leader may be connected to acceptors that have some.
+  std::optional<node_id> successor_for_full_disks(const node_set& connected, time_point now);
+  /// Call when other acceptors block writes than before. Restarts the pauses of `successor_for_full_disks`.
+  void on_disks_changed(time_point now);
+
+  void describe(status_entries& to) const;
+  /// Returns the name of a node for the log, or its id if the name is unknown.
+  std::string node_name(node_id id) const {
+    return name_or_id(id, &members_.latest(), &members_.for_slot(decided_below_), &initial_members_);
+  }
+
+private:
+  node_id chosen(node_id successor, const char* reason) const;
+
+  environment& host_;
+  event_reporter events_{host_, "leader"};
+  configurations members_;
+  configuration initial_members_ = members_.latest();
+  slot_number decided_below_ = members_.first_slot();
+  std::chrono::milliseconds min_timeout_;
+  failure_detector detector_;
+  leader_transfer transfer_;
+  backoff full_disks_retry_{std::chrono::seconds{2}, std::chrono::seconds{60}};
+  size_t transfer_requests_ = 0;
+  bool is_retiring_ = false;
+
+  // The latest election.
+  ballot latest_;
+  trigger trigger_ = trigger::timeout;
+  time_point started_at_{};
+
+  ballot last_won_;
+  ballot logged_winner_; // the latest ballot of another leader that was logged as active
+  uint64_t started_ = 0;
+  uint64_t won_ = 0;
+  uint64_t preemptions_ = 0;
+};
+
+} // namespace synod
