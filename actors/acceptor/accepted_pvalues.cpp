@@ -77,19 +77,19 @@ void accepted_pvalues::truncate(slot_number first_kept) {
     segments_.erase(segments_.begin());
 }
 
-accepted_pvalues::chunk accepted_pvalues::chunk_of(slot_number first, slot_number end, bool with_values,
-                                                   size_t limit_bytes) const {
-  return gather(first, end, with_values, limit_bytes, true);
+accepted_pvalues::chunk accepted_pvalues::chunk_of(slot_number first, slot_number end, detail wanted, size_t limit_bytes) const {
+  return gather(first, end, wanted, limit_bytes, extent::all);
 }
 
-accepted_pvalues::chunk accepted_pvalues::durable_chunk_of(slot_number first, slot_number end, bool with_values,
+accepted_pvalues::chunk accepted_pvalues::durable_chunk_of(slot_number first, slot_number end, detail wanted,
                                                            size_t limit_bytes) const {
-  return gather(first, end, with_values, limit_bytes, false);
+  return gather(first, end, wanted, limit_bytes, extent::durable);
 }
 
-/// Unless `all` is set, a chunk that starts with durable pvalues ends before the first pvalue that is not durable.
-accepted_pvalues::chunk accepted_pvalues::gather(slot_number first, slot_number end, bool with_values, size_t limit_bytes,
-                                                 bool all) const {
+/// With `extent::durable`, a chunk that starts with durable pvalues ends before the first pvalue that is not durable.
+accepted_pvalues::chunk accepted_pvalues::gather(slot_number first, slot_number end, detail wanted, size_t limit_bytes,
+                                                 extent reach) const {
+  auto with_values = wanted == detail::values;
   chunk found;
   found.first = first;
   found.next = end;
@@ -97,7 +97,7 @@ accepted_pvalues::chunk accepted_pvalues::gather(slot_number first, slot_number 
     auto& stored = i->second;
     auto bytes = item_bytes + (with_values ? stored.where.bytes - record_header_bytes : 0);
     auto waits_for = stored.record > durable_ ? stored.record : 0;
-    auto is_full = found.bytes + bytes > limit_bytes || (!all && waits_for > 0 && found.waits_for == 0);
+    auto is_full = found.bytes + bytes > limit_bytes || (reach == extent::durable && waits_for > 0 && found.waits_for == 0);
     if (is_full && !found.items.empty()) {
       found.next = i->first;
       break;

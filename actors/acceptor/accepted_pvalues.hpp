@@ -78,10 +78,12 @@ public:
   /// Returns the slot below which all slots are known to be decided, from accepted pvalues and from truncation.
   slot_number decided_below() const { return decided_below_; }
 
+  /// A chunk has only the slots and ballots of its pvalues, or also their values.
+  enum class detail { ballots, values };
   /// Returns the pvalues in [first, end) up to `limit_bytes`, but at least one if there is any. Does not read the disk.
-  chunk chunk_of(slot_number first, slot_number end, bool with_values, size_t limit_bytes) const;
+  chunk chunk_of(slot_number first, slot_number end, detail wanted, size_t limit_bytes) const;
   /// Like `chunk_of`, but ends the chunk early so that its durable pvalues need not wait for a write.
-  chunk durable_chunk_of(slot_number first, slot_number end, bool with_values, size_t limit_bytes) const;
+  chunk durable_chunk_of(slot_number first, slot_number end, detail wanted, size_t limit_bytes) const;
 
   /// Returns the size of all values in memory. This includes `not_durable_bytes`, which the cache limit does not cover.
   size_t cached_bytes() const { return cached_bytes_; }
@@ -94,7 +96,9 @@ private:
     slot_number slot;
   };
 
-  chunk gather(slot_number first, slot_number end, bool with_values, size_t limit_bytes, bool all) const;
+  enum class extent { all, durable };
+
+  chunk gather(slot_number first, slot_number end, detail wanted, size_t limit_bytes, extent reach) const;
   void evict(entry& cached);
   void evict_oldest_values();
 

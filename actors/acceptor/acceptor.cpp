@@ -115,7 +115,7 @@ void acceptor::queue_p1b(ballot requested, const pending_replies::request_key& k
     // State reduction (section 4.2): a candidate needs no pvalues of decided slots. A scout for a bounded range does.
     auto end = outgoing.key.end ? outgoing.key.end : no_end;
     auto first = std::max(outgoing.key.first, outgoing.key.end ? accepted_.first_kept() : accepted_.decided_below());
-    outgoing.content = accepted_.chunk_of(first, end, true, options_.chunk_bytes);
+    outgoing.content = accepted_.chunk_of(first, end, accepted_pvalues::detail::values, options_.chunk_bytes);
     outgoing.content.next = outgoing.content.next >= end ? 0 : outgoing.content.next;
   }
   auto promise_waits_for = outgoing.promised == replies_.durable_ballot() ? 0 : replies_.ballot_waits_for();

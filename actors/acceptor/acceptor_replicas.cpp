@@ -24,7 +24,8 @@ void acceptor::on_learn(const message<schema::Learn>& request) {
   if (replies_.is_pending(outgoing.to, outgoing.key))
     return events_.ignored("learn", "the reply to the same request is waiting for the disk",
                            {{"first_slot", outgoing.key.first}});
-  outgoing.content = accepted_.durable_chunk_of(outgoing.key.first, no_end, outgoing.key.with_values, options_.chunk_bytes);
+  auto wanted = outgoing.key.with_values ? accepted_pvalues::detail::values : accepted_pvalues::detail::ballots;
+  outgoing.content = accepted_.durable_chunk_of(outgoing.key.first, no_end, wanted, options_.chunk_bytes);
   if (outgoing.content.next == no_end) // The chunk must not cover slots that may be accepted later.
     outgoing.content.next = std::max(outgoing.key.first, accepted_.highest() + 1);
   if (!learn_flow_.admit(chunk_header_bytes + outgoing.content.bytes, clock().now(), outgoing.ack_offset))
@@ -71,7 +72,8 @@ void acceptor::reconfigure(schema::Configurations::Reader report) {
 /// Honours the reservations of replicas that fetch a snapshot, unless they cost more than `spare_limit_bytes` of extra log.
 slot_number acceptor::first_to_keep() const {
   auto now = clock().now();
-  auto spared = truncation_.first_kept(true, now), needed = truncation_.first_kept(false, now);
+  auto spared = truncation_.first_kept(log_truncation::reservations::honour, now);
+  auto needed = truncation_.first_kept(log_truncation::reservations::ignore, now);
   auto segment_of = [this](slot_number slot) { return accepted_.first_segment(slot).value_or(log_->last_segment()); };
   auto bytes = (segment_of(needed) - segment_of(spared)) * log_->segment_bytes();
   return bytes <= options_.spare_limit_bytes ? spared : needed;

@@ -69,13 +69,14 @@ public:
     std::erase_if(worked_at_, was_removed);
   }
 
-  /// Returns the first slot to keep. Honours reservations if `with_reservations` is set.
-  slot_number first_kept(bool with_reservations, time_point now) const {
+  enum class reservations { honour, ignore };
+  /// Returns the first slot to keep.
+  slot_number first_kept(reservations reserved, time_point now) const {
     std::vector<slot_number> held;
     auto limit = UINT64_MAX;
     for (auto& [node, report] : reports_) {
       held.push_back(report.below);
-      if (with_reservations && report.keep_from != 0 && now - report.when < reservation_time)
+      if (reserved == reservations::honour && report.keep_from != 0 && now - report.when < reservation_time)
         limit = std::min(limit, report.keep_from);
     }
     auto needed = members_.durable_needed();

@@ -100,7 +100,7 @@ void failure_detector::note_suspicion(node_id node, const node_set& connected, t
   if (!connection_lost_)
     return;
   suspecting_.insert(node);
-  auto all = std::all_of(connected.begin(), connected.end(), [this](auto item) { return suspecting_.contains(item); });
+  auto all = std::all_of(connected.begin(), connected.end(), [this](auto other) { return suspecting_.contains(other); });
   auto rank = std::count_if(connected.begin(), connected.end(), [this](auto other) { return other < self_; });
   if (all && !early_deadline_)
     early_deadline_ = now + rank * limits_.ping_interval;

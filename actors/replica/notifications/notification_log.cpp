@@ -46,7 +46,8 @@ void notification_log::keep(size_t bytes) {
 }
 
 std::deque<notification_log::segment>::const_iterator notification_log::segment_at(uint64_t offset) const {
-  return std::prev(std::partition_point(segments_.begin(), segments_.end(), [&](auto& each) { return each.offset <= offset; }));
+  return std::prev(
+    std::partition_point(segments_.begin(), segments_.end(), [&](auto& stored) { return stored.offset <= offset; }));
 }
 
 notification_log::page notification_log::read(const position& after, uint64_t slot_out, bool may_use_buffer) const {
@@ -59,7 +60,7 @@ notification_log::page notification_log::read(const position& after, uint64_t sl
   if (after >= last_)
     return follows(last_) ? page{outcome::DELIVERED, end(slot_out)} : page{outcome::UNKNOWN, after};
 
-  auto next = std::partition_point(segments_.begin(), segments_.end(), [&](auto& each) { return each.before <= after; });
+  auto next = std::partition_point(segments_.begin(), segments_.end(), [&](auto& stored) { return stored.before <= after; });
   auto previous = std::prev(next)->before;
   std::string_view wanted = *std::prev(next)->packed;
   for (auto rest = wanted;; wanted = rest) { // The segment has a later notification, because the next one starts after `after`.

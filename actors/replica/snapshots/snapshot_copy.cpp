@@ -155,9 +155,9 @@ std::optional<disk_work> snapshot_copy::discard() {
     return std::nullopt;
   auto these = std::make_shared<std::vector<download>>(std::exchange(dropped_, {}));
   return disk_work{disk::lane::bulk, [these]() -> caf::error {
-                     for (auto& path : *these)
-                       if (path.file)
-                         path.file->discard();
+                     for (auto& abandoned : *these)
+                       if (abandoned.file)
+                         abandoned.file->discard();
                      these->clear();
                      return caf::none;
                    }};

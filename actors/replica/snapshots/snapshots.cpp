@@ -58,8 +58,8 @@ disk_work snapshots::remove_obsolete() {
   in_flight_ = work::remove;
   return {disk::lane::bulk,
           [&files = files_, these = std::exchange(obsolete_, {}), directory = options_.directory]() -> caf::error {
-            for (auto& path : these.unfinished)
-              path->discard();
+            for (auto& file : these.unfinished)
+              file->discard();
             caf::error last;
             for (auto& file : these.files)
               if (auto failure = files.remove(file))
@@ -75,9 +75,9 @@ disk_work snapshots::write(std::vector<snapshot_record> records) {
   auto moved = std::make_shared<std::vector<snapshot_record>>(std::move(records));
   return {disk::lane::bulk, [to = file_, moved] {
             std::vector<std::span<const std::byte>> parts;
-            for (auto& path : *moved) {
-              parts.push_back(std::as_bytes(std::span{&path.header, 1}));
-              parts.push_back(std::as_bytes(path.content->words()));
+            for (auto& record : *moved) {
+              parts.push_back(std::as_bytes(std::span{&record.header, 1}));
+              parts.push_back(std::as_bytes(record.content->words()));
             }
             return to->append(parts);
           }};
@@ -116,9 +116,9 @@ void snapshots::give_up(time_point now) {
   if (!source_)
     return;
   source_.reset();
-  auto there =
+  auto is_kept =
     std::any_of(kept_.begin(), kept_.end(), [this](auto& snapshot) { return snapshot.slot_out == in_progress_.slot_out; });
-  if (in_flight_ == work::finish && !there) // The job in flight will still give the file its final name.
+  if (in_flight_ == work::finish && !is_kept) // The job in flight will still give the file its final name.
     obsolete_.files.push_back(path_of(in_progress_));
   if (in_flight_ == work::write || in_flight_ == work::finish)
     in_flight_ = work::abandoned;

@@ -98,28 +98,28 @@ TEST_CASE_FIXTURE(fixture, "a chunk has a bounded size and at least one slot") {
   for (slot_number slot = 1; slot <= 8; ++slot)
     accept(low, slot);
   auto item = accepted_pvalues::item_bytes + value_bytes;
-  auto first = subject.chunk_of(2, 100, true, 3 * item);
+  auto first = subject.chunk_of(2, 100, accepted_pvalues::detail::values, 3 * item);
   CHECK(first.items.size() == 3);
   CHECK(first.next == 5);
   CHECK(first.bytes == 3 * item);
-  CHECK(subject.chunk_of(5, 100, true, 1).items.size() == 1);
-  auto last = subject.chunk_of(8, 100, true, 3 * item);
+  CHECK(subject.chunk_of(5, 100, accepted_pvalues::detail::values, 1).items.size() == 1);
+  auto last = subject.chunk_of(8, 100, accepted_pvalues::detail::values, 3 * item);
   CHECK(last.items.size() == 1);
   CHECK(last.next == 100);
-  CHECK(subject.chunk_of(2, 4, true, 100 * item).items.size() == 2);
-  CHECK(subject.chunk_of(2, 4, true, 100 * item).next == 4);
-  CHECK(subject.chunk_of(9, 100, true, item).items.empty());
+  CHECK(subject.chunk_of(2, 4, accepted_pvalues::detail::values, 100 * item).items.size() == 2);
+  CHECK(subject.chunk_of(2, 4, accepted_pvalues::detail::values, 100 * item).next == 4);
+  CHECK(subject.chunk_of(9, 100, accepted_pvalues::detail::values, item).items.empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "the size of a chunk includes values that are only on disk") {
   for (slot_number slot = 1; slot <= 8; ++slot)
     accept(low, slot);
   subject.durable(record);
-  auto chunk = subject.chunk_of(1, 100, true, 4 * (accepted_pvalues::item_bytes + value_bytes));
+  auto chunk = subject.chunk_of(1, 100, accepted_pvalues::detail::values, 4 * (accepted_pvalues::item_bytes + value_bytes));
   REQUIRE(chunk.items.size() == 4);
   CHECK_FALSE(chunk.items[0].pvalue);
   CHECK(chunk.items[0].where.offset == 1000);
-  auto ballots = subject.chunk_of(1, 100, false, 4 * (accepted_pvalues::item_bytes + value_bytes));
+  auto ballots = subject.chunk_of(1, 100, accepted_pvalues::detail::ballots, 4 * (accepted_pvalues::item_bytes + value_bytes));
   CHECK(ballots.items.size() == 8);
   CHECK_FALSE(ballots.items[7].pvalue);
 }
@@ -127,21 +127,21 @@ TEST_CASE_FIXTURE(fixture, "the size of a chunk includes values that are only on
 TEST_CASE_FIXTURE(fixture, "a chunk waits for its newest record") {
   for (slot_number slot = 1; slot <= 4; ++slot)
     accept(low, slot);
-  CHECK(subject.chunk_of(1, 4, true, 1 << 20).waits_for == 3);
+  CHECK(subject.chunk_of(1, 4, accepted_pvalues::detail::values, 1 << 20).waits_for == 3);
   subject.durable(2);
-  CHECK(subject.chunk_of(1, 3, true, 1 << 20).waits_for == 0);
-  CHECK(subject.chunk_of(1, 5, true, 1 << 20).waits_for == 4);
+  CHECK(subject.chunk_of(1, 3, accepted_pvalues::detail::values, 1 << 20).waits_for == 0);
+  CHECK(subject.chunk_of(1, 5, accepted_pvalues::detail::values, 1 << 20).waits_for == 4);
 }
 
 TEST_CASE_FIXTURE(fixture, "a chunk that starts with durable pvalues ends before the first that is not durable") {
   for (slot_number slot = 1; slot <= 4; ++slot)
     accept(low, slot);
   subject.durable(2);
-  auto durable = subject.durable_chunk_of(1, 100, true, 1 << 20);
+  auto durable = subject.durable_chunk_of(1, 100, accepted_pvalues::detail::values, 1 << 20);
   CHECK(durable.items.size() == 2);
   CHECK(durable.next == 3);
   CHECK(durable.waits_for == 0);
-  auto rest = subject.durable_chunk_of(3, 100, true, 1 << 20);
+  auto rest = subject.durable_chunk_of(3, 100, accepted_pvalues::detail::values, 1 << 20);
   CHECK(rest.items.size() == 2);
   CHECK(rest.next == 100);
   CHECK(rest.waits_for == 4);

@@ -12,7 +12,9 @@ struct fixture {
   void on_report(node_id replica, slot_number below, slot_number keep_from = 0) {
     subject.on_report(replica, below, keep_from, now);
   }
-  slot_number first_kept(bool with_reservations = true) const { return subject.first_kept(with_reservations, now); }
+  slot_number first_kept(log_truncation::reservations reserved = log_truncation::reservations::honour) const {
+    return subject.first_kept(reserved, now);
+  }
 
   log_truncation subject;
   log_truncation::time_point now{std::chrono::hours{1}};
@@ -77,7 +79,7 @@ TEST_CASE_FIXTURE(fixture, "a reservation keeps slots until it expires or is wit
   on_report(1, 50);
   on_report(2, 1, 30);
   CHECK(first_kept() == 30);
-  CHECK(first_kept(false) == 50);
+  CHECK(first_kept(log_truncation::reservations::ignore) == 50);
   now += log_truncation::reservation_time - std::chrono::milliseconds{1};
   CHECK(first_kept() == 30);
   now += std::chrono::milliseconds{1};
