@@ -2,6 +2,7 @@ synod_sources(unit-tests
   cluster_clock_test.cpp
   commander_test.cpp
   decided_slots_test.cpp
+  elections_test.cpp
   failure_detector_test.cpp
   full_acceptors_test.cpp
   in_flight_proposals_test.cpp
@@ -12,6 +13,7 @@ synod_sources(unit-tests
   leader_test.cpp
   leader_thrifty_test.cpp
   leader_transfer_test.cpp
+  lease_service_test.cpp
   lease_test.cpp
   pvalues_test.cpp
   scout_test.cpp

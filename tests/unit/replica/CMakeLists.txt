@@ -1,6 +1,9 @@
 synod_sources(unit-tests
+  active_leader_test.cpp
+  batch_stamps_test.cpp
   decisions_test.cpp
   log_clock_test.cpp
+  progress_reports_test.cpp
   proposer_test.cpp
   replica_lease_test.cpp
   replica_members_test.cpp
@@ -9,6 +12,7 @@ synod_sources(unit-tests
   replica_sessions_test.cpp
   replica_snapshot_test.cpp
   replica_test.cpp
+  request_service_test.cpp
   request_table_test.cpp
   version_choice_test.cpp
 )

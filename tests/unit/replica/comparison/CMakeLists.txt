@@ -1,3 +1,4 @@
 synod_sources(unit-tests
+  comparison_service_test.cpp
   state_comparison_test.cpp
 )

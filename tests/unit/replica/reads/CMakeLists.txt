@@ -1,4 +1,5 @@
 synod_sources(unit-tests
   held_reads_test.cpp
   read_rounds_test.cpp
+  read_service_test.cpp
 )

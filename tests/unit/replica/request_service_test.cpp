@@ -1,0 +1,38 @@
+#include "harness.hpp"
+#include "replica/fresh_state.hpp"
+
+#include "synod/actors/replica/request_service.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::request_service_test {
+
+using namespace synod::test;
+using namespace std::chrono_literals;
+
+namespace {
+
+struct fixture : actor_world {
+  caf::actor_clock::time_point start{1h};
+  execution state{fresh()};
+  state_comparison comparison;
+  probe client{*this};
+  client_outbox outbox{system.clock(), 1 << 20};
+  active_leader leader{0, 2s};
+  request_service subject{state, leader, comparison, outbox, 1 << 20};
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "a repeated request is ignored while it is in progress, and answered after it was performed") {
+  auto request = open_request(7);
+  CHECK(subject.add(request, client.ptr(), {}, start) == request_service::admission::queued);
+  CHECK(subject.add(request, client.ptr(), {}, start) == request_service::admission::finished);
+  CHECK(outbox.entries().empty());
+  subject.on_performed(subject.perform(pvalue_of({1, 0, 1}, 1, {request})), 1, start);
+  CHECK(outbox.entries().size() == 1);
+  CHECK(subject.add(request, client.ptr(), {}, start) == request_service::admission::finished);
+  CHECK(outbox.entries().size() == 2);
+}
+
+} // namespace synod::request_service_test

@@ -1,0 +1,37 @@
+#include "harness.hpp"
+#include "replica/fresh_state.hpp"
+#include "test_environment.hpp"
+#include "waiting_disk.hpp"
+
+#include "synod/actors/replica/snapshots/snapshot_service.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::snapshot_service_test {
+
+using namespace synod::test;
+using namespace std::chrono_literals;
+
+namespace {
+
+struct fixture : actor_world {
+  caf::actor_clock::time_point start{1h};
+  waiting_disk disk;
+  test_environment host{system, &disk.files()};
+  execution state{fresh()};
+  state_comparison comparison;
+  snapshot_service subject{host, state, comparison, {0, {"/data", {}, 4096}, 1 << 20, 1024}, {}};
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(fixture, "the older snapshot counts as durable until the replica is quarantined") {
+  subject.local().add({10, 1, 100});
+  subject.local().add({20, 2, 100});
+  CHECK(subject.take_report({20, 20}, start)->getBelow() == 10);
+  CHECK_FALSE(subject.take_report({20, 20}, start));
+  comparison.quarantine();
+  CHECK(subject.take_report({20, 20}, start)->getBelow() == 1);
+}
+
+} // namespace synod::snapshot_service_test
