@@ -4,8 +4,8 @@
 #include "synod/actors/control/status_request.hpp"
 
 #include "synod/actors/node/members/change.hpp"
-#include "synod/actors/node/members/join.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/join.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
 #include "synod/messages/roles.hpp"

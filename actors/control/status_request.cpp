@@ -1,8 +1,8 @@
 #include "synod/actors/control/status_request.hpp"
 
-#include "synod/actors/node/members/hello.hpp"
-#include "synod/actors/node/members/membership.hpp"
-#include "synod/actors/node/members/shared_settings.hpp"
+#include "synod/actors/node/links/hello_exchange.hpp"
+#include "synod/actors/node/storage/membership.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/actors/transport/system_config.hpp"

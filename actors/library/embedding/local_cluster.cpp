@@ -1,8 +1,8 @@
 #include "synod/actors/library/embedding/local_cluster.hpp"
 
 #include "synod/actors/library/embedding/embedded_process.hpp"
-#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 
 namespace synod {
 

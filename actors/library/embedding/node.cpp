@@ -1,8 +1,8 @@
 #include "synod/actors/library/embedding/node.hpp"
 
 #include "synod/actors/library/embedding/embedded_process.hpp"
-#include "synod/actors/node/members/join.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/join.hpp"
 #include "synod/actors/node/process/logging.hpp"
 #include "synod/actors/node/process/program_options.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"

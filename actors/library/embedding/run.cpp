@@ -2,7 +2,6 @@
 
 #include "synod/actors/library/embedding/embedded_process.hpp"
 #include "synod/actors/library/embedding/local_cluster.hpp"
-#include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/config_files.hpp"
@@ -12,6 +11,7 @@
 #include "synod/actors/node/process/service_manager.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/transport/socket_server.hpp"
 #include "synod/messages/versions.hpp"

@@ -1,17 +1,3 @@
 synod_sources(synod
   change.cpp
-  hello.cpp
-  join.cpp
-  membership.cpp
-  node.cpp
-  node_changes.cpp
-  node_health.cpp
-  node_hello.cpp
-  node_members.cpp
-  node_start.cpp
-  node_status.cpp
-  node_versions.cpp
-  peer_identities.cpp
-  release.cpp
-  shared_settings.cpp
 )

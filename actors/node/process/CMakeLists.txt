@@ -16,3 +16,16 @@ synod_sources(synod
 synod_headers(synod
   built_in.hpp
 )
+
+set(SYNOD_GROUP members) # The node actor shares most templates with its parts.
+synod_sources(synod
+  join.cpp
+  node_changes.cpp
+  node_health.cpp
+  node_manager.cpp
+  node_manager_links.cpp
+  node_members.cpp
+  node_start.cpp
+  node_status.cpp
+  node_versions.cpp
+)

@@ -1,10 +1,10 @@
 #include "synod/actors/node/process/hosted_node.hpp"
 
 #include "synod/actors/leader/leader.hpp"
-#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/boot_clock.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/node/storage/stored_commands.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/internal/error_text.hpp"

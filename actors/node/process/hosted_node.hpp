@@ -1,8 +1,8 @@
 // A node that runs in an operating system process.
 #pragma once
 
-#include "synod/actors/node/members/node_start.hpp"
 #include "synod/actors/node/process/credentials.hpp"
+#include "synod/actors/node/process/node_start.hpp"
 #include "synod/actors/records/recorder.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/transport/listener.hpp"

@@ -1,7 +1,7 @@
 #include "synod/actors/node/restore/surviving_nodes.hpp"
 
-#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 

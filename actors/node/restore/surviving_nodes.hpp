@@ -1,7 +1,7 @@
 // Checks that surviving data directories belong to one cluster.
 #pragma once
 
-#include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/storage/membership.hpp"
 #include "synod/messages/message.hpp"
 
 #include <span>

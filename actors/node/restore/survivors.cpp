@@ -1,9 +1,9 @@
 #include "synod/actors/node/restore/survivors.hpp"
 
-#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/restore/restored_log.hpp"
 #include "synod/actors/node/restore/surviving_nodes.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 

@@ -2,6 +2,9 @@ synod_sources(synod
   data_directory.cpp
   local_disk.cpp
   local_file.cpp
+  membership.cpp
+  peer_identities.cpp
+  shared_settings.cpp
   stored_commands.cpp
   verify.cpp
 )

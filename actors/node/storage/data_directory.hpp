@@ -1,7 +1,7 @@
 // A node's data directory: its owner, its identity, its incarnation and its lock.
 #pragma once
 
-#include "synod/actors/node/members/peer_identities.hpp"
+#include "synod/actors/node/storage/peer_identities.hpp"
 #include "synod/actors/role/disk.hpp"
 #include "synod/messages/ballot.hpp"
 #include "synod/messages/log.capnp.h"

@@ -1,9 +1,9 @@
 #include "synod/actors/node/storage/verify.hpp"
 
-#include "synod/actors/node/members/membership.hpp"
-#include "synod/actors/node/members/peer_identities.hpp"
-#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/storage/membership.hpp"
+#include "synod/actors/node/storage/peer_identities.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/log.capnp.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/health/node_report.hpp"
-#include "synod/actors/node/members/node_start.hpp"
+#include "synod/actors/node/process/node_start.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/simulation/checks/invariants.hpp"
 #include "synod/actors/simulation/plan.hpp"

@@ -1,7 +1,7 @@
 // Node actors with bugs. The registry cannot replace a node actor, so each mutant changes what node actors send to each other.
 #include "simulation/mutants.hpp"
 
-#include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/storage/membership.hpp"
 #include "synod/messages/roles.hpp"
 
 namespace synod::test {

@@ -1,4 +1,5 @@
 add_subdirectory(health)
+add_subdirectory(links)
 add_subdirectory(members)
 add_subdirectory(process)
 add_subdirectory(restore)

@@ -2,5 +2,6 @@ synod_sources(unit-tests
   cluster_file_test.cpp
   credentials_test.cpp
   log_format_test.cpp
+  node_manager_test.cpp
   process_test.cpp
 )

@@ -3,10 +3,10 @@
 #include "harness.hpp"
 #include "replica/fresh_state.hpp"
 
-#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 

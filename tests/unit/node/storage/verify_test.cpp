@@ -3,10 +3,10 @@
 #include "acceptor/log/logs.hpp"
 #include "temporary_directory.hpp"
 
-#include "synod/actors/node/members/peer_identities.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/storage/peer_identities.hpp"
 
 #include <doctest/doctest.h>
 

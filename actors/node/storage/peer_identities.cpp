@@ -1,4 +1,4 @@
-#include "synod/actors/node/members/peer_identities.hpp"
+#include "synod/actors/node/storage/peer_identities.hpp"
 
 #include "synod/actors/role/internal/durable_message.hpp"
 

@@ -1,7 +1,7 @@
 // The steps in which a node reads and updates its data directory before it takes part.
 #pragma once
 
-#include "synod/actors/node/members/node.hpp"
+#include "synod/actors/node/process/node_manager.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 
 namespace synod {

@@ -1,5 +1,5 @@
 // The part of the node actor that learns configurations and adapts the links to them.
-#include "synod/actors/node/members/node.hpp"
+#include "synod/actors/node/process/node_manager.hpp"
 
 #include "synod/actors/transport/actor_directory.hpp"
 

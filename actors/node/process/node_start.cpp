@@ -1,6 +1,6 @@
-#include "synod/actors/node/members/node_start.hpp"
+#include "synod/actors/node/process/node_start.hpp"
 
-#include "synod/actors/node/members/shared_settings.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 

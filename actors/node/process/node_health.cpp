@@ -1,5 +1,5 @@
 // The part of the node actor that probes its health, announces its stop and records backups.
-#include "synod/actors/node/members/node.hpp"
+#include "synod/actors/node/process/node_manager.hpp"
 
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"

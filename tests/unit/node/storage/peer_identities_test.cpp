@@ -1,6 +1,6 @@
 #include "harness.hpp"
 
-#include "synod/actors/node/members/peer_identities.hpp"
+#include "synod/actors/node/storage/peer_identities.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "synod/actors/node/health/health_probes.hpp"
-#include "synod/actors/node/members/hello.hpp"
-#include "synod/actors/node/members/membership.hpp"
-#include "synod/actors/node/members/peer_identities.hpp"
+#include "synod/actors/node/links/hello_exchange.hpp"
+#include "synod/actors/node/storage/membership.hpp"
+#include "synod/actors/node/storage/peer_identities.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/events.hpp"

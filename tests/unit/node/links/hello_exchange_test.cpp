@@ -1,6 +1,6 @@
 #include "config_directory.hpp"
 
-#include "synod/actors/node/members/hello.hpp"
+#include "synod/actors/node/links/hello_exchange.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"

@@ -1,6 +1,6 @@
 #include "replica/fresh_state.hpp"
 
-#include "synod/actors/node/members/release.hpp"
+#include "synod/actors/node/links/release.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "synod/actors/node/members/release.hpp"
+#include "synod/actors/node/links/release.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

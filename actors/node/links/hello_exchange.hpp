@@ -1,8 +1,8 @@
 // The hello: the exchange after the TLS handshake in which two node actors decide whether to accept each other.
 #pragma once
 
-#include "synod/actors/node/members/peer_identities.hpp"
-#include "synod/actors/node/members/release.hpp"
+#include "synod/actors/node/links/release.hpp"
+#include "synod/actors/node/storage/peer_identities.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/messages/message.hpp"
 #include "synod/messages/node.capnp.h"

@@ -1,6 +1,6 @@
 // The part of the node actor that carries out synod-ctl's configuration changes.
 #include "synod/actors/node/members/change.hpp"
-#include "synod/actors/node/members/node.hpp"
+#include "synod/actors/node/process/node_manager.hpp"
 
 #include <spdlog/spdlog.h>
 

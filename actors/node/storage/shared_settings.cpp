@@ -1,4 +1,4 @@
-#include "synod/actors/node/members/shared_settings.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

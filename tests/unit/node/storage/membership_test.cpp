@@ -1,9 +1,9 @@
 #include "config_directory.hpp"
 #include "harness.hpp"
 
-#include "synod/actors/node/members/membership.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>

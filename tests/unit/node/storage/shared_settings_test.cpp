@@ -1,8 +1,8 @@
 #include "config_directory.hpp"
 
-#include "synod/actors/node/members/shared_settings.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 
 #include <doctest/doctest.h>
 

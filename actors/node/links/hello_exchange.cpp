@@ -1,7 +1,7 @@
-#include "synod/actors/node/members/hello.hpp"
+#include "synod/actors/node/links/hello_exchange.hpp"
 
-#include "synod/actors/node/members/membership.hpp"
-#include "synod/actors/node/members/shared_settings.hpp"
+#include "synod/actors/node/storage/membership.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,5 +1,5 @@
 // The part of the node actor that raises the version in use, and keeps replicas of earlier releases from becoming members.
-#include "synod/actors/node/members/node.hpp"
+#include "synod/actors/node/process/node_manager.hpp"
 
 #include <spdlog/fmt/ranges.h>
 #include <spdlog/spdlog.h>

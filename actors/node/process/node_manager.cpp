@@ -1,4 +1,4 @@
-#include "synod/actors/node/members/node.hpp"
+#include "synod/actors/node/process/node_manager.hpp"
 
 #include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/internal/error_text.hpp"

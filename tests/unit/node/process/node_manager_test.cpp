@@ -2,9 +2,9 @@
 #include "harness.hpp"
 #include "test_environment.hpp"
 
-#include "synod/actors/node/members/node.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/process/node_manager.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <spdlog/sinks/ostream_sink.h>

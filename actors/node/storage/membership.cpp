@@ -1,4 +1,4 @@
-#include "synod/actors/node/members/membership.hpp"
+#include "synod/actors/node/storage/membership.hpp"
 
 #include "synod/actors/role/internal/durable_message.hpp"
 

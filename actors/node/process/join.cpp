@@ -1,4 +1,4 @@
-#include "synod/actors/node/members/join.hpp"
+#include "synod/actors/node/process/join.hpp"
 
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/role/internal/error_text.hpp"

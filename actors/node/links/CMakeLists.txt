@@ -1,0 +1,4 @@
+synod_sources(synod
+  hello_exchange.cpp
+  release.cpp
+)

@@ -1,0 +1,4 @@
+synod_sources(unit-tests
+  hello_exchange_test.cpp
+  release_test.cpp
+)
