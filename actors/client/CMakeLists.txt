@@ -1,2 +1,13 @@
-synod_sources(synod client.cpp)
-synod_headers(synod client.hpp)
+synod_sources(synod
+  client.cpp
+  client_session.cpp
+  operation_buffer.cpp
+  replica_latencies.cpp
+)
+synod_headers(synod
+  client.hpp
+  client_session.hpp
+  operation_buffer.hpp
+  replica_latencies.hpp
+  replica_selector.hpp
+)

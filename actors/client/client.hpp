@@ -1,11 +1,11 @@
 // The client actor: lets other actors of its process use the state machine.
 #pragma once
 
-#include "synod/actors/role/client_session.hpp"
+#include "synod/actors/client/client_session.hpp"
+#include "synod/actors/client/replica_selector.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
-#include "synod/actors/role/replica_selector.hpp"
 #include "synod/actors/role/step_observer.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -23,7 +23,7 @@ enum class client_fault : uint8_t {
   not_read,          ///< the client stopped before the query was answered
 };
 
-/// An actor that submits operations to the replicas in its own session (role/client_session.hpp). Send it `perform` with
+/// An actor that submits operations to the replicas in its own session (client_session.hpp). Send it `perform` with
 /// any operations, or `query` with read-only ones. The client tries one replica after another until it has the replies, and each
 /// operation is still performed only once. To limit the wait, give the request a timeout. See `fault_of` for errors.
 ///

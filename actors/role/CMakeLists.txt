@@ -1,12 +1,10 @@
 synod_sources(synod
   check_invariant.cpp
-  client_session.cpp
   cluster.cpp
   command_table.cpp
   disk.cpp
   error_handlers.cpp
   events.cpp
-  operation_buffer.cpp
   log_throttle.cpp
   options.cpp
   progress.cpp
@@ -17,7 +15,6 @@ synod_sources(synod
 synod_headers(synod
   backoff.hpp
   check_invariant.hpp
-  client_session.hpp
   cluster.hpp
   command_table.hpp
   definition.hpp
@@ -28,13 +25,11 @@ synod_headers(synod
   flow_control.hpp
   log_throttle.hpp
   loop_activity.hpp
-  operation_buffer.hpp
   options.hpp
   peers.hpp
   progress.hpp
   registry.hpp
   remote_actors.hpp
-  replica_selector.hpp
   simulator_hooks.hpp
   sockets.hpp
   state_machine.hpp

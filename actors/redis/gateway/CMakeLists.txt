@@ -15,7 +15,6 @@ synod_sources(synod
   gateway_status.cpp
   local_commands.cpp
   master_choice.cpp
-  replica_latencies.cpp
   sentinel_commands.cpp
   server_commands.cpp
   transaction.cpp

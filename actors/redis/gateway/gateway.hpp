@@ -1,15 +1,15 @@
 // The gateway: lets Redis clients use the state machine.
 #pragma once
 
+#include "synod/actors/client/client_session.hpp"
+#include "synod/actors/client/replica_latencies.hpp"
+#include "synod/actors/client/replica_selector.hpp"
 #include "synod/actors/redis/gateway/connection.hpp"
-#include "synod/actors/redis/gateway/replica_latencies.hpp"
 #include "synod/actors/redis/waiting/notification_feed.hpp"
 #include "synod/actors/role/backoff.hpp"
-#include "synod/actors/role/client_session.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
 #include "synod/actors/role/log_throttle.hpp"
-#include "synod/actors/role/replica_selector.hpp"
 #include "synod/actors/role/step_observer.hpp"
 #include "synod/messages/status.hpp"
 

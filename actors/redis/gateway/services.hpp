@@ -1,6 +1,7 @@
 // The interface through which connections use their gateway.
 #pragma once
 
+#include "synod/actors/client/client_session.hpp"
 #include "synod/actors/redis/gateway/client_state.hpp"
 #include "synod/actors/redis/gateway/command_statistics.hpp"
 #include "synod/actors/redis/gateway/gateway_commands.hpp"
@@ -8,7 +9,6 @@
 #include "synod/actors/redis/gateway/transaction.hpp"
 #include "synod/actors/redis/waiting/subscriptions.hpp"
 #include "synod/actors/redis/waiting/waiters.hpp"
-#include "synod/actors/role/client_session.hpp"
 
 #include <string>
 #include <vector>

@@ -1,1 +1,7 @@
-synod_sources(unit-tests client_test.cpp)
+synod_sources(unit-tests
+  client_session_test.cpp
+  client_test.cpp
+  operation_buffer_test.cpp
+  replica_latencies_test.cpp
+  replica_selector_test.cpp
+)

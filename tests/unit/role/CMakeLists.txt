@@ -1,16 +1,13 @@
 synod_sources(unit-tests
   backoff_test.cpp
   check_invariant_test.cpp
-  client_session_test.cpp
   command_table_test.cpp
   error_handlers_test.cpp
   events_test.cpp
   flow_control_test.cpp
   log_throttle_test.cpp
-  operation_buffer_test.cpp
   peers_test.cpp
   progress_test.cpp
-  replica_selector_test.cpp
   user_table_test.cpp
 )
 add_subdirectory(internal)

@@ -9,7 +9,6 @@ synod_sources(unit-tests
   gateway_unread_test.cpp
   local_commands_test.cpp
   master_choice_test.cpp
-  replica_latencies_test.cpp
   server_commands_test.cpp
   transaction_test.cpp
 )

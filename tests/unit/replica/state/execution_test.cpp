@@ -1,9 +1,9 @@
 #include "harness.hpp"
 #include "replica/fresh_state.hpp"
 
+#include "synod/actors/client/operation_buffer.hpp"
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/command_table.hpp"
-#include "synod/actors/role/operation_buffer.hpp"
 #include "synod/actors/simulation/checks/history.hpp"
 
 #include <doctest/doctest.h>

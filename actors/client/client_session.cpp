@@ -1,4 +1,4 @@
-#include "synod/actors/role/client_session.hpp"
+#include "synod/actors/client/client_session.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"

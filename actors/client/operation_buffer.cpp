@@ -1,4 +1,4 @@
-#include "synod/actors/role/operation_buffer.hpp"
+#include "synod/actors/client/operation_buffer.hpp"
 
 #include <algorithm>
 

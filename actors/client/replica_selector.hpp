@@ -1,7 +1,7 @@
 // Chooses the replica that a client uses.
 #pragma once
 
-#include "synod/actors/role/client_session.hpp"
+#include "synod/actors/client/client_session.hpp"
 #include "synod/actors/role/peers.hpp"
 
 #include <map>

@@ -1,9 +1,9 @@
 // The client's side of a session with the replicas.
 #pragma once
 
+#include "synod/actors/client/operation_buffer.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/events.hpp"
-#include "synod/actors/role/operation_buffer.hpp"
 
 #include <chrono>
 #include <deque>

@@ -1,4 +1,4 @@
-#include "synod/actors/role/client_session.hpp"
+#include "synod/actors/client/client_session.hpp"
 
 #include "harness.hpp"
 

@@ -1,4 +1,4 @@
-#include "synod/actors/redis/gateway/replica_latencies.hpp"
+#include "synod/actors/client/replica_latencies.hpp"
 
 #include <algorithm>
 

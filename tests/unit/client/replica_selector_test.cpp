@@ -1,4 +1,4 @@
-#include "synod/actors/role/replica_selector.hpp"
+#include "synod/actors/client/replica_selector.hpp"
 
 #include "harness.hpp"
 
