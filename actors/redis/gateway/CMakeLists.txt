@@ -15,6 +15,7 @@ synod_sources(synod
   gateway_status.cpp
   local_commands.cpp
   master_choice.cpp
+  reply_queue.cpp
   sentinel_commands.cpp
   server_commands.cpp
   transaction.cpp

@@ -9,6 +9,7 @@ synod_sources(unit-tests
   gateway_unread_test.cpp
   local_commands_test.cpp
   master_choice_test.cpp
+  reply_queue_test.cpp
   server_commands_test.cpp
   transaction_test.cpp
 )
