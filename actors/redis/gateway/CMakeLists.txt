@@ -18,5 +18,6 @@ synod_sources(synod
   reply_queue.cpp
   sentinel_commands.cpp
   server_commands.cpp
+  subscription_changes.cpp
   transaction.cpp
 )

@@ -11,5 +11,6 @@ synod_sources(unit-tests
   master_choice_test.cpp
   reply_queue_test.cpp
   server_commands_test.cpp
+  subscription_changes_test.cpp
   transaction_test.cpp
 )

@@ -1,4 +1,5 @@
 synod_sources(unit-tests
+  listeners_test.cpp
   subscriptions_test.cpp
   waiters_test.cpp
 )
