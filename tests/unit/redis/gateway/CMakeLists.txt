@@ -8,9 +8,12 @@ synod_sources(unit-tests
   gateway_test.cpp
   gateway_unread_test.cpp
   local_commands_test.cpp
+  majority_watch_test.cpp
   master_choice_test.cpp
+  readiness_test.cpp
   reply_queue_test.cpp
   server_commands_test.cpp
+  status_requests_test.cpp
   subscription_changes_test.cpp
   transaction_test.cpp
 )

@@ -1,0 +1,68 @@
+// Fetches the node's status for the INFO commands of a gateway's clients.
+#pragma once
+
+#include "synod/messages/status.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <vector>
+
+namespace synod {
+
+/// A status that is already in flight may be older than a command, so the client waits for the next one.
+///
+/// Bounds: all waiting clients share one request, and requests are `min_interval` apart. One entry for each client.
+class status_requests {
+public:
+  using time_point = std::chrono::steady_clock::time_point;
+
+  static constexpr std::chrono::milliseconds min_interval{5};
+
+  /// Starts or continues a client's wait. Returns true, and ends the wait, if its status has arrived.
+  bool await(uint64_t client) {
+    auto [awaited, is_new] = awaited_.try_emplace(client, requested_ + 1);
+    if (is_new)
+      queue_.push_back(client);
+    return received_ >= awaited->second && awaited_.erase(client) > 0;
+  }
+  void forget(uint64_t client) { awaited_.erase(client); }
+
+  /// Returns the delay with which to send a request, or `nullopt` if none is needed.
+  std::optional<time_point::duration> next_request(time_point now) {
+    if (is_in_flight() || queue_.empty())
+      return std::nullopt;
+    ++requested_;
+    auto send_at = std::max(next_request_, now);
+    next_request_ = send_at + min_interval;
+    return send_at - now;
+  }
+  bool is_in_flight() const { return requested_ > received_; }
+  /// Accepts the reply to the request in flight. Returns the clients that should call `await` again.
+  std::vector<uint64_t> on_status(message<schema::NodeStatus> status) {
+    latest_ = std::move(status);
+    ++received_;
+    auto clients = queue_;
+    std::erase_if(queue_, [this](uint64_t client) { return !awaited_.contains(client) || awaited_[client] <= received_; });
+    return clients;
+  }
+
+  /// Returns the latest status, which is empty before the first one.
+  schema::NodeStatus::Reader latest() const { return latest_ ? *latest_ : schema::NodeStatus::Reader{}; }
+  /// Returns whether that status shows that a read would time out.
+  bool lacks_majority() const {
+    constexpr uint64_t connected_after_ms = 5000; // After a start, the read is worth waiting for.
+    return latest().getUptimeMs() >= connected_after_ms && !latest().getHealth().getHasMajority();
+  }
+
+private:
+  message<schema::NodeStatus> latest_;
+  uint64_t requested_ = 0;
+  uint64_t received_ = 0;
+  time_point next_request_{};
+  std::map<uint64_t, uint64_t> awaited_; // for each client, the value of `received_` that ends its wait
+  std::vector<uint64_t> queue_;          // the clients whose status has not arrived
+};
+
+} // namespace synod
