@@ -56,8 +56,10 @@ public:
   void on_stopping(node_id node) { stopping_.insert(node); }
   bool is_stopping() const { return stopping_.contains(self_.id); }
 
-  /// Returns whether the local replica has answered a read that was sent at `time` or later.
-  bool has_read_since(time_point time) const { return replicas_.contains(self_.id) && replicas_.at(self_.id).confirmed >= time; }
+  /// Returns when the latest read that the local replica has answered was sent, or `nullopt` if there is none.
+  std::optional<time_point> last_read() const {
+    return replicas_.contains(self_.id) ? replicas_.at(self_.id).confirmed : std::nullopt;
+  }
 
   /// Returns the acceptors of `members` that have answered recently.
   node_set answering(const configuration& members, time_point now) const;

@@ -25,4 +25,7 @@ std::optional<schema::Entry::Reader> entry_of(const node_report& from, const std
 std::optional<int64_t> number_of(const node_report& from, const std::string& role, const std::string& entry);
 std::optional<std::string> text_of(const node_report& from, const std::string& role, const std::string& entry);
 
+/// Completes a status with the list of the present problems of all its parts.
+void collect_problems(schema::NodeStatus::Builder status);
+
 } // namespace synod

@@ -20,12 +20,7 @@ synod_headers(synod
 set(SYNOD_GROUP members) # The node actor shares most templates with its parts.
 synod_sources(synod
   join.cpp
-  node_changes.cpp
-  node_health.cpp
   node_manager.cpp
   node_manager_links.cpp
-  node_members.cpp
   node_start.cpp
-  node_status.cpp
-  node_versions.cpp
 )

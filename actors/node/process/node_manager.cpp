@@ -1,8 +1,15 @@
 #include "synod/actors/node/process/node_manager.hpp"
 
+#include "synod/actors/node/health/node_report.hpp"
+#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/peers.hpp"
+#include "synod/actors/transport/actor_directory.hpp"
 
+#include <spdlog/fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
 namespace synod {
@@ -10,7 +17,9 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::seconds node_tick_interval{1};
-constexpr std::chrono::seconds refusal_lifetime{20}; // A refused node that still runs retries sooner than this.
+constexpr std::chrono::seconds role_status_timeout{2};
+/// A node without a replica cannot see when a configuration applies, and assumes it after this time.
+constexpr std::chrono::minutes assumed_to_apply_after{1};
 
 } // namespace
 
@@ -20,37 +29,22 @@ node_manager::node_manager(caf::actor_config& config, options opts)
     events_{*options_.host, "node"},
     config_{std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self))},
     hello_{config_, options_.self, options_.token, options_.known, options_.own_release},
-    random_{static_cast<std::minstd_rand::result_type>(options_.seed | 1)} {
+    links_{self(), options_.members, options_.links, options_.seed, *options_.log} {
   // Each connector needs a thread. Create them in the constructor, so that a failure prevents the node from starting.
   if (options_.connects)
-    update_links();
+    links_.add_members(*config_, clock().now());
 }
 
 node_manager::behavior_type node_manager::make_behavior() {
   install_error_handlers(*this, options_.fatal);
-  started_ = probed_at_ = majority_at_ = leader_at_ = clock().now();
-  set_down_handler([this](const caf::down_msg& down) {
-    for (auto& [other, link] : links_)
-      if (link.other && link.other->address() == down.source) {
-        link.problem.reset(); // Any refusal concerned another process that claimed to be this peer.
-        return link_down(other, text_of(down.reason));
-      }
-    for (auto& role : options_.roles)
-      if (role.handle.address() == down.source && down.reason != caf::exit_reason::user_shutdown)
-        options_.fatal("role " + role.name + " stopped unexpectedly: " + text_of(down.reason)); // Never run with a role missing.
-  });
+  set_down_handler([this](const caf::down_msg& down) { on_down(down); });
   for (auto& role : options_.roles) {
     monitor(role.handle);
     notify_roles({options_.self, role.name, caf::actor_cast<caf::strong_actor_ptr>(role.handle)});
   }
   notify_roles({options_.self, "node", caf::strong_actor_ptr{ctrl()}});
-  is_running_ = true;
-  for (auto& [other, link] : links_) {
-    link.lost_at = clock().now();
-    link.retry_backoff.reset();
-    if (link.connector)
-      connect(other);
-  }
+  for (auto& [other, link] : links_.all())
+    connect(other);
   if (options_.connects)
     delayed_send(this, node_tick_interval, tick_atom_v, options_.self);
   delayed_send(this, health_probes::interval, wake_atom_v);
@@ -84,13 +78,62 @@ node_manager::behavior_type node_manager::make_behavior() {
 }
 
 void node_manager::on_exit() {
-  for (auto& [other, link] : links_)
-    if (link.connector)
-      send_exit(link.connector, caf::exit_reason::user_shutdown);
-  links_.clear();
+  for (auto& connector : links_.remove_if([](node_id) { return true; }))
+    send_exit(connector, caf::exit_reason::user_shutdown);
   options_.roles.clear();
-  change_.reset();
   probes_.clear();
+}
+
+void node_manager::on_down(const caf::down_msg& down) {
+  for (auto& [other, link] : links_.all())
+    if (link.connection() && link.connection()->actor->address() == down.source) {
+      links_.find(other)->refused.reset(); // Any refusal concerned another process that claimed to be this peer.
+      return link_down(other, text_of(down.reason));
+    }
+  for (auto& role : options_.roles)
+    if (role.handle.address() == down.source && down.reason != caf::exit_reason::user_shutdown)
+      options_.fatal("role " + role.name + " stopped unexpectedly: " + text_of(down.reason)); // Never run with a role missing.
+}
+
+void node_manager::on_tick() {
+  delayed_send(this, node_tick_interval, tick_atom_v, options_.self);
+  if (options_.report_alive)
+    options_.report_alive();
+  forget_links();
+  if (std::exchange(retry_store_, false))
+    store_members();
+  for (auto other : links_.report_absent(clock().now()))
+    connect_instead(other);
+  leave_if_not_needed();
+  send_record();
+  store_records();
+}
+
+void node_manager::send_to_peers(const auto&... content) {
+  for (auto& [other, link] : links_.all())
+    if (link.connection()) {
+      check_invariant(!is_voting_copy_, "an older copy has no connected peers", "peer={}", link.name);
+      send(caf::actor_cast<node_actor>(link.connection()->actor), content...);
+    }
+}
+
+/// Returns a completion that calls `then` on success. A disk error is fatal, except for a full disk if `when_full` is given.
+disk::completion node_manager::when_stored(std::function<void()> then, std::function<void()> when_full) {
+  return {caf::actor_cast<caf::actor>(this), [this, then = std::move(then), when_full = std::move(when_full)](auto& failure) {
+            if (when_full && is_disk_full(failure))
+              when_full();
+            else if (failure)
+              options_.fatal("node: " + text_of(failure));
+            else
+              then();
+          }};
+}
+
+// -- local roles --------------------------------------------------------------
+
+caf::actor node_manager::role(const std::string& name) const {
+  auto found = std::find_if(options_.roles.begin(), options_.roles.end(), [&](auto& role) { return role.name == name; });
+  return found == options_.roles.end() ? caf::actor{} : found->handle;
 }
 
 /// Keeps the original sender, so that the replica replies directly.
@@ -117,108 +160,128 @@ void node_manager::notify_roles(const peer& change) {
   send_probes();
 }
 
-// -- links --------------------------------------------------------------------
+// -- members ------------------------------------------------------------------
 
-/// Creates a link entry for a joiner if necessary. Returns false if there are too many joiners.
-bool node_manager::ensure_link(node_id other, const schema::Hello::Reader& hello) {
-  if (links_.contains(other))
+/// Adopts and stores these configurations if they are later than the known ones. Returns whether they were.
+bool node_manager::learn(const configurations& reported) {
+  if (!options_.members.learn(reported))
+    return false;
+  learned_at_ = clock().now();
+  events_.changed("using a later configuration", "the local replica or a peer reported it",
+                  {{"configuration", reported.latest().number()}, {"from_slot", reported.latest_from()}});
+  std::vector<std::string> names;
+  for (auto& peer_node : reported.latest().nodes())
+    names.push_back(peer_node.name);
+  options_.log->info("configuration {}: {}", reported.latest().number(), fmt::join(names, ", "));
+  config_ = std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self));
+  check_invariant(config_->find(options_.self) != nullptr, "a node knows itself in every configuration", "configuration={}",
+                  options_.members.number());
+  hello_ = hello_exchange{config_, options_.self, options_.token, options_.known, options_.own_release};
+  if (auto* own = reported.latest().find(options_.self); own && own->token != 0 && own->token != options_.token) {
+    options_.fatal("node: " + replaced_directory_error(own->name, options_.token, own->token));
     return true;
-  if (links_.size() >= config_->nodes.size() + max_joiners)
-    return false;
-  auto& link = links_[other];
-  link.name = hello.getNode().cStr();
-  link.address = address_of(hello);
+  }
+  update_links();
+  store_identities([] {});
+  store_members();
   return true;
 }
 
-/// Returns a completion that calls `then` on success. A disk error is fatal, except for a full disk if `when_full` is given.
-disk::completion node_manager::when_stored(std::function<void()> then, std::function<void()> when_full) {
-  return {caf::actor_cast<caf::actor>(this), [this, then = std::move(then), when_full = std::move(when_full)](auto& failure) {
-            if (when_full && is_disk_full(failure))
-              when_full();
-            else if (failure)
-              options_.fatal("node: " + text_of(failure));
-            else
-              then();
-          }};
+/// Stores the configurations, then passes them on to all peers. A full disk only postpones this: after a crash, the node would
+/// learn them again.
+void node_manager::store_members() {
+  options_.files->submit(disk::lane::background, options_.members.remember(*options_.files, options_.directory),
+                         when_stored(
+                           [this] {
+                             if (options_.members.has_left())
+                               options_.leave();
+                             repeat_hellos();
+                           },
+                           [this] {
+                             retry_store_ = true;
+                             events_.delayed("storing the configuration", "the disk is full");
+                           }));
 }
 
-/// Passes the peer's role handles to the local roles. Returns false, and closes the connection, if the link cannot be used.
-bool node_manager::link_up(node_id other, caf::strong_actor_ptr actor, const schema::Hello::Reader& hello_of_other,
-                           const handles& roles) {
-  if (options_.links.is_gone(actor) || is_voting_copy_ || is_second_process(hello_of_other)
-      || !ensure_link(other, hello_of_other)) {
-    events_.ignored("hello", "the connection is lost, another process was faster, or too many nodes are waiting to join",
-                    {{"peer", node_ref{other}}});
-    options_.links.close_of(actor);
-    return false;
+void node_manager::update_links() {
+  if (!options_.connects)
+    return;
+  for (auto other : links_.add_members(*config_, clock().now()))
+    connect(other);
+  for (auto& other : options_.members.all().latest().nodes()) // A connected member may have been a joiner until now.
+    if (auto* up = links_.connection_to(other.id); up && other.name != self().name && is_remembered(other))
+      options_.known->accept(other.id, other.name, up->token, up->start, up->announced);
+}
+
+/// A removed node is needed until the next configuration applies, because its acceptor still votes on the earlier slots.
+void node_manager::forget_links() {
+  auto& members = options_.members;
+  auto applies =
+    last_report_ ? last_report_->getBelow() >= members.all().latest_from() : clock().now() - learned_at_ > assumed_to_apply_after;
+  auto is_needed = [&](node_id other) { return members.is_member(other) || (!applies && members.was_removed(other)); };
+  for (auto& connector : links_.remove_if([&](node_id other) { return !links_.connection_to(other) && !is_needed(other); }))
+    send_exit(connector, caf::exit_reason::user_shutdown);
+}
+
+message<schema::ChangeState> node_manager::on_change(const message<schema::Change>& requested) {
+  auto step = changes_.on_poll(requested, {*config_, self(), options_.members, links_, *options_.log, clock().now(), last_report_,
+                                           probes_.last_read(), options_.own_release.newest()});
+  if (!step.to_send.empty())
+    caf::anon_send(role(step.role), std::move(step.to_send));
+  if (step.reply->getOutcome() == pending_change::outcome::REFUSED)
+    events_.refused("change", step.reply->getText().cStr());
+  else if (step.reply->getOutcome() == pending_change::outcome::WAITS)
+    events_.delayed("change", step.reply->getText().cStr());
+  else
+    events_.changed("done with an operator's request", step.reply->getText().cStr());
+  return step.reply;
+}
+
+// Performed comes from the local replica, with the decided configurations, from a joiner that reports its progress,
+// or from another replica in reply to a probe.
+void node_manager::on_performed(const message<schema::Performed>& reported) {
+  auto from = reported->getNode();
+  probes_.on_report(reported);
+  if (from != options_.self) {
+    if (auto* link = links_.find(from))
+      link->slot_out = reported->getBelow();
+    else if (options_.connects)
+      events_.ignored("performed", "the sender is neither the local replica nor a known peer", {{"peer", node_ref{from}}});
+    return;
   }
-  auto& link = links_.at(other);
-  if (link.other)
-    link_down(other, "replaced by a new connection");
-  has_met_member_ |= options_.members.is_member(other);
-  link.other = std::move(actor);
-  link.retry_backoff.reset();
-  link.problem.reset();
-  link.absence_logged = false;
-  auto* known = options_.members.all().latest().find(other);
-  if (link.connector && known && !connects_to(*known)) // Reconnecting is the peer's job.
-    send_exit(std::exchange(link.connector, nullptr), caf::exit_reason::user_shutdown);
-  monitor(link.other);
-  events_.changed("connected to a peer", "both nodes accepted the hello", {{"peer", node_ref{other}}});
-  note_hello(other, hello_of_other);
-  options_.log->info("connected with node {0}{1}; peer={0}", link.name, link.joiner ? ", which is not a member" : "");
-  auto names = hello_of_other.getRoles();
-  if (last_report_ && !options_.members.is_member(options_.self))
-    send(caf::actor_cast<node_actor>(link.other), last_report_);
-  for (unsigned i = 0; i < names.size() && i < roles.size(); ++i) {
-    link.roles.emplace_back(names[i].cStr());
-    notify_roles({other, link.roles.back(), roles[i], link.newest});
-  }
-  return true;
+  last_report_ = reported;
+  learn(configurations_of(reported->getConfigurations()));
+  if (!options_.members.is_member(options_.self))
+    send_to_peers(reported);
 }
 
-void node_manager::link_down(node_id other, const std::string& why) {
-  auto& link = links_.at(other);
-  options_.log->info("lost connection to node {0}: {1}; peer={0}", link.name, why);
-  events_.changed("disconnected from a peer", why, {{"peer", node_ref{other}}});
-  performed_.erase(other);
-  demonitor(link.other->address());
-  link.other = nullptr;
-  link.lost_at = clock().now();
-  for (auto& role : std::exchange(link.roles, {}))
-    notify_roles({other, role, nullptr});
-  if (link.connector)
-    connect_later(other);
-}
-
-// -- timer --------------------------------------------------------------------
-
-/// Warns about peers that stay disconnected, which often means a wrong address. Refusals expire, because the peer may have been
-/// repaired since and may now just have a wrong address for this node.
-void node_manager::on_tick() {
-  delayed_send(this, node_tick_interval, tick_atom_v, options_.self);
-  if (options_.report_alive)
-    options_.report_alive();
-  forget_links();
-  if (std::exchange(retry_store_, false))
-    store_members();
-  for (auto& [other, link] : links_) {
-    if (link.problem && clock().now() - link.refused >= refusal_lifetime)
-      link.problem.reset();
-    if (link.other || link.absence_logged || link.problem || clock().now() - link.lost_at < absence_warning_delay)
-      continue;
-    link.absence_logged = true;
-    if (link.connector)
-      options_.log->warn("node {0} is unreachable at {1}; retrying; peer={0}", link.name, to_string(link.address));
+// Durable has three uses. A peer reports the last durable record of its log. The local replica reports a snapshot, which is
+// forwarded to the peers. From these reports, every node knows whether the data of removed nodes is still needed.
+void node_manager::on_durable(const message<schema::Durable>& reported) {
+  auto& members = options_.members;
+  if (reported->getRecord() > 0) {
+    if (auto from = reported->getNode(); links_.leads_to(from, current_sender()))
+      options_.known->note_record(from, {links_.connection_to(from)->start, reported->getRecord()});
     else
-      options_.log->warn("node {0} has not connected to this node at {1}; connecting to it at {2} instead; peer={0}", link.name,
-                         to_string(self().address), to_string(link.address));
-    connect_instead(other);
+      events_.ignored("durable", "the sender is not the connected peer", {{"peer", node_ref{reported->getNode()}}});
+    return;
   }
+  if (reported->getNode() == options_.self && members.number() > 0)
+    send_to_peers(reported);
+  members.note_durable(reported->getNode(), reported->getLatest());
   leave_if_not_needed();
-  send_record();
-  store_records();
+}
+
+void node_manager::leave_if_not_needed() {
+  auto& members = options_.members;
+  if (members.has_left() || !members.may_leave(options_.self) || changes_.is_awaited(clock().now()))
+    return;
+  events_.changed("leaving", "the node was removed and enough members have durable snapshots",
+                  {{"configuration", members.number()}});
+  options_.log->warn("this node was removed from the cluster by configuration {} and is no longer needed; stopping",
+                     members.number());
+  members.leave();
+  store_members();
 }
 
 /// Sends the last durable record of the acceptor's log to the other nodes. They store it to detect an older copy of this
@@ -236,10 +299,7 @@ void node_manager::send_record() {
         builder<schema::Durable> durable;
         durable->setNode(options_.self);
         durable->setRecord(record);
-        auto message = durable.finish();
-        for (auto& [other, link] : links_)
-          if (link.other)
-            send(caf::actor_cast<node_actor>(link.other), message);
+        send_to_peers(durable.finish());
       },
       [](const caf::error&) {}); // The next tick asks again.
 }
@@ -250,6 +310,173 @@ void node_manager::store_records() {
   is_storing_records_ = true;
   auto done = [this] { is_storing_records_ = false; }; // If the disk is full, the next new record causes a retry.
   options_.files->submit(disk::lane::background, options_.known->store(*options_.files), when_stored(done, done));
+}
+
+// -- health -------------------------------------------------------------------
+
+message<schema::Health> node_manager::health() const {
+  auto now = clock().now();
+  auto& members = options_.members.all().latest();
+  auto linked = links_.reachable(now - health_probes::lifetime, now);
+  for (auto other : in_process_)
+    linked.insert(other);
+  return probes_.judge(members, linked, now);
+}
+
+void node_manager::on_probe_timer() {
+  delayed_send(this, health_probes::interval, wake_atom_v);
+  history_.on_timer(clock().now());
+  send_probes();
+  if (probes_.is_stopping()) // A peer may have connected since the first announcement.
+    send_to_peers(stopping_atom_v, options_.self);
+  report_health();
+}
+
+void node_manager::send_probes() {
+  for (auto& [to, content] : probes_.due(clock().now()))
+    to->enqueue(ctrl(), caf::make_message_id(), std::move(content), context());
+}
+
+void node_manager::on_probe_read(const message<schema::QueryReplies>& replies) {
+  if (!probes_.on_read(*replies))
+    events_.ignored("answer to a probe", "a later probe is in flight, or the replica has disconnected");
+  builder<schema::Received> received;
+  received->setAckOffset(replies->getAckOffset());
+  send(caf::actor_cast<ack_receiver>(current_sender()), received.finish());
+  send_probes();
+}
+
+/// Passes the health to the gateway, and logs when the majority is lost or back.
+void node_manager::report_health() {
+  auto judged = health();
+  if (auto gateway = role("gateway"))
+    caf::anon_send(gateway, judged);
+  if (history_.note(*judged, clock().now()) && options_.connects)
+    log_majority(*judged);
+}
+
+void node_manager::log_majority(schema::Health::Reader judged) {
+  auto has_quorum = judged.getHasMajority();
+  auto& members = options_.members.all().latest();
+  auto answering = probes_.answering(members, clock().now()).size();
+  events_.changed(has_quorum ? "connected to a majority" : "without a majority",
+                  has_quorum ? "enough acceptors answer" : "too few acceptors answer",
+                  {{"answering", answering}, {"acceptors", members.acceptors().size()}});
+  if (options_.report_status)
+    options_.report_status(has_quorum ? "a majority is reachable" : "no majority is reachable: commands cannot be performed");
+  if (has_quorum)
+    options_.log->info("a majority is reachable");
+  else
+    options_.log->error("no majority: {0} of {1} acceptors answer this node, counting its own; its clients get errors; "
+                        "connected_acceptors={0}",
+                        answering, members.acceptors().size());
+}
+
+// The process announces its stop, or a peer passes such an announcement on.
+void node_manager::on_stopping(node_id stopping) {
+  auto is_own = stopping == options_.self && !current_sender();
+  if (!is_own && !links_.leads_to(stopping, current_sender()))
+    return events_.ignored("announcement of a stop", "the sender is not that node", {{"peer", node_ref{stopping}}});
+  probes_.on_stopping(stopping);
+  if (is_own) {
+    events_.changed("unready", "the node is about to stop");
+    send_to_peers(stopping_atom_v, options_.self);
+  }
+  report_health();
+}
+
+/// The time is stored, because a rolling restart would otherwise raise a false alert. A failure to store it loses nothing else.
+void node_manager::on_backup() {
+  options_.last_backup_ms = options_.host->wall_clock_ms();
+  builder<schema::LastBackup> stored;
+  stored->setTime(options_.last_backup_ms);
+  auto store = [&files = *options_.files, path = options_.directory / last_backup_file, content = stored.finish().content()] {
+    return write_in_place(files, path, content);
+  };
+  options_.files->submit(disk::lane::background, store, {caf::actor_cast<caf::actor>(this), [this](const caf::error& failure) {
+                                                           if (failure)
+                                                             options_.log->warn("cannot store the time of the backup: {}",
+                                                                                text_of(failure));
+                                                         }});
+}
+
+// -- status -------------------------------------------------------------------
+
+/// Asks the roles for their status, or for their data about a slot, and combines the replies that arrive in time.
+node_manager::status_promise node_manager::ask_roles(std::optional<slot_number> explained) {
+  struct gathered {
+    role_replies replies;
+    size_t missing = 1; // this call itself
+  };
+  auto promise = make_response_promise<message<schema::NodeStatus>>();
+  auto all = std::make_shared<gathered>();
+  auto finish_one = [this, all, promise]() mutable {
+    if (--all->missing == 0)
+      promise.deliver(status(all->replies));
+  };
+  for (auto& role : options_.roles) {
+    if (explained ? !role.explains : role.name == actor_directory_name || role.name == embedded_client_name)
+      continue;
+    ++all->missing;
+    auto on_reply = [all, finish_one](const message<schema::RoleStatus>& status) mutable {
+      all->replies.received.push_back(status);
+      finish_one();
+    };
+    auto on_error = [all, finish_one, name = role.name](const caf::error&) mutable {
+      all->replies.silent_roles.push_back(name);
+      finish_one();
+    };
+    if (explained)
+      request(role.handle, role_status_timeout, explain_atom_v, *explained).then(on_reply, on_error);
+    else
+      request(role.handle, role_status_timeout, status_atom_v).then(on_reply, on_error);
+  }
+  finish_one();
+  return promise;
+}
+
+message<schema::NodeStatus> node_manager::status(const role_replies& replies) const {
+  auto now = clock().now();
+  auto& latest = options_.members.all().latest();
+  builder<schema::NodeStatus> built{32u << 10};
+  built->setNode(self().name);
+  built->setId(options_.self);
+  built->setVersion(release_version);
+  built->setUptimeMs(static_cast<uint64_t>(history_.uptime(now).count()));
+  auto judged = health();
+  built->setHealth(*judged);
+  write(latest, built->initMembers());
+  auto roles = built->initRoles(static_cast<unsigned>(replies.received.size()));
+  for (unsigned i = 0; i < roles.size(); ++i)
+    roles.setWithCaveats(i, *replies.received[i]);
+  auto of_node = history_.describe(*judged, latest, probes_.answering(latest, now).size(), now);
+  of_node.gauge("last backup timestamp ms", std::chrono::milliseconds{options_.last_backup_ms},
+                "When synod-ctl backup last succeeded while this node was running, since 1970; 0 means never");
+  for (auto* code : {"role-silent", "node-refused", "not-connected", "older-copy-voted"}) // Each code needs a series.
+    of_node.problem(code, false, {});
+  for (auto& role : replies.silent_roles)
+    of_node.problem("role-silent", true,
+                    "role " + role + " of this node is not running or does not answer; check the node's log");
+  links_.describe(*built, of_node, now);
+  for (auto& [other, known] : options_.known->all())
+    if (known.has_voted_as_copy && options_.members.is_member(other))
+      of_node.problem("older-copy-voted", true, voting_copy_error(known.name));
+  status_entries of_process;
+  if (options_.describe_process)
+    options_.describe_process(*built, of_process);
+  auto own = built->initOwn(2);
+  of_node.write("node", own[0]);
+  of_process.write("process", own[1]);
+  collect_problems(*built);
+  return built.finish();
+}
+
+node_manager::handles node_manager::connected_members() const {
+  handles all;
+  for (auto& [other, link] : links_.all())
+    if (link.connection() && options_.members.is_member(other))
+      all.push_back(link.connection()->actor);
+  return all;
 }
 
 } // namespace synod

@@ -418,7 +418,7 @@ node_report simulated_host::report() const {
   add(find<leader>());
   add(find<acceptor>());
   add(find<gateway>());
-  made.status = node_->status(std::move(replies));
+  made.status = node_->status({std::move(replies)});
   return made;
 }
 

@@ -75,7 +75,7 @@ private:
 
 } // namespace
 
-node_manager::transport transport_of(run_context& context, simulated_host& own) {
+link_table::transport transport_of(run_context& context, simulated_host& own) {
   auto make_connector = [&context, &own](const std::string& peer) {
     auto& system = context.time.system();
     caf::actor_config config;

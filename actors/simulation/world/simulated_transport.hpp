@@ -6,6 +6,6 @@
 namespace synod::simulation {
 
 /// Returns the functions with which the node actor of `own` opens and closes connections on the simulated network.
-node_manager::transport transport_of(run_context& context, simulated_host& own);
+link_table::transport transport_of(run_context& context, simulated_host& own);
 
 } // namespace synod::simulation

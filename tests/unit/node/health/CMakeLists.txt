@@ -1,4 +1,5 @@
 synod_sources(unit-tests
+  health_history_test.cpp
   health_probes_test.cpp
   ok_to_stop_test.cpp
 )

@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-namespace synod::hello_test {
+namespace synod::hello_exchange_test {
 
 namespace {
 
@@ -204,4 +204,4 @@ TEST_CASE("configurations of another cluster with the same name are refused") {
   CHECK(has(b.refusal_for(a), "belong to different clusters"));
 }
 
-} // namespace synod::hello_test
+} // namespace synod::hello_exchange_test

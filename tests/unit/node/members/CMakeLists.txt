@@ -1,3 +1,4 @@
 synod_sources(unit-tests
+  change_requests_test.cpp
   change_test.cpp
 )

@@ -14,7 +14,7 @@
 
 #include <sstream>
 
-namespace synod::node_test {
+namespace synod::node_manager_test {
 
 using namespace synod::test;
 
@@ -312,4 +312,4 @@ TEST_CASE_FIXTURE(fixture, "a role that fails stops the process") {
   CHECK(has(second.ended, "role acceptor stopped unexpectedly"));
 }
 
-} // namespace synod::node_test
+} // namespace synod::node_manager_test

@@ -1,0 +1,47 @@
+#include "synod/actors/node/links/peer_link.hpp"
+
+#include "synod/actors/role/check_invariant.hpp"
+
+namespace synod {
+
+bool peer_link::has_attempt() const {
+  return connection() ? connection()->has_attempt : std::holds_alternative<connecting>(state_);
+}
+
+bool peer_link::start_attempt() {
+  if (!connector || !std::holds_alternative<down>(state_))
+    return false;
+  state_ = connecting{};
+  return true;
+}
+
+void peer_link::end_attempt() {
+  if (connection())
+    connection()->has_attempt = false;
+  else
+    state_ = down{};
+}
+
+void peer_link::set_up(up established) {
+  check_invariant(!connection(), "a peer has at most one connection", "peer={}", name);
+  established.has_attempt = has_attempt();
+  trusted_start = established.start;
+  state_ = std::move(established);
+  retry.reset();
+  refused.reset();
+  is_absence_logged = false;
+}
+
+peer_link::up peer_link::set_down(time_point now) {
+  check_invariant(connection() != nullptr, "a connection ends only once", "peer={}", name);
+  auto ended = std::move(*connection());
+  if (ended.has_attempt)
+    state_ = connecting{};
+  else
+    state_ = down{};
+  slot_out.reset();
+  absent_since = now;
+  return ended;
+}
+
+} // namespace synod

@@ -1,0 +1,25 @@
+#include "synod/actors/node/health/health_history.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::health_history_test {
+
+using namespace std::chrono_literals;
+
+constexpr health_history::time_point start{1h};
+
+TEST_CASE("a missing majority is logged once, 5 s after the start") {
+  health_history subject{{}, start};
+  schema::Health::Reader without_majority;
+  CHECK_FALSE(subject.note(without_majority, start + 4s));
+  CHECK(subject.note(without_majority, start + 5s));
+  CHECK_FALSE(subject.note(without_majority, start + 6s));
+}
+
+TEST_CASE("a pause of the process does not count as time without a majority") {
+  health_history subject{{}, start};
+  subject.on_timer(start + 1min);
+  CHECK_FALSE(subject.note({}, start + 1min));
+}
+
+} // namespace synod::health_history_test
