@@ -200,7 +200,7 @@ private:
 
   slot_number slots_performed() const {
     return std::accumulate(hosts.begin(), hosts.end(), slot_number{0},
-                           [](auto sum, auto& host) { return sum + host->slot_out().value_or(0); });
+                           [](auto sum, auto& host) { return sum + host->inspect().slot_out().value_or(0); });
   }
 
   const configurations& latest() const {
@@ -212,7 +212,7 @@ private:
   bool is_settled() const {
     auto& members = latest().latest();
     auto holds = [&](auto& entry) {
-      return members.replicas().contains(entry->id()) && entry->durable_below() >= latest().latest_from();
+      return members.replicas().contains(entry->id()) && entry->inspect().durable_below() >= latest().latest_from();
     };
     return members.number() == 0
            || static_cast<size_t>(std::count_if(hosts.begin(), hosts.end(), holds)) >= members.durable_needed();
@@ -249,7 +249,7 @@ private:
         host->destroy();
     auto converged = [&] {
       return std::all_of(hosts.begin(), hosts.end(), [&](auto& host) {
-        auto caught_up = host->slot_out().value_or(checks->expected().slot_out()) == checks->expected().slot_out();
+        auto caught_up = host->inspect().slot_out().value_or(checks->expected().slot_out()) == checks->expected().slot_out();
         return host->has_lost_its_disk() || host->has_left() || (caught_up && !host->members().was_removed(host->id()));
       });
     };

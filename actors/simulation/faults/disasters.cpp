@@ -67,12 +67,12 @@ void disasters::restore(std::vector<simulated_disk::image> survivors, const ackn
   host.observer = applied;
   restored.start_on(host);
   // Progress extends the limit, because a replica with a WINDOW of one slot learns slowly.
-  auto is_done = [&] { return host.slot_out() >= restored.report.end; };
-  for (auto before = host.slot_out(); !world_.run_until(world_.time.now() + liveness_limit, is_done);)
-    if (std::exchange(before, host.slot_out()) == host.slot_out())
+  auto is_done = [&] { return host.inspect().slot_out() >= restored.report.end; };
+  for (auto before = host.inspect().slot_out(); !world_.run_until(world_.time.now() + liveness_limit, is_done);)
+    if (std::exchange(before, host.inspect().slot_out()) == host.inspect().slot_out())
       world_.checks->fail("restore",
                           fmt::format("the restored node stops at slot {} of {}", before.value_or(0), restored.report.end));
-  checks.check_commands(restored.report, *applied, host.commands_performed());
+  checks.check_commands(restored.report, *applied, host.inspect().commands_performed());
   host.stop(simulated_host::stop_mode::quiet);
 }
 

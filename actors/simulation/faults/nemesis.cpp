@@ -60,11 +60,11 @@ void nemesis::stop() {
     auto& host = *hosts_[i];
     host.disk().behaviour().error_per_million = 0;
     host.disk().fill(std::nullopt);
-    host.stall = duration{0};
+    host.disk_jobs.stall = duration{0};
     host.slow_down(duration{0});
     host.pause(false);
-    host.set_clock(0, 0);
-    host.set_rate(1'000'000);
+    host.clocks.set_wall_clock(0, 0);
+    host.clocks.set_rate(1'000'000);
     start_node(i);
   }
 }
@@ -266,7 +266,7 @@ uint32_t nemesis::worst_victim(random_stream& random) const {
   if (random.below(2) == 0)
     return node;
   for (auto victim : victims_)
-    if (hosts_[victim]->leads())
+    if (hosts_[victim]->inspect().leads())
       node = victim;
   return node;
 }
@@ -302,9 +302,9 @@ void nemesis::stop_node(uint32_t node, simulated_host::stop_mode how, duration l
   };
   if (stream(how == simulated_host::stop_mode::power ? fault::power : fault::kill).below(2) == 0)
     return now();
-  host.on_next_write = now;
+  host.disk_jobs.on_next_write = now;
   later(seconds{1}, [&host, now] {
-    if (std::exchange(host.on_next_write, nullptr))
+    if (std::exchange(host.disk_jobs.on_next_write, nullptr))
       now(); // The node has not written for a second.
   });
 }
@@ -377,8 +377,8 @@ void nemesis::start_disk_faults() {
       random.template of<milliseconds>({milliseconds{20}, milliseconds{200}, milliseconds{1500}, milliseconds{5000}}));
     context_.tracer.note("fault", context_.time.now(), "{}'s DISK IS SLOW: {} ms", hosts_[node]->name(),
                          stall.count() / 1'000'000);
-    hosts_[node]->stall = stall;
-    later(random.around(seconds{2}), [this, node] { hosts_[node]->stall = duration{0}; });
+    hosts_[node]->disk_jobs.stall = stall;
+    later(random.around(seconds{2}), [this, node] { hosts_[node]->disk_jobs.stall = duration{0}; });
   });
 }
 
@@ -421,7 +421,7 @@ bool nemesis::can_lose_disk(uint32_t node) const {
 void nemesis::start_host_faults() {
   every(fault::clock, seconds{30}, [this](auto& random) {
     for (auto* host : hosts_)
-      host->set_clock(0, 0);
+      host->clocks.set_wall_clock(0, 0);
     auto turn = ++clock_turns_; // Cancels a clock fault that is still scheduled.
     auto node = random_victim(random);
     if (is_only_acceptor(node))
@@ -434,7 +434,7 @@ void nemesis::start_host_faults() {
       if (turn != clock_turns_)
         return;
       context_.tracer.note("fault", context_.time.now(), "{}'s CLOCK JUMPS by up to {} ms", hosts_[node]->name(), jump);
-      hosts_[node]->set_clock(offset_us, drift);
+      hosts_[node]->clocks.set_wall_clock(offset_us, drift);
     });
   });
   if (has(fault::drift))
@@ -460,10 +460,10 @@ void nemesis::drift(uint32_t node, random_stream& random) {
     {true_rate + max_drift, true_rate - max_drift, true_rate, random.between(true_rate - max_drift, true_rate + max_drift)});
   context_.tracer.record(context_.time.now(), "{}'s LEASE CLOCK runs at {} millionths of the true rate", hosts_[node]->name(),
                          rate);
-  hosts_[node]->set_rate(rate);
+  hosts_[node]->clocks.set_rate(rate);
   for (auto* host : hosts_)
     if (auto beyond = int64_t{context_.drawn.options.drift_beyond}; beyond > 0)
-      host->set_rate(host->leads() ? true_rate / beyond : true_rate * beyond);
+      host->clocks.set_rate(host->inspect().leads() ? true_rate / beyond : true_rate * beyond);
 }
 
 } // namespace synod::simulation

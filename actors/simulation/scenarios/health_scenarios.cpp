@@ -80,7 +80,7 @@ void ready_during_election(scripted_cluster& cluster) {
 }
 
 void probes_take_no_slot(scripted_cluster& cluster) {
-  auto before = cluster.host(a).slot_out();
+  auto before = cluster.host(a).inspect().slot_out();
   size_t asked = 0;
   cluster.on_message = [&](node from, const caf::message& content) {
     asked += from == a && content.match_elements<message<schema::Query>>();
@@ -89,7 +89,7 @@ void probes_take_no_slot(scripted_cluster& cluster) {
     expect_readiness(cluster, a, "ok", true);
     cluster.wait(4ms);
   }
-  cluster.check(cluster.host(a).slot_out() == before, "no slot is decided");
+  cluster.check(cluster.host(a).inspect().slot_out() == before, "no slot is decided");
   cluster.check(asked >= 9 && asked <= 11, fmt::format("the node reads every 400 ms (it has read {} times)", asked));
 }
 
@@ -112,7 +112,7 @@ void ready_with_full_disks(scripted_cluster& cluster) {
 }
 
 void disk_stalls(scripted_cluster& cluster) {
-  cluster.host(c).stall = 1h;
+  cluster.host(c).disk_jobs.stall = 1h;
   for (int i = 0; i < 100; ++i) { // A fifth of the writes stall.
     cluster.expect(a, "SET key value", "OK");
     cluster.wait(20ms);

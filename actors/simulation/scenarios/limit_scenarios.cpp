@@ -30,7 +30,8 @@ void follower_never_reaches_leader(scripted_cluster& cluster) {
   cluster.kill(follower);
   cluster.cut(leader, follower);
   cluster.start(follower);
-  cluster.wait_until("the best connected node leads", 10200ms, [&, relay = other] { return cluster.host(relay).leads(); });
+  cluster.wait_until("the best connected node leads", 10200ms,
+                     [&, relay = other] { return cluster.host(relay).inspect().leads(); });
   cluster.expect(follower, "INCR n", "1", 150ms);
   cluster.wait(5s);
   cluster.check(cluster.elections() == 1, "there is one election");
@@ -208,7 +209,7 @@ void clock_jumps(scripted_cluster& cluster) {
   auto expiry = cluster.now() + 30s;
   for (auto step : {60s, 3600s, -40s, 0s}) {
     cluster.expect(leader, "SET key value EX 2", "OK", 10ms);
-    cluster.host(leader).set_clock(std::chrono::microseconds{step}.count(), 0);
+    cluster.host(leader).clocks.set_wall_clock(std::chrono::microseconds{step}.count(), 0);
     cluster.wait(1980ms);
     cluster.expect(follower, "GET key", "value", 10ms);
     cluster.wait(40ms);

@@ -12,7 +12,8 @@ void first_write(scripted_cluster& cluster) {
   auto [leader, follower, other] = cluster.nodes();
   cluster.expect(follower, "SET greeting hello", "OK", 10ms);
   cluster.wait(50ms);
-  cluster.check(cluster.host(other).slot_out() == cluster.host(follower).slot_out(), "every replica has performed the write");
+  cluster.check(cluster.host(other).inspect().slot_out() == cluster.host(follower).inspect().slot_out(),
+                "every replica has performed the write");
   cluster.expect(other, "GET greeting", "hello", 10ms);
 }
 
@@ -20,10 +21,10 @@ void majority_freezes(scripted_cluster& cluster) {
   auto [leader, follower, other] = cluster.nodes();
   cluster.freeze(follower);
   cluster.freeze(other);
-  auto performed = cluster.host(leader).slot_out();
+  auto performed = cluster.host(leader).inspect().slot_out();
   auto write = cluster.send(leader, "SET greeting hello");
   cluster.wait(1s);
-  cluster.check(cluster.host(leader).slot_out() == performed, "one vote decides nothing");
+  cluster.check(cluster.host(leader).inspect().slot_out() == performed, "one vote decides nothing");
   cluster.host(follower).pause(false);
   cluster.check(cluster.reply_to(write, 2s) == "OK", "the write is performed when a majority is back");
 }
@@ -99,7 +100,7 @@ void fourth_member(scripted_cluster& cluster) {
   auto added = cluster.join();
   cluster.narrate("Node d first copies the state.", "That takes many steps. Shift and → skip to the next key event.");
   cluster.wait_until("the new node catches up", cluster.patience,
-                     [&] { return cluster.host(added).slot_out() == cluster.host(0).slot_out(); });
+                     [&] { return cluster.host(added).inspect().slot_out() == cluster.host(0).inspect().slot_out(); });
   cluster.wait(200ms);
   cluster.ctl("add-node d");
   cluster.narrate("Node d is a member.", "From now on, a majority has three of four acceptors.");

@@ -141,7 +141,7 @@ void first_write_is_torn(scripted_cluster& cluster) {
     cluster.check(cuts < 1000, "some power cuts tear a write");
     victim.cuts() == 0 ? cluster.terminate(witness) : cluster.kill(witness);
     cluster.start(witness);
-    victim.on_next_write = [&victim] { victim.stop(simulated_host::stop_mode::power); };
+    victim.disk_jobs.on_next_write = [&victim] { victim.stop(simulated_host::stop_mode::power); };
     for (int writes = 0; victim.alive(); ++writes) {
       cluster.check(writes < 100, "the witness gets a p2a");
       write_filler(cluster, a, 1, 9000);

@@ -100,7 +100,7 @@ void follower_freezes(scripted_cluster& cluster) {
 
 void key_expires_on_time(scripted_cluster& cluster) {
   auto [leader, follower, other] = cluster.nodes();
-  cluster.host(leader).set_clock(std::chrono::microseconds{1h}.count(), 0);
+  cluster.host(leader).clocks.set_wall_clock(std::chrono::microseconds{1h}.count(), 0);
   cluster.wait(1s);
   cluster.expect(leader, "SET key value EX 2", "OK", 10ms);
   cluster.wait(1950ms);

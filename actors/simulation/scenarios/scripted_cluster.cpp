@@ -69,7 +69,7 @@ void scripted_cluster::on_send(node from, const caf::message& content) {
 
 scripted_cluster::assignment scripted_cluster::nodes() {
   std::vector<node> all{0, 1, 2};
-  auto leads = [this](node candidate) { return host(candidate).leads(); };
+  auto leads = [this](node candidate) { return host(candidate).inspect().leads(); };
   wait_until("exactly one leader is active", patience, [&] { return std::count_if(all.begin(), all.end(), leads) == 1; });
   std::stable_partition(all.begin(), all.end(), leads);
   return {all[0], all[1], all[2]};

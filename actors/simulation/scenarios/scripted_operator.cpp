@@ -43,7 +43,7 @@ void scripted_cluster::ctl_fails(const std::string& words, const std::string& re
 }
 
 slot_number scripted_cluster::request_comparison(node asked) {
-  auto above = *host(nodes().leader).slot_out();
+  auto above = *host(nodes().leader).inspect().slot_out();
   builder<schema::Compare> request;
   request->setAbove(above);
   host(asked).ask(caf::make_message(request.finish()), [](const caf::message&) {});

@@ -118,7 +118,7 @@ std::vector<std::string> workload_client::draw_command(unsigned group) {
     return {"SET", r, unique_value(), "PX", number(10, 3000)};
   if (roll < 30)
     return {"SET", r, unique_value(), "PXAT",
-            std::to_string(random_.between(-200, 3000) + simulated_host::start_time_ms()
+            std::to_string(random_.between(-200, 3000) + host_clocks::start_time_ms
                            + std::chrono::duration_cast<milliseconds>(context_.time.now()).count())};
   if (roll < 37)
     return draw_set(group);

@@ -1,4 +1,5 @@
 synod_sources(synod_simulation
+  disk_queue.cpp
   network.cpp
   simulated_cluster.cpp
   simulated_disk.cpp

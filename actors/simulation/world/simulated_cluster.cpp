@@ -34,7 +34,7 @@ simulated_cluster::simulated_cluster(plan given, const registry& known, tracing 
   if (drawn.first_release)
     machine = with_orders(std::move(machine), {.is_later = true});
   checks =
-    std::make_unique<invariants>(time, tracer, simulated_host::start_time_ms(), config,
+    std::make_unique<invariants>(time, tracer, host_clocks::start_time_ms, config,
                                  reference{std::move(machine), replicas.duration("session-lifetime"),
                                            drawn.initial_config->members(), static_cast<uint64_t>(replicas.number("window"))});
   context.checks = checks.get();

@@ -14,8 +14,6 @@ namespace synod::simulation {
 
 namespace {
 
-constexpr int64_t start_time_us = 1'700'000'000'000'000; // initial value of all wall clocks, since 1970
-
 /// Copies the roles' log lines into the trace.
 class trace_sink : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
 public:
@@ -42,38 +40,12 @@ simulated_host::simulated_host(run_context& context, uint32_t index, std::string
     disk_{context.drawn.options.seed, index},
     random_{context.drawn.options.seed, "host", index},
     log_{std::make_shared<spdlog::logger>(name_, std::make_shared<trace_sink>(context.time, context.tracer))},
-    disk_times_{context.drawn.options.seed, "disk times", index} {
+    clocks{context.time},
+    disk_jobs{context.time, disk_, {context.drawn.options.seed, "disk times", index}, context.drawn.bulk_job_time} {
   log_->set_level(context.tracer.on() ? spdlog::level::debug : spdlog::level::off);
 }
 
 simulated_host::~simulated_host() = default;
-
-int64_t simulated_host::wall_clock_us() const {
-  auto us = [](duration length) { return std::chrono::duration_cast<std::chrono::microseconds>(length).count(); };
-  auto now = context_.time.now();
-  return start_time_us + us(now) + ahead_us_ + us(now - drift_since_) * drift_per_million_ / 1'000'000;
-}
-
-int64_t simulated_host::start_time_ms() {
-  return start_time_us / 1000;
-}
-
-void simulated_host::set_clock(int64_t ahead_us, int64_t drift_per_million) {
-  ahead_us_ = ahead_us;
-  drift_per_million_ = drift_per_million;
-  drift_since_ = context_.time.now();
-}
-
-void simulated_host::set_rate(int64_t per_million) {
-  boot_clock_ = boot_clock();
-  rate_since_ = context_.time.now();
-  rate_per_million_ = per_million;
-}
-
-duration simulated_host::boot_clock() const {
-  auto passed_us = std::chrono::duration_cast<std::chrono::microseconds>(context_.time.now() - rate_since_).count();
-  return boot_clock_ + duration{passed_us * rate_per_million_ / 1000};
-}
 
 void simulated_host::assign(std::shared_ptr<const cluster> file, std::string node_name, bool joins) {
   file_ = std::move(file);
@@ -102,13 +74,13 @@ class simulated_host::simulated_environment : public environment {
 public:
   explicit simulated_environment(simulated_host& on) : host_{on}, directory_{directory} {
     files_ = on.disk_.plug([&on](disk::lane where, std::function<caf::error()> work, disk::completion done) {
-      on.submit(where, {std::move(work), std::move(done)});
+      on.disk_jobs.submit(where, {std::move(work), std::move(done)});
     });
   }
 
   caf::actor_system& system() override { return host_.context_.time.system(); }
-  int64_t wall_clock_us() const override { return host_.wall_clock_us(); }
-  std::chrono::nanoseconds boot_clock() const override { return host_.boot_clock(); }
+  int64_t wall_clock_us() const override { return host_.clocks.wall_clock_us(); }
+  std::chrono::nanoseconds boot_clock() const override { return host_.clocks.boot_clock(); }
   uint64_t random() override { return host_.random_.next(); }
   synod::disk& files() override { return *files_; }
   const std::filesystem::path& data_directory() const override { return directory_; }
@@ -168,6 +140,7 @@ void simulated_host::start(std::optional<uint64_t> operations) {
     disk_.unplug_after(*operations);
   main_ = strand{};
   main_.process = ++context_.processes;
+  disk_jobs.attach(main_);
   start_roles();
   if (alive_ && !disk_.plugged()) {
     stop(stop_mode::power);
@@ -177,13 +150,13 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   if (!alive_)
     return;
   disk_.cancel_unplug();
-  auto* found = find<acceptor>();
+  auto* found = inspect().find<acceptor>();
   if (found && found->repaired_torn_write()) {
     ++cuts_;
     check_repaired_log();
   }
   if (!runs_copy)
-    context_.checks->on_start(index_, found, find<leader>(), find<replica>(), find<gateway>());
+    context_.checks->on_start(index_, found, inspect().find<leader>(), inspect().find<replica>(), inspect().find<gateway>());
   context_.net->on_start(index_);
   spawn_node();
 }
@@ -278,7 +251,7 @@ void simulated_host::spawn_node() {
     context_.time.pin(actor, main_);
     roles_.push_back({"node", actor, &main_});
   });
-  node_ = find<node_manager>();
+  node_ = inspect().find<node_manager>();
 }
 
 void simulated_host::ask(caf::message request, std::function<void(const caf::message&)> on_reply) {
@@ -342,68 +315,6 @@ void simulated_host::lose_disk() {
   context_.checks->lost_disk(index_);
 }
 
-// -- disk jobs ----------------------------------------------------------------
-
-/// Queues a job, which runs after a random delay and after the earlier jobs of its lane. Jobs of a paused process also run; the
-/// process handles their completions when it resumes.
-void simulated_host::submit(disk::lane where, lane::job job) {
-  auto& to = lanes_[static_cast<size_t>(where)];
-  if (!alive_) // The disk is still plugged in, so this is a clean stop.
-    return to.jobs.push_back(std::move(job));
-  auto usual = where == disk::lane::bulk ? context_.drawn.bulk_job_time
-                                         : std::chrono::microseconds{where == disk::lane::durable ? 200 : 2000};
-  // Only a job in an idle lane can stall. Otherwise stalls would add up and block the disk long after the fault.
-  auto stalls = stall > duration{0} && to.free_at <= context_.time.now() && disk_times_.chance(200'000);
-  to.jobs.push_back(std::move(job));
-  auto begins = std::max(to.free_at, context_.time.now());
-  to.free_at = begins + disk_delay_ + disk_times_.around(stalls ? stall : usual);
-  if (on_next_write && where == disk::lane::durable)
-    context_.time.at(disk_times_.between(begins, to.free_at - duration{1}), std::exchange(on_next_write, nullptr));
-  context_.time.at(to.free_at, [this, &to, process = main_.process] {
-    if (main_.process == process && alive_)
-      finish_one(to);
-  });
-}
-
-void simulated_host::finish_one(lane& from) {
-  auto next = std::move(from.jobs.front());
-  from.jobs.pop_front();
-  auto failure = next.work();
-  context_.time.as(main_, [&] { next.done.notify(std::move(failure)); });
-}
-
-/// Runs none, a part or all of the queued jobs of a dying process. A durable write has up to three operations (open, write,
-/// sync), and may be interrupted at any of them.
-void simulated_host::interrupt_disk_jobs() {
-  for (auto& lane : lanes_) {
-    auto jobs = std::exchange(lane.jobs, {});
-    lane.free_at = duration{0};
-    auto how_far = disk_times_.below(4);
-    if (jobs.empty() || how_far == 0)
-      continue;
-    if (how_far < 3)
-      disk_.unplug_after(disk_times_.below(3));
-    for (auto i = jobs.begin(); i != jobs.end() && disk_.plugged(); ++i)
-      static_cast<void>(i->work()); // The process is dead, so there is no completion.
-  }
-  disk_.unplug();
-}
-
-void simulated_host::complete_disk_jobs() {
-  for (auto& lane : lanes_)
-    for (auto& job : std::exchange(lane, {}).jobs)
-      static_cast<void>(job.work()); // The roles have exited, so there is no completion.
-  disk_.unplug();
-}
-
-template <class Role>
-const Role* simulated_host::find() const {
-  for (auto& role : roles_)
-    if (auto* found = dynamic_cast<const Role*>(caf::actor_cast<caf::abstract_actor*>(role.handle)))
-      return found;
-  return nullptr;
-}
-
 node_report simulated_host::report() const {
   node_report made{{name_, id(), description().address, {}, description().roles}, {}, "it does not answer"};
   if (!alive_ || !node_ || is_paused())
@@ -414,37 +325,12 @@ node_report simulated_host::report() const {
     if (found)
       made.node.roles.emplace_back(replies.emplace_back(found->status())->getRole().cStr());
   };
-  add(find<replica>());
-  add(find<leader>());
-  add(find<acceptor>());
-  add(find<gateway>());
+  add(inspect().find<replica>());
+  add(inspect().find<leader>());
+  add(inspect().find<acceptor>());
+  add(inspect().find<gateway>());
   made.status = node_->status({std::move(replies)});
   return made;
-}
-
-bool simulated_host::leads() const {
-  auto* found = find<leader>();
-  return found && found->leads();
-}
-
-slot_number simulated_host::durable_below() const {
-  auto* replica = find<synod::replica>();
-  return replica ? replica->parts().snapshots.durable_below() : 0;
-}
-
-std::optional<slot_number> simulated_host::slot_out() const {
-  auto* found = find<replica>();
-  return found ? std::optional{found->slot_out()} : std::nullopt;
-}
-
-uint64_t simulated_host::commands_performed() const {
-  auto* found = find<replica>();
-  return found ? found->performed().commands_performed() : 0;
-}
-
-uint64_t simulated_host::leased_since_start() const {
-  auto* found = find<replica>();
-  return found ? found->parts().reads.leased_rounds() : 0;
 }
 
 /// Stops the process after a fatal error. Any cause other than a simulated fault is a violation.
@@ -466,7 +352,7 @@ void simulated_host::exit(const std::string& why) {
     recorder()->on_stop(name(), "exits: " + why);
   exit_reason_ = why;
   alive_ = false; // Discards everything that the process still sends or writes.
-  interrupt_disk_jobs();
+  disk_jobs.interrupt();
   context_.time.after(duration{0}, [this, process = main_.process] {
     if (main_.process != process)
       return;
@@ -489,9 +375,11 @@ void simulated_host::stop(stop_mode how) {
   else if (recorder())
     recorder()->on_stop(name(), how == stop_mode::power ? "loses its power" : how == stop_mode::clean ? "stops" : "is killed");
   alive_ = false;
-  leased_rounds_ += leased_since_start();
-  if (how != stop_mode::clean)
-    interrupt_disk_jobs();
+  leased_rounds_ += inspect().leased_rounds();
+  if (how == stop_mode::clean)
+    disk_jobs.detach();
+  else
+    disk_jobs.interrupt();
   if (how == stop_mode::power)
     disk_.cut_power();
   if (node_)
@@ -504,7 +392,7 @@ void simulated_host::stop(stop_mode how) {
     time.as(*role.on, [&] { caf::anon_send_exit(role.handle, caf::exit_reason::kill); });
   time.drain({&main_});
   if (how == stop_mode::clean)
-    complete_disk_jobs();
+    disk_jobs.complete();
   roles_.clear();
   actors_ = {};
   main_.process = 0;
@@ -551,9 +439,9 @@ void simulated_host::pause(bool on) {
 }
 
 void simulated_host::slow_down_disk(duration delay) {
-  disk_delay_ = delay;
+  disk_jobs.delay = delay;
   if (recorder())
-    recorder()->set_slow_disk(name(), has_slow_disk());
+    recorder()->set_slow_disk(name(), delay > duration{0});
 }
 
 void simulated_host::slow_down(duration cost) {

@@ -6,14 +6,15 @@
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/simulation/checks/invariants.hpp"
 #include "synod/actors/simulation/plan.hpp"
+#include "synod/actors/simulation/world/disk_queue.hpp"
+#include "synod/actors/simulation/world/host_clocks.hpp"
 #include "synod/actors/simulation/world/network.hpp"
+#include "synod/actors/simulation/world/role_inspector.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 #include "synod/actors/simulation/world/tcp.hpp"
 
 #include <spdlog/logger.h>
 
-#include <array>
-#include <deque>
 #include <optional>
 
 namespace synod::simulation {
@@ -137,30 +138,17 @@ public:
   uint64_t start_number() const { return start_number_; }
 
   simulated_disk& disk() { return disk_; }
-  /// The approximate duration of a stalled disk job; 0: no stalls.
-  duration stall{0};
   /// Makes each disk job take `delay` longer.
   void slow_down_disk(duration delay);
-  bool has_slow_disk() const { return disk_delay_ > duration{0}; }
-  /// Sets the offset and the drift of the wall clock from now on.
-  void set_clock(int64_t ahead_us, int64_t drift_per_million);
-  int64_t wall_clock_us() const;
-  /// Sets the speed of the lease clock (`boot_clock`). 1,000,000 is the correct speed.
-  void set_rate(int64_t per_million);
-  duration boot_clock() const;
-  /// Returns the correct wall-clock time at the start of a run, in milliseconds since 1970.
-  static int64_t start_time_ms();
   bool has(const std::string& role) const { return !is_idle() && description().has(role); }
 
-  /// Called once, during the next durable write.
-  std::function<void()> on_next_write;
   /// Called when the process has stopped by itself, for example after a disk error.
   std::function<void()> on_end;
   uint32_t starts() const { return starts_; }
   /// Returns the number of starts that cut an incomplete write off the log.
   uint32_t cuts() const { return cuts_; }
   /// Returns the number of read rounds answered under a lease, over all starts.
-  uint64_t leased_rounds() const { return leased_rounds_ + leased_since_start(); }
+  uint64_t leased_rounds() const { return leased_rounds_ + inspect().leased_rounds(); }
   /// Returns whether a process exists, even one that is about to stop.
   bool runs() const { return main_.process != 0; }
   bool runs_on(const strand& owner) const { return &owner == &main_; }
@@ -172,30 +160,10 @@ public:
   const std::string& spawning() const { return spawning_; }
   /// Returns the status of the built-in roles, without changing the run. A frozen process does not answer.
   node_report report() const;
-  /// Returns whether the local leader is active.
-  bool leads() const;
-  /// Returns the local replica's slot_out, or `nullopt` if no replica is running.
-  std::optional<slot_number> slot_out() const;
-  /// Returns the number of operations that the local replica has performed since its start.
-  uint64_t commands_performed() const;
-  /// Returns the slot below which the local replica's state is durable, or 0 if no replica is running.
-  slot_number durable_below() const;
+  role_inspector inspect() const { return role_inspector{roles_}; }
 
 private:
   class simulated_environment;
-
-  template <class Role>
-  const Role* find() const;
-  uint64_t leased_since_start() const;
-  /// The queue of unfinished jobs in one lane of the disk.
-  struct lane {
-    struct job {
-      std::function<caf::error()> work;
-      disk::completion done{};
-    };
-    std::deque<job> jobs;
-    duration free_at{0};
-  };
 
   void start_roles();
   caf::error prepare_start();
@@ -208,10 +176,6 @@ private:
   caf::expected<caf::actor> spawn(const std::string& role);
   void die(const std::string& why);
   void exit(const std::string& why);
-  void submit(disk::lane where, lane::job job);
-  void finish_one(lane& from);
-  void interrupt_disk_jobs();
-  void complete_disk_jobs();
   void check_repaired_log();
 
   run_context& context_;
@@ -237,20 +201,13 @@ private:
   uint32_t starts_ = 0;
   uint32_t cuts_ = 0;
   uint64_t leased_rounds_ = 0; // total of the earlier starts
-  random_stream disk_times_;
-  duration disk_delay_{0};
-  std::array<lane, disk::lane_count> lanes_;
   bool alive_ = false;
   strand main_; // runs all roles
   std::vector<role> roles_;
-  // the wall clock
-  int64_t ahead_us_ = 0;
-  int64_t drift_per_million_ = 0;
-  duration drift_since_{0};
-  // the lease clock
-  int64_t rate_per_million_ = 1'000'000;
-  duration boot_clock_{0}; // value at `rate_since_`
-  duration rate_since_{0};
+
+public: // These parts come last, because they refer to the members above.
+  host_clocks clocks;
+  disk_queue disk_jobs;
 };
 
 } // namespace synod::simulation
