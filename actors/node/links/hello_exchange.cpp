@@ -165,10 +165,8 @@ std::optional<std::string> hello_exchange::check_members(schema::Hello::Reader h
 /// Checks the sender's own directory first: if that was replaced, its claims about other nodes may also be wrong.
 std::optional<std::string> hello_exchange::check_directories(schema::Hello::Reader hello) const {
   std::string sender = hello.getNode().cStr();
-  if (auto* known = known_->find(hello.getId()); known && known->token != hello.getToken())
-    return replaced_directory_error(sender, hello.getToken(), known->token);
-  if (known_->is_older_copy(hello.getId(), history_of(hello.getStarts(), hello.getRecord())))
-    return older_copy_error(sender);
+  if (auto why = known_->check(hello.getId(), sender, hello.getToken(), history_of(hello.getStarts(), hello.getRecord())))
+    return why;
   if (auto* added = latest().find(hello.getId()); added && added->token != 0 && added->token != hello.getToken())
     return replaced_directory_error(sender, hello.getToken(), added->token);
   auto reported = entries_of(hello.getKnown());

@@ -5,8 +5,6 @@
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
-#include "synod/actors/node/storage/stored_commands.hpp"
-#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
@@ -20,6 +18,7 @@
 #include "synod/messages/versions.hpp"
 
 #include <caf/all.hpp>
+#include <spdlog/spdlog.h>
 
 #include <sys/resource.h>
 #include <unistd.h>
@@ -112,7 +111,7 @@ class hosted_node::local_environment : public environment {
 public:
   local_environment(node_start prepared, const options& opts) : start{std::move(prepared)}, options_{opts} {}
 
-  caf::error open() {
+  caf::error claim() {
     if (auto problem = start.check(files_))
       return problem;
     if (auto problem = lock_->acquire(start.path()))
@@ -120,9 +119,7 @@ public:
     // Check the ports before changing the directory, because another process may still be running as this node.
     if (auto problem = check_ports(self_))
       return problem;
-    if (auto problem = options_.open_http())
-      return problem;
-    return start.open(files_, random());
+    return options_.open_http();
   }
 
   caf::actor_system& system() override { return options_.system; }
@@ -239,21 +236,7 @@ caf::error hosted_node::start() {
   auto& start = environment_->start;
   auto& loop = loop_scheduler::of(options_.system);
   loop.on_warning([log = options_.log](const std::string& what) { log->warn("{}", what); });
-  auto machine = environment_->make_state_machine();
-  if (auto problem = check_commands(machine->commands()))
-    return invalid_input(*problem);
-  if (auto problem = environment_->open())
-    return problem;
-  if (auto problem = check_stored_commands(environment_->files(), start.path(), *machine))
-    return problem;
-  record([own = self()](auto& recorder) { recorder.on_start(own.name, own.roles); });
-  identity who{start.config(), self().id, start.directory().incarnation()};
-  add_role({actor_directory_name, spawn_actor_directory(options_.known, environment_, self().id)});
-  remote_actors actors{roles_.back().handle, self().id};
-  for (auto& name : self().roles)
-    if (auto problem = start_role(name, who, actors))
-      return with_context(fmt::format("node {}: role {} failed to start", self().name, name), problem);
-  if (auto problem = start.seal(environment_->files(), environment_->random(), record_))
+  if (auto problem = start.start_roles(options_.known, environment_, *environment_->make_state_machine(), *this))
     return problem;
   log().info("started Synod {}: node={} id={} cluster={} incarnation={} roles={} data-dir={}", release_version, self().name,
              self().id, start.config()->name, start.directory().incarnation(), fmt::join(self().roles, ","),
@@ -265,17 +248,26 @@ caf::error hosted_node::start() {
   for (auto& warning : start.warnings())
     log().warn("{}", warning);
   if (options_.spawn_client)
-    add_role({embedded_client_name, options_.spawn_client({who, {}, environment_})});
+    add_role({embedded_client_name, options_.spawn_client({start.own_identity(), {}, environment_})});
   spawn_node();
   return caf::none;
 }
 
+caf::error hosted_node::claim() {
+  return environment_->claim();
+}
+
+remote_actors hosted_node::start_actor_directory() {
+  record([own = self()](auto& recorder) { recorder.on_start(own.name, own.roles); });
+  add_role({actor_directory_name, spawn_actor_directory(options_.known, environment_, self().id)});
+  return {roles_.back().handle, self().id};
+}
+
 /// Waits until the role answers a status request, because a node must not run with a role missing.
-caf::error hosted_node::start_role(const std::string& name, const identity& own_identity, const remote_actors& actors) {
+caf::error hosted_node::start_role(const std::string& name, const spawn_function& spawn) {
   caf::expected<caf::actor> spawned{caf::sec::runtime_error};
   try {
-    spawned = options_.known.role(name)->spawn({own_identity, environment_->start.config()->options_of(name), environment_,
-                                                environment_->start.directory().has_stored(name), actors, name});
+    spawned = spawn();
   } catch (...) {
     return caf::make_error(caf::sec::runtime_error, text_of(std::current_exception()));
   }
@@ -288,13 +280,20 @@ caf::error hosted_node::start_role(const std::string& name, const identity& own_
   caf::error problem;
   auto on_error = [&](caf::error& why) { problem = std::move(why); };
   asker->request(*spawned, caf::infinite, status_atom_v).receive([](const message<schema::RoleStatus>&) {}, on_error);
-  if (!problem && name == "acceptor")
-    asker->request(*spawned, caf::infinite, record_atom_v).receive([&](uint64_t record) { record_ = record; }, on_error);
   if (problem == caf::sec::request_receiver_down)
     asker->receive([&](caf::down_msg& down) { problem = std::move(down.reason); });
   if (problem)
     problem = caf::make_error(caf::sec::runtime_error, "the actor stopped or does not respond: " + text_of(problem));
   return problem;
+}
+
+caf::expected<uint64_t> hosted_node::last_record() {
+  caf::expected<uint64_t> last{uint64_t{0}};
+  caf::scoped_actor asker{options_.system};
+  asker->request(role("acceptor"), caf::infinite, record_atom_v)
+    .receive([&](uint64_t number) { last = number; },
+             [&](const caf::error& why) { last = runtime_failure("the acceptor has stopped: " + text_of(why)); });
+  return last;
 }
 
 void hosted_node::add_role(node_manager::local_role role) {
@@ -303,7 +302,7 @@ void hosted_node::add_role(node_manager::local_role role) {
 }
 
 void hosted_node::spawn_node() {
-  auto options = environment_->start.node_options();
+  auto options = environment_->start.node_options(*environment_);
   options.leave = options_.leave;
   options.report_status = options_.report_status;
   options.roles = roles_;
@@ -311,10 +310,6 @@ void hosted_node::spawn_node() {
   options.links.make_connector = [&system = options_.system, &secrets = options_.secrets, name = self().name](auto& peer) {
     return spawn_connector(system, secrets.keys(), name, peer);
   };
-  options.own_release = release{*environment_->make_state_machine()};
-  options.host = environment_.get();
-  options.files = &environment_->files();
-  options.seed = environment_->random();
   options.log = options_.log;
   options.report_alive = options_.report_alive;
   options.describe_process = [&loop = loop_scheduler::of(options_.system), &secrets = options_.secrets](auto status,
@@ -367,10 +362,8 @@ caf::error hosted_node::check_identity_of(const hosted_node& other) {
   uint64_t revision = 0;
   run_in_loop(options_.system, [&] {
     auto& history = other.environment_->start.known().own;
-    if (auto* entry = known.find(other.self().id); entry && entry->token != token) {
-      problem = invalid_input(replaced_directory_error(other.self().name, token, entry->token));
-    } else if (known.is_older_copy(other.self().id, history)) {
-      problem = invalid_input(older_copy_error(other.self().name));
+    if (auto why = known.check(other.self().id, other.self().name, token, history)) {
+      problem = invalid_input(*why);
     } else {
       known.accept(other.self().id, other.self().name, token, history.current());
       store = known.store(environment_->files());

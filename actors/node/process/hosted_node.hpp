@@ -16,7 +16,7 @@ namespace synod {
 
 /// Owns the data directory, the roles, the node actor and the ports of a node, from `start` to `stop`. A node that starts again
 /// is a new object. All functions may block, so they must not run in the loop. They are not thread-safe.
-class hosted_node {
+class hosted_node : node_start::launcher {
 public:
   /// The referenced objects must outlive the node's actors.
   struct options {
@@ -37,7 +37,7 @@ public:
   };
 
   hosted_node(node_start prepared, options opts);
-  ~hosted_node();
+  ~hosted_node() override;
 
   /// Opens the data directory, and starts the roles and the node actor. After an error, only `stop` may be called.
   caf::error start();
@@ -75,7 +75,10 @@ public:
 private:
   class local_environment;
 
-  caf::error start_role(const std::string& name, const identity& own_identity, const remote_actors& actors);
+  caf::error claim() override;
+  remote_actors start_actor_directory() override;
+  caf::error start_role(const std::string& name, const spawn_function& spawn) override;
+  caf::expected<uint64_t> last_record() override;
   void add_role(node_manager::local_role role);
   void spawn_node();
   void record(std::function<void(records::recorder&)> use) const;
@@ -84,7 +87,6 @@ private:
   std::shared_ptr<local_environment> environment_;
   std::vector<node_manager::local_role> roles_;
   caf::actor actor_;
-  uint64_t record_ = 0;                     // last durable record of the acceptor's log at the start
   std::unique_ptr<listener> peer_listener_; // null if the node has no peer port
 };
 

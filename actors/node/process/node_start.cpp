@@ -1,6 +1,8 @@
 #include "synod/actors/node/process/node_start.hpp"
 
 #include "synod/actors/node/storage/shared_settings.hpp"
+#include "synod/actors/node/storage/stored_commands.hpp"
+#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 
@@ -130,6 +132,31 @@ caf::error node_start::check(disk& files) const {
   return data_directory{}.check(files, path_, owner());
 }
 
+caf::error node_start::start_roles(const registry& definitions, const environment_ptr& host, const state_machine& machine,
+                                   launcher& steps) {
+  if (auto problem = check_commands(machine.commands()))
+    return invalid_input(*problem);
+  release_ = release{machine};
+  if (auto problem = steps.claim())
+    return problem;
+  if (auto problem = open(host->files(), host->random()))
+    return problem;
+  if (auto problem = check_stored_commands(host->files(), path_, machine))
+    return problem;
+  auto actors = steps.start_actor_directory();
+  for (auto& role : self().roles) {
+    auto spawn = [&] {
+      return definitions.role(role)->spawn(
+        {own_identity(), config_->options_of(role), host, directory_.has_stored(role), actors, role});
+    };
+    if (auto problem = steps.start_role(role, spawn))
+      return with_context(fmt::format("node {}: role {} failed to start", name_, role), problem);
+  }
+  auto record = self().has("acceptor") ? steps.last_record() : uint64_t{0};
+  return record ? seal(host->files(), host->random(), *record) : record.error();
+}
+
+/// Initializes an empty directory with `random_token`, counts the start, and stores the members.
 caf::error node_start::open(disk& files, uint64_t random_token) {
   if (auto problem = directory_.open(files, path_, owner(), random_token))
     return problem;
@@ -149,7 +176,7 @@ caf::error node_start::seal(disk& files, uint64_t random, uint64_t record) {
   return caf::none;
 }
 
-node_manager::options node_start::node_options() const {
+node_manager::options node_start::node_options(environment& host) const {
   node_manager::options options;
   options.file = file_;
   options.members = members_;
@@ -158,6 +185,10 @@ node_manager::options node_start::node_options() const {
   options.token = directory_.token();
   options.known = known_;
   options.last_backup_ms = last_backup_ms_;
+  options.own_release = release_;
+  options.host = &host;
+  options.files = &host.files();
+  options.seed = host.random();
   return options;
 }
 

@@ -66,6 +66,13 @@ bool peer_identities::is_older_copy(node_id node, const directory_history& histo
   return known && (lacks(known->seen) || lacks(known->reported));
 }
 
+std::optional<std::string> peer_identities::check(node_id node, const std::string& name, uint64_t token,
+                                                  const directory_history& history) const {
+  if (auto* known = find(node); known && known->token != token)
+    return replaced_directory_error(name, token, known->token);
+  return is_older_copy(node, history) ? std::optional{older_copy_error(name)} : std::nullopt;
+}
+
 // -- learning -----------------------------------------------------------------
 
 void peer_identities::add_revision() {

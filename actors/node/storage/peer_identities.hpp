@@ -83,6 +83,9 @@ public:
   /// records of its current start, because they may advance while a hello is in flight.
   bool is_older_copy(node_id node, const directory_history& history) const;
 
+  /// Returns why a node that presents this token and history must be refused, or `nullopt`.
+  std::optional<std::string> check(node_id node, const std::string& name, uint64_t token, const directory_history& history) const;
+
   // -- learning: a known token never changes, and calls with another token do nothing ----------------------------------------
 
   /// Notes a start that the node itself has presented. Requires that its history is no older copy.

@@ -116,16 +116,6 @@ std::unique_ptr<state_machine> simulated_host::make_machine(uint64_t seed) const
   return installed ? with_orders(std::move(made), *installed) : std::move(made);
 }
 
-caf::expected<caf::actor> simulated_host::spawn(const std::string& role_name) {
-  spawning_ = role_name;
-  return context_.known.role(role_name)->spawn({{start_->config(), start_->self().id, start_->directory().incarnation()},
-                                                start_->config()->options_of(role_name),
-                                                environment_,
-                                                start_->directory().has_stored(role_name),
-                                                actors_,
-                                                role_name});
-}
-
 void simulated_host::start(std::optional<uint64_t> operations) {
   auto& time = context_.time;
   if (has_left() || is_idle())
@@ -141,7 +131,8 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   main_ = strand{};
   main_.process = ++context_.processes;
   disk_jobs.attach(main_);
-  start_roles();
+  if (auto problem = start_roles(); problem && disk_.plugged())
+    die(text_of(problem));
   if (alive_ && !disk_.plugged()) {
     stop(stop_mode::power);
     if (on_end)
@@ -150,6 +141,8 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   if (!alive_)
     return;
   disk_.cancel_unplug();
+  has_started_ = true;
+  start_number_ = start_->known().own.current();
   auto* found = inspect().find<acceptor>();
   if (found && found->repaired_torn_write()) {
     ++cuts_;
@@ -175,50 +168,53 @@ void simulated_host::check_repaired_log() {
                                                  name(), found->end_offset));
 }
 
-/// Stops at the first error.
-void simulated_host::start_roles() {
-  if (stops_on(prepare_start()))
-    return;
-  if (start_->members().has_left())
-    return leave();
-  if (stops_on(start_->open(environment_->files(), random_.next())))
-    return;
-  if (context_.drawn.options.user_workload) // Only users' roles need the actor directory.
-    spawn_directory();
-  for (auto& role_name : start_->self().roles) {
-    context_.time.as(main_, [&] {
-      auto spawned = spawn(role_name);
-      if (spawned) {
-        context_.time.pin(*spawned, main_);
-        roles_.push_back({role_name, *spawned, &main_});
-      } else if (disk_.plugged()) {
-        die(text_of(spawned.error()));
-      }
-    });
-    spawning_.clear();
-    context_.time.settle({&main_}); // Run the role's initialization.
-    if (!alive_ || !disk_.plugged())
-      return;
-  }
-  if (stops_on(start_->seal(environment_->files(), random_.next(), durable_record())))
-    return;
-  has_started_ = true;
-  start_number_ = start_->known().own.current();
-}
-
-/// Reads the data directory. A node that joins asks a random running node.
-caf::error simulated_host::prepare_start() {
+caf::error simulated_host::start_roles() {
   start_.emplace(file_, node_name_, directory);
-  if (auto problem = start_->load(environment_->files(), joins_); problem || !start_->must_join())
+  if (auto problem = start_->load(environment_->files(), joins_))
     return problem;
-  auto running = context_.hosts;
-  std::erase_if(running, [](auto* host) { return !host->alive_ || !host->node_ || host->is_impostor(); });
-  if (running.empty())
-    return runtime_failure("cannot join: no member is running (simulated)");
-  return start_->join(*running[random_.below(running.size())]->node_->opening(), id());
+  if (start_->members().has_left()) {
+    leave();
+    return caf::none;
+  }
+  if (start_->must_join()) {
+    auto running = context_.hosts;
+    std::erase_if(running, [](auto* host) { return !host->alive_ || !host->node_ || host->is_impostor(); });
+    if (running.empty())
+      return runtime_failure("cannot join: no member is running (simulated)");
+    if (auto problem = start_->join(*running[random_.below(running.size())]->node_->opening(), id()))
+      return problem;
+  }
+  return start_->start_roles(context_.known, environment_, *make_machine(0), *this);
 }
 
-uint64_t simulated_host::durable_record() {
+remote_actors simulated_host::start_actor_directory() {
+  if (!context_.drawn.options.user_workload) // Only users' roles need the actor directory.
+    return {};
+  context_.time.as(main_, [&] {
+    roles_.push_back({actor_directory_name, spawn_actor_directory(context_.known, environment_, start_->self().id), &main_});
+    context_.time.pin(roles_.back().handle, main_);
+  });
+  return {roles_.back().handle, start_->self().id};
+}
+
+caf::error simulated_host::start_role(const std::string& role_name, const spawn_function& spawn) {
+  if (!disk_.plugged())
+    return runtime_failure("the power has failed");
+  spawning_ = role_name;
+  context_.time.as(main_, [&] {
+    if (auto spawned = spawn()) {
+      context_.time.pin(*spawned, main_);
+      roles_.push_back({role_name, *spawned, &main_});
+    } else if (disk_.plugged()) {
+      die(text_of(spawned.error()));
+    }
+  });
+  spawning_.clear();
+  context_.time.settle({&main_}); // Run the role's initialization.
+  return alive_ && disk_.plugged() ? caf::error{} : runtime_failure("the process has stopped");
+}
+
+caf::expected<uint64_t> simulated_host::last_record() {
   auto record = std::make_shared<uint64_t>(0);
   for (auto& role : roles_)
     if (role.name == "acceptor")
@@ -230,14 +226,10 @@ uint64_t simulated_host::durable_record() {
 }
 
 void simulated_host::spawn_node() {
-  auto options = start_->node_options();
+  auto options = start_->node_options(*environment_);
   for (auto& role : roles_)
     options.roles.push_back({role.name, caf::actor_cast<caf::actor>(context_.net->local_handle(index_, role.handle))});
   options.links = transport_of(context_, *this);
-  options.seed = random_.next();
-  options.own_release = release{*make_machine(0)};
-  options.host = environment_.get();
-  options.files = &environment_->files();
   options.log = log_;
   options.fatal = [this](const std::string& why) { die(why); };
   options.refuse_directory = [this](const std::string& why) {
@@ -275,14 +267,6 @@ const peer_identities::entry* simulated_host::evidence_of(const simulated_host& 
   return start_ && start_->known().is_durable() ? start_->known().find(other.id()) : nullptr;
 }
 
-void simulated_host::spawn_directory() {
-  context_.time.as(main_, [&] {
-    roles_.push_back({actor_directory_name, spawn_actor_directory(context_.known, environment_, start_->self().id), &main_});
-    context_.time.pin(roles_.back().handle, main_);
-  });
-  actors_ = {roles_.back().handle, start_->self().id};
-}
-
 void simulated_host::leave() {
   if (!alive_)
     return;
@@ -292,13 +276,6 @@ void simulated_host::leave() {
     has_left_ = true;
   }
   exit("it was removed and is no longer needed");
-}
-
-/// Stops the process if `problem` is an error. Returns whether the process has stopped or lost power.
-bool simulated_host::stops_on(const caf::error& problem) {
-  if (disk_.plugged() && problem)
-    die(text_of(problem));
-  return !disk_.plugged() || !alive_;
 }
 
 void simulated_host::destroy() {
@@ -394,7 +371,6 @@ void simulated_host::stop(stop_mode how) {
   if (how == stop_mode::clean)
     disk_jobs.complete();
   roles_.clear();
-  actors_ = {};
   main_.process = 0;
 }
 

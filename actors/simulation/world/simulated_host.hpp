@@ -35,7 +35,7 @@ struct run_context {
 };
 
 /// A host that runs the real roles and the real node actor. Its process can be killed and restarted; its disk and clocks persist.
-class simulated_host : public participant {
+class simulated_host : public participant, node_start::launcher {
 public:
   static constexpr const char* directory = "/data";
 
@@ -165,15 +165,13 @@ public:
 private:
   class simulated_environment;
 
-  void start_roles();
-  caf::error prepare_start();
-  uint64_t durable_record();
-  void spawn_directory();
+  caf::error start_roles();
+  remote_actors start_actor_directory() override;
+  caf::error start_role(const std::string& name, const spawn_function& spawn) override;
+  caf::expected<uint64_t> last_record() override;
   void spawn_node();
   void ask(const caf::actor& to, caf::message request, std::function<void(const caf::message&)> on_reply);
   void leave();
-  bool stops_on(const caf::error& problem);
-  caf::expected<caf::actor> spawn(const std::string& role);
   void die(const std::string& why);
   void exit(const std::string& why);
   void check_repaired_log();
@@ -186,8 +184,7 @@ private:
   bool joins_ = false;
   simulated_disk disk_;
   environment_ptr environment_; // of the current process
-  remote_actors actors_;
-  std::string spawning_; // name of the role being spawned
+  std::string spawning_;        // name of the role being spawned
   random_stream random_;
   std::shared_ptr<spdlog::logger> log_;
   std::optional<node_start> start_; // of the latest process
