@@ -49,9 +49,9 @@ caf::expected<std::vector<server_access>> gateways_for(const import_options& opt
                                                        const std::string& node) {
   std::vector<redis_url> urls;
   if (config) {
-    for (auto& each : config->nodes)
-      if (each.resp && (node.empty() || each.name == node))
-        urls.push_back({*each.resp, config->resp_tls.has_value()});
+    for (auto& gateway : config->nodes)
+      if (gateway.resp && (node.empty() || gateway.name == node))
+        urls.push_back({*gateway.resp, config->resp_tls.has_value()});
     if (urls.empty())
       return invalid_input("the cluster file has no node " + (node.empty() ? "" : "'" + node + "' ") + "with a gateway");
   } else {
@@ -148,8 +148,8 @@ int import_redis(const import_options& options, const cluster* config, const std
     auto databases = survey(source, url->database, report);
     auto target = first_serving(*gateways, timeout);
     key_copier copier{source, *target, report, options.replaces};
-    for (auto& each : databases_in(target->require({"INFO", "keyspace"}).text))
-      copier.delete_leftovers(each.first);
+    for (auto& entry : databases_in(target->require({"INFO", "keyspace"}).text))
+      copier.delete_leftovers(entry.first);
     for (auto database : databases)
       copier.copy_database(database);
   } catch (const import_failure& failure) {

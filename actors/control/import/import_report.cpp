@@ -16,11 +16,11 @@ namespace {
 std::string escaped_key(std::string_view key) {
   constexpr size_t max_bytes = 256;
   std::string text;
-  for (auto each : key.substr(0, max_bytes))
-    if (each < ' ' || each > '~' || each == '"' || each == '\\')
-      text += fmt::format("\\x{:02x}", static_cast<unsigned>(static_cast<unsigned char>(each)));
+  for (auto byte : key.substr(0, max_bytes))
+    if (byte < ' ' || byte > '~' || byte == '"' || byte == '\\')
+      text += fmt::format("\\x{:02x}", static_cast<unsigned>(static_cast<unsigned char>(byte)));
     else
-      text += each;
+      text += byte;
   return key.size() > max_bytes ? text + "..." : text;
 }
 

@@ -218,8 +218,8 @@ void key_reader::read_stream(scanned_key& key) {
   page_elements_ = first_page_elements;
   for_each_by_id(key, {"XRANGE", key.name}, [&](const redis_reply& entry) {
     redis_command command{"XADD", stream, entry[0].text};
-    for (auto& each : entry[1].elements)
-      command.push_back(each.text);
+    for (auto& field : entry[1].elements)
+      command.push_back(field.text);
     add_to_digest(key, std::span{command}.subspan(2));
     write_(key, command);
   });
@@ -270,9 +270,9 @@ void key_reader::for_each_by_id(scanned_key& key, const redis_command& start, co
   for (auto is_complete = false; !is_complete && key.problem.empty();) {
     size_t count = 0;
     auto page = fetch_page(request, count);
-    for (auto& each : page.elements)
-      if (std::exchange(last_id, each[0].text) != each[0].text)
-        use(each);
+    for (auto& element : page.elements)
+      if (std::exchange(last_id, element[0].text) != element[0].text)
+        use(element);
     is_complete = page.elements.size() < count;
   }
 }

@@ -224,10 +224,10 @@ void credentials::describe(schema::NodeStatus::Builder status, status_entries& e
                   std::min(chain_.until, authorities_.value_or(chain_).until).time_since_epoch(),
                   "When the certificate for clients or the last authority expires, since 1970");
   entries.problem("certificate-expires", !expiry_.empty(), "this node uses " + expiry_ + "; replace the file");
-  for (auto& each : sources_)
-    entries.problem("reload-failed", !each.failure.empty(),
+  for (auto& loaded : sources_)
+    entries.problem("reload-failed", !loaded.failure.empty(),
                     fmt::format("this node cannot reload {}, so it uses the previous content and may fail at its next start: {}",
-                                each.option, each.failure));
+                                loaded.option, loaded.failure));
   auto list = status.initCredentials(static_cast<unsigned>(sources_.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setOption(sources_[i].option);

@@ -135,7 +135,7 @@ private:
   const restored_log_options& options_;
   const restore_context::append& append_;
   slot_number slot_;                                 // the next one to write
-  uint64_t session_ = options_.first * max_requests; // unused, because the new log has no openings
+  uint64_t session_ = options_.first * max_requests; // a free id, because the new log opens no sessions
   uint64_t next_cid_ = 1;
   ordered_commands waiting_;
   message<schema::Pvalue> last_model_; // the latest value with requests

@@ -23,7 +23,7 @@ surviving_commands::surviving_commands(const start& state)
 
 surviving_commands::session& surviving_commands::session_of(uint64_t id) {
   auto [found, is_new] = sessions_.try_emplace(id, session{.used = log_time_});
-  if (is_new && id / max_requests < first_) // The snapshot would have the session.
+  if (is_new && id / max_requests < first_) // The session was opened before the snapshot, which lacks it.
     found->second.accepts_until = session::ended;
   return found->second;
 }
@@ -33,7 +33,8 @@ void surviving_commands::add(const surviving_slot& slot) {
   auto position = slot.number * max_requests;
   for (auto& value : slot.values) {
     auto time = bounded_time(value->getValue().getTime());
-    auto id = slot.number * max_requests; // Differs from the position in the further values of a diverged cluster.
+    // In a diverged cluster, a slot has several values. Session ids restart in each value, while positions continue.
+    auto id = slot.number * max_requests;
     for (auto request : value->getValue().getRequests()) {
       if (position / max_requests > slot.number)
         return; // Only the values of a diverged cluster together can have so many requests.
@@ -41,7 +42,8 @@ void surviving_commands::add(const surviving_slot& slot) {
         add_commands(request.getCommands(), position, time, slot);
       if (request.isOpen())
         session_of(id).has_opening = true;
-      // An overtaken opening was probably never performed here. Commands that were proposed before it may be acknowledged.
+      // An opening ends the session that it replaces. But if a deposed leader has proposed this slot, the replicas have
+      // probably never performed it. They may then have acknowledged older commands of that session in later slots.
       if (auto replaced = request.isOpen() ? request.getOpen().getReplaces() : 0; replaced != 0) {
         auto& until = session_of(replaced).accepts_until;
         until = std::min(until, slot.is_overtaken ? time : session::ended);
@@ -63,7 +65,7 @@ void surviving_commands::expire(const surviving_slot& slot) {
   auto interval = lifetime_ms_ / 100;
   if (log_time_ - expired_at_ < interval)
     return;
-  // After a doubt, the replicas' last scan may be up to one interval earlier than this one.
+  // After a lost or untrusted slot, the replicas may have scanned for idle sessions up to one interval earlier.
   auto scanned_at = doubt_until_ ? log_time_ - interval : log_time_;
   expired_at_ = log_time_;
   for (auto& [id, known] : sessions_)
@@ -79,7 +81,8 @@ void surviving_commands::add_commands(schema::Commands::Reader commands, request
     if (lost == schema::Operations::Lost::SESSION)
       to.accepts_until = session::open;
   }
-  // Replicas count only a performed command as a use. After a doubt, they may have performed one that seems too early.
+  // Only a performed command keeps a session alive. A command that seems out of order may have been performed too, if a lost
+  // or untrusted slot held its predecessor.
   auto end = commands.getFirstCid() + commands.getOperations().getCount();
   auto is_in_turn = commands.getFirstCid() <= to.performed_below || to.is_restored;
   if (end > to.performed_below && (is_in_turn || follows_doubt_ || doubt_until_))
@@ -122,7 +125,7 @@ surviving_commands::selection surviving_commands::select(const surviving_slots& 
 
 void surviving_commands::select(uint64_t id, session& from, selection& to) const {
   std::sort(from.runs.begin(), from.runs.end(), [](auto& a, auto& b) { return a.first_cid < b.first_cid; });
-  std::vector<run> candidates; // those that have the next cid
+  std::vector<run> candidates; // the runs that contain `cid`
   auto later = from.runs.begin();
   auto target = std::min(id, next_ * max_requests);
   for (auto cid = from.next_cid; cid < from.end_cid;) {

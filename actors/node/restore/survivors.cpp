@@ -20,7 +20,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr slot_number max_lost_slots = 10'000'000; // Each takes a record in the new log.
+constexpr slot_number max_lost_slots = 10'000'000; // Each lost slot needs a record in the new log.
 
 /// The new cluster may perform the old log from its first slot, so it needs the options with which the old cluster started.
 cluster with_first_values(disk& files, cluster file, const survivor_options& options) {
@@ -151,7 +151,7 @@ private:
     surviving_commands::start start{state_.sessions, state_.slot_out, state_.log_time,
                                     file_.options_of("replica").duration("session-lifetime").count()};
     auto commands = options_.make_selection ? options_.make_selection(start) : std::make_unique<surviving_commands>(start);
-    std::set<slot_number> failed_slots; // An earlier restore may have marked some.
+    std::set<slot_number> failed_slots; // includes those of --fail-slot in an earlier restore
     auto add = [&](const surviving_slot& slot) {
       if (slot.number == options_.failed_slot || slot.values.front()->getValue().getFailed())
         failed_slots.insert(slot.number);
