@@ -3,6 +3,7 @@ synod_sources(synod
   client_session.cpp
   operation_buffer.cpp
   replica_latencies.cpp
+  replica_selector.cpp
 )
 synod_headers(synod
   client.hpp

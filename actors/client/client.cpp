@@ -257,14 +257,16 @@ void client::on_peer(const peer& change) {
     return; // The node announces every role.
   replicas_.renew(change);
   auto is_local = change.node == options_.local_node && change.handle;
-  if (is_local || !replicas_.current())
-    switch_replica(is_local, change.handle ? "a replica has connected" : "the connection to a replica was lost");
+  if (!is_local && replicas_.current())
+    return;
+  is_local ? replicas_.choose() : replicas_.choose_next();
+  use_chosen_replica(change.handle ? "a replica has connected" : "the connection to a replica was lost");
 }
 
-/// Chooses another replica, and sends it all unanswered operations.
-void client::switch_replica(bool prefers_local, const char* reason) {
+/// Sends all unanswered operations to the replica that was just chosen.
+void client::use_chosen_replica(const char* reason) {
   session_.lose_replica(*this);
-  if (!replicas_.choose(prefers_local))
+  if (!replicas_.current())
     return events_.delayed("operations", "no replica is connected");
   events_.changed("using a replica", reason, {{"replica", node_ref{replicas_.node()}}});
   request_answered_ = query_answered_ = clock().now();
@@ -289,8 +291,10 @@ bool client::check_timeout() {
 void client::on_tick() {
   delayed_send(this, client_tick_interval, tick_atom_v);
   replicas_.send_acks(*this);
-  if (check_timeout())
-    switch_replica(false, "the previous replica did not answer in time");
+  if (check_timeout()) {
+    replicas_.choose_next();
+    use_chosen_replica("the previous replica did not answer in time");
+  }
   session_.on_tick(clock().now(), *this);
   flush();
 }

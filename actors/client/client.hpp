@@ -112,7 +112,7 @@ private:
   void on_notifications(const message<schema::Notifications>& reply);
   void note_reply(caf::actor_clock::time_point& last);
   void on_tick();
-  void switch_replica(bool prefers_local, const char* reason);
+  void use_chosen_replica(const char* reason);
   bool check_timeout();
   message<schema::RoleStatus> status() const;
 

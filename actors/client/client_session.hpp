@@ -83,7 +83,7 @@ public:
 
   template <class Pack>
   bool submit(ticket origin, time_point now, Pack pack) {
-    if (outstanding_bytes() >= options_.outstanding_limit_bytes)
+    if (!can_submit())
       return false;
     unsent_.add(pack);
     submissions_.push_back(submission_of(origin, unsent_, now));
@@ -92,7 +92,7 @@ public:
   /// Reads stay in order only within a connection, so that large replies to one connection do not delay the others.
   template <class Pack>
   bool read(ticket origin, time_point now, Pack pack) {
-    if (!can_queue_read())
+    if (!can_read())
       return false;
     unsent_reads_.add(pack);
     read_submissions_.push_back(submission_of(origin, unsent_reads_, now));
@@ -102,7 +102,7 @@ public:
   /// from one state, regardless of its size.
   template <class Pack>
   bool read_alone(ticket origin, time_point now, Pack pack) {
-    if (!can_queue_read())
+    if (!can_read())
       return false;
     operation_buffer alone;
     alone.add(pack);
@@ -110,6 +110,8 @@ public:
     queries_to_send_.push_back(add_query(alone.take_query(next_query_), {waiting}));
     return true;
   }
+  bool can_submit() const { return outstanding_bytes() < options_.outstanding_limit_bytes; }
+  bool can_read() const { return queries_.size() < max_queries && read_bytes() < options_.outstanding_limit_bytes; }
   /// Returns whether a full message is queued and should be sent now.
   bool full() const { return unsent_.full() || unsent_reads_.full(); }
 
@@ -175,7 +177,6 @@ private:
   using query_map = std::map<uint64_t, query>;
 
   submission submission_of(ticket origin, const operation_buffer& in, time_point now);
-  bool can_queue_read() const { return queries_.size() < max_queries && read_bytes() < options_.outstanding_limit_bytes; }
   size_t sent_submissions() const { return submissions_.size() - unsent_.size(); }
   message<schema::Request> open_request(time_point now);
   void fail_unsent(session_failure failure, std::string_view why, recipient& to);

@@ -2,42 +2,47 @@
 #pragma once
 
 #include "synod/actors/client/client_session.hpp"
+#include "synod/actors/client/replica_latencies.hpp"
 #include "synod/actors/role/peers.hpp"
 
 #include <map>
 
 namespace synod {
 
-/// Holds the connected replicas and the *current* one, through which a `client_session` sends. Also returns the ack offsets that
-/// replicas need for flow control. The owner, a client actor or a gateway, decides when to switch to another replica.
+/// Holds the connected replicas and the *current* one, through which a `client_session` sends. The local replica is preferred.
+/// Without one, a clearly faster replica is (`replica_latencies`). Replicas that the node's `Health` lists as unusable or
+/// stopping are *avoided*, unless all are. The owner, a client actor or a gateway, decides when to switch, because a switch costs
+/// only a gateway its session. This class also returns the ack offsets that replicas need for flow control.
 ///
 /// Bound: one entry for each connected replica. `Actor` is the owner's class.
 class replica_selector {
 public:
+  using time_point = client_session::time_point;
+
+  static constexpr uint64_t latency_probe_number = UINT64_MAX - 1; ///< A session uses no such number for a query.
+
   /// `local_node` is the owner's node, or 0 if no replica is preferred.
   explicit replica_selector(node_id local_node) : local_node_{local_node} {}
 
   /// Applies a `peer` message about a replica. Returns whether it concerns the current replica, which is then released.
-  bool renew(const peer& change) {
-    if (change.handle)
-      connected_[change.node] = caf::actor_cast<replica_actor>(change.handle);
-    else
-      connected_.erase(change.node);
-    if (!current_ || change.node != node_)
-      return false;
-    current_ = nullptr;
-    return true;
-  }
+  bool renew(const peer& change);
+  void on_health(message<schema::Health> health) { health_ = std::move(health); }
 
-  /// Chooses the local replica if it is connected and `prefers_local` is set. Otherwise chooses the replica after the previous
-  /// one, in the order of node ids. Returns false if no replica is connected.
-  bool choose(bool prefers_local) {
-    if (connected_.empty())
-      return false;
-    auto chosen = prefers_local && has_local() ? connected_.find(local_node_) : connected_.upper_bound(node_);
-    std::tie(node_, current_) = chosen == connected_.end() ? *connected_.begin() : *chosen;
-    return true;
-  }
+  /// Chooses the local replica if possible, otherwise like `choose_next`. Returns the reason, or null if no replica is connected.
+  const char* choose();
+  /// Chooses a faster replica than the previous one, or else the next one in the order of node ids. Returns like `choose`.
+  const char* choose_next();
+  /// Returns why another replica is better than the current one, or null if none is.
+  const char* reason_to_leave() const;
+  /// Returns whether there is a reason to leave, and waiting for the replies of the current replica is useless.
+  bool must_leave() const;
+  bool can_return_to_local() const { return current_ && !is_local() && has_local() && !avoids(local_node_); }
+
+  /// Returns a cheap read that every state machine answers.
+  static message<schema::Query> make_probe(uint64_t number);
+  /// Call it periodically. Returns the replicas that get a probe with `latency_probe_number` now.
+  std::vector<replica_actor> start_latency_probes(time_point now);
+  void on_latency_probe(const caf::strong_actor_ptr& sender, schema::QueryReplies::Reader replies, time_point now);
 
   /// Returns the current replica, or a null handle if there is none.
   const replica_actor& current() const { return current_; }
@@ -47,10 +52,6 @@ public:
   bool has_local() const { return connected_.contains(local_node_); }
   /// Returns the number of connected replicas.
   size_t size() const { return connected_.size(); }
-  /// Returns whether `test` holds for the node of any connected replica.
-  bool any(auto test) const {
-    return std::any_of(connected_.begin(), connected_.end(), [&](auto& entry) { return test(entry.first); });
-  }
 
   /// Sends the session's waiting requests and queries. Without a current replica they stay in the session.
   template <class Actor>
@@ -83,10 +84,16 @@ public:
   void clear() { *this = replica_selector{local_node_}; }
 
 private:
+  bool avoids(node_id replica) const;
+  bool has_healthier() const;
+  std::optional<node_id> faster() const;
+
   node_id local_node_;
   std::map<node_id, replica_actor> connected_;
   replica_actor current_;
   node_id node_ = 0;
+  message<schema::Health> health_; // null before the first report
+  replica_latencies latencies_;
   pending_acks acks_;
 };
 

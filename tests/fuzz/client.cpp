@@ -9,7 +9,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   synod::test::connection_fixture x;
   x.services_.connections = {&x.subject};
   if (data[0] % 2 == 1)
-    x.services_.known_users = *synod::user_table::parse("default read " + synod::user_table::hash("secret"), "users");
+    x.services_.set_users("default read " + synod::user_table::hash("secret"));
   size_t chunk_size = 1 + data[0] / 2, answered = 0;
   std::string_view bytes{reinterpret_cast<const char*>(data) + 1, size - 1};
   for (size_t at = 0; at < bytes.size(); at += chunk_size) {
@@ -21,7 +21,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     } while (x.subject.resume());
   }
   for (auto& item : x.services_.all)
-    if (x.services_.known_users && item.what.starts_with("decide set "))
+    if (x.services_.state.users && item.what.starts_with("decide set "))
       std::abort(); // The only user has no right to write.
   return 0;
 }

@@ -1,17 +1,12 @@
 synod_sources(synod
+  blocking_command.cpp
   client_commands.cpp
+  client_table.cpp
   command_statistics.cpp
   connection.cpp
-  connection_blocking.cpp
-  connection_replies.cpp
-  connection_subscriptions.cpp
   gateway.cpp
   gateway_commands.cpp
-  gateway_notifications.cpp
-  gateway_readiness.cpp
-  gateway_replica.cpp
   gateway_role.cpp
-  gateway_shutdown.cpp
   gateway_status.cpp
   local_commands.cpp
   master_choice.cpp

@@ -78,7 +78,7 @@ std::string description(const client_view& client_info, client_state::time_point
 void client_info(local_context& caller, arguments, resp::writer out) {
   for (auto& client : caller.services.clients())
     if (client.state.id == caller.client.id)
-      return out.verbatim(description(client, caller.services.now()));
+      return out.verbatim(description(client, caller.shared.now));
   out.verbatim({}); // Another client has just disconnected this one.
 }
 
@@ -93,7 +93,7 @@ struct client_filter {
   bool skips_caller = false;
 
   bool matches(const client_state& client, const local_context& caller) const {
-    auto age = (caller.services.now() - client.created) / std::chrono::seconds{1};
+    auto age = (caller.shared.now - client.created) / std::chrono::seconds{1};
     return (!ids || ids->contains(static_cast<int64_t>(client.id))) && (!address || *address == client.remote_address)
            && (!local_address || *local_address == client.local_address) && (!user || *user == client.user())
            && (!type || *type == (client.is_subscribed() ? "pubsub" : "normal")) && (!min_age_seconds || age >= *min_age_seconds)
@@ -166,7 +166,7 @@ void client_list(local_context& caller, arguments args, resp::writer out) {
   for (auto& [id, item] : by_id) {
     if (out.full() || text.size() > reply_limit_bytes)
       break; // An error replaces the reply.
-    text += description(item, caller.services.now());
+    text += description(item, caller.shared.now);
   }
   out.verbatim(text);
 }
@@ -192,7 +192,7 @@ void client_kill(local_context& caller, arguments args, resp::writer out) {
     return kill(caller, {.address = args[2]}) > 0 ? out.status("OK") : out.error("ERR No such client");
   client_filter filter{.skips_caller = true};
   for (size_t i = 2; i < args.size(); i += 2) {
-    auto problem = i + 1 < args.size() ? read_option(filter, args[i], args[i + 1], caller.services.users()) : errors::syntax;
+    auto problem = i + 1 < args.size() ? read_option(filter, args[i], args[i + 1], caller.shared.users.get()) : errors::syntax;
     if (problem)
       return out.error(*problem);
   }

@@ -43,6 +43,9 @@ struct client_state {
   /// Returns whether the current command gets no reply.
   bool is_muted() const { return replies_are_off || muted_commands > 0; }
   bool is_subscribed() const { return channels + patterns + shard_channels > 0; }
+  /// Returns whether the client waits for notifications, and so does not count as idle.
+  bool is_listening() const { return is_blocked || is_subscribed(); }
+  bool may_write() const { return !login || login->rights.write; }
 
   /// The user of `AUTH PASSWORD`, and of every client in a cluster without users.
   static constexpr std::string_view default_user = "default";

@@ -78,6 +78,19 @@ private:
   uint64_t next_id_ = 0;
 };
 
+/// The commands per second, measured over about one second.
+struct command_rate {
+  client_state::time_point since{};
+  uint64_t commands_before = 0;
+  uint64_t per_second = 0;
+
+  /// Call it periodically with the number of all commands so far.
+  void measure(uint64_t commands, client_state::time_point now) {
+    if (auto passed_ms = static_cast<uint64_t>((now - since) / std::chrono::milliseconds{1}); passed_ms >= 1000)
+      *this = {now, commands, (commands - commands_before) * 1000 / passed_ms};
+  }
+};
+
 /// A duration counts from the moment when the connection starts a command to the arrival of its reply or error.
 ///
 /// Bound: one entry for each command that the gateway knows.

@@ -1,11 +1,10 @@
 #include "synod/actors/redis/gateway/connection.hpp"
 
 #include "synod/actors/redis/protocol/redis_text.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
-
-#include <strings.h>
+#include "synod/messages/reserved_commands.hpp"
 
 #include <algorithm>
+#include <strings.h>
 #include <utility>
 
 namespace synod {
@@ -19,6 +18,11 @@ bool is_http(std::string_view name) {
 }
 
 constexpr const char* no_majority = "TRYAGAIN no majority answers: the command was not performed";
+constexpr const char* session_is_full = "the session has too much in flight (outstanding-limit)";
+
+/// In Redis, waiters are served in the same step as the push, so the pusher never reads the element. Its next read therefore
+/// waits for up to this many turns of the waiters of this node. Its writes do not, so that producers keep their speed.
+constexpr unsigned max_awaited_turns = 8;
 
 /// Returns whether the gateway can produce all of these INFO sections by itself.
 bool needs_no_state_machine(arguments sections) {
@@ -39,6 +43,34 @@ bool uses_database(const gateway_command& command) {
   return command.how == gateway_command::kind::machine && command.needs != gateway_command::requirement::admin;
 }
 
+/// Returns the RIGHTS for `for_gateways::restrict`, or null if the command needs no restriction. Replicas cannot look them up,
+/// because users files differ between hosts.
+const char* restriction_of(const gateway_command& command, const client_state& client) {
+  if (command.needs != gateway_command::requirement::script || !client.login)
+    return nullptr;
+  auto& rights = client.login->rights;
+  return !rights.write ? (rights.read ? "r" : "") : rights.read ? nullptr : "w";
+}
+
+/// Appends the state machine's INFO sections to the gateway's sections in `text`. If the first has the title of the gateway's
+/// last, the gateway's lines go to its end, because `redis-cli --stat` takes the first line that starts with "used_memory".
+std::string whole_info(std::string text, schema::Reply::Reader machine_reply) {
+  std::string more{machine_reply.isBulk() ? view(machine_reply.getBulk()) : ""};
+  auto title = more.substr(0, more.find('\n') + 1);
+  if (auto last = text.rfind("# "); last != text.npos && !title.empty() && text.compare(last, title.size(), title) == 0) {
+    auto empty_line = more.find("\r\n\r\n");
+    more.insert(empty_line == more.npos ? more.size() : empty_line + 2, text, last + title.size());
+    return text.erase(last).append(more);
+  }
+  return text.append(text.empty() || more.empty() ? "" : "\r\n").append(more);
+}
+
+message<schema::Reply> failure_reply(std::string_view text) {
+  builder<schema::Reply> failure;
+  failure->setError(std::string{text});
+  return failure.finish();
+}
+
 } // namespace
 
 connection::connection(uint64_t id, address where, resp::limits limits, time_point now, gateway_services& services)
@@ -47,162 +79,275 @@ connection::connection(uint64_t id, address where, resp::limits limits, time_poi
     parser_{limits},
     transaction_{limits.command_bytes} {}
 
+/// Adds the reply that `write` writes, unless CLIENT REPLY has muted the command.
+void connection::reply_with(auto write) {
+  std::string bytes;
+  resp::writer out{bytes, client_.version, reply_limit_bytes};
+  write(out);
+  if (out.full()) {
+    resp::clear_and_free(bytes);
+    out.error("ERR the reply is larger than the limit of 60 MiB");
+  }
+  if (!client_.is_muted())
+    client_.is_subscribed() ? replies_.append(std::move(bytes)) : replies_.add(std::move(bytes));
+}
+
+// -- modes --------------------------------------------------------------------
+
 void connection::receive(std::string_view bytes, time_point now) {
   client_.used = now;
-  all_parsed_ = false;
-  if (closing_)
+  if (closing())
     return report_refused("the connection is closing");
-  // The arguments of a waiting command point into the parser's buffer, which `feed` may move.
-  if (have_command_)
+  if (has_waiting_command()) { // Its arguments point into the parser's buffer, which `feed` may move.
     backlog_.append(bytes);
-  else
-    parser_.feed(bytes);
+    return;
+  }
+  parser_.feed(bytes);
+  mode_ = parsing{};
   process();
 }
 
 bool connection::resume() {
-  blocked_ = false;
-  auto waiting_changes = changes_.size();
-  apply_subscription_changes();
-  auto has_changed = changes_.size() < waiting_changes;
+  auto has_changed = !changes_.empty() && apply_subscription_changes();
   return process() || has_changed;
 }
 
-/// Dispatches commands until one has to wait. Returns whether there was any progress.
 bool connection::process() {
-  if (processing_)
-    return false;
-  processing_ = true;
-  auto progress = false;
-  // A waiter continues even while it is paused, because others may wait for its turn to end.
-  while (!closing_ && !(wait_ ? blocked_ : blocked()) && (have_command_ || parse_command())) {
-    if (have_command_) {
-      have_command_ = !dispatch(parser_.arguments());
-      blocked_ = have_command_;
-    }
-    progress |= !blocked_;
-    commands_without_login_ = awaits_login() ? commands_without_login_ + !blocked_ : 0;
-    closing_ |= commands_without_login_ >= max_commands_before_login;
+  auto has_advanced = false;
+  while (advance()) {
+    has_advanced = true;
+    commands_without_login_ = awaits_login() ? commands_without_login_ + 1 : 0;
+    if (commands_without_login_ >= max_commands_before_login)
+      mode_ = closed{};
   }
-  processing_ = false;
-  return progress;
+  return has_advanced;
 }
 
-/// Parses the next command, and replies to invalid input with an error. Returns false if more bytes are needed.
-bool connection::parse_command() {
+/// Continues the waiting command, or else parses the next one.
+bool connection::advance() {
   using outcome = resp::parser::outcome;
+  if (auto* blocked = std::get_if<blocking_command>(&mode_))
+    return continue_blocking(*blocked); // Even during congestion, because other clients may wait for its turn to end.
+  if (closing() || is_congested())
+    return false;
+  if (has_waiting_command())
+    return dispatch(parser_.arguments());
   parser_.awaits_login(awaits_login());
   switch (parser_.next()) {
     case outcome::command:
-      have_command_ = true;
-      return true;
+      return dispatch(parser_.arguments());
     case outcome::incomplete:
-      all_parsed_ = backlog_.empty();
-      if (all_parsed_)
+      if (backlog_.empty()) {
+        mode_ = awaiting_input{};
         return false;
+      }
       parser_.feed(std::exchange(backlog_, {}));
       return true;
     case outcome::too_large:
       report_refused("the command exceeds command-limit");
-      reply_error_after_changes(parser_.error());
+      changes_.add_error(parser_.error());
       transaction_.fail();
-      return true;
+      break;
     case outcome::broken:
       report_refused("protocol error, so the connection closes");
-      reply_error_after_changes("ERR " + parser_.error());
-      closing_ = true;
-      return true;
+      changes_.add_error("ERR " + parser_.error());
+      mode_ = closed{};
+      break;
   }
+  apply_subscription_changes(); // Sends the error, unless a confirmation must precede it.
+  return true;
+}
+
+bool connection::defer() {
+  if (!is<awaiting_session>()) // The time until `give_up` keeps running.
+    mode_ = deferred{};
   return false;
 }
 
+bool connection::end_command() {
+  client_.muted_commands -= client_.muted_commands > 0;
+  if (prefixed_.capacity() > reply_queue::max_pending)
+    resp::clear_and_free(prefixed_);
+  if (is<blocking_command>()) {
+    client_.is_blocked = false;
+    client_.used = shared_.now;
+    shared_.listening.waiting.remove(client_.id);
+  }
+  if (has_waiting_command())
+    mode_ = parsing{};
+  return true;
+}
+
 void connection::give_up(const char* error) {
-  if (!have_command_ || !waits_for_session_)
+  if (!waits_for_session())
     return;
   mark_rare<"gateway: a command gives up waiting for the session">();
   report_refused("the session was full for longer than request-timeout");
-  have_command_ = false;
   arguments args{parser_.arguments()};
   if (transaction_.open())
     transaction_.discard(); // The command was EXEC, which ends the transaction even if it fails.
-  else if (services_.commands().find(args[0])->how == gateway_command::kind::watch)
+  else if (shared_.commands.find(args[0])->how == gateway_command::kind::watch)
     transaction_.watch_failed(args.subspan(1));
   reply_error(error);
   end_command();
   resume();
 }
 
-// -- dispatching --------------------------------------------------------------
+/// Returns whether too many replies are in flight or unread.
+bool connection::is_congested() const {
+  auto has_small_replies = !changes_.empty() || replies_.has_unconfirmed();
+  auto has_too_many = has_small_replies ? replies_.size() >= reply_queue::max_pending : replies_.is_full();
+  return paused_ || has_too_many || waiting_bytes() >= waiting_limit_bytes;
+}
 
+bool connection::wants_input() const {
+  if (is<blocking_command>()) // A waiter must keep reading, or it would not notice the end of the input.
+    return backlog_.size() < parser_.bounds().command_bytes + waiting_limit_bytes;
+  return !closing() && !is_stalled();
+}
+
+bool connection::waits_for_session() const {
+  auto* blocked = std::get_if<blocking_command>(&mode_);
+  return blocked ? blocked->is(blocking_command::phase::awaiting_session) : is<awaiting_session>();
+}
+
+// -- the way of a command -------------------------------------------------------
+
+/// Finds the command, checks that the client may use it, and translates its arguments.
 bool connection::dispatch(arguments args) {
   if (is_http(args[0])) {
-    services_.warn("disconnected a client that sent an HTTP request to the Redis port", client_.remote_address);
-    closing_ = true;
+    shared_.warn("disconnected a client that sent an HTTP request to the Redis port", client_.remote_address);
+    mode_ = closed{};
     return true;
   }
-  if (transaction_.waits() || (wait_ && wait_->now == blocking_wait::phase::attempting))
+  if (transaction_.waits())
+    return defer();
+  auto found = shared_.commands.look_up(args);
+  if (!found.error && shared_.users)
+    found.error = denial_of(*found.command);
+  if (!changes_.empty() && (found.error || found.command->how != gateway_command::kind::subscribe))
+    return defer(); // The reply must follow the confirmations.
+  if (found.error) {
+    reject(found.command, *found.error);
+    return end_command();
+  }
+  auto& command = *found.command;
+  client_.last_command = command.spec.name;
+  if (client_.is_subscribed() && client_.version < 3 && !is_allowed_for_subscribers(command)) {
+    reply_error(std::string{"ERR Can't execute '"} + command.spec.name
+                + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+    return end_command();
+  }
+  if (command.waits && !transaction_.open() && !replies_.has_unconfirmed())
+    if (auto blocked = blocking_command::parse(command, args, client_, shared_.now)) {
+      client_.is_blocked = true;
+      return continue_blocking(mode_.emplace<blocking_command>(std::move(*blocked)));
+    }
+  if (command.how == gateway_command::kind::watch) { // From here on, the arguments of WATCH are the names of its keys.
+    std::vector<std::string> names;
+    for (auto key : args.subspan(1))
+      names.push_back(shared_.commands.has_data_types() ? key_value::for_gateways::versioned_name(client_.database, key)
+                                                        : std::string{key});
+    return follow_plan(command, std::vector<std::string_view>{names.begin(), names.end()});
+  }
+  auto* replicated = command.replicated_form ? command.replicated_form(args) : nullptr;
+  if (!replicated)
+    return follow_plan(command, args);
+  std::vector<std::string_view> joined{args.begin() + 1, args.end()};
+  joined.front() = replicated->spec.name;
+  auto is_started = follow_plan(*replicated, joined);
+  if (is_started && replicated->spec.access == command_spec::write && redis::equals_ignoring_case(args[2], "maxmemory"))
+    shared_.warn("a client has sent CONFIG SET maxmemory", client_.remote_address);
+  return is_started;
+}
+
+bool connection::follow_plan(const gateway_command& command, arguments args) {
+  switch (auto next = plan_command(command, args); next.what) {
+    case action::defer:
+      return defer();
+    case action::refuse:
+      refuse(command, args, next);
+      break;
+    case action::queue:
+      queue(command, args);
+      break;
+    case action::answer_locally:
+      answer_locally(command, args);
+      break;
+    case action::answer_settings:
+      reply_with([&](resp::writer out) { write_settings(shared_, args.subspan(1), *failure_reply(no_majority), out); });
+      break;
+    case action::unsubscribe:
+      reply_when_counted(subscription_changes::apply(args, std::nullopt, client_, shared_.listening.subscribed));
+      break;
+    case action::submit:
+      if (!services_.can_submit(next.way)) {
+        if (!is<awaiting_session>())
+          shared_.events.delayed("command", session_is_full, {{"client", client_.id}});
+        mode_ = awaiting_session{};
+        return false;
+      }
+      submit(command, args, next.way);
+  }
+  return end_command();
+}
+
+/// blocking_command.hpp describes the whole way of such a command.
+bool connection::continue_blocking(blocking_command& blocked) {
+  using step = blocking_command::step;
+  auto& command = blocked.command();
+  if (blocked.is(blocking_command::phase::attempting))
     return false;
-  if (wait_ && wait_->now == blocking_wait::phase::answered) {
+  if (blocked.is(blocking_command::phase::answered))
+    return end_command();
+  if (auto error = shared_.users ? denial_of(command) : std::nullopt) { // The rights have changed during the wait.
+    reject(&command, *error);
+    return end_command();
+  }
+  if (input_ != input::open) {
+    if (is_dismissed()) // A client that has ended its own input gets no error: ioredis disconnects in this way.
+      reply_error("TRYAGAIN the connection is closing: the command was not performed");
     end_command();
+    mode_ = closed{};
     return true;
   }
-  auto found = services_.commands().look_up(args);
-  if (!changes_.empty()
-      && (found.error || found.command->how != gateway_command::kind::subscribe
-          || (services_.users() && denial_of(*found.command))))
-    return false; // Its reply must follow the confirmations.
-  if (!found.error && services_.users() && (found.error = denial_of(*found.command)))
-    services_.report_denied(client_.login ? denial::no_permission : denial::no_login, client_.login ? client_.user() : "",
-                            client_.remote_address);
-  auto done = true;
-  if (!found.error)
-    done = perform(*found.command, args);
-  else
-    refuse(found.command, *found.error);
-  if (done)
-    end_command();
-  return done;
+  // An attempt that waits in the session could pop long after its client has gone.
+  auto can_submit = services_.can_submit(blocked.way()) && (blocked.way() == route::read || services_.sends_at_once());
+  const blocking_command::situation present{.now = shared_.now,
+                                            .has_majority = services_.has_majority(),
+                                            .can_submit = can_submit,
+                                            .has_earlier_replies = !replies_.empty(),
+                                            .has_too_much_input = !wants_input()};
+  switch (blocked.next_step(present, shared_.listening.waiting)) {
+    case step::wait:
+      return false;
+    case step::wait_for_session:
+      shared_.events.delayed("command", session_is_full, {{"client", client_.id}});
+      return false;
+    case step::attempt: {
+      auto attempt = with_prefix(blocked.attempt_prefix(), client_.database, parser_.arguments());
+      blocked.resolve_ids(attempt);
+      services_.submit({client_.id, replies_.next_number()}, attempt, blocked.way());
+      replies_.expect(kind::attempt, blocked.way(), command, parser_.arguments(), client_, shared_.now);
+      return false;
+    }
+    case step::time_out:
+      ++shared_.statistics.by_command[&command].calls;
+      reply_with([](resp::writer out) { out.no_array(); });
+      break;
+    case step::no_majority:
+      refuse(command, parser_.arguments(), plan::without_majority());
+      break;
+    case step::too_many_keys:
+      reply_error("ERR the blocking commands of this node wait for too many keys");
+      break;
+    case step::too_much_input:
+      reply_error("ERR too much input follows this blocking command (command-limit): the command was not performed");
+  }
+  return end_command();
 }
 
-void connection::end_command() {
-  waits_for_session_ = false;
-  client_.muted_commands -= client_.muted_commands > 0;
-  if (prefixed_.capacity() > max_pending)
-    resp::clear_and_free(prefixed_);
-  if (!wait_)
-    return;
-  wait_.reset();
-  client_.is_blocked = false;
-  client_.used = services_.now();
-  services_.waiting().remove(client_.id);
-}
-
-arguments connection::in_database(arguments args, size_t database, const char* prefix) {
-  if (database == 0 && prefix == std::string_view{key_value::for_gateways::select})
-    return args;
-  database_text_ = std::to_string(database);
-  prefixed_.assign({prefix, database_text_});
-  prefixed_.insert(prefixed_.end(), args.begin(), args.end());
-  return prefixed_;
-}
-
-/// Returns the RIGHTS for `for_gateways::restrict`, or null if the command needs no restriction. Replicas cannot look them up,
-/// because users files differ between hosts.
-const char* connection::restriction_of(const gateway_command& command) const {
-  if (command.needs != gateway_command::requirement::script || !client_.login)
-    return nullptr;
-  auto& rights = client_.login->rights;
-  return !rights.write ? (rights.read ? "r" : "") : rights.read ? nullptr : "w";
-}
-
-arguments connection::for_replicas(arguments args, const gateway_command& command, size_t database) {
-  auto* rights = restriction_of(command);
-  if (!rights)
-    return database != 0 && uses_database(command) ? in_database(args, database) : args;
-  in_database(args, database, key_value::for_gateways::restrict);
-  prefixed_.insert(prefixed_.begin() + 2, rights);
-  return prefixed_;
-}
+// -- rights ---------------------------------------------------------------------
 
 /// Returns the error for a command that this client may not use, or `nullopt`.
 std::optional<std::string> connection::denial_of(const gateway_command& command) const {
@@ -216,7 +361,7 @@ std::optional<std::string> connection::denial_of(const gateway_command& command)
     for (auto& waiting : transaction_.commands()) {
       if (auto denial = denial_of(*waiting.command))
         return denial;
-      if (auto* rights = restriction_of(*waiting.command);
+      if (auto* rights = restriction_of(*waiting.command, client_);
           rights && (waiting.args[0] != key_value::for_gateways::restrict || waiting.args[2] != rights))
         return "NOPERM the rights of this user have changed since the script was queued";
     }
@@ -230,140 +375,169 @@ bool connection::renew_login(const user_table& users) {
   return client_.login && (client_.login->rights.read || !client_.is_subscribed());
 }
 
-void connection::refuse(const gateway_command* command, std::string_view error) {
-  // `error` may repeat the client's arguments, so it must not be logged.
-  report_refused(!command                    ? "unknown command"
-                 : error.starts_with("ERR ") ? "wrong number of arguments"
-                                             : "the client lacks a login or a permission");
+/// Counts the bytes that a user without the right to write puts into the log. Returns false if the command must wait instead.
+bool connection::may_log(size_t bytes) {
+  if (client_.may_write())
+    return true;
+  if (shared_.logged_read_bytes >= gateway_state::logged_read_bytes_per_tick)
+    return false;
+  shared_.logged_read_bytes += bytes;
+  return true;
+}
+
+// -- plans: these functions write no reply and submit nothing ---------------------
+
+connection::plan connection::plan::without_majority() {
+  return refusal("no majority answers", no_majority);
+}
+
+connection::plan connection::plan::too_large_to_log(size_t bytes) {
+  return refusal("a user without the right to write would put too much into the log",
+                 "ERR this read takes " + std::to_string(bytes) + " bytes in the log, and the limit is "
+                   + std::to_string(logged_read_limit_bytes) + " bytes for a user without the right to write");
+}
+
+connection::plan connection::plan_command(const gateway_command& command, arguments args) {
+  using how = gateway_command::kind;
+  if (replies_.has_unconfirmed() && (command.how == how::machine || command.how == how::exec))
+    return {action::defer}; // PUBLISH and PUBSUB must count the earlier changes of subscriptions.
+  if (command.answer == info_command && !services_.await_status(client_.id))
+    return {action::defer};
+  switch (command.how) {
+    case how::machine:
+    case how::info:
+    case how::settings:
+      return transaction_.open() ? plan{action::queue} : plan_submission(command, args);
+    case how::watch:
+      return plan_watch(args);
+    case how::exec:
+      return plan_exec();
+    case how::subscribe:
+      return plan_subscription(args);
+    case how::local:
+      if (command.needs == gateway_command::requirement::admin && !replies_.empty())
+        return {action::defer}; // SLOWLOG and CONFIG must see the earlier commands as complete.
+      if (shared_.node.is_starting(shared_.now) && std::string_view{command.spec.name}.starts_with("sentinel|"))
+        return {action::defer}; // Applications that start together with the cluster would find no master.
+      return {transaction_.open() ? action::queue : action::answer_locally};
+    case how::immediate:
+      break;
+  }
+  return {action::answer_locally};
+}
+
+connection::plan connection::plan_submission(const gateway_command& command, arguments args) {
+  if (command.how == gateway_command::kind::info
+      && (!services_.has_majority() || shared_.node_status.lacks_majority() || needs_no_state_machine(args.subspan(1))))
+    return {action::answer_locally};
+  if (!services_.has_majority())
+    return command.how == gateway_command::kind::settings ? plan{action::answer_settings} : plan::without_majority();
+  auto is_read = command.spec.access == command_spec::read;
+  if (is_read && !replies_.has_in_flight(route::logged)) {
+    auto yields = turns_to_await_ > 0 && shared_.listening.waiting.watch_turns(client_.id);
+    turns_to_await_ = yields ? turns_to_await_ - 1 : 0;
+    return {yields ? action::defer : action::submit, route::read};
+  }
+  // The script of a user without the right to write is a read too.
+  auto read_bytes = is_read || !client_.may_write() ? counted_bytes(args) : 0;
+  if (read_bytes > logged_read_limit_bytes) // A plain read bypasses the log when the earlier commands are answered.
+    return is_read ? plan{action::defer} : plan::too_large_to_log(read_bytes);
+  if (replies_.has_in_flight(route::read))
+    return {action::defer}; // Earlier reads must not see the effect of this command.
+  return {may_log(read_bytes) ? action::submit : action::defer};
+}
+
+connection::plan connection::plan_watch(arguments keys) {
+  if (transaction_.open())
+    return plan::refusal("a transaction is open", "ERR WATCH inside MULTI is not allowed");
+  if (!shared_.can_watch)
+    return plan::refusal("the state machine does not support WATCH",
+                         "ERR WATCH is not supported: the state machine has no key versions");
+  if (!services_.has_majority())
+    return plan::without_majority();
+  if (!transaction_.watch_fits_limit(keys))
+    return plan::refusal("the watched keys exceed command-limit", "ERR the watched keys are larger than the limit of "
+                                                                    + std::to_string(transaction_.limit_bytes())
+                                                                    + " bytes (command-limit)");
+  if (replies_.has_in_flight(route::read))
+    return {action::defer};
+  if (!replies_.has_in_flight(route::logged))
+    return {action::submit, route::read};
+  auto bytes = counted_bytes(keys); // A large request bypasses the log when the earlier commands are answered.
+  return {bytes <= logged_read_limit_bytes && may_log(bytes) ? action::submit : action::defer};
+}
+
+connection::plan connection::plan_exec() {
+  if (!transaction_.open())
+    return plan::refusal("no transaction is open", "ERR EXEC without MULTI");
+  if (!services_.has_majority())
+    return plan::without_majority();
+  if (transaction_.failed())
+    return plan::refusal("a command could not be queued", "EXECABORT Transaction discarded because of previous errors.");
+  auto bytes = transaction_.queued_bytes() + transaction_.watched_bytes();
+  if (!client_.may_write() && bytes > logged_read_limit_bytes)
+    return plan::too_large_to_log(bytes);
+  return {!replies_.has_in_flight(route::read) && may_log(bytes) ? action::submit : action::defer};
+}
+
+connection::plan connection::plan_subscription(arguments args) const {
+  constexpr size_t max_names = 16u << 10; // Limits how long this command blocks other clients.
+  auto ends = subscription_changes::is_unsubscribe(args[0]);
+  auto names = ends ? arguments{} : args.subspan(1);
+  auto is_too_long = [](auto name) { return name.size() > key_value::max_channel_bytes; };
+  auto is_too_large = names.size() > max_names || std::any_of(names.begin(), names.end(), is_too_long);
+  if (transaction_.open())
+    return plan::refusal("a transaction is open", "ERR Command not allowed inside a transaction");
+  if (!changes_.empty()) { // An error, also that of `give_up`, must not overtake the earlier confirmations.
+    auto may_fail = is_too_large || !services_.has_majority() || !services_.can_submit(route::read);
+    return {may_fail ? action::defer : action::submit, route::read};
+  }
+  if (replies_.has_in_flight(route::read) || replies_.has_in_flight(route::logged))
+    return {action::defer}; // The barrier must follow the earlier commands.
+  if (ends && (!client_.is_subscribed() || !services_.has_majority()))
+    return {action::unsubscribe};
+  if (is_too_large)
+    return plan::refusal("the names exceed a limit",
+                         "ERR one command may subscribe to at most 16384 names of at most 64 KiB each");
+  return services_.has_majority() ? plan{action::submit, route::read} : plan::without_majority();
+}
+
+// -- actions: one of these runs for each command, once -----------------------------
+
+/// Replies to a command that is unknown, malformed or not permitted. `error` may repeat arguments, so it must not be logged.
+void connection::reject(const gateway_command* command, std::string_view error) {
+  auto is_denied = command && !error.starts_with("ERR ");
+  if (is_denied)
+    shared_.report_denied(client_.login ? denial::no_permission : denial::no_login, client_.login ? client_.user() : "",
+                          client_.remote_address);
+  report_refused(is_denied ? "the client lacks a login or a permission"
+                 : command ? "wrong number of arguments"
+                           : "unknown command");
   if (command && command->how == gateway_command::kind::exec) {
     transaction_.discard(); // EXEC ends the transaction even if it fails.
-    return reply_error("EXECABORT Transaction discarded because of: "
-                       + std::string{error.substr(error.starts_with("ERR ") ? 4 : 0)});
+    return reply_error("EXECABORT Transaction discarded because of: " + std::string{error.substr(is_denied ? 0 : 4)});
   }
   transaction_.fail();
   reply_error(error);
 }
 
-void connection::refuse_without_majority() {
-  report_refused("no majority answers");
-  reply_error(no_majority);
+void connection::refuse(const gateway_command& command, arguments args, const plan& refusal) {
+  if (command.how == gateway_command::kind::exec && transaction_.open())
+    transaction_.discard();
+  if (command.how == gateway_command::kind::watch && !transaction_.open())
+    transaction_.watch_failed(args);
+  if (command.how == gateway_command::kind::subscribe)
+    transaction_.fail();
+  report_refused(refusal.reason);
+  reply_error(refusal.error);
 }
 
-void connection::refuse_large_read(size_t bytes) {
-  report_refused("a user without the right to write would put too much into the log");
-  reply_error("ERR this read takes " + std::to_string(bytes) + " bytes in the log, and the limit is "
-              + std::to_string(logged_read_limit_bytes) + " bytes for a user without the right to write");
-}
-
-bool connection::perform(const gateway_command& command, arguments args) {
-  client_.last_command = command.spec.name;
-  if (client_.is_subscribed() && client_.version < 3 && !is_allowed_for_subscribers(command)) {
-    reply_error(std::string{"ERR Can't execute '"} + command.spec.name
-                + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
-    return true;
-  }
-  if (unconfirmed_ > 0 && (command.how == gateway_command::kind::machine || command.how == gateway_command::kind::exec))
-    return false; // PUBLISH and PUBSUB must count the earlier changes.
-  if (command.waits && !transaction_.open() && (wait_ || begin_wait(command, args)))
-    return block(command, args);
-  if (command.replicated_form)
-    if (auto* replicated = command.replicated_form(args))
-      return perform_replicated(*replicated, args);
-  if (command.answer == info_command && !services_.await_status(client_.id))
-    return false;
-  switch (command.how) {
-    case gateway_command::kind::info:
-      if (!transaction_.open()
-          && (!services_.has_majority() || services_.status_lacks_majority() || needs_no_state_machine(args.subspan(1)))) {
-        answer_locally(command, args);
-        return true;
-      }
-      [[fallthrough]];
-    case gateway_command::kind::settings:
-    case gateway_command::kind::machine:
-      if (transaction_.open())
-        queue(args, command);
-      else if (services_.has_majority())
-        return submit(args, command);
-      else
-        refuse_without_majority();
-      return true;
-    case gateway_command::kind::local:
-      if (command.needs == gateway_command::requirement::admin && !pending_.empty())
-        return false; // SLOWLOG and CONFIG must see the earlier commands as complete.
-      if (services_.is_starting() && std::string_view{command.spec.name}.starts_with("sentinel|"))
-        return false;
-      transaction_.open() ? queue(args, command) : answer_locally(command, args);
-      return true;
-    case gateway_command::kind::immediate:
-      answer_locally(command, args);
-      return true;
-    case gateway_command::kind::watch:
-      return watch(command, args.subspan(1));
-    case gateway_command::kind::exec:
-      return exec(command);
-    case gateway_command::kind::subscribe:
-      return change_subscriptions(command, args);
-  }
-  return true;
-}
-
-bool connection::perform_replicated(const gateway_command& command, arguments args) {
-  std::vector<std::string_view> joined{args.begin() + 1, args.end()};
-  joined.front() = command.spec.name;
-  if (command.how == gateway_command::kind::settings && !transaction_.open() && !services_.has_majority()) {
-    enqueue_reply(settings_reply(arguments{joined}.subspan(1), client_.version, *error_reply(no_majority)));
-    return true;
-  }
-  auto is_started = perform(command, joined);
-  if (is_started && command.spec.access == command_spec::write && redis::equals_ignoring_case(args[2], "maxmemory"))
-    services_.warn("a client has sent CONFIG SET maxmemory", client_.remote_address);
-  return is_started;
-}
-
-bool connection::submit(arguments args, const gateway_command& command) {
-  auto as_read = command.spec.access == command_spec::read && logged_in_flight_ == 0;
-  // The script of a user without the right to write is a read too.
-  auto is_logged_read = !as_read && (command.spec.access != command_spec::write || !may_write());
-  auto read_bytes = is_logged_read ? counted_bytes(args) : 0;
-  if (read_bytes > logged_read_limit_bytes && command.spec.access == command_spec::read)
-    return false; // The read bypasses the log when the earlier commands are answered.
-  if (read_bytes > logged_read_limit_bytes && !may_write()) {
-    refuse_large_read(read_bytes);
-    return true;
-  }
-  if (!as_read && reads_in_flight_ > 0)
-    return false; // Earlier reads must not see the effect of this command.
-  if (is_logged_read && !may_log(read_bytes))
-    return false;
-  if (as_read && turns_to_await_ > 0 && waits_for_waiters())
-    return false;
-  auto sent = for_replicas(args, command, client_.database);
-  if (as_read ? !services_.submit_read(next_ticket(), sent) : !services_.submit(next_ticket(), sent))
-    return wait_for_session();
-  if (command.spec.access == command_spec::write)
-    note_write(args);
-  auto is_info = command.how == gateway_command::kind::info, is_settings = command.how == gateway_command::kind::settings;
-  begin_pending(is_info ? kind::info : is_settings ? kind::settings : kind::simple, as_read, command);
-  if (is_info)
-    pending_.back().bytes = services_.info(args.subspan(1));
-  if (is_settings)
-    setting_patterns_.try_emplace(pending_.back().ticket, args.begin() + 1, args.end());
-  return true;
-}
-
-bool connection::wait_for_session() {
-  if (!std::exchange(waits_for_session_, true))
-    services_.report_delayed(client_.id, "the session has too much in flight (outstanding-limit)");
-  return false;
-}
-
-void connection::queue(arguments args, const gateway_command& command) {
-  ++statistics_.by_command[&command].calls;
-  if (command.spec.name == std::string_view{"select"} && !redis::check_database_index(args[1], services_.commands().databases()))
+void connection::queue(const gateway_command& command, arguments args) {
+  ++shared_.statistics.by_command[&command].calls;
+  if (command.spec.name == std::string_view{"select"} && !redis::check_database_index(args[1], shared_.commands.databases()))
     transaction_.select(static_cast<size_t>(*redis::parse_integer(args[1])));
-  if (transaction_.queue(for_replicas(args, command, transaction_.database().value_or(client_.database)), command))
-    return reply_status("QUEUED");
+  if (transaction_.queue(for_replicas(command, args, transaction_.database().value_or(client_.database)), command))
+    return reply_with([](resp::writer out) { out.status("QUEUED"); });
   report_refused("the transaction exceeds a limit");
   if (transaction_.has_too_many_infos())
     return reply_error("ERR a transaction may contain INFO at most " + std::to_string(transaction::max_infos) + " times");
@@ -371,123 +545,210 @@ void connection::queue(arguments args, const gateway_command& command) {
               + " bytes (command-limit)");
 }
 
-bool connection::watch(const gateway_command& command, arguments given) {
-  std::vector<std::string> names;
-  for (auto key : given)
-    names.push_back(services_.commands().has_data_types() ? key_value::for_gateways::versioned_name(client_.database, key)
-                                                          : std::string{key});
-  const std::vector<std::string_view> keys{names.begin(), names.end()};
-  if (transaction_.open()) {
-    reply_error("ERR WATCH inside MULTI is not allowed");
-    return true;
+void connection::submit(const gateway_command& command, arguments args, route way) {
+  using how = gateway_command::kind;
+  const ticket origin{client_.id, replies_.next_number()};
+  auto expect = [&](kind what) -> auto& {
+    return replies_.expect(what, way, command, parser_.arguments(), client_, shared_.now);
+  };
+  if (command.how == how::watch) {
+    services_.submit_versions(origin, args, way);
+    transaction_.begin_watch(args);
+    expect(kind::versions);
+  } else if (command.how == how::exec) {
+    services_.submit_transaction(origin, transaction_);
+    transaction_.begin_execution();
+    expect(kind::transaction);
+  } else if (command.how == how::subscribe) {
+    services_.submit(origin, {&reserved::at, 1}, way);
+    changes_.add(origin.number, args);
+    expect(kind::barrier);
+  } else if (command.how == how::info) {
+    services_.submit(origin, args, way);
+    expect(kind::info).bytes = services_.info(args.subspan(1));
+  } else if (command.how == how::settings) {
+    services_.submit(origin, args, way);
+    setting_patterns_.try_emplace(origin.number, args.begin() + 1, args.end());
+    expect(kind::settings);
+  } else {
+    services_.submit(origin, for_replicas(command, args, client_.database), way);
+    expect(kind::simple);
   }
-  if (!services_.can_watch() || !services_.has_majority()) {
-    report_refused(services_.can_watch() ? "no majority answers" : "the state machine does not support WATCH");
-    transaction_.watch_failed(keys);
-    reply_error(services_.can_watch() ? no_majority : "ERR WATCH is not supported: the state machine has no key versions");
-    return true;
-  }
-  if (!transaction_.watch_fits_limit(keys)) {
-    report_refused("the watched keys exceed command-limit");
-    transaction_.watch_failed(keys);
-    reply_error("ERR the watched keys are larger than the limit of " + std::to_string(transaction_.limit_bytes())
-                + " bytes (command-limit)");
-    return true;
-  }
-  if (reads_in_flight_ > 0)
-    return false;
-  if (auto bytes = counted_bytes(keys); logged_in_flight_ > 0 && (bytes > logged_read_limit_bytes || !may_log(bytes)))
-    return false; // The request bypasses the log when the earlier commands are answered.
-  if (!services_.submit_versions(next_ticket(), keys, logged_in_flight_ > 0))
-    return wait_for_session();
-  transaction_.begin_watch(keys);
-  begin_pending(kind::versions, false, command);
-  return true;
+  auto& waiting = shared_.listening.waiting;
+  auto feeds_waiter = [&](size_t i) {
+    return command.spec.access == command_spec::write && i < args.size() && waiting.has_key(client_.database, args[i]);
+  };
+  if (!waiting.empty() && (command.how == how::exec || feeds_waiter(1) || feeds_waiter(2)))
+    turns_to_await_ = max_awaited_turns;
 }
-
-bool connection::exec(const gateway_command& command) {
-  if (!transaction_.open()) {
-    reply_error("ERR EXEC without MULTI");
-    return true;
-  }
-  if (!services_.has_majority()) {
-    transaction_.discard();
-    refuse_without_majority();
-    return true;
-  }
-  if (transaction_.failed()) {
-    transaction_.discard();
-    reply_error("EXECABORT Transaction discarded because of previous errors.");
-    return true;
-  }
-  auto bytes = transaction_.queued_bytes() + transaction_.watched_bytes();
-  if (!may_write() && bytes > logged_read_limit_bytes) {
-    transaction_.discard();
-    refuse_large_read(bytes);
-    return true;
-  }
-  if (reads_in_flight_ > 0 || !may_log(bytes))
-    return false;
-  if (!services_.submit_transaction(next_ticket(), transaction_))
-    return wait_for_session();
-  note_write({});
-  transaction_.begin_execution();
-  begin_pending(kind::transaction, false, command);
-  return true;
-}
-
-// -- local replies --------------------------------------------------------------
 
 void connection::answer_locally(const gateway_command& command, arguments args) {
-  ++statistics_.by_command[&command].calls;
-  std::string bytes;
-  auto out = writer_to(bytes);
-  perform_locally(command, args, out);
-  if (out.full()) {
-    resp::clear_and_free(bytes);
-    out.error("ERR the reply is larger than the limit of 60 MiB");
-  }
-  enqueue_reply(std::move(bytes));
+  ++shared_.statistics.by_command[&command].calls;
+  reply_with([&](resp::writer out) { perform_locally(command, args, out); });
 }
 
 void connection::perform_locally(const gateway_command& command, arguments args, resp::writer out) {
-  local_context context{client_, transaction_, services_};
+  local_context context{client_, transaction_, services_, shared_};
   command.answer(context, args, out);
-  closing_ |= context.closes;
+  if (context.closes)
+    mode_ = closed{};
 }
 
-void connection::enqueue_reply(std::string bytes) {
-  if (!client_.is_muted())
-    enqueue_output(std::move(bytes));
+/// Returns `PREFIX DATABASE ARGS...`, which is valid until the next call.
+std::span<std::string_view> connection::with_prefix(const char* prefix, size_t database, arguments args) {
+  database_text_ = std::to_string(database);
+  prefixed_.assign({prefix, database_text_});
+  prefixed_.insert(prefixed_.end(), args.begin(), args.end());
+  return prefixed_;
 }
 
-/// Appends bytes to the output, or queues them if earlier replies are pending.
-void connection::enqueue_output(std::string bytes) {
-  if (bytes.empty())
-    return;
-  if (pending_.empty()) {
-    output_ += bytes;
-  } else if (pending_.back().what == kind::local && client_.is_subscribed()) { // Many messages may wait for one reply.
-    held_bytes_ += bytes.size();
-    pending_.back().bytes += bytes;
-  } else {
-    held_bytes_ += bytes.size();
-    pending_.push_back(
-      {next_ticket_++, kind::local, client_.version, false, true, std::move(bytes), nullptr, {}, arguments_.end()});
+/// Returns the command with the prefix that its database and this client's rights need, if any.
+arguments connection::for_replicas(const gateway_command& command, arguments args, size_t database) {
+  if (auto* rights = restriction_of(command, client_)) {
+    with_prefix(key_value::for_gateways::restrict, database, args);
+    prefixed_.insert(prefixed_.begin() + 2, rights);
+    return prefixed_;
   }
+  return database != 0 && uses_database(command) ? with_prefix(key_value::for_gateways::select, database, args) : args;
+}
+
+// -- replies ------------------------------------------------------------------
+
+void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
+  shared_.statistics.error_replies += reply.isError();
+  auto* awaited = replies_.find_incomplete(ticket);
+  if (!awaited)
+    return;
+  if (awaited->what == kind::attempt && !std::get<blocking_command>(mode_).on_reply(reply, shared_.listening.waiting))
+    return replies_.complete(*awaited, {});
+  if ((awaited->what == kind::simple || awaited->what == kind::attempt) && replies_.is_first(*awaited) && !awaited->is_muted) {
+    // The common case writes directly to the output, which saves a copy.
+    auto before = output().size();
+    resp::writer{output(), awaited->version}.reply(reply);
+    replies_.note_reply_size(output().size() - before);
+    return complete(*awaited, {});
+  }
+  auto bytes = format_reply(ticket, *awaited, reply);
+  if (awaited->what != kind::barrier)
+    replies_.note_reply_size(bytes.size());
+  complete(*awaited, std::move(bytes));
+}
+
+void connection::deliver_error(uint64_t ticket, std::string_view text) {
+  auto* awaited = replies_.find_incomplete(ticket);
+  if (!awaited)
+    return;
+  if (awaited->what == kind::attempt && !std::get<blocking_command>(mode_).on_error(text, shared_.now, shared_.listening.waiting))
+    return replies_.complete(*awaited, {});
+  shared_.statistics.error_replies += awaited->what != kind::barrier; // The error of a SUBSCRIBE counts when it is sent.
+  complete(*awaited, format_reply(ticket, *awaited, *failure_reply(text)));
+}
+
+/// Passes a reply to the part that has asked for it, and returns the bytes for the client.
+std::string connection::format_reply(uint64_t ticket, reply_queue::entry& awaited, schema::Reply::Reader reply) {
+  std::string bytes;
+  resp::writer out{bytes, awaited.version};
+  if (awaited.what == kind::barrier) {
+    changes_.on_barrier(ticket, reply, shared_.now);
+  } else if (awaited.what == kind::transaction) {
+    bytes = exec_reply(reply, awaited.version);
+    transaction_.end_execution();
+  } else if (awaited.what == kind::info) { // Also after an error, because the gateway's own sections need no majority.
+    out.verbatim(whole_info(std::move(awaited.bytes), reply));
+  } else if (awaited.what == kind::settings) {
+    auto patterns = std::move(setting_patterns_.extract(ticket).mapped());
+    write_settings(shared_, std::vector<std::string_view>{patterns.begin(), patterns.end()}, reply, out);
+  } else if (awaited.what == kind::versions && reply.isArray()) {
+    transaction_.watched(reply);
+    out.status("OK");
+  } else {
+    if (awaited.what == kind::versions)
+      transaction_.watch_failed();
+    out.reply(reply);
+  }
+  return bytes;
+}
+
+/// Returns the reply to EXEC. A HELLO in the transaction changes the RESP version of the replies after it.
+std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
+  std::string bytes;
+  resp::writer all{bytes, version, reply_limit_bytes};
+  transaction_.write_reply(reply, all, [&](const transaction::queued& command, schema::Reply::Reader machine_reply) {
+    std::vector<std::string_view> args{command.args.begin(), command.args.end()};
+    auto out = all.in_version(version);
+    if (command.command->how == gateway_command::kind::settings)
+      write_settings(shared_, arguments{args}.subspan(1), machine_reply, out);
+    else if (!command.local())
+      out.verbatim(whole_info(services_.info(arguments{args}.subspan(1)), machine_reply));
+    if (!command.local())
+      return version;
+    auto before = client_.version;
+    perform_locally(*command.command, args, out); // Takes effect even if the reply is too large.
+    if (client_.version != before)
+      version = client_.version;
+    return version;
+  });
+  if (all.full()) {
+    resp::clear_and_free(bytes);
+    all.in_version(version).error("ERR the transaction was performed, its reply is larger than the limit of 60 MiB");
+  }
+  return bytes;
+}
+
+/// Counts a submitted command in the statistics, and sends its reply.
+void connection::complete(reply_queue::entry& awaited, std::string bytes) {
+  auto& statistics = shared_.statistics;
+  auto took = shared_.now - awaited.since;
+  auto& usage = statistics.by_command[awaited.command];
+  ++usage.calls;
+  usage.time += took;
+  auto is_write = awaited.what == kind::transaction || awaited.command->spec.access == command_spec::write;
+  (is_write ? statistics.writes : statistics.reads).add(took);
+  if (statistics.slow.is_slow(took))
+    statistics.slow.add(replies_.arguments_of(awaited), took, services_.wall_clock_us(), client_);
+  auto is_barrier = awaited.what == kind::barrier;
+  replies_.complete(awaited, std::move(bytes));
+  if (is_barrier)
+    apply_subscription_changes();
 }
 
 void connection::reply_error(std::string_view text) {
-  ++statistics_.error_replies;
-  std::string bytes;
-  writer_to(bytes).error(text);
-  enqueue_reply(std::move(bytes));
+  ++shared_.statistics.error_replies;
+  reply_with([&](resp::writer out) { out.error(text); });
 }
 
-void connection::reply_status(std::string_view text) {
-  std::string bytes;
-  writer_to(bytes).status(text);
-  enqueue_reply(std::move(bytes));
+// -- subscriptions --------------------------------------------------------------
+
+bool connection::apply_subscription_changes() {
+  auto has_applied = false;
+  while (auto reply = changes_.apply_first(client_, shared_.listening, shared_.now)) {
+    has_applied = true;
+    if (auto* error = std::get_if<subscription_changes::error>(&*reply))
+      reply_error(error->text);
+    else
+      reply_when_counted(std::get<std::string>(std::move(*reply)));
+  }
+  return has_applied;
+}
+
+/// The confirmations wait until PUBLISH counts the change, and messages wait for the confirmations.
+void connection::reply_when_counted(std::string confirmations) {
+  shared_.listening.confirm_when_counted({client_.id, replies_.next_number()}, shared_.now);
+  replies_.add_confirmation(std::move(confirmations));
+}
+
+void connection::push(const key_value::published_message& message, std::optional<std::string_view> pattern) {
+  if (closing())
+    return;
+  std::string held;
+  resp::writer out{replies_.empty() ? output() : held, client_.version};
+  out.push(pattern ? 4 : 3);
+  out.bulk(pattern ? "pmessage" : message.kind == key_value::channel_kind::shard ? "smessage" : "message");
+  if (pattern)
+    out.bulk(*pattern);
+  out.bulk(message.channel);
+  out.bulk(message.content);
+  replies_.append(std::move(held));
 }
 
 } // namespace synod

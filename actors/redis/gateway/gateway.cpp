@@ -1,8 +1,7 @@
 #include "synod/actors/redis/gateway/gateway.hpp"
 
-#include "synod/actors/redis/gateway/local_commands.hpp"
 #include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/messages/reserved_commands.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -11,11 +10,16 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::milliseconds gateway_tick_interval{100};
-constexpr size_t min_backlog_write_bytes = 64u << 10; // while a socket has unsent bytes, smaller output waits in the connection
-constexpr size_t large_reply_bytes = 64u << 10;
-constexpr std::chrono::seconds max_pause_of_reader{1};
-constexpr const char* not_performed =
-  "TRYAGAIN the command was not performed: no majority answers, and too many commands wait for one";
+constexpr uint64_t majority_probe_number = UINT64_MAX; // The session uses no such number for a query.
+
+// The tickets of the gateway's own operations.
+constexpr uint64_t own_connection = UINT64_MAX;
+enum own_operation : uint64_t { position_read, subscriber_report };
+
+/// The first pause is long enough to try two other replicas.
+backoff make_local_backoff(std::chrono::milliseconds request_timeout) {
+  return {2 * request_timeout, 10 * request_timeout};
+}
 
 std::string error_of(session_failure failure, std::string_view why) {
   switch (failure) {
@@ -46,25 +50,35 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
     environment_{std::move(environment)},
     sockets_{std::move(clients)},
     options_{std::move(opts)},
-    commands_{local_commands(), options_.machine->commands()},
-    replicas_{options_.node},
-    local_backoff_{make_local_backoff()},
-    lagging_backoff_{gateway_tick_interval, options_.request_timeout},
     session_{{.timeout = options_.request_timeout,
               .lifetime = options_.session_lifetime,
               .outstanding_limit_bytes = options_.outstanding_limit_bytes,
               .seed = environment_->random()},
              events_},
-    subscriptions_{static_cast<uint64_t>(environment_->wall_clock_us())},
-    warnings_{[this](const std::string& line) { environment_->log().warn("gateway {}", line); }} {
-  statistics_.slow.threshold = options_.slowlog_threshold;
+    shared_{.commands{local_commands(), options_.machine->commands()},
+            .settings = options_.settings,
+            .master_names = options_.master_names,
+            .can_watch = options_.machine->version({}) != state_machine::no_versions,
+            .users = environment_->users(),
+            .events = events_,
+            .warnings = log_throttle{[host = environment_](const std::string& line) { host->log().warn("gateway {}", line); }},
+            .listening = listeners{static_cast<uint64_t>(environment_->wall_clock_us())},
+            .node{{options_.node, options_.address}, majority_.max_silence()}},
+    clients_{*sockets_,
+             shared_,
+             {options_.max_clients, options_.unread_limit_bytes, options_.unread_timeout, options_.idle_timeout,
+              options_.request_timeout}},
+    local_backoff_{make_local_backoff(options_.request_timeout)},
+    lagging_backoff_{gateway_tick_interval, options_.request_timeout} {
+  shared_.statistics.slow.threshold = options_.slowlog_threshold;
   sockets_->events(this);
 }
 
 gateway::behavior_type gateway::make_behavior() {
   install_error_handlers(*this, environment_);
   set_exit_handler([this](caf::exit_msg& exit_message) { on_exit_message(exit_message); });
-  started_ = event_time_ = rate_sample_.first = clock().now();
+  shared_.now = rate_.since = clock().now();
+  shared_.node.start(shared_.now);
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
@@ -90,286 +104,123 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
   return result;
 }
 
+void gateway::on_tick() {
+  delayed_send(this, gateway_tick_interval, tick_atom_v);
+  auto now = shared_.now = clock().now();
+  check_timeouts(now);
+  rate_.measure(session_.submitted(), now);
+  shared_.logged_read_bytes -= std::min(shared_.logged_read_bytes, gateway_state::logged_read_bytes_per_tick);
+  shared_.listening.on_tick(now);
+  clients_.on_tick();
+  if (auto before = std::exchange(shared_.users, environment_->users()); before != shared_.users)
+    clients_.renew_logins();
+  shared_.warnings.flush(now);
+  replicas_.send_acks(*this);
+  flush();
+  exit_if_drained();
+}
+
 // -- sockets --------------------------------------------------------------------
 
 bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std::string& refusal) {
-  if (shutdown_deadline_) {
+  if (shutdown_) {
     events_.refused("connection", "the gateway is shutting down", {{"address", remote}});
     return false;
   }
-  if (!has_space_for(remote)) {
+  if (!clients_.has_space_for(remote)) {
     refusal = "-ERR max number of clients reached\r\n";
     return false;
   }
-  ++connections_;
-  clients_.emplace(id, client_entry{connection{
-                         id, {std::move(remote), std::move(local)}, {options_.command_limit_bytes}, clock().now(), *this}});
-  if (users_)
-    sockets_->set_stranger(id, true);
-  return users_ || admit(id);
-}
-
-/// Returns whether another client is allowed. Counts and logs the refusal otherwise.
-bool gateway::has_space_for(const std::string& client) {
-  if (admitted_ < options_.max_clients)
-    return true;
-  events_.refused("connection", "max-clients is reached", {{"address", client}, {"clients", admitted_}});
-  warn("refused a client because max-clients is reached", client);
-  ++refused_;
-  return false;
-}
-
-bool gateway::admit(uint64_t client_id) {
-  auto& client = clients_.at(client_id);
-  if (client.is_admitted)
-    return true;
-  if (!has_space_for(client.state.remote()))
-    return false;
-  client.is_admitted = true;
-  ++admitted_;
-  sockets_->set_stranger(client_id, false);
+  clients_.add({id, {std::move(remote), std::move(local)}, {options_.command_limit_bytes}, clock().now(), *this});
   return true;
 }
 
 void gateway::on_bytes(uint64_t id, std::string_view bytes) {
-  auto found = clients_.find(id);
-  if (found == clients_.end())
-    return events_.ignored("input", "the client is disconnected", {{"client", id}});
-  input_bytes_ += bytes.size();
-  event_time_ = clock().now();
-  found->second.state.receive(bytes, event_time_);
-  mark_dirty(found->second, id);
+  shared_.now = clock().now();
+  clients_.receive(id, bytes);
 }
 
 void gateway::on_end(uint64_t id) {
-  auto found = clients_.find(id);
-  if (found == clients_.end())
-    return events_.ignored("end of input", "the client is disconnected", {{"client", id}});
-  found->second.state.end_input();
-  mark_dirty(found->second, id);
+  if (auto* client = clients_.touch(id))
+    return client->end_input();
+  events_.ignored("end of input", "the client is disconnected", {{"client", id}});
 }
 
 void gateway::on_sent(uint64_t id) {
-  auto found = clients_.find(id);
-  if (found == clients_.end())
-    return;
-  found->second.state.note_used(clock().now());
-  mark_dirty(found->second, id);
-}
-
-void gateway::on_close(uint64_t id) {
-  auto found = clients_.find(id);
-  if (found == clients_.end())
-    return;
-  unread_bytes_ -= found->second.unread_bytes;
-  admitted_ -= found->second.is_admitted;
-  clients_.erase(found);
-  waiters_.remove(id);
-  subscriptions_.remove_all(id);
-}
-
-/// Counts the replies that the client has not read, and pauses the client while it has too many.
-void gateway::count_unread(uint64_t id, client_entry& entry) {
-  auto unsent = sockets_->unsent_bytes(id);
-  if (unsent < std::exchange(entry.unsent_bytes, unsent)) // The client has read some.
-    entry.state.note_used(clock().now());
-  auto unread = unsent + entry.state.waiting_bytes();
-  unread_bytes_ += unread - std::exchange(entry.unread_bytes, unread);
-  // Pause a client whose unread bytes exceed the unused part of the shared budget. A quarter of the limit is reserved for replies
-  // to commands that started before the pause.
-  auto has_too_many = unread + unread_bytes_ > options_.unread_limit_bytes / 4 * 3;
-  // Clients that read nothing may use up the budget. A client that has read everything must not wait for their unread-timeout.
-  if (has_too_many && unread == 0)
-    has_too_many =
-      entry.state.last_reply_bytes() >= large_reply_bytes && clock().now() - entry.state.used() < max_pause_of_reader;
-  auto paused = has_too_many || (unsent > 0 && entry.state.awaits_login());
-  if (paused && !entry.state.paused())
-    events_.delayed("commands", "the client is paused because of unread replies", {{"client", id}, {"unread_bytes", unread}});
-  else if (!paused && entry.state.paused())
-    events_.changed("serving a paused client again", "fewer replies are unread", {{"client", id}, {"unread_bytes", unread}});
-  entry.state.pause(paused);
-}
-
-void gateway::limit_unread() {
-  while (unread_bytes_ > options_.unread_limit_bytes) {
-    auto largest = std::max_element(clients_.begin(), clients_.end(),
-                                    [](auto& a, auto& b) { return a.second.unread_bytes < b.second.unread_bytes; });
-    warn("disconnected the client with the most unread replies because unread-limit is exceeded", largest->second.state.remote());
-    mark_rare<"gateway: disconnects the client with the most unread replies">();
-    sockets_->close(largest->first);
-  }
-}
-
-void gateway::mark_dirty(client_entry& entry, uint64_t id) {
-  if (!std::exchange(entry.dirty, true))
-    dirty_.push_back(id);
-}
-
-/// The connection is then finished after the reply to its last complete command.
-void gateway::end_input_of(uint64_t id, client_entry& entry) {
-  sockets_->read(id, false);
-  entry.state.dismiss();
-  mark_dirty(entry, id);
+  if (auto* reader = clients_.touch(id))
+    reader->client().used = clock().now();
 }
 
 void gateway::on_turn_end() {
-  if (resume_listeners())
-    event_time_ = clock().now();
-  // The loop uses an index, because serving one client may add others to `dirty_`.
-  do {
-    for (size_t i = 0; i < dirty_.size(); ++i)
-      serve(dirty_[i]);
-    dirty_.clear();
-    limit_unread();
-  } while (resume_listeners());
+  if (clients_.collect_ready())
+    shared_.now = clock().now();
+  clients_.serve_all();
   flush();
-}
-
-/// Sends a connection's output, resumes its commands, and decides whether to read from its socket.
-void gateway::serve(uint64_t id) {
-  auto found = clients_.find(id);
-  if (found == clients_.end())
-    return;
-  auto& client = found->second;
-  if (client.ended)
-    return sockets_->close(id);
-  client.dirty = false;
-  if (client.is_finishing)
-    return;
-  do { // Sending the output may unblock further commands, which produce more output.
-    if (!send_output(id, client.state) || client.state.finished())
-      return;
-    count_unread(id, client);
-  } while (client.state.resume());
-  if (client.state.finished()) // `resume` has reached the end of the input.
-    send_output(id, client.state);
-  else
-    sockets_->read(id, !shutdown_deadline_ && !client.closes_at && client.state.wants_input());
-}
-
-/// Passes the output to the socket, and closes a finished connection. Returns false in that case, because `state` may be
-/// destroyed.
-bool gateway::send_output(uint64_t id, connection& state) {
-  if (state.output().size() >= (sockets_->unsent_bytes(id) == 0 ? 1 : min_backlog_write_bytes)) {
-    output_bytes_ += state.output().size();
-    sockets_->send(id, state.output());
-  }
-  if (!clients_.contains(id))
-    return false; // A failed send closes the connection.
-  if (!state.finished() || !state.output().empty() || sockets_->unsent_bytes(id) != 0)
-    return true;
-  if (!shutdown_deadline_ && !clients_.at(id).closes_at)
-    sockets_->close(id);
-  else if (!std::exchange(clients_.at(id).is_finishing, true))
-    sockets_->finish(id);
-  return false;
-}
-
-void gateway::warn(std::string_view warning, const std::string& client) {
-  warnings_.log(warning, fmt::format("{}; address={}", warning, client), clock().now());
-}
-
-void gateway::report_denied(denial why, std::string_view user, const std::string& client) {
-  ++denials_[static_cast<size_t>(why)];
-  if (why == denial::no_login) // Many client libraries send a command before they log in.
-    return;
-  auto* cause = why == denial::no_permission ? "refused a command that the user has no right to use"
-                : user.empty()               ? "refused a login with an unknown user name"
-                                             : "refused a login with a wrong password";
-  auto kind = fmt::format("{};{}{}", cause, user.empty() ? "" : " user=", user);
-  warnings_.log(kind, kind + " address=" + client, clock().now());
-}
-
-void gateway::report_refused(uint64_t client_id, const char* reason) {
-  events_.refused("command", reason, {{"client", client_id}});
-}
-
-void gateway::report_delayed(uint64_t client_id, const char* reason) {
-  events_.delayed("command", reason, {{"client", client_id}});
 }
 
 // -- commands -------------------------------------------------------------------
 
-bool gateway::submit(ticket origin, arguments command) {
-  return flush_when_full(session_.submit(origin, event_time_, [&](auto& to) { to.command(command); }));
+bool gateway::has_majority() const {
+  if (shutdown_ && shutdown_->is_out_of_time)
+    return false;
+  return !majority_.is_in_doubt() || !majority_.is_lost(clock().now()); // The usual case reads no clock.
 }
 
-bool gateway::submit_transaction(ticket origin, const transaction& whole) {
+void gateway::submit(ticket origin, arguments command, route way) {
+  auto pack = [&](auto& to) { to.command(command); };
+  way == route::read ? session_.read(origin, shared_.now, pack) : session_.submit(origin, shared_.now, pack);
+  if (session_.full())
+    flush();
+}
+
+void gateway::submit_versions(ticket origin, arguments keys, route way) {
+  auto pack = [&](auto& to) { to.versions(keys); };
+  way == route::read ? session_.read_alone(origin, shared_.now, pack) : session_.submit(origin, shared_.now, pack);
+  if (session_.full())
+    flush();
+}
+
+void gateway::submit_transaction(ticket origin, const transaction& whole) {
   std::vector<std::span<const std::string>> commands;
   for (auto& command : whole.commands())
     if (!command.local())
       commands.push_back(command.args);
-  return flush_when_full(session_.submit(origin, event_time_, [&](auto& to) { to.transaction(whole.watched(), commands); }));
-}
-
-bool gateway::submit_read(ticket origin, arguments command) {
-  return flush_when_full(session_.read(origin, event_time_, [&](auto& to) { to.command(command); }));
-}
-
-bool gateway::submit_versions(ticket origin, arguments keys, bool decided) {
-  auto pack = [&](auto& to) { to.versions(keys); };
-  return flush_when_full(decided ? session_.submit(origin, event_time_, pack) : session_.read_alone(origin, event_time_, pack));
-}
-
-bool gateway::may_log_read(size_t bytes) {
-  if (logged_read_bytes_ >= logged_read_bytes_per_tick)
-    return false;
-  logged_read_bytes_ += bytes;
-  return true;
-}
-
-bool gateway::flush_when_full(bool accepted) {
-  if (accepted && session_.full())
+  session_.submit(origin, shared_.now, [&](auto& to) { to.transaction(whole.watched(), commands); });
+  if (session_.full())
     flush();
-  return accepted;
+}
+
+/// Sends everything that waits for the replica.
+void gateway::flush() {
+  if (waits_to_leave_ && session_.in_flight() > 0)
+    return;
+  if (std::exchange(waits_to_leave_, false))
+    if (auto* why = replicas_.reason_to_leave())
+      leave_replica(why, clock().now());
+  request_notifications();
+  report_subscribers();
+  replicas_.flush(*this, session_);
 }
 
 // -- replies --------------------------------------------------------------------
-
-void gateway::deliver(ticket origin, schema::Reply::Reader reply) {
-  if (origin.connection == own_connection)
-    return on_own_reply(origin.number, reply);
-  if (auto found = clients_.find(origin.connection); found != clients_.end()) {
-    found->second.state.deliver(origin.number, reply);
-    mark_dirty(found->second, origin.connection);
-  } else {
-    events_.ignored("reply", "no client waits for it (disconnected, timed out, or a keep-alive)",
-                    {{"client", origin.connection}});
-  }
-}
-
-void gateway::fail(ticket origin, session_failure failure, std::string_view why) {
-  event_time_ = clock().now();
-  if (origin.connection == own_connection)
-    return on_own_reply(origin.number, std::nullopt);
-  if (auto found = clients_.find(origin.connection); found != clients_.end()) {
-    auto error = error_of(failure, why);
-    report_refused(origin.connection, error.c_str());
-    found->second.state.deliver_error(origin.number, error);
-    mark_dirty(found->second, origin.connection);
-  } else {
-    events_.ignored("failure of a command", "no client waits for it", {{"client", origin.connection}});
-  }
-}
 
 void gateway::on_opened(const message<schema::Opened>& opened) {
   if (opened->isLagging())
     return on_replica_lagging();
   if (opened->isSession()) {
-    note_reply();
+    answered_ = note_reply();
     lagging_backoff_.reset();
   }
   session_.on_opened(opened, clock().now(), *this);
-  for (auto& [id, client] : clients_) // An attempt may have waited for the session.
-    if (opened->isSession() && client.state.is_listening())
-      mark_dirty(client, id);
+  if (opened->isSession())
+    clients_.touch_listeners(); // An attempt may have waited for the session.
   flush();
 }
 
 void gateway::on_command_replies(const message<schema::CommandReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
   if (replies->getReplyCount() > 0)
-    note_reply();
+    answered_ = note_reply();
   if (session_.on_command_replies(replies, clock().now(), *this))
     return;
   auto* cause = replies->getRefused()        ? "the replica refused a write because of full disks or overload"
@@ -378,89 +229,304 @@ void gateway::on_command_replies(const message<schema::CommandReplies>& replies)
   events_.changed("without a session", cause);
   environment_->log().warn("gateway opens a new session: {}; each write in flight gets an error that states whether it may have "
                            "been performed; replica={}",
-                           cause, name_of_node(replicas_.node()));
+                           cause, name_or_id(replicas_.node(), options_.config.get()));
   flush();
 }
 
 void gateway::on_query_replies(const message<schema::QueryReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
-  if (replies->getNumber() == latency_probe_number)
-    return on_latency_probe(*replies);
-  if (replies->getReplyCount() > 0)
-    note_reply(replies->getNumber() == probe_number);
-  if (replies->getNumber() != probe_number)
+  if (replies->getNumber() == replica_selector::latency_probe_number)
+    return replicas_.on_latency_probe(current_sender(), *replies, clock().now());
+  if (replies->getNumber() != majority_probe_number) {
+    if (replies->getReplyCount() > 0)
+      answered_ = note_reply();
     session_.on_query_replies(replies, clock().now(), *this);
-  else if (replies->getRefused())
+  } else if (replies->getReplyCount() > 0) {
+    note_reply();
+  } else if (replies->getRefused()) {
     events_.delayed("probe", "the replica refused it");
+  }
 }
 
-// -- time -----------------------------------------------------------------------
+/// Notes that a majority answers. Returns the present time.
+gateway::time_point gateway::note_reply() {
+  auto now = shared_.now = clock().now();
+  auto was_lost = majority_.is_lost(now);
+  if (majority_.is_in_doubt())
+    events_.changed("in contact with a majority", "a replica answered");
+  majority_.on_reply(now);
+  if (was_lost && has_majority())
+    environment_->log().info("gateway accepts commands again: a majority answers");
+  return now;
+}
 
-void gateway::on_tick() {
-  delayed_send(this, gateway_tick_interval, tick_atom_v);
-  auto now = event_time_ = clock().now();
-  auto timed_out = session_.timed_out();
-  session_.on_tick(now, *this);
-  check_replica(now, session_.timed_out() > timed_out);
-  probe_majority(now, session_.timed_out() > timed_out);
-  measure_rate(now);
-  logged_read_bytes_ -= std::min(logged_read_bytes_, logged_read_bytes_per_tick);
-  subscriptions_.on_tick();
-  feed_.note_need(!waiters_.empty() || subscriptions_.client_count() > 0, now);
-  give_up_waiting(now);
-  close_inactive(now);
-  renew_users();
-  warnings_.flush(now);
-  replicas_.send_acks(*this);
+void gateway::deliver(ticket origin, schema::Reply::Reader reply) {
+  if (origin.connection == own_connection)
+    return on_own_reply(origin.number, reply);
+  if (auto* client = clients_.touch(origin.connection))
+    return client->deliver(origin.number, reply);
+  events_.ignored("reply", "no client waits for it (disconnected, timed out, or a keep-alive)", {{"client", origin.connection}});
+}
+
+void gateway::fail(ticket origin, session_failure failure, std::string_view why) {
+  shared_.now = clock().now();
+  if (origin.connection == own_connection)
+    return on_own_reply(origin.number, std::nullopt);
+  auto* client = clients_.touch(origin.connection);
+  if (!client)
+    return events_.ignored("failure of a command", "no client waits for it", {{"client", origin.connection}});
+  auto error = error_of(failure, why);
+  events_.refused("command", error, {{"client", origin.connection}});
+  client->deliver_error(origin.number, error);
+}
+
+// -- waiters and subscribers ------------------------------------------------------
+
+void gateway::request_notifications() {
+  if (!replicas_.current() || (!shared_.listening.feed.is_running() && shared_.listening.waiting.empty()))
+    return;
+  auto now = clock().now();
+  if (auto request = shared_.listening.feed.next_request(now))
+    send(replicas_.current(), request);
+  if (session_.can_read() && shared_.listening.start_position_read(now))
+    session_.read({own_connection, position_read}, now, [](auto& to) { to.command({reserved::at}); });
+}
+
+void gateway::on_notifications(const message<schema::Notifications>& page) {
+  auto progress = shared_.listening.on_page(page);
+  if (progress == notification_feed::progress::new_page) {
+    request_notifications();
+    if (!is_delivering_)
+      deliver_messages();
+  } else if (progress == notification_feed::progress::gap) {
+    mark_rare<"gateway: has missed notifications">();
+    events_.changed("restarting its notifications", "some were missed",
+                    {{"subscribers", shared_.listening.subscribed.client_count()}});
+    clients_.disconnect_subscribers();
+  }
+}
+
+void gateway::deliver_messages() {
+  is_delivering_ = clients_.deliver_messages();
+  mark_rare<"gateway: delivers messages in several turns">(is_delivering_);
+  if (is_delivering_)
+    delayed_send(this, std::chrono::microseconds{1}, wake_atom_v); // The sockets and other actors run first.
+}
+
+void gateway::report_subscribers() {
+  auto now = shared_.now;
+  auto words = shared_.listening.subscribed.next_report(now);
+  if (!words)
+    return;
+  words->insert(words->begin(), {key_value::for_gateways::subscribers, std::to_string(options_.node)});
+  if (!has_majority() || !session_.submit({own_connection, subscriber_report}, now, [&](auto& to) { to.command(*words); }))
+    shared_.listening.subscribed.on_reported(std::nullopt, now);
+}
+
+/// `reply` is `nullopt` if the operation has failed.
+void gateway::on_own_reply(uint64_t operation, std::optional<schema::Reply::Reader> reply) {
+  if (operation == subscriber_report) {
+    auto is_counted = reply && reply->isInteger();
+    return shared_.listening.subscribed.on_reported(
+      is_counted ? std::optional{static_cast<uint64_t>(reply->getInteger())} : std::nullopt, shared_.now);
+  }
+  shared_.listening.on_position(reply ? notification_feed::position_in(*reply) : std::nullopt, shared_.now);
+}
+
+// -- the replica ------------------------------------------------------------------
+
+void gateway::on_peer(const peer& change) {
+  if (change.role == "node" && change.node == options_.node)
+    node_ = caf::actor_cast<node_actor>(change.handle);
+  if (change.role == "gateway" && change.node != options_.node)
+    on_other_gateway(change);
+  if (change.role != "replica")
+    return; // The node announces every role.
+  if (change.node == options_.node)
+    local_backoff_ = make_local_backoff(options_.request_timeout);
+  if (replicas_.renew(change))
+    lose_replica("the connection to the replica was lost");
+  if (!replicas_.current())
+    choose_replica(clock().now());
   flush();
+}
+
+void gateway::choose_replica(time_point now) {
+  auto previous = replicas_.node();
+  auto* why = local_backoff_.due(now) ? replicas_.choose() : replicas_.choose_next();
+  if (!why)
+    return events_.delayed("commands", "no replica is connected");
+  if (replicas_.node() != previous)
+    environment_->log().info("gateway now uses the replica of {}",
+                             replicas_.is_local() ? "this node" : "node " + name_or_id(replicas_.node(), options_.config.get()));
+  events_.changed("using a replica", why, {{"replica", node_ref{replicas_.node()}}});
+  chosen_ = answered_ = now;
+  session_.begin();
+  shared_.listening.feed.repeat_request();
+}
+
+void gateway::lose_replica(const char* why) {
+  events_.changed("without a replica", why, {{"replica", node_ref{replicas_.node()}}});
+  environment_->log().warn("gateway stopped using a replica: {}; opening a new session; replica={}", why,
+                           name_or_id(replicas_.node(), options_.config.get()));
+  waits_to_leave_ = false;
+  session_.lose_replica(*this);
+}
+
+/// Switches to another replica. Leaving the local replica starts its backoff.
+void gateway::leave_replica(const char* why, time_point now) {
+  auto is_local = replicas_.is_local();
+  if (is_local && answered_ - chosen_ > local_backoff_.pause()) // The replica worked for longer than the pause.
+    local_backoff_.reset();
+  if (is_local)
+    local_backoff_.tried(now);
+  lose_replica(why);
+  choose_replica(now);
+}
+
+/// Leaves a replica that reports that it is lagging. All replicas may be lagging, so each switch waits longer than the last.
+void gateway::on_replica_lagging() {
+  auto now = clock().now();
+  auto is_current = replicas_.current() && current_sender() == caf::actor_cast<caf::strong_actor_ptr>(replicas_.current());
+  if (!is_current || session_.session() != 0)
+    return events_.ignored("lag report", "it answers an earlier request");
+  if (replicas_.size() < 2)
+    return events_.ignored("lag report", "no other replica is connected", {{"replica", node_ref{replicas_.node()}}});
+  if (!lagging_backoff_.due(now))
+    return events_.ignored("lag report", "the last switch is too recent", {{"replica", node_ref{replicas_.node()}}});
+  lagging_backoff_.tried(now);
+  leave_replica("the replica is lagging", now);
+  flush();
+}
+
+/// Fails the commands that have timed out, leaves a silent replica or returns to the local one, and probes for a majority.
+void gateway::check_timeouts(time_point now) {
+  auto timed_out_before = session_.timed_out();
+  session_.on_tick(now, *this);
+  auto has_timed_out = session_.timed_out() > timed_out_before;
+  auto is_silent = (has_timed_out || !has_majority()) && now - answered_ >= options_.request_timeout;
+  if (replicas_.current() && is_silent && replicas_.size() > 1)
+    leave_replica("the replica did not answer within request-timeout", now);
+  else if (replicas_.can_return_to_local() && local_backoff_.due(now) && session_.idle())
+    leave_replica("the local replica is available", now);
+  if (has_timed_out && !majority_.is_in_doubt()) {
+    majority_.on_timeout(now);
+    events_.changed("probing for a majority", "a command timed out");
+  }
+  if (replicas_.current() && (majority_.is_in_doubt() || !session_.idle()) && majority_.start_probe(now))
+    send(replicas_.current(), replica_selector::make_probe(majority_probe_number));
+}
+
+// -- the node's health, and Sentinel's master ---------------------------------------
+
+void gateway::on_health(const message<schema::Health>& health) {
+  auto now = shared_.now = clock().now();
+  auto must_dismiss = shared_.node.on_health(*health, now, environment_->wall_clock_ms());
+  for (auto& [node, other] : gateways_)
+    send(other, status_atom_v);
+  announce_master();
+  if (must_dismiss)
+    dismiss_clients(*health);
+  replicas_.on_health(health);
+  for (auto& replica : replicas_.start_latency_probes(now))
+    send(replica, replica_selector::make_probe(replica_selector::latency_probe_number));
+  if (replicas_.must_leave())
+    leave_replica(replicas_.reason_to_leave(), now);
+  waits_to_leave_ = replicas_.reason_to_leave() != nullptr;
+  flush();
+}
+
+void gateway::on_other_gateway(const peer& change) {
+  gateways_.erase(change.node);
+  shared_.node.masters.on_disconnect(change.node);
+  if (change.handle)
+    send(gateways_[change.node] = caf::actor_cast<role_actor>(change.handle), status_atom_v);
+  announce_master();
+}
+
+void gateway::on_gateway_status(const message<schema::RoleStatus>& status) {
+  auto sender = std::ranges::find_if(
+    gateways_, [this](auto& entry) { return caf::actor_cast<caf::strong_actor_ptr>(entry.second) == current_sender(); });
+  if (sender == gateways_.end())
+    return events_.ignored("status", "the sender is not a connected gateway");
+  auto address = parse_endpoint(text_in(*status, "address"));
+  if (!address || (is_loopback(address->host) && options_.spans_hosts))
+    return; // The gateway serves only the clients on its own host.
+  shared_.node.masters.on_report({sender->first, *address, static_cast<uint64_t>(number_in(*status, "sentinel rank"))});
+  announce_master();
+}
+
+/// The message goes only to this gateway's subscribers, because each gateway announces its own choice.
+void gateway::announce_master() {
+  auto change = shared_.node.masters.take_change();
+  if (!change)
+    return;
+  auto& [from, to] = *change;
+  events_.changed("naming another master", "it has been ready for the longest time", {{"address", to_string(to)}});
+  auto work_left = static_cast<int64_t>(8 * state_machine::work_per_turn); // Patterns come last, and may miss the message.
+  for (auto& name : options_.master_names) {                               // node-redis reacts only to +sdown.
+    clients_.publish("+sdown", fmt::format("master {} {} {}", name, from.host, from.port), work_left);
+    clients_.publish("+switch-master", fmt::format("{} {} {} {} {}", name, from.host, from.port, to.host, to.port), work_left);
+  }
+}
+
+/// Closes each connection after the replies to the commands that it has read. Without a majority, these are errors at once.
+void gateway::dismiss_clients(schema::Health::Reader health) {
+  if (clients_.size() > 0)
+    environment_->log().warn("gateway disconnects its clients, so that they use another node: this node stays unready ({}); "
+                             "clients={}",
+                             health.getNoReads().cStr(), clients_.size());
+  clients_.dismiss_all(shared_.now + options_.request_timeout + linger_time);
+  if (health.getHasMajority() || session_.idle())
+    return;
+  majority_.set_lost(shared_.now); // The next commands of a pipeline must not wait again.
+  session_.lose_replica(*this);
+  session_.end(*this);
+  if (replicas_.current())
+    session_.begin();
+}
+
+// -- shutdown ---------------------------------------------------------------------
+
+void gateway::on_exit_message(const caf::exit_msg& exit_message) {
+  if (exit_message.source != address()) // See `install_error_handlers`.
+    return events_.ignored("exit message", "another actor sent it");
+  if (exit_message.reason != caf::exit_reason::normal)
+    return quit(exit_message.reason);
+  events_.changed("shutting down", "an orderly exit was requested", {{"clients", clients_.size()}});
+  if (!shutdown_)
+    shutdown_ = shutdown{clock().now() + shutdown_timeout};
+  shared_.node.shut_down();
+  clients_.dismiss_all(std::nullopt);
+  on_turn_end();
   exit_if_drained();
 }
 
-void gateway::renew_users() {
-  auto before = std::exchange(users_, environment_->users());
-  if (users_ == before)
+void gateway::exit_if_drained() {
+  if (!shutdown_)
     return;
-  for (auto& [id, client] : clients_)
-    if (!client.state.renew_login(*users_)) {
-      warn("disconnected a client because its user or password was deleted, or may no longer read", client.state.remote());
-      disconnect_client(id);
-    }
+  auto now = clock().now();
+  auto& [deadline, is_out_of_time, lingers_until] = *shutdown_;
+  if (now >= deadline && !std::exchange(is_out_of_time, true)) {
+    session_.end(*this);
+    clients_.touch_all();
+    on_turn_end();
+  }
+  if (!lingers_until && (is_out_of_time || clients_.unfinished().empty()))
+    lingers_until = now + linger_time;
+  if (clients_.size() == 0 || (lingers_until && now >= *lingers_until))
+    quit(caf::exit_reason::user_shutdown);
 }
 
-/// Retries blocked connections, and fails commands that have waited for a full session for longer than `request_timeout`.
-void gateway::give_up_waiting(time_point now) {
-  for (auto& [id, client] : clients_) {
-    if (client.state.blocked() || client.state.waits_for_session() || client.state.is_changing_subscriptions())
-      mark_dirty(client, id);
-    if (!client.state.waits_for_session() || client.state.paused()) // A paused connection waits for its client instead.
-      client.waits_since.reset();
-    else if (!client.waits_since)
-      client.waits_since = now;
-    else if (now - *client.waits_since > options_.request_timeout)
-      while (client.state.waits_for_session()) // The following commands have waited just as long.
-        client.state.give_up(not_performed);
-  }
-}
-
-/// Disconnects clients that are idle, do not read their replies, do not log in, or were dismissed.
-void gateway::close_inactive(time_point now) {
-  std::vector<uint64_t> silent;
-  for (auto& [id, client] : clients_) {
-    count_unread(id, client);
-    auto silence = now - client.state.used();
-    auto idle = options_.idle_timeout.count() > 0 && client.state.pending() == 0 && !client.state.waits_for_session()
-                && !client.state.is_listening() && silence > options_.idle_timeout;
-    auto stuck = client.unsent_bytes > 0 && client.state.paused() && silence >= options_.unread_timeout;
-    if (stuck)
-      warn("disconnected a client that read no replies within unread-timeout", client.state.remote());
-    auto late = client.state.is_late_to_log_in(now, login_timeout);
-    if (idle || late)
-      events_.changed("disconnecting a client", idle ? "idle-timeout expired" : "it did not log in in time", {{"client", id}});
-    if (idle || stuck || late || (client.closes_at && now >= *client.closes_at))
-      silent.push_back(id);
-  }
-  for (auto id : silent)
-    sockets_->close(id);
+void gateway::on_exit() {
+  if (shutdown_ && shutdown_->is_out_of_time)
+    for (auto& remote : clients_.unfinished())
+      shared_.warn("the node stops before a client has read all its replies", remote);
+  shared_.warnings.flush(clock().now() + log_throttle::interval);
+  clients_.stop();
+  replicas_.clear();
+  gateways_.clear();
+  node_ = nullptr;
 }
 
 } // namespace synod

@@ -1,4 +1,4 @@
-// A gateway's INFO and status, and its list of clients.
+// A gateway's INFO and status.
 #include "synod/actors/redis/gateway/gateway.hpp"
 
 #include "synod/actors/redis/protocol/redis_text.hpp"
@@ -18,8 +18,8 @@ public:
   info_text(arguments sections, status_entries own) : sections_{sections}, own_{std::move(own)} {}
 
   /// Starts a section and returns true, if the client has asked for it.
-  bool begin(std::string_view title, bool is_default = true) {
-    auto wanted = (is_default ? redis::wants_section : redis::wants_extra_section)(sections_, lower_case(title));
+  bool begin(std::string_view title, decltype(&redis::wants_section) wants = redis::wants_section) {
+    auto wanted = wants(sections_, lower_case(title));
     if (wanted)
       text_.append(text_.empty() ? "" : "\r\n").append("# ").append(title).append("\r\n");
     return wanted;
@@ -34,9 +34,9 @@ public:
 
   /// Adds a number of the gateway's status under its name in Redis.
   void entry(std::string_view name, std::string_view own_name) {
-    for (auto& each : own_.all())
-      if (each.name == own_name)
-        line(name, std::get<int64_t>(each.value));
+    for (auto& own : own_.all())
+      if (own.name == own_name)
+        line(name, std::get<int64_t>(own.value));
   }
 
   std::string take() { return std::move(text_); }
@@ -93,58 +93,33 @@ std::string seconds_text(std::chrono::microseconds time) {
 
 // -- INFO -----------------------------------------------------------------------
 
-/// A status that is already in flight may be older than the command, so the client waits for the next one. All waiting clients
-/// share one request.
 bool gateway::await_status(uint64_t client_id) {
-  if (shutdown_deadline_) // A slow role must not delay the commands after INFO beyond the deadline.
+  // During a shutdown, a slow role must not delay the commands after INFO beyond the deadline.
+  if (shutdown_ || !node_ || shared_.node_status.await(client_id))
     return true;
-  auto& awaited = clients_.at(client_id).awaited_status;
-  if (awaited == 0 && node_) {
-    awaited = statuses_requested_ + 1;
-    status_waiters_.push_back(client_id);
-    request_status();
-  }
-  if (statuses_received_ < awaited)
-    return false;
-  awaited = 0;
-  return true;
+  request_status();
+  return false;
 }
 
 void gateway::request_status() {
-  if (statuses_requested_ > statuses_received_ || status_waiters_.empty())
-    return;
-  ++statuses_requested_;
-  auto now = clock().now();
-  auto pause = std::max(next_status_ - now, time_point::duration{0});
-  next_status_ = now + pause + min_status_interval;
-  pause.count() > 0 ? delayed_send(node_, pause, status_atom_v) : send(node_, status_atom_v);
+  if (auto delay = shared_.node_status.next_request(clock().now()))
+    delay->count() > 0 ? delayed_send(node_, *delay, status_atom_v) : send(node_, status_atom_v);
 }
 
 void gateway::on_node_status(const message<schema::NodeStatus>& status) {
-  if (statuses_received_ == statuses_requested_)
+  if (!shared_.node_status.is_in_flight())
     return events_.ignored("NodeStatus", "it was not requested");
-  node_status_ = status;
-  ++statuses_received_;
-  std::erase_if(status_waiters_, [this](uint64_t id) {
-    auto found = clients_.find(id);
-    if (found != clients_.end())
-      mark_dirty(found->second, id);
-    return found == clients_.end() || found->second.awaited_status <= statuses_received_;
-  });
+  for (auto id : shared_.node_status.on_status(status))
+    clients_.touch(id);
   request_status();
-}
-
-bool gateway::status_lacks_majority() const {
-  constexpr uint64_t connected_after_ms = 5000; // After a start, the read is worth waiting for.
-  return node_status_ && node_status_->getUptimeMs() >= connected_after_ms && !node_status_->getHealth().getHasMajority();
 }
 
 std::string gateway::info(arguments sections) const {
   info_text text{sections, entries()};
-  auto node = node_status_ ? *node_status_ : schema::NodeStatus::Reader{};
+  auto node = shared_.node_status.latest();
   auto usage = environment_->usage();
   if (text.begin("Server")) {
-    auto uptime = clock().now() - started_;
+    auto uptime = clock().now() - shared_.node.started();
     text.line("redis_version", "7.0.15");
     text.line("synod_version", release_version);
     text.line("redis_mode", "standalone");
@@ -169,7 +144,7 @@ std::string gateway::info(arguments sections) const {
     text.entry("total_connections_received", "connections");
     text.entry("rejected_connections", "refused connections");
     text.entry("total_commands_processed", "commands");
-    text.line("instantaneous_ops_per_sec", commands_per_second_);
+    text.line("instantaneous_ops_per_sec", rate_.per_second);
     text.entry("total_net_input_bytes", "received bytes");
     text.entry("total_net_output_bytes", "sent bytes");
     text.entry("commands_timed_out", "commands timed out");
@@ -185,9 +160,9 @@ std::string gateway::info(arguments sections) const {
     text.line("used_cpu_sys", seconds_text(usage.system_time));
     text.line("used_cpu_user", seconds_text(usage.user_time));
   }
-  if (text.begin("Commandstats", false))
-    add_command_statistics(text, statistics_);
-  if (text.begin("Synod", false))
+  if (text.begin("Commandstats", redis::wants_extra_section))
+    add_command_statistics(text, shared_.statistics);
+  if (text.begin("Synod", redis::wants_extra_section))
     add_all_entries(text, node);
   if (text.begin("Memory")) { // The last section, because the state machine has more lines for it.
     text.line("used_memory_rss", usage.resident_bytes);
@@ -197,64 +172,39 @@ std::string gateway::info(arguments sections) const {
   return text.take();
 }
 
-void gateway::measure_rate(time_point now) {
-  auto& [since, commands] = rate_sample_;
-  auto passed_ms = static_cast<uint64_t>((now - since) / std::chrono::milliseconds{1});
-  if (passed_ms < 1000)
-    return;
-  commands_per_second_ = (session_.submitted() - commands) * 1000 / passed_ms;
-  rate_sample_ = {now, session_.submitted()};
-}
-
-// -- clients and status -----------------------------------------------------------
-
-std::vector<client_view> gateway::clients() const {
-  std::vector<client_view> all;
-  for (auto& [id, client] : clients_)
-    if (!client.ended) {
-      all.push_back(client.state.view());
-      all.back().unsent_bytes += sockets_->unsent_bytes(id);
-    }
-  return all;
-}
-
-void gateway::disconnect_client(uint64_t id) {
-  auto found = clients_.find(id);
-  if (found == clients_.end())
-    return;
-  found->second.ended = true; // Closing is deferred, because the caller may still refer to the connection.
-  mark_dirty(found->second, id);
-}
+// -- status ---------------------------------------------------------------------
 
 status_entries gateway::entries() const {
-  auto denied = [this](denial why) { return denials_[static_cast<size_t>(why)]; };
+  auto denied = [this](denial why) { return shared_.denials[static_cast<size_t>(why)]; };
+  auto* master = shared_.node.masters.master();
+  auto& counted = clients_.counted();
   status_entries all;
   all.gauge("port", sockets_->port(), "The port for Redis clients")
     .text("address", to_string(options_.address), "The address for Redis clients")
-    .text("sentinel master", masters_.master() ? to_string(masters_.master()->address) : "-", "The node that SENTINEL names")
-    .gauge("sentinel rank", is_health_outdated() ? 0 : masters_.self().rank,
+    .text("sentinel master", master ? to_string(master->address) : "-", "The node that SENTINEL names")
+    .gauge("sentinel rank", shared_.node.rank(clock().now()),
            "SENTINEL names the gateway with the lowest rank; 0 if this one is not ready")
     .gauge("clients", clients_.size(), "Connected clients")
     .gauge("clients limit", options_.max_clients, "Limit for clients that have logged in (max-clients)")
-    .gauge("blocked clients", waiters_.blocked(), "Clients that wait in a blocking command")
-    .gauge("subscribed clients", subscriptions_.client_count(), "Clients with subscriptions")
-    .gauge("subscription bytes", in_bytes(subscriptions_.bytes()), "Size of all subscriptions, with their overhead")
-    .counter("connections", connections_, "Accepted connections")
-    .counter("refused connections", refused_, "Connections that were refused because of max-clients")
+    .gauge("blocked clients", shared_.listening.waiting.blocked(), "Clients that wait in a blocking command")
+    .gauge("subscribed clients", shared_.listening.subscribed.client_count(), "Clients with subscriptions")
+    .gauge("subscription bytes", in_bytes(shared_.listening.subscribed.bytes()), "Size of all subscriptions, with their overhead")
+    .counter("connections", counted.connections, "Accepted connections")
+    .counter("refused connections", counted.refused, "Connections that were refused because of max-clients")
     .counter("commands", session_.submitted(), "Commands and transactions that were passed to a replica")
     .counter("commands timed out", session_.timed_out(), "Commands without a reply within request-timeout")
     .gauge("commands waiting", session_.waiting(), "Commands that wait for a decision")
-    .histogram("read duration", statistics_.reads, "Time from the start of a read to its reply")
-    .histogram("write duration", statistics_.writes, "Time from the start of a write or transaction to its reply")
+    .histogram("read duration", shared_.statistics.reads, "Time from the start of a read to its reply")
+    .histogram("write duration", shared_.statistics.writes, "Time from the start of a write or transaction to its reply")
     .gauge("bytes in flight", in_bytes(session_.bytes_at_replica()), "Writes that were sent and have no reply")
     .gauge("outstanding bytes", in_bytes(std::max(outstanding_bytes(), read_bytes())),
            "Writes or reads without a reply, whichever are more")
     .gauge("outstanding limit bytes", in_bytes(options_.outstanding_limit_bytes), "Above it, commands wait (outstanding-limit)")
-    .gauge("unread reply bytes", in_bytes(unread_bytes_), "Replies that clients have not read")
+    .gauge("unread reply bytes", in_bytes(unread_bytes()), "Replies that clients have not read")
     .gauge("unread reply limit bytes", in_bytes(options_.unread_limit_bytes), "Above it, clients are disconnected (unread-limit)")
-    .counter("error replies", statistics_.error_replies, "Commands that were refused or have failed, for example with OOM")
-    .counter("received bytes", in_bytes(input_bytes_), "Input from clients")
-    .counter("sent bytes", in_bytes(output_bytes_), "Output to clients")
+    .counter("error replies", shared_.statistics.error_replies, "Commands that were refused or have failed, for example with OOM")
+    .counter("received bytes", in_bytes(counted.input_bytes), "Input from clients")
+    .counter("sent bytes", in_bytes(counted.output_bytes), "Output to clients")
     .counter("failed logins", denied(denial::wrong_password), "Logins with a wrong user name or password")
     .counter("commands without login", denied(denial::no_login), "Commands that were refused before a login")
     .counter("commands without permission", denied(denial::no_permission), "Commands that were refused for lack of a right")

@@ -36,14 +36,14 @@ constexpr const char* wrong_password = "WRONGPASS invalid username-password pair
 /// Returns the error, or `nullopt` on success. As in Redis, an earlier login of the connection stays valid after an error.
 std::optional<std::string> log_in(local_context& caller, std::string_view user, std::string_view password) {
   auto& client = caller.client;
-  auto* users = caller.services.users();
+  auto& users = caller.shared.users;
   if (!users)
     return user == client_state::default_user ? std::nullopt : std::optional{wrong_password};
   // A transaction may contain further attempts after the last allowed one.
   auto may_try = client.failed_logins < client_state::max_failed_logins;
   auto accepted = may_try ? users->authenticate(user, user_table::hash(password)) : std::nullopt;
   if (!accepted) {
-    caller.services.report_denied(denial::wrong_password, users->find(user).value_or(""), client.remote_address);
+    caller.shared.report_denied(denial::wrong_password, users->find(user).value_or(""), client.remote_address);
     caller.closes = ++client.failed_logins >= client_state::max_failed_logins;
     return wrong_password;
   }
@@ -93,7 +93,7 @@ void hello(local_context& caller, arguments args, resp::writer out) {
   }
   if (!apply_hello_options(caller, args.subspan(std::min<size_t>(args.size(), 2)), out))
     return;
-  if (caller.services.users() && !client.login)
+  if (caller.shared.users && !client.login)
     return out.error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> "
                      "option can be used to authenticate the client and select the RESP protocol version at the same time");
   client.version = version;
@@ -119,7 +119,7 @@ void hello(local_context& caller, arguments args, resp::writer out) {
 void auth(local_context& caller, arguments args, resp::writer out) {
   if (args.size() > 3)
     out.error(errors::syntax);
-  else if (args.size() == 2 && !caller.services.users())
+  else if (args.size() == 2 && !caller.shared.users)
     out.error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration "
               "is correct?");
   else if (auto problem = log_in(caller, args.size() == 2 ? client_state::default_user : args[1], args.back()))
@@ -141,7 +141,7 @@ std::span<const gateway_command> acl_subcommands() {
 }
 
 void select(local_context& caller, arguments args, resp::writer out) {
-  if (auto problem = redis::check_database_index(args[1], caller.services.commands().databases()))
+  if (auto problem = redis::check_database_index(args[1], caller.shared.commands.databases()))
     return out.error(*problem);
   caller.client.database = static_cast<size_t>(*redis::parse_integer(args[1]));
   out.status("OK");
@@ -155,12 +155,12 @@ void quit(local_context& caller, arguments, resp::writer out) {
 void reset(local_context& caller, arguments, resp::writer out) {
   caller.queue.discard();
   caller.client.version = 2;
-  caller.services.subscribed().remove_all(caller.client.id);
+  caller.shared.listening.subscribed.remove_all(caller.client.id);
   caller.client.database = caller.client.channels = caller.client.patterns = caller.client.shard_channels = 0;
   caller.client.replies_are_off = false;
   caller.client.name.clear();
   if (std::exchange(caller.client.login, std::nullopt))
-    caller.client.without_login_since = caller.services.now();
+    caller.client.without_login_since = caller.shared.now;
   out.in_version(2).status("RESET");
 }
 
@@ -192,8 +192,8 @@ void write_command(const gateway_command& command, resp::writer out) {
 }
 
 void all_commands(local_context& caller, arguments, resp::writer out) {
-  out.array(caller.services.commands().size());
-  for (auto& command : caller.services.commands())
+  out.array(caller.shared.commands.size());
+  for (auto& command : caller.shared.commands)
     write_command(command, out);
 }
 
@@ -205,14 +205,14 @@ void command_info(local_context& caller, arguments args, resp::writer out) {
     return out.error("ERR COMMAND INFO takes at most " + std::to_string(max_names) + " names");
   out.array(args.size() - 2);
   for (auto name : args.subspan(2))
-    if (auto* command = caller.services.commands().find(name))
+    if (auto* command = caller.shared.commands.find(name))
       write_command(*command, out);
     else
       out.nil();
 }
 
 void command_count(local_context& caller, arguments, resp::writer out) {
-  out.integer(static_cast<int64_t>(caller.services.commands().size()));
+  out.integer(static_cast<int64_t>(caller.shared.commands.size()));
 }
 
 std::span<const gateway_command> command_subcommands() {
@@ -286,7 +286,7 @@ void info_command(local_context& caller, arguments args, resp::writer out) {
 }
 
 void subcommand_help(local_context& caller, arguments args, resp::writer out) {
-  auto subcommands = caller.services.commands().find(args[0])->subcommands();
+  auto subcommands = caller.shared.commands.find(args[0])->subcommands();
   out.array(subcommands.size());
   for (auto& subcommand : subcommands) {
     std::string_view name = subcommand.spec.name; // "client|id"

@@ -1,7 +1,7 @@
 // The commands that a gateway answers by itself: about the connection, the server, transactions.
 #pragma once
 
-#include "synod/actors/redis/gateway/services.hpp"
+#include "synod/actors/redis/gateway/gateway_services.hpp"
 
 #include <span>
 #include <string_view>
@@ -13,6 +13,7 @@ struct local_context {
   client_state& client;
   transaction& queue;
   gateway_services& services;
+  gateway_state& shared;
   bool closes = false; ///< set by a command to close the connection after its reply
 };
 
@@ -26,7 +27,7 @@ std::span<const gateway_command> sentinel_subcommands();
 
 /// Writes the reply to CONFIG GET: the gateway's settings that match a pattern, and the names and values in `of_machine` if that
 /// reply is an array. Writes the error in `of_machine` if nothing else matches.
-void write_settings(gateway_services& services, arguments patterns, schema::Reply::Reader of_machine, resp::writer out);
+void write_settings(const gateway_state& shared, arguments patterns, schema::Reply::Reader of_machine, resp::writer out);
 
 /// INFO without the sections of the state machine.
 void info_command(local_context& caller, arguments args, resp::writer out);

@@ -30,7 +30,7 @@ void write_master(const master_choice& choice, std::string_view name, resp::writ
 }
 
 void sentinel_master_address(local_context& caller, arguments, resp::writer out) {
-  auto* master = caller.services.masters().master();
+  auto* master = caller.shared.node.masters.master();
   if (!master)
     return out.no_array();
   out.array(2);
@@ -39,17 +39,17 @@ void sentinel_master_address(local_context& caller, arguments, resp::writer out)
 }
 
 void sentinel_master(local_context& caller, arguments args, resp::writer out) {
-  if (!caller.services.masters().master())
+  if (!caller.shared.node.masters.master())
     return out.error("ERR No such master with that name");
-  write_master(caller.services.masters(), args[2], out);
+  write_master(caller.shared.node.masters, args[2], out);
 }
 
 void sentinel_masters(local_context& caller, arguments, resp::writer out) {
-  if (!caller.services.masters().master())
+  if (!caller.shared.node.masters.master())
     return out.array(0);
-  out.array(caller.services.master_names().size());
-  for (auto& name : caller.services.master_names())
-    write_master(caller.services.masters(), name, out);
+  out.array(caller.shared.master_names.size());
+  for (auto& name : caller.shared.master_names)
+    write_master(caller.shared.node.masters, name, out);
 }
 
 /// Clients would refuse any node as a replica, because every ready node reports itself as a master.
@@ -58,20 +58,20 @@ void sentinel_replicas(local_context&, arguments, resp::writer out) {
 }
 
 void sentinel_sentinels(local_context& caller, arguments, resp::writer out) {
-  auto others = caller.services.masters().others();
+  auto others = caller.shared.node.masters.others();
   out.array(others.size());
   for (auto& other : others)
     write_instance(other, run_id_of(other.node), "sentinel", 0, out);
 }
 
 void sentinel_id(local_context& caller, arguments, resp::writer out) {
-  out.bulk(run_id_of(caller.services.masters().self().node));
+  out.bulk(run_id_of(caller.shared.node.masters.self().node));
 }
 
 void sentinel_check_quorum(local_context& caller, arguments, resp::writer out) {
-  if (!caller.services.masters().master())
+  if (!caller.shared.node.masters.master())
     return out.error("NOQUORUM this node is not ready");
-  out.status(fmt::format("OK {} usable Sentinels", caller.services.masters().others().size() + 1));
+  out.status(fmt::format("OK {} usable Sentinels", caller.shared.node.masters.others().size() + 1));
 }
 
 } // namespace
@@ -95,7 +95,7 @@ std::span<const gateway_command> sentinel_subcommands() {
 
 /// A node that stays unready replies like a replica without a master, so that clients ask a sentinel again.
 void role_command(local_context& caller, arguments, resp::writer out) {
-  if (!caller.services.stays_unready()) {
+  if (!caller.shared.node.stays_unready()) {
     out.array(3);
     out.bulk("master");
     out.integer(0); // replication offset

@@ -21,23 +21,23 @@ bool is_decided_setting(std::string_view name) {
   return std::ranges::any_of(key_value::decided_setting_names, [&](auto decided) { return equals_ignoring_case(name, decided); });
 }
 
-std::vector<setting> all_settings(gateway_services& services) {
-  auto all = services.settings();
-  auto& slow = services.statistics().slow;
+std::vector<setting> all_settings(const gateway_state& shared) {
+  auto all = shared.settings;
+  auto& slow = shared.statistics.slow;
   all.push_back({std::string{threshold_setting}, std::to_string(slow.threshold.count())});
   all.push_back({std::string{length_setting}, std::to_string(slow.max_entries())});
   return all;
 }
 
 void config_get(local_context& caller, arguments args, resp::writer out) {
-  write_settings(caller.services, args.subspan(2), {}, out);
+  write_settings(caller.shared, args.subspan(2), {}, out);
 }
 
 /// Returns why a setting of the gateway cannot get this value, or `nullopt`.
 std::optional<std::string> check_setting(const std::vector<setting>& known, std::string_view name, std::string_view value) {
   if (is_decided_setting(name))
     return errors::invalid_setting(name, "it must be the only parameter, and the state machine must have it");
-  auto found = std::find_if(known.begin(), known.end(), [&](auto& each) { return equals_ignoring_case(name, each.name); });
+  auto found = std::find_if(known.begin(), known.end(), [&](auto& entry) { return equals_ignoring_case(name, entry.name); });
   if (found == known.end())
     return errors::unknown_setting(name);
   if (found->name != threshold_setting && found->name != length_setting)
@@ -58,11 +58,11 @@ std::optional<std::string> check_setting(const std::vector<setting>& known, std:
 void config_set(local_context& caller, arguments args, resp::writer out) {
   if (args.size() % 2 != 0)
     return out.error(wrong_arity_error("config|set"));
-  auto known = all_settings(caller.services);
+  auto known = all_settings(caller.shared);
   for (size_t i = 2; i < args.size(); i += 2)
     if (auto problem = check_setting(known, args[i], args[i + 1]))
       return out.error(*problem);
-  auto& slow = caller.services.statistics().slow;
+  auto& slow = caller.shared.statistics.slow;
   for (size_t i = 2; i < args.size(); i += 2)
     if (equals_ignoring_case(args[i], threshold_setting))
       slow.threshold = std::chrono::microseconds{*redis::parse_integer(args[i + 1])};
@@ -94,7 +94,7 @@ void slowlog_get(local_context& caller, arguments args, resp::writer out) {
   auto wanted = args.size() == 3 ? redis::parse_integer(args[2]) : 10;
   if (!wanted || *wanted < -1)
     return out.error("ERR count should be greater than or equal to -1");
-  auto& all = caller.services.statistics().slow.entries();
+  auto& all = caller.shared.statistics.slow.entries();
   auto count = std::min(all.size(), static_cast<size_t>(*wanted)); // -1 becomes the largest number.
   out.array(count);
   for (size_t i = 0; i < count && !out.full(); ++i) {
@@ -112,11 +112,11 @@ void slowlog_get(local_context& caller, arguments args, resp::writer out) {
 }
 
 void slowlog_len(local_context& caller, arguments, resp::writer out) {
-  out.integer(static_cast<int64_t>(caller.services.statistics().slow.entries().size()));
+  out.integer(static_cast<int64_t>(caller.shared.statistics.slow.entries().size()));
 }
 
 void slowlog_reset(local_context& caller, arguments, resp::writer out) {
-  caller.services.statistics().slow.clear();
+  caller.shared.statistics.slow.clear();
   out.status("OK");
 }
 
@@ -127,13 +127,13 @@ void latency_latest(local_context&, arguments, resp::writer out) {
 
 } // namespace
 
-void write_settings(gateway_services& services, arguments patterns, schema::Reply::Reader of_machine, resp::writer out) {
+void write_settings(const gateway_state& shared, arguments patterns, schema::Reply::Reader of_machine, resp::writer out) {
   auto bytes_left = redis::setting_pattern_bytes;
-  auto all = all_settings(services);
+  auto all = all_settings(shared);
   std::vector<std::string_view> matching;
-  for (auto& each : all)
-    if (auto name = redis::matching_setting(patterns, each.name, bytes_left))
-      matching.insert(matching.end(), {*name, each.value});
+  for (auto& entry : all)
+    if (auto name = redis::matching_setting(patterns, entry.name, bytes_left))
+      matching.insert(matching.end(), {*name, entry.value});
   if (bytes_left == 0)
     return out.error(errors::slow_patterns);
   if (matching.empty() && of_machine.isError())

@@ -1,4 +1,4 @@
-// A gateway's place in the notifications of the state machine.
+// A gateway's position in the notifications of the state machine.
 #pragma once
 
 #include "synod/actors/redis/events/notification.hpp"

@@ -83,13 +83,13 @@ bool subscriptions::deliver(const key_value::published_message& message, const p
   constexpr int64_t step_work = 64, matching_work = 8;
   auto visit = [&](const channel_map::value_type& subscribed, std::optional<std::string_view> pattern, bool is_undecided) {
     auto& all = subscribed.second.subscribers;
-    for (auto each = all.lower_bound(subscribed.first == next.channel ? next.client : 0); each != all.end();) {
-      if (at > each->second)
-        use({each->first, pattern, is_undecided});
+    for (auto subscriber = all.lower_bound(subscribed.first == next.channel ? next.client : 0); subscriber != all.end();) {
+      if (at > subscriber->second)
+        use({subscriber->first, pattern, is_undecided});
       work_left -= step_work + static_cast<int64_t>(message.channel.size() + message.content.size() + subscribed.first.size());
-      if (++each != all.end() && work_left <= 0) {
+      if (++subscriber != all.end() && work_left <= 0) {
         mark_rare<"gateway: a turn ends between the subscribers of a channel">();
-        next = {subscribed.first, each->first};
+        next = {subscribed.first, subscriber->first};
         return false;
       }
     }
@@ -100,19 +100,19 @@ bool subscriptions::deliver(const key_value::published_message& message, const p
     return false;
   if (message.kind != channel_kind::plain)
     return true;
-  for (auto each = channels_.lower_bound(std::max(next.channel, key_value::channel_key(channel_kind::pattern, "")));
-       each != channels_.end() && each->first[0] == static_cast<char>(channel_kind::pattern); ++each) {
+  for (auto entry = channels_.lower_bound(std::max(next.channel, key_value::channel_key(channel_kind::pattern, "")));
+       entry != channels_.end() && entry->first[0] == static_cast<char>(channel_kind::pattern); ++entry) {
     if (work_left <= 0) {
-      next = {each->first, each->first == next.channel ? next.client : 0};
+      next = {entry->first, entry->first == next.channel ? next.client : 0};
       return false;
     }
-    auto pattern = std::string_view{each->first}.substr(1);
+    auto pattern = std::string_view{entry->first}.substr(1);
     uint64_t allowed = 1024 + pattern.size() + 2 * message.channel.size()
                        + 30 * std::min(message.channel.size(), key_value::max_channel_bytes),
              bytes_left = allowed;
     auto is_match = redis::matches(pattern, message.channel, bytes_left);
     work_left -= step_work + static_cast<int64_t>(allowed - bytes_left) * matching_work;
-    if ((is_match || bytes_left == 0) && !visit(*each, pattern, bytes_left == 0))
+    if ((is_match || bytes_left == 0) && !visit(*entry, pattern, bytes_left == 0))
       return false;
   }
   return true;
@@ -153,9 +153,9 @@ std::optional<std::vector<std::string>> subscriptions::next_report(time_point no
 }
 
 /// A report has absolute numbers, so repeating one whose outcome is unknown does no harm.
-void subscriptions::on_reported(std::optional<uint64_t> record, time_point now) {
+void subscriptions::on_reported(std::optional<uint64_t> lease, time_point now) {
   auto reported = std::move(std::exchange(in_flight_, std::nullopt)->channels);
-  has_failed_ = !record;
+  has_failed_ = !lease;
   renew_at_ = now + renewal_interval;
   if (has_failed_ && !clients_.empty()) {
     for (auto& key : reported) {
@@ -163,15 +163,15 @@ void subscriptions::on_reported(std::optional<uint64_t> record, time_point now) 
       again->second.was_reported = true;
       note_change(again);
     }
-  } else if (has_failed_) { // The lease will end. A report before that replaces the record.
+  } else if (has_failed_) { // The lease will end. A report before that starts a new lease.
     ++start_;
     while (!channels_.empty())
       erase(channels_.begin());
-  } else if (std::exchange(record_, *record) != *record) { // The state machine knows only this report.
+  } else if (std::exchange(lease_, *lease) != *lease) { // The state machine knows only this report.
     std::sort(reported.begin(), reported.end());
-    for (auto each = channels_.begin(); each != channels_.end(); ++each)
-      if (!std::binary_search(reported.begin(), reported.end(), each->first))
-        note_change(each);
+    for (auto entry = channels_.begin(); entry != channels_.end(); ++entry)
+      if (!std::binary_search(reported.begin(), reported.end(), entry->first))
+        note_change(entry);
   }
 }
 

@@ -66,12 +66,12 @@ public:
 
   /// Returns the arguments that follow NODE in the next report, or `nullopt` if none is due.
   std::optional<std::vector<std::string>> next_report(time_point now);
-  /// Call with the reply to that report, or with `nullopt` if it has failed.
-  void on_reported(std::optional<uint64_t> record, time_point now);
+  /// Call with the reply to that report, which identifies this gateway's lease on its counts, or with `nullopt` after a failure.
+  void on_reported(std::optional<uint64_t> lease, time_point now);
   /// Allows further reports. Call it ten times a second.
   void on_tick() { spent_bytes_ -= std::min(spent_bytes_, report_bytes_per_tick); }
 
-  /// Returns a number for all changes so far.
+  /// Changes of subscriptions are numbered in ascending order. Returns the latest number, for `is_settled`.
   uint64_t last_change() const { return last_change_; }
   /// Returns whether the changes up to this number are counted, or waiting for that is useless because reports fail.
   bool is_settled(uint64_t change) const;
@@ -100,7 +100,7 @@ private:
   };
   std::optional<report> in_flight_;
   uint64_t start_;
-  uint64_t record_ = 0; // the last reply
+  uint64_t lease_ = 0; // the last reply
   bool has_failed_ = false;
   time_point renew_at_{};
   size_t spent_bytes_ = 0;

@@ -52,7 +52,7 @@ void waiters::wake_for(std::string_view packed) {
   }
   mark_rare<"gateway: a flush wakes waiters">(has_flushed);
   if (has_flushed)
-    wake_all(true);
+    wake_groups();
 }
 
 void waiters::wake(key_value::key_ready ready) {
@@ -61,9 +61,14 @@ void waiters::wake(key_value::key_ready ready) {
     wake_queue(*next);
 }
 
-void waiters::wake_all(bool only_groups) {
+void waiters::wake_all() {
   for (auto& queue : queues_)
-    if (!only_groups || queue.first.group)
+    wake_queue(queue);
+}
+
+void waiters::wake_groups() {
+  for (auto& queue : queues_)
+    if (queue.first.group)
       wake_queue(queue);
 }
 
@@ -86,12 +91,13 @@ void waiters::begin_attempt(uint64_t client) {
     entry->is_attempting = std::exchange(entry->is_woken, false);
 }
 
-void waiters::end_attempt(uint64_t client, bool was_performed) {
+void waiters::end_attempt(uint64_t client, outcome result) {
+  auto keeps_turn = result == outcome::not_performed;
   auto& attempting = clients_.at(client);
   blocked_ += !std::exchange(attempting.is_blocked, true);
-  attempting.is_woken |= !was_performed;
+  attempting.is_woken |= keeps_turn;
   for (auto [queue, entry] : attempting.entries)
-    entry->is_woken |= std::exchange(entry->is_attempting, false) && !was_performed;
+    entry->is_woken |= std::exchange(entry->is_attempting, false) && keeps_turn;
   if (!attempting.is_woken && with_turn_.erase(client) > 0)
     release_watchers();
 }

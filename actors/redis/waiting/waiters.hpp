@@ -32,14 +32,16 @@ public:
   /// Wakes the waiters for a page of packed notifications. Each queue is visited at most twice.
   void wake_for(std::string_view packed);
   void wake(key_value::key_ready ready);
-  /// Wakes the waiters of all keys, or only those of XREADGROUP.
-  void wake_all(bool only_groups = false);
+  void wake_all();
+  /// Wakes the waiters of XREADGROUP.
+  void wake_groups();
 
   /// Returns whether the client should try again.
   bool is_woken(uint64_t client) const { return clients_.at(client).is_woken; }
   void begin_attempt(uint64_t client);
+  enum class outcome { found_nothing, not_performed };
   /// Call after an attempt that did not end the wait. An attempt that was not performed keeps the turn.
-  void end_attempt(uint64_t client, bool was_performed);
+  void end_attempt(uint64_t client, outcome result);
 
   /// Returns whether a client waits for this key.
   bool has_key(size_t database, std::string_view key) const;

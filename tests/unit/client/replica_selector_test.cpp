@@ -7,7 +7,7 @@ namespace synod::replica_selector_test {
 struct fixture {
   bool connect(node_id node) { return subject.renew({node, "replica", replica.as<caf::strong_actor_ptr>()}); }
   bool disconnect(node_id node) { return subject.renew({node, "replica", nullptr}); }
-  node_id choose(bool prefers_local) { return subject.choose(prefers_local) ? subject.node() : 0; }
+  node_id choose(bool prefers_local) { return (prefers_local ? subject.choose() : subject.choose_next()) ? subject.node() : 0; }
 
   test::actor_world world;
   test::probe replica{world};
@@ -39,6 +39,22 @@ TEST_CASE_FIXTURE(fixture, "the current replica is released when it disconnects 
   CHECK(disconnect(3));
   CHECK_FALSE(bool{subject.current()});
   CHECK(choose(false) == 2);
+}
+
+TEST_CASE_FIXTURE(fixture, "stopping and unusable replicas are avoided while another one is connected") {
+  for (node_id node : {1, 2, 3})
+    connect(node);
+  REQUIRE(choose(true) == 2);
+  builder<schema::Health> health;
+  health->setUnusableReplicas({2});
+  health->setStoppingReplicas({3});
+  subject.on_health(health.finish());
+  CHECK(subject.must_leave());
+  CHECK(choose(true) == 1);
+  CHECK_FALSE(subject.can_return_to_local());
+  disconnect(1);
+  CHECK(choose(true) == 2);
+  CHECK_FALSE(subject.must_leave());
 }
 
 } // namespace synod::replica_selector_test

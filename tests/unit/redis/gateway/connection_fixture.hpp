@@ -15,64 +15,39 @@ namespace synod::test {
 
 /// Records the commands that a connection submits. The test decides when they are answered.
 struct test_services : gateway_services {
-  bool has_majority() const override { return majority; }
-  bool can_watch() const override { return versions; }
-  const user_table* users() const override { return known_users ? &*known_users : nullptr; }
-  std::optional<user_table> known_users;
-  bool majority = true;
-  bool versions = true;
   struct submitted {
     std::string what;
     ticket origin;
   };
 
-  bool take(const char* how, ticket origin, arguments args) {
-    if (full)
-      return false;
+  void set_users(const std::string& text) { state.users = std::make_shared<user_table>(*user_table::parse(text, "users")); }
+  void take(const char* how, ticket origin, arguments args) {
     std::string text = how;
     for (auto word : args)
       text += " " + std::string{word};
     all.push_back({text, origin});
-    return true;
   }
 
-  bool submit(ticket origin, arguments args) override { return take("decide", origin, args); }
-  bool submit_read(ticket origin, arguments args) override { return take("read", origin, args); }
-  bool submit_versions(ticket origin, arguments keys, bool decided) override {
-    return take(decided ? "decide-versions" : "versions", origin, keys);
+  gateway_state& shared() override { return state; }
+  bool has_majority() const override { return majority; }
+  bool can_submit(route) const override { return !full; }
+  void submit(ticket origin, arguments args, route way) override { take(way == route::read ? "read" : "decide", origin, args); }
+  void submit_versions(ticket origin, arguments keys, route way) override {
+    take(way == route::read ? "versions" : "decide-versions", origin, keys);
   }
-  bool submit_transaction(ticket origin, const transaction& whole) override {
+  void submit_transaction(ticket origin, const transaction& whole) override {
     auto count = std::count_if(whole.commands().begin(), whole.commands().end(), [](auto& command) { return !command.local(); });
     std::string text = std::to_string(count) + " commands";
     for (auto& [key, version] : whole.watched())
       text += " " + key + "@" + std::to_string(version);
     std::string_view one = text;
-    return take("transaction", origin, {&one, 1});
+    take("transaction", origin, {&one, 1});
   }
-  waiters& waiting() override { return waiting_clients; }
-  subscriptions& subscribed() override { return subscribed_clients; }
-  void follow_notifications(const position&) override {}
-  bool await_messages(uint64_t, const position&) override { return has_all_messages; }
   bool sends_at_once() const override { return has_session; }
-  void confirm_when_counted(ticket origin) override { confirmations.push_back(origin); }
-  bool may_log_read(size_t) override { return true; }
   bool admit(uint64_t) override { return has_space; }
-  void report_denied(denial why, std::string_view user, const std::string&) override { denials.emplace_back(why, user); }
-  const gateway_commands& commands() const override { return table; }
   int64_t wall_clock_us() const override { return 1'234'567; }
-  void warn(std::string_view what, const std::string&) override { warned += what; }
-  void report_refused(uint64_t, const char*) override {}
-  void report_delayed(uint64_t, const char*) override {}
-  command_statistics& statistics() override { return counted; }
-  client_state::time_point now() const override { return time; }
   bool await_status(uint64_t) override { return true; }
-  bool status_lacks_majority() const override { return false; }
   std::string info(arguments sections) const override { return sections.empty() ? information : ""; }
-  const std::vector<setting>& settings() const override { return known_settings; }
-  const master_choice& masters() const override { return choice; }
-  const std::vector<std::string>& master_names() const override { return names; }
-  bool is_starting() const override { return false; }
-  bool stays_unready() const override { return false; }
   std::vector<client_view> clients() const override {
     std::vector<client_view> all;
     for (auto* connection : connections)
@@ -82,23 +57,19 @@ struct test_services : gateway_services {
   void disconnect_client(uint64_t id) override { ended.push_back(id); }
 
   key_value::machine machine{{}, 1};
-  gateway_commands table{local_commands(), machine.commands()};
-  std::vector<setting> known_settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}};
-  master_choice choice{1, {}};
-  std::vector<std::string> names;
+  gateway_state state{.commands{local_commands(), machine.commands()},
+                      .settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}},
+                      .warnings = log_throttle{[this](const std::string& line) { warned += line + "\n"; }},
+                      .listening = listeners{1},
+                      .node{{1, {}}, std::chrono::seconds{5}},
+                      .now = client_state::time_point{std::chrono::seconds{70}}};
   std::vector<const connection*> connections;
   std::vector<uint64_t> ended;
-  waiters waiting_clients;
-  subscriptions subscribed_clients{1};
-  std::vector<ticket> confirmations;
   std::vector<submitted> all;
-  command_statistics counted;
-  client_state::time_point time{std::chrono::seconds{70}};
+  bool majority = true;
   bool has_session = true;
-  bool has_all_messages = true;
   bool full = false;
   bool has_space = true; // for another client
-  std::vector<std::pair<denial, std::string>> denials;
   std::string warned;
   std::string information = "# Server\r\n";
 };

@@ -15,7 +15,7 @@ struct fixture : test::connection_fixture {
     subject.resume();
   }
   void wake() {
-    services_.waiting_clients.wake_all();
+    services_.state.listening.waiting.wake_all();
     subject.resume();
   }
   void fail(size_t index, const char* error) {
@@ -23,8 +23,21 @@ struct fixture : test::connection_fixture {
     subject.resume();
   }
   void pass(std::chrono::milliseconds time) {
-    services_.time += time;
+    services_.state.now += time;
     subject.resume();
+  }
+  /// Returns all confirmations that the connection has asked for.
+  const std::vector<ticket>& confirmations() {
+    while (auto next = services_.state.listening.take_confirmed(connection::time_point::max()))
+      confirmed.push_back(*next);
+    return confirmed;
+  }
+  /// Lets the feed reach `after_messages`.
+  void deliver_all_messages() {
+    builder<schema::Notifications> page;
+    page->setOutcome(schema::Notifications::Outcome::DELIVERED);
+    after_messages.write(page->initNext());
+    services_.state.listening.on_page(page.finish());
   }
   /// Leaves the second attempt of a BLPOP in flight.
   void retry_pop() {
@@ -34,6 +47,9 @@ struct fixture : test::connection_fixture {
     wake();
     REQUIRE(submitted(1) == "decide gateway|retry 0 BLPOP q 2");
   }
+
+  static constexpr position after_messages{12, 0, 77};
+  std::vector<ticket> confirmed;
 };
 
 } // namespace
@@ -52,7 +68,7 @@ TEST_CASE_FIXTURE(fixture, "a waiter has one attempt in flight, and does not tim
     find_nothing(1);
     CHECK(out() == "*-1\r\n+PONG\r\n");
   }
-  CHECK(services_.waiting_clients.empty());
+  CHECK(services_.state.listening.waiting.empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "after an unknown outcome, a waiter gets the error and never pops again") {
@@ -125,39 +141,37 @@ TEST_CASE_FIXTURE(fixture, "a SELECT in a transaction applies to the commands af
 TEST_CASE_FIXTURE(fixture, "a subscription starts and ends with a read, and messages wait for its confirmation") {
   say("SUBSCRIBE news\r\nGET k");
   CHECK(submitted(0) == "read synod.at");
-  CHECK(services_.subscribed_clients.client_count() == 0);
+  CHECK(services_.state.listening.subscribed.client_count() == 0);
   give(0, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(position{9}))); });
   subject.push({key_value::channel_kind::plain, "news", "x"}, std::nullopt);
   subject.resume();
   CHECK(out().empty());
-  subject.confirm(services_.confirmations.at(0).number);
+  subject.confirm(confirmations().at(0).number);
   CHECK(out().starts_with(
     "*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\nx\r\n-ERR Can't execute 'get'"));
-  services_.has_all_messages = false;
   say("UNSUBSCRIBE");
-  give(1, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(position{12}))); });
+  give(1, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(after_messages))); });
   subject.resume();
-  CHECK(services_.subscribed_clients.client_count() == 1);
-  services_.has_all_messages = true;
+  CHECK(services_.state.listening.subscribed.client_count() == 1);
+  deliver_all_messages();
   subject.resume();
-  CHECK(services_.subscribed_clients.client_count() == 0);
+  CHECK(services_.state.listening.subscribed.client_count() == 0);
 }
 
 TEST_CASE_FIXTURE(fixture, "the read of a SUBSCRIBE does not wait for earlier changes of subscriptions") {
-  constexpr size_t rounds = 2 * connection::initial_pending;
+  constexpr size_t rounds = 2 * reply_queue::initial_pending;
   for (size_t i = 0; i < rounds; ++i)
     say("SUBSCRIBE old\r\nUNSUBSCRIBE old");
   say("SUBSCRIBE new\r\nPING");
-  services_.has_all_messages = false;
   for (size_t i = 0; i <= 2 * rounds; ++i) {
     REQUIRE(submitted(i) == "read synod.at");
-    give(i, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(position{9}))); });
+    give(i, [&](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(i == 0 ? position{9} : after_messages))); });
   }
-  CHECK(services_.confirmations.size() == 1);
-  services_.has_all_messages = true;
+  CHECK(confirmations().size() == 1);
+  deliver_all_messages();
   subject.resume();
-  for (auto& each : services_.confirmations)
-    subject.confirm(each.number);
+  for (auto& origin : confirmations())
+    subject.confirm(origin.number);
   CHECK(out().ends_with("$3\r\nold\r\n:0\r\n*3\r\n$9\r\nsubscribe\r\n$3\r\nnew\r\n:1\r\n*2\r\n$4\r\npong\r\n$0\r\n\r\n"));
   subject.output().clear();
   CHECK(subject.waiting_bytes() == 0);
@@ -166,7 +180,7 @@ TEST_CASE_FIXTURE(fixture, "the read of a SUBSCRIBE does not wait for earlier ch
 TEST_CASE_FIXTURE(fixture, "a protocol error follows the confirmation of an earlier SUBSCRIBE") {
   CHECK(say("SUBSCRIBE a\r\n*x").empty());
   give(0, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(position{9}))); });
-  subject.confirm(services_.confirmations.at(0).number);
+  subject.confirm(confirmations().at(0).number);
   CHECK(out().starts_with("*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n-ERR Protocol error"));
   CHECK(subject.finished());
 }

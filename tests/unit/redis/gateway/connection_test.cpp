@@ -39,7 +39,7 @@ TEST_CASE_FIXTURE(fixture, "no command is started while many replies wait for an
   auto line = "ECHO " + std::string(900, 'x');
   for (int i = 0; i < 3000; ++i)
     say(line);
-  CHECK(subject.blocked());
+  CHECK(subject.is_stalled());
   answer(0, "OK");
   size_t bytes = 0;
   while (true) {
@@ -68,7 +68,7 @@ TEST_CASE_FIXTURE(fixture, "a write waits for the reads before it") {
   say("GET a");
   say("SET a 1");
   CHECK(submitted(1) == "nothing");
-  CHECK(subject.blocked());
+  CHECK(subject.is_stalled());
   answer(0, "old");
   CHECK(submitted(1) == "decide SET a 1");
 }
@@ -126,7 +126,7 @@ TEST_CASE_FIXTURE(fixture, "commands that need a majority are refused immediatel
 }
 
 TEST_CASE_FIXTURE(fixture, "WATCH is refused if the state machine has no versions") {
-  services_.versions = false;
+  services_.state.can_watch = false;
   CHECK(say("WATCH a").starts_with("-ERR WATCH is not supported: the state machine has no key versions"));
   say("MULTI\r\nSET a 1\r\nEXEC");
   CHECK(submitted(0) == "transaction 1 commands a@18446744073709551615");
@@ -135,7 +135,7 @@ TEST_CASE_FIXTURE(fixture, "WATCH is refused if the state machine has no version
 TEST_CASE_FIXTURE(fixture, "a paused connection starts no command, but writes the replies to commands in flight") {
   say("GET a");
   subject.pause(true);
-  CHECK(subject.blocked());
+  CHECK(subject.is_stalled());
   CHECK(say("GET b").empty());
   answer(0, "one");
   CHECK(out() == "+one\r\n");
@@ -159,7 +159,7 @@ TEST_CASE_FIXTURE(fixture, "a command waits while the session is full, until it 
 
 TEST_CASE_FIXTURE(fixture, "a half-closed connection finishes only after all complete commands are answered") {
   std::string all;
-  constexpr size_t count = connection::initial_pending + 36;
+  constexpr size_t count = reply_queue::initial_pending + 36;
   for (size_t i = 0; i < count; ++i)
     all += "INCR n\r\n";
   subject.receive(all + "INCR", {});

@@ -407,13 +407,13 @@ TEST_CASE_FIXTURE(fixture, "a half-closed client is disconnected even if it had 
   open(local_replica, 77);
   clients->connect(5);
   std::string all;
-  for (size_t i = 0; i < connection::initial_pending; ++i)
+  for (size_t i = 0; i < reply_queue::initial_pending; ++i)
     all += "SET a 1\r\n";
   receive(5, all);
   clients->end(5);
   in.run();
-  respond_to_all(local_replica, 77, 1, connection::initial_pending);
-  CHECK(clients->take(5).size() == 5 * connection::initial_pending);
+  respond_to_all(local_replica, 77, 1, reply_queue::initial_pending);
+  CHECK(clients->take(5).size() == 5 * reply_queue::initial_pending);
   CHECK(clients->closed.contains(5));
 }
 

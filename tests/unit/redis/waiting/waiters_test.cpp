@@ -15,7 +15,7 @@ struct fixture {
            std::optional<std::string_view> group = {}) {
     subject.add(client, 0, {keys, type, {}, group});
     subject.begin_attempt(client);
-    subject.end_attempt(client, true);
+    subject.end_attempt(client, waiters::outcome::found_nothing);
   }
   ids woken_by(std::string_view key, value_type type = value_type::list, size_t database = 0) {
     subject.wake({key_value::waited_key(database, key), type});
@@ -37,7 +37,7 @@ TEST_CASE_FIXTURE(fixture, "the turn passes from waiter to waiter until one find
   subject.remove(5);
   CHECK(subject.take_ready() == ids{3});
   subject.begin_attempt(3);
-  subject.end_attempt(3, true);
+  subject.end_attempt(3, waiters::outcome::found_nothing);
   subject.remove(3); // A timeout costs no attempt.
   CHECK(subject.take_ready().empty());
   CHECK(subject.blocked() == 1);
@@ -49,10 +49,10 @@ TEST_CASE_FIXTURE(fixture, "a notification during an attempt, and an attempt tha
   woken_by("a");
   subject.begin_attempt(1);
   woken_by("b");
-  subject.end_attempt(1, true);
+  subject.end_attempt(1, waiters::outcome::found_nothing);
   CHECK(subject.is_woken(1));
   subject.begin_attempt(1);
-  subject.end_attempt(1, false);
+  subject.end_attempt(1, waiters::outcome::not_performed);
   CHECK(subject.is_woken(1));
   subject.remove(1);
   CHECK(subject.take_ready() == ids{2});

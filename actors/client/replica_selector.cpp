@@ -1,0 +1,101 @@
+#include "synod/actors/client/replica_selector.hpp"
+
+#include <algorithm>
+
+namespace synod {
+
+namespace {
+
+bool lists_node(capnp::List<uint32_t>::Reader nodes, node_id wanted) {
+  for (auto node : nodes)
+    if (node == wanted)
+      return true;
+  return false;
+}
+
+} // namespace
+
+bool replica_selector::renew(const peer& change) {
+  latencies_.forget(change.node);
+  if (change.handle)
+    connected_[change.node] = caf::actor_cast<replica_actor>(change.handle);
+  else
+    connected_.erase(change.node);
+  if (!current_ || change.node != node_)
+    return false;
+  current_ = nullptr;
+  return true;
+}
+
+const char* replica_selector::choose() {
+  if (!has_local() || avoids(local_node_))
+    return choose_next();
+  latencies_.forget(node_);
+  std::tie(node_, current_) = *connected_.find(local_node_);
+  return "the local replica is preferred";
+}
+
+const char* replica_selector::choose_next() {
+  auto wanted = faster();
+  latencies_.forget(node_); // Old samples must not lead back to a replica that has failed since.
+  if (connected_.empty())
+    return nullptr;
+  do {
+    auto next = wanted ? connected_.find(*wanted) : connected_.upper_bound(node_);
+    std::tie(node_, current_) = next == connected_.end() ? *connected_.begin() : *next;
+  } while (has_healthier());
+  return wanted ? "it answers faster" : "it is the next connected replica";
+}
+
+const char* replica_selector::reason_to_leave() const {
+  if (must_leave())
+    return "the replica is quarantined or does not answer";
+  if (has_healthier())
+    return "the node of the replica is about to stop";
+  return faster() ? "another replica answers faster" : nullptr;
+}
+
+bool replica_selector::must_leave() const {
+  return has_healthier() && lists_node(health_->getUnusableReplicas(), node_);
+}
+
+bool replica_selector::avoids(node_id replica) const {
+  return health_ && (lists_node(health_->getUnusableReplicas(), replica) || lists_node(health_->getStoppingReplicas(), replica));
+}
+
+/// Returns whether the current replica is avoided and another one is not.
+bool replica_selector::has_healthier() const {
+  return current_ && avoids(node_) && std::ranges::any_of(connected_, [this](auto& other) { return !avoids(other.first); });
+}
+
+/// Returns a usable replica that is clearly faster than the one that was chosen last, or `nullopt`.
+std::optional<node_id> replica_selector::faster() const {
+  auto found = has_local() ? std::nullopt : latencies_.faster_than(node_);
+  return found && !avoids(*found) ? found : std::nullopt;
+}
+
+message<schema::Query> replica_selector::make_probe(uint64_t number) {
+  builder<schema::Query> probe;
+  probe->setNumber(number);
+  operation_writer versions;
+  versions.versions({""});
+  versions.write(probe->initOperations());
+  return probe.finish();
+}
+
+std::vector<replica_actor> replica_selector::start_latency_probes(time_point now) {
+  std::vector<replica_actor> due;
+  for (auto& [id, replica] : connected_)
+    if (!has_local() && size() > 1 && latencies_.start_probe(id, now))
+      due.push_back(replica);
+  return due;
+}
+
+void replica_selector::on_latency_probe(const caf::strong_actor_ptr& sender, schema::QueryReplies::Reader replies,
+                                        time_point now) {
+  for (auto& [id, replica] : connected_)
+    if (!replies.getRefused() && caf::actor_cast<caf::strong_actor_ptr>(replica) == sender)
+      latencies_.on_answer(id, now);
+}
+
+} // namespace synod

@@ -1,0 +1,329 @@
+#include "synod/actors/redis/gateway/client_table.hpp"
+
+#include <algorithm>
+
+namespace synod {
+
+namespace {
+
+constexpr size_t min_backlog_write_bytes = 64u << 10; // while a socket has unsent bytes, smaller output waits in the connection
+constexpr size_t large_reply_bytes = 64u << 10;
+constexpr std::chrono::seconds max_pause_of_reader{1};
+constexpr const char* not_performed =
+  "TRYAGAIN the command was not performed: no majority answers, and too many commands wait for one";
+
+} // namespace
+
+// -- arriving and leaving -------------------------------------------------------
+
+bool client_table::has_space_for(const std::string& address) {
+  if (admitted_ < limits_.max_clients)
+    return true;
+  shared_.events.refused("connection", "max-clients is reached", {{"address", address}, {"clients", admitted_}});
+  shared_.warn("refused a client because max-clients is reached", address);
+  ++counted_.refused;
+  return false;
+}
+
+void client_table::add(connection accepted) {
+  auto id = accepted.client().id;
+  ++counted_.connections;
+  clients_.emplace(id, std::move(accepted));
+  if (shared_.users)
+    sockets_.set_stranger(id, true);
+  else
+    admit(id);
+}
+
+bool client_table::admit(uint64_t id) {
+  auto& client = clients_.at(id);
+  if (client.is_admitted)
+    return true;
+  if (!has_space_for(client.state.client().remote_address))
+    return false;
+  client.is_admitted = true;
+  ++admitted_;
+  sockets_.set_stranger(id, false);
+  return true;
+}
+
+void client_table::disconnect(uint64_t id) {
+  if (touch(id))
+    clients_.at(id).ended = true;
+}
+
+void client_table::remove(uint64_t id) {
+  auto found = clients_.find(id);
+  if (found == clients_.end())
+    return;
+  unread_bytes_ -= found->second.unread_bytes;
+  admitted_ -= found->second.is_admitted;
+  clients_.erase(found);
+  shared_.node_status.forget(id);
+  shared_.listening.waiting.remove(id);
+  shared_.listening.subscribed.remove_all(id);
+}
+
+void client_table::renew_logins() {
+  for (auto& [id, client] : clients_)
+    if (!client.state.renew_login(*shared_.users)) {
+      shared_.warn("disconnected a client because its user or password was deleted, or may no longer read",
+                   client.state.client().remote_address);
+      disconnect(id);
+    }
+}
+
+void client_table::dismiss_all(std::optional<time_point> deadline) {
+  for (auto& [id, client] : clients_) {
+    if (deadline)
+      client.closes_at = deadline;
+    if (client.is_finishing)
+      continue;
+    sockets_.read(id, false);
+    client.state.dismiss();
+    mark_dirty(client, id);
+  }
+}
+
+std::vector<std::string> client_table::unfinished() const {
+  std::vector<std::string> addresses;
+  for (auto& [id, client] : clients_)
+    if (!client.is_finishing || sockets_.unsent_bytes(id) > 0)
+      addresses.push_back(client.state.view().state.remote_address);
+  return addresses;
+}
+
+void client_table::stop() {
+  for (auto id : dirty_)
+    if (auto found = clients_.find(id); found != clients_.end())
+      send_output(id, found->second.state);
+  sockets_.stop();
+  clients_.clear();
+}
+
+std::vector<client_view> client_table::views() const {
+  std::vector<client_view> all;
+  for (auto& [id, client] : clients_)
+    if (!client.ended) {
+      all.push_back(client.state.view());
+      all.back().unsent_bytes += sockets_.unsent_bytes(id);
+    }
+  return all;
+}
+
+// -- serving --------------------------------------------------------------------
+
+void client_table::receive(uint64_t id, std::string_view bytes) {
+  auto found = clients_.find(id);
+  if (found == clients_.end())
+    return shared_.events.ignored("input", "the client is disconnected", {{"client", id}});
+  counted_.input_bytes += bytes.size();
+  found->second.state.receive(bytes, shared_.now);
+  mark_dirty(found->second, id);
+}
+
+void client_table::mark_dirty(client_entry& entry, uint64_t id) {
+  if (!std::exchange(entry.dirty, true))
+    dirty_.push_back(id);
+}
+
+connection* client_table::touch(uint64_t id) {
+  auto found = clients_.find(id);
+  if (found == clients_.end())
+    return nullptr;
+  mark_dirty(found->second, id);
+  return &found->second.state;
+}
+
+void client_table::touch_all() {
+  for (auto& [id, client] : clients_)
+    mark_dirty(client, id);
+}
+
+void client_table::touch_listeners() {
+  for (auto& [id, client] : clients_)
+    if (client.state.client().is_listening())
+      mark_dirty(client, id);
+}
+
+bool client_table::collect_ready() {
+  for (auto id : shared_.listening.waiting.take_ready())
+    touch(id);
+  while (auto confirmed = shared_.listening.take_confirmed(shared_.now))
+    if (auto* client = touch(confirmed->connection))
+      client->confirm(confirmed->number);
+  return !dirty_.empty();
+}
+
+void client_table::serve_all() {
+  // The loop uses an index, because serving one client may add others to `dirty_`.
+  do {
+    for (size_t i = 0; i < dirty_.size(); ++i)
+      serve(dirty_[i]);
+    dirty_.clear();
+    limit_unread();
+  } while (collect_ready());
+}
+
+/// Sends a connection's output, resumes its commands, and decides whether to read from its socket.
+void client_table::serve(uint64_t id) {
+  auto found = clients_.find(id);
+  if (found == clients_.end())
+    return;
+  auto& client = found->second;
+  if (client.ended)
+    return sockets_.close(id);
+  client.dirty = false;
+  if (client.is_finishing)
+    return;
+  do { // Sending the output may unblock further commands, which produce more output.
+    if (!send_output(id, client.state) || client.state.finished())
+      return;
+    count_unread(id, client);
+  } while (client.state.resume());
+  if (client.state.finished()) // `resume` has reached the end of the input.
+    send_output(id, client.state);
+  else
+    sockets_.read(id, !client.state.is_dismissed() && client.state.wants_input());
+}
+
+/// Passes the output to the socket, and closes a finished connection. Returns false in that case, because `state` may be
+/// destroyed.
+bool client_table::send_output(uint64_t id, connection& state) {
+  if (state.output().size() >= (sockets_.unsent_bytes(id) == 0 ? 1 : min_backlog_write_bytes)) {
+    counted_.output_bytes += state.output().size();
+    sockets_.send(id, state.output());
+  }
+  if (!clients_.contains(id))
+    return false; // A failed send closes the connection.
+  if (!state.finished() || !state.output().empty() || sockets_.unsent_bytes(id) != 0)
+    return true;
+  if (!state.is_dismissed())
+    sockets_.close(id);
+  else if (!std::exchange(clients_.at(id).is_finishing, true))
+    sockets_.finish(id);
+  return false;
+}
+
+// -- limits ---------------------------------------------------------------------
+
+/// Counts the replies that the client has not read, and pauses the client while it has too many.
+void client_table::count_unread(uint64_t id, client_entry& entry) {
+  auto unsent = sockets_.unsent_bytes(id);
+  if (unsent < std::exchange(entry.unsent_bytes, unsent)) // The client has read some.
+    entry.state.client().used = shared_.now;
+  auto unread = unsent + entry.state.waiting_bytes();
+  unread_bytes_ += unread - std::exchange(entry.unread_bytes, unread);
+  // Pause a client whose unread bytes exceed the unused part of the shared budget. A quarter of the limit is reserved for replies
+  // to commands that started before the pause.
+  auto has_too_many = unread + unread_bytes_ > limits_.unread_limit_bytes / 4 * 3;
+  // Clients that read nothing may use up the budget. A client that has read everything must not wait for their unread-timeout.
+  if (has_too_many && unread == 0)
+    has_too_many = entry.state.replies().last_reply_bytes() >= large_reply_bytes
+                   && shared_.now - entry.state.client().used < max_pause_of_reader;
+  auto paused = has_too_many || (unsent > 0 && entry.state.awaits_login());
+  if (paused && !entry.state.paused())
+    shared_.events.delayed("commands", "the client is paused because of unread replies",
+                           {{"client", id}, {"unread_bytes", unread}});
+  else if (!paused && entry.state.paused())
+    shared_.events.changed("serving a paused client again", "fewer replies are unread",
+                           {{"client", id}, {"unread_bytes", unread}});
+  entry.state.pause(paused);
+}
+
+void client_table::limit_unread() {
+  while (unread_bytes_ > limits_.unread_limit_bytes) {
+    auto largest = std::max_element(clients_.begin(), clients_.end(),
+                                    [](auto& a, auto& b) { return a.second.unread_bytes < b.second.unread_bytes; });
+    shared_.warn("disconnected the client with the most unread replies because unread-limit is exceeded",
+                 largest->second.state.client().remote_address);
+    mark_rare<"gateway: disconnects the client with the most unread replies">();
+    sockets_.close(largest->first);
+  }
+}
+
+void client_table::on_tick() {
+  give_up_waiting(shared_.now);
+  close_inactive(shared_.now);
+}
+
+/// Resumes stalled connections, and fails commands that have waited for a full session for longer than `request_timeout`.
+void client_table::give_up_waiting(time_point now) {
+  for (auto& [id, client] : clients_) {
+    if (client.state.is_stalled() || client.state.is_changing_subscriptions())
+      mark_dirty(client, id);
+    if (!client.state.waits_for_session() || client.state.paused()) // A paused connection waits for its client instead.
+      client.waits_since.reset();
+    else if (!client.waits_since)
+      client.waits_since = now;
+    else if (now - *client.waits_since > limits_.request_timeout)
+      while (client.state.waits_for_session()) // The following commands have waited just as long.
+        client.state.give_up(not_performed);
+  }
+}
+
+/// Disconnects clients that are idle, do not read their replies, do not log in, or were dismissed.
+void client_table::close_inactive(time_point now) {
+  std::vector<uint64_t> silent;
+  for (auto& [id, client] : clients_) {
+    count_unread(id, client);
+    auto silence = now - client.state.client().used;
+    auto idle = limits_.idle_timeout.count() > 0 && client.state.replies().empty() && !client.state.waits_for_session()
+                && !client.state.client().is_listening() && silence > limits_.idle_timeout;
+    auto stuck = client.unsent_bytes > 0 && client.state.paused() && silence >= limits_.unread_timeout;
+    if (stuck)
+      shared_.warn("disconnected a client that read no replies within unread-timeout", client.state.client().remote_address);
+    auto late = client.state.is_late_to_log_in(now, login_timeout);
+    if (idle || late)
+      shared_.events.changed("disconnecting a client", idle ? "idle-timeout expired" : "it did not log in in time",
+                             {{"client", id}});
+    if (idle || stuck || late || (client.closes_at && now >= *client.closes_at))
+      silent.push_back(id);
+  }
+  for (auto id : silent)
+    sockets_.close(id);
+}
+
+// -- subscribers ----------------------------------------------------------------
+
+bool client_table::deliver_messages() {
+  constexpr auto& max_work = shrinkable<"gateway: work of deliveries per turn", state_machine::work_per_turn, 32>();
+  auto work_left = static_cast<int64_t>(max_work);
+  auto& listening = shared_.listening;
+  do { // Changes take effect between messages, because a SUBSCRIBE that waits for an UNSUBSCRIBE may need the next message.
+    while (auto id = listening.take_drained())
+      if (auto* client = touch(*id))
+        client->apply_subscription_changes();
+  } while (listening.deliver_first(work_left, [&](auto& to) { push_to(to, listening.feed.front()->message); }));
+  return listening.feed.front() != nullptr;
+}
+
+void client_table::publish(std::string_view channel, std::string_view text, int64_t& work_left) {
+  const key_value::published_message message{key_value::channel_kind::plain, channel, text};
+  subscriptions::cursor first;
+  shared_.listening.subscribed.deliver(message, {.slot = UINT64_MAX}, first, work_left, [&](auto& to) { push_to(to, message); });
+}
+
+void client_table::push_to(const subscriptions::recipient& to, const key_value::published_message& message) {
+  auto& client = clients_.at(to.client);
+  if (client.ended)
+    return;
+  if (to.is_undecided || client.unsent_bytes + client.state.waiting_bytes() > max_unread_message_bytes) {
+    shared_.warn(to.is_undecided ? "disconnected a subscriber whose pattern takes too long to match"
+                                 : "disconnected a subscriber with more than 32 MiB of unread messages",
+                 client.state.client().remote_address);
+    return disconnect(to.client);
+  }
+  client.state.push(message, to.pattern);
+  mark_dirty(client, to.client);
+}
+
+void client_table::disconnect_subscribers() {
+  for (auto id : shared_.listening.subscribed.clients()) {
+    shared_.warn("disconnected a subscriber because the gateway has missed messages",
+                 clients_.at(id).state.client().remote_address);
+    disconnect(id);
+  }
+}
+
+} // namespace synod
