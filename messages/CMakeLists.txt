@@ -48,6 +48,7 @@ synod_headers(synod_messages
   reserved_commands.hpp
   roles.hpp
   status.hpp
+  varint.hpp
   versions.hpp
 )
 target_sources(synod_messages PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${generated_root} FILES ${generated_headers})

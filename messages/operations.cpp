@@ -21,14 +21,8 @@ public:
   }
   /// Reads a varint of at most 28 bits, which suffices for any size in a message.
   bool take_number(size_t& number) {
-    uint8_t byte = 0x80;
-    number = 0;
-    for (unsigned shift = 0; (byte & 0x80) != 0; shift += 7) {
-      if (shift == 28 || !take(byte))
-        return false;
-      number |= size_t{byte & 0x7fu} << shift;
-    }
-    return true;
+    auto* start = at_;
+    return read_varint(at_, end_, number) && at_ - start <= 4;
   }
   bool take_text(std::string_view& text) {
     size_t size = 0;

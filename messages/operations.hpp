@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/messages/client.capnp.h"
+#include "synod/messages/varint.hpp"
 
 #include <cstdint>
 #include <initializer_list>
@@ -154,11 +155,7 @@ private:
     text_budget_ = operation::max_texts;
     bytes_ += static_cast<char>(operation_kind);
   }
-  void number(size_t value) {
-    for (; value >= 0x80; value >>= 7)
-      bytes_ += static_cast<char>(value | 0x80);
-    bytes_ += static_cast<char>(value);
-  }
+  void number(size_t value) { write_varint(std::back_inserter(bytes_), value); }
   void count(size_t value) {
     if (value > text_budget_)
       throw std::length_error{"an operation has too many texts"};

@@ -2,6 +2,7 @@
 
 #include "synod/actors/library/command_encoding.hpp"
 #include "synod/actors/role/command_table.hpp"
+#include "synod/messages/varint.hpp"
 
 #include <cxxabi.h>
 
@@ -13,9 +14,7 @@
 namespace synod::encoding {
 
 void writer::number(uint64_t value) {
-  for (; value >= 0x80; value >>= 7)
-    bytes += static_cast<char>(value | 0x80);
-  bytes += static_cast<char>(value);
+  write_varint(std::back_inserter(bytes), value);
 }
 
 void writer::text(std::string_view value) {
@@ -32,17 +31,10 @@ void writer::sorted(std::vector<std::string> elements) {
 
 uint64_t reader::number(uint64_t max) {
   uint64_t value = 0;
-  for (unsigned shift = 0;; shift += 7) {
-    if (rest_.empty())
-      throw decode_error{"the bytes end too early"};
-    uint64_t byte = static_cast<uint8_t>(rest_.front());
-    rest_.remove_prefix(1);
-    if (shift == 63 && byte > 1)
-      throw decode_error{"a number has more than 64 bits"};
-    value |= (byte & 0x7f) << shift;
-    if (byte < 0x80)
-      break;
-  }
+  const char *from = rest_.data(), *end = from + rest_.size();
+  if (!read_varint(from, end, value))
+    throw decode_error{rest_.size() < max_varint_bytes ? "the bytes end too early" : "a number has more than 64 bits"};
+  rest_ = {from, end};
   if (value > max)
     throw decode_error{"a number, a size or a count of fields is too large for its type"};
   return value;

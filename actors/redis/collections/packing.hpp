@@ -1,6 +1,8 @@
 // Packs numbers and texts into the keys and values of tree items.
 #pragma once
 
+#include "synod/messages/varint.hpp"
+
 #include <cstdint>
 #include <stdexcept>
 #include <string>
@@ -8,22 +10,6 @@
 #include <type_traits>
 
 namespace synod::key_value {
-
-/// Returns the size of a number as a varint (LEB128).
-inline size_t varint_bytes(uint64_t number) {
-  size_t bytes = 1;
-  for (; number >= 0x80; number >>= 7)
-    ++bytes;
-  return bytes;
-}
-
-/// Writes a varint, and returns its end.
-inline char* write_varint(char* to, uint64_t number) {
-  for (; number >= 0x80; number >>= 7)
-    *to++ = static_cast<char>(number | 0x80);
-  *to++ = static_cast<char>(number);
-  return to;
-}
 
 /// Appends to a string.
 struct packer {
@@ -39,7 +25,7 @@ struct packer {
     return raw({digits, sizeof digits});
   }
   packer& varint(uint64_t value) {
-    char digits[10];
+    char digits[max_varint_bytes];
     return raw({digits, write_varint(digits, value)});
   }
   /// Appends the size and the bytes, so that no packed text is a prefix of another one.
@@ -65,13 +51,11 @@ struct unpacker {
   }
   uint64_t varint() {
     uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-      auto byte = number<uint8_t>();
-      value |= uint64_t{byte & 0x7fu} << shift;
-      if (byte < 0x80)
-        return value;
-    }
-    throw std::out_of_range{"a packed number is too long"};
+    const char *from = rest.data(), *end = from + rest.size();
+    if (!read_varint(from, end, value))
+      throw std::out_of_range{"a packed number is incomplete or too long"};
+    rest = {from, end};
+    return value;
   }
   std::string_view text() {
     return raw(varint());

@@ -3,6 +3,7 @@
 
 #include "synod/actors/redis/collections/tree.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/messages/varint.hpp"
 
 #include <array>
 #include <span>
@@ -52,13 +53,9 @@ private:
 
 inline item leaf::at(size_t index) const {
   const char *from = items() + offset(index), *end = items() + offset(index + 1);
-  size_t key_bytes = 0;
-  for (unsigned shift = 0;; shift += 7) {
-    auto byte = static_cast<uint8_t>(*from++);
-    key_bytes |= size_t{byte & 0x7fu} << shift;
-    if (byte < 0x80)
-      return {{from, key_bytes}, {from + key_bytes, end}};
-  }
+  uint64_t key_bytes = 0;
+  read_varint(from, end, key_bytes);
+  return {{from, key_bytes}, {from + key_bytes, end}};
 }
 
 /// The first 16 bytes of a key, padded with zeros. Unequal prefixes are ordered like their keys.

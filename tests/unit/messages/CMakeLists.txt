@@ -3,4 +3,5 @@ synod_sources(unit-tests
   message_test.cpp
   operations_test.cpp
   recent_blocks_test.cpp
+  varint_test.cpp
 )
