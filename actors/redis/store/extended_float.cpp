@@ -2,7 +2,7 @@
 
 #include "synod/actors/role/command_table.hpp"
 
-#include <boost/multiprecision/cpp_int.hpp>
+#include <mpfr.h>
 
 #include <algorithm>
 #include <optional>
@@ -11,19 +11,8 @@ namespace synod::key_value {
 
 namespace {
 
-using big_integer = boost::multiprecision::number<boost::multiprecision::cpp_int_backend<>, boost::multiprecision::et_off>;
-
-/// `digits * 2^exponent`, with at most 64 significant bits. Boost's `cpp_bin_float` rounds some differences wrongly in
-/// release 1.74, so replicas with different releases could diverge. Exact integers are rounded here instead.
-struct extended {
-  big_integer digits = 0; ///< never negative
-  int exponent = 0;
-  bool is_negative = false;
-  bool is_infinite = false;
-};
-
 constexpr size_t max_float_text_bytes = 5 * 1024 - 1;
-constexpr unsigned printed_decimals = 17;
+constexpr int printed_decimals = 17;
 
 /// Removes a leading sign, and returns whether it is a minus.
 bool take_sign(std::string_view& text) {
@@ -43,59 +32,46 @@ std::optional<int> parse_exponent(std::string_view text) {
   return is_negative ? -number : number;
 }
 
-/// Returns `number / 2^bits`, rounded to the nearest integer, or to the even one of two.
-big_integer shift_rounded(const big_integer& number, unsigned bits) {
-  big_integer whole = number >> bits;
-  auto is_half_or_more = bits > 0 && bit_test(number, bits - 1);
-  return is_half_or_more && (lsb(number) < bits - 1 || bit_test(whole, 0)) ? whole + 1 : whole;
+/// A `long double` of x86-64. MPFR rounds correctly, so all its releases and all processors give the same results.
+class extended {
+public:
+  extended() { mpfr_init2(value_, 64); }
+  extended(const extended&) = delete;
+  ~extended() { mpfr_clear(value_); }
+
+  /// Returns false if the text is malformed, or if rounding has made the number infinite or 0.
+  bool parse(std::string_view given);
+  void add(const extended& other) { round_to_range(mpfr_add(value_, value_, other.value_, MPFR_RNDN)); }
+  bool is_finite() const { return mpfr_number_p(value_); }
+  std::string text() const;
+
+private:
+  void round_to_range(int direction);
+
+  mpfr_t value_;
+};
+
+/// `direction` is the result of the last operation, which prevents double rounding. The range is a setting of the whole thread.
+void extended::round_to_range(int direction) {
+  auto min_exponent = mpfr_get_emin(), max_exponent = mpfr_get_emax();
+  mpfr_set_emin(-16444);
+  mpfr_set_emax(16384);
+  mpfr_subnormalize(value_, mpfr_check_range(value_, direction, MPFR_RNDN), MPFR_RNDN);
+  mpfr_set_emin(min_exponent);
+  mpfr_set_emax(max_exponent);
 }
 
-/// Rounds to the precision and the range of x86-64.
-extended rounded(const big_integer& digits, int exponent, bool is_negative) {
-  constexpr int min_exponent = -16445, max_magnitude = 16383;
-  if (digits == 0)
-    return {};
-  auto excess = std::max({static_cast<int>(msb(digits)) - 63, min_exponent - exponent, 0});
-  auto kept = shift_rounded(digits, static_cast<unsigned>(excess));
-  return {kept, exponent + excess, is_negative, kept != 0 && static_cast<int>(msb(kept)) + exponent + excess > max_magnitude};
-}
-
-extended sum_of(const extended& first, const extended& second) {
-  auto exponent = std::min(first.exponent, second.exponent);
-  auto aligned = [&](const extended& each) {
-    return (each.digits << static_cast<unsigned>(each.exponent - exponent)) * (each.is_negative ? -1 : 1);
-  };
-  auto exact = aligned(first) + aligned(second);
-  return rounded(abs(exact), exponent, exact < 0);
-}
-
-/// Returns `digits * 10^decimal * 2^binary`, correctly rounded, or `nullopt` if that is infinite or 0 on x86-64.
-std::optional<extended> scale(big_integer digits, int decimal, int binary, bool is_negative) {
-  auto magnitude = static_cast<int64_t>(msb(digits)) + binary + int64_t{decimal} * 3322 / 1000;
-  if (std::abs(magnitude) > 16500)
-    return std::nullopt;
-  auto power = pow(big_integer{10}, static_cast<unsigned>(std::abs(decimal)));
-  if (decimal < 0) {
-    auto shift = static_cast<unsigned>(msb(power)) + 68; // The quotient needs more than 64 bits.
-    big_integer quotient, remainder;
-    divide_qr(digits << shift, power, quotient, remainder);
-    digits = quotient << 1 | (remainder != 0 ? 1 : 0);
-    binary -= static_cast<int>(shift) + 1;
-  } else {
-    digits *= power;
-  }
-  auto number = rounded(digits, binary, is_negative);
-  return number.is_infinite || number.digits == 0 ? std::nullopt : std::optional{number};
-}
-
-std::optional<extended> parse_extended(std::string_view given) {
+/// MPFR gets only digits and an exponent, because its own syntax is wider than Redis's, and depends on the locale.
+bool extended::parse(std::string_view given) {
   if (given.size() > max_float_text_bytes)
-    return std::nullopt;
+    return false;
   auto lower = lower_case(given);
   std::string_view text = lower;
   auto is_negative = take_sign(text);
-  if (text == "inf" || text == "infinity")
-    return extended{.is_infinite = true};
+  if (text == "inf" || text == "infinity") {
+    mpfr_set_inf(value_, 1);
+    return true;
+  }
   auto is_hex = text.starts_with("0x");
   text.remove_prefix(is_hex ? 2 : 0);
   auto marker = text.find(is_hex ? 'p' : 'e');
@@ -104,43 +80,38 @@ std::optional<extended> parse_extended(std::string_view given) {
   auto point = std::min(mantissa.find('.'), mantissa.size());
   auto places = static_cast<int>(mantissa.erase(point, 1).size() - point);
   if (!exponent || mantissa.empty() || mantissa.find_first_not_of(is_hex ? "0123456789abcdef" : "0123456789") != mantissa.npos)
-    return std::nullopt;
-  mantissa.erase(0, mantissa.find_first_not_of('0')); // A leading zero would mean octal.
-  if (mantissa.empty())
-    return extended{};
-  return is_hex ? scale(big_integer{"0x" + mantissa}, 0, *exponent - 4 * places, is_negative)
-                : scale(big_integer{mantissa}, *exponent - places, 0, is_negative);
+    return false;
+  auto plain = (is_negative ? "-" : "") + mantissa + (is_hex ? 'p' : 'e') + std::to_string(*exponent - (is_hex ? 4 : 1) * places);
+  round_to_range(mpfr_strtofr(value_, plain.c_str(), nullptr, is_hex ? 16 : 10, MPFR_RNDN));
+  return mpfr_regular_p(value_) || mantissa.find_first_not_of('0') == mantissa.npos;
 }
 
-std::string format_extended(const extended& number) {
-  auto exponent = number.exponent;
-  auto digits = number.digits * pow(big_integer{10}, printed_decimals);
-  digits = exponent >= 0 ? digits << static_cast<unsigned>(exponent) : shift_rounded(digits, static_cast<unsigned>(-exponent));
-  auto text = digits.str();
-  text.insert(0, printed_decimals + 1 - std::min<size_t>(text.size(), printed_decimals + 1), '0');
-  text.insert(text.size() - printed_decimals, 1, '.');
+std::string extended::text() const {
+  char buffer[max_float_text_bytes];
+  mpfr_snprintf(buffer, sizeof buffer, "%.*RNf", printed_decimals, value_);
+  std::string text = buffer;
+  auto point = text.find_first_not_of("-0123456789"); // The locale may have another one.
+  text.replace(point, text.size() - printed_decimals - point, ".");
   text.erase(text.find_last_not_of('0') + 1);
   if (text.ends_with('.'))
     text.pop_back();
-  return number.is_negative && digits != 0 ? '-' + text : text;
+  return text == "-0" ? "0" : text;
 }
 
 } // namespace
 
 float_sum add_floats(std::string_view value, std::string_view increment) {
   using outcome = float_sum::outcome;
-  auto first = parse_extended(value), second = parse_extended(increment);
-  if (!first || !second)
-    return {second ? outcome::bad_value : outcome::bad_increment};
-  auto sum = sum_of(*first, *second);
-  if (first->is_infinite || second->is_infinite || sum.is_infinite)
-    return {outcome::not_finite};
-  return {outcome::valid, format_extended(sum)};
-}
-
-size_t float_cost(std::string_view operand) {
-  auto is_simple = operand.size() <= 40 && operand.find_first_of("eEpP") == operand.npos;
-  return is_simple ? 2048 : 256 * 1024;
+  thread_local struct cache_owner {
+    ~cache_owner() { mpfr_free_cache2(MPFR_FREE_LOCAL_CACHE); } // MPFR would leak its cache when a node's thread ends.
+  } cache;
+  extended sum, added;
+  if (!added.parse(increment))
+    return {outcome::bad_increment};
+  if (!sum.parse(value))
+    return {outcome::bad_value};
+  sum.add(added);
+  return sum.is_finite() ? float_sum{outcome::valid, sum.text()} : float_sum{outcome::not_finite};
 }
 
 } // namespace synod::key_value

@@ -17,6 +17,9 @@ struct float_sum {
 float_sum add_floats(std::string_view value, std::string_view increment);
 
 /// Returns an upper bound of the `state_machine::work` for this operand or its sum.
-size_t float_cost(std::string_view operand);
+inline size_t float_cost(std::string_view operand) {
+  auto is_simple = operand.size() <= 40 && operand.find_first_of("eEpP") == operand.npos;
+  return is_simple ? 2048 : 256 * 1024;
+}
 
 } // namespace synod::key_value
