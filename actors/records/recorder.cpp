@@ -1,5 +1,6 @@
 #include "synod/actors/records/recorder_state.hpp"
 
+#include "synod/actors/leader/peer_view.hpp"
 #include "synod/actors/role/internal/hosted_flag.hpp"
 
 #include <spdlog/fmt/ranges.h>
@@ -14,6 +15,19 @@ std::string json_text(const nlohmann::json& value) {
   return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
+/// Adds the facts of the messages that scouts and commanders send to their leader.
+message_facts all_facts_of(const caf::message& content) {
+  auto facts = facts_of(content);
+  if (content.match_elements<preempted>())
+    facts.under = content.get_as<preempted>(0).by;
+  if (content.match_elements<adopted>()) {
+    facts.under = content.get_as<adopted>(0).promised;
+    for (auto& entry : content.get_as<adopted>(0).pvalues)
+      facts.add_slot(entry.first);
+  }
+  return facts;
+}
+
 } // namespace
 
 // -- records ----------------------------------------------------------------------
@@ -24,7 +38,7 @@ nlohmann::json recorder::implementation::new_record(const std::string& kind) {
 
 nlohmann::json recorder::implementation::message_record(const caf::message& content, const origin_ptr& from,
                                                         const std::string& to) {
-  auto facts = facts_of(content);
+  auto facts = all_facts_of(content);
   auto record = new_record(facts.kind);
   record["to"] = to;
   if (from && from->step != 0)
@@ -157,7 +171,7 @@ void recorder::implementation::start_step(caf::scheduled_actor& self, const caf:
     record["text"] = printable(caf::to_string(*content), max_text_characters / 4);
   step->is_routine = has_windows() && (from ? from->is_routine : true) && !starts_work(record, self);
   if (around.print)
-    step->description = content && around.describe ? around.describe(*content) : record.value("kind", "");
+    step->description = content ? describe(*content) : record.value("kind", "");
   if (from || (has_windows() && !step->is_routine && content))
     note_effect();
 }

@@ -49,8 +49,7 @@ public:
     /// follows only the actors that `adopt` names, and those that they spawn.
     std::function<std::optional<place>()> where{};
     std::shared_ptr<const cluster> names{};
-    std::function<void(const std::string& line)> print{};       ///< if set, gets each step and its changes as text
-    std::function<std::string(const caf::message&)> describe{}; ///< for `print`; may be empty
+    std::function<void(const std::string& line)> print{}; ///< if set, gets each step and its changes as text
   };
 
   explicit recorder(limits bounds = {});

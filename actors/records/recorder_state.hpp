@@ -1,8 +1,8 @@
 // The private part of the recorder. It is apart so that its users do not compile the JSON library.
 #pragma once
 
-#include "synod/actors/records/message_facts.hpp"
 #include "synod/actors/records/recorder.hpp"
+#include "synod/actors/role/internal/message_description.hpp"
 #include "synod/actors/role/step_observer.hpp"
 
 #include <nlohmann/json.hpp>

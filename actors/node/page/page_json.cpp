@@ -1,7 +1,7 @@
 #include "synod/actors/node/page/page_json.hpp"
 
 #include "synod/actors/node/health/slot_history.hpp"
-#include "synod/actors/records/message_facts.hpp"
+#include "synod/actors/role/internal/message_description.hpp"
 #include "synod/messages/status.hpp"
 
 #include <nlohmann/json.hpp>
@@ -47,7 +47,7 @@ json node_json(const node_report& from, const cluster& names) {
       node["connected"].push_back(link.getNode().cStr());
   for (auto [key, role, entry] :
        {std::tuple{"mode", "leader", "state"}, {"ballot", "leader", "ballot"}, {"promised", "acceptor", "ballot"}})
-    if (auto text = records::with_short_ballots(text_of(from, role, entry).value_or("none"), &names); text != "none")
+    if (auto text = with_short_ballots(text_of(from, role, entry).value_or("none"), &names); text != "none")
       node[key] = text;
   for (auto [key, entry] : {std::pair{"slot_out", "slot_out"}, {"performed", "commands performed"}})
     if (auto number = number_of(from, "replica", entry))
@@ -76,11 +76,11 @@ std::string slot_json(uint64_t slot, reports_ref reports) {
   auto chosen = chosen_in(reports);
   json history{{"slot", slot}, {"events", json::array()}, {"unknown", json::array()}};
   if (!chosen.ballot.empty())
-    history.update({{"ballot", records::with_short_ballots(chosen.ballot, &names)}, {"commands", chosen.commands.value_or("")}});
+    history.update({{"ballot", with_short_ballots(chosen.ballot, &names)}, {"commands", chosen.commands.value_or("")}});
   for (auto& [ms, node, role, text] : events_of(reports))
-    history["events"].push_back({{"ms", ms}, {"actor", role + " " + node}, {"text", records::with_short_ballots(text, &names)}});
+    history["events"].push_back({{"ms", ms}, {"actor", role + " " + node}, {"text", with_short_ballots(text, &names)}});
   for (auto& sentence : unknown_in(slot, reports, chosen))
-    history["unknown"].push_back(records::with_short_ballots(sentence, &names));
+    history["unknown"].push_back(with_short_ballots(sentence, &names));
   return dumped(history);
 }
 

@@ -3,6 +3,7 @@ synod_sources(synod
   durable_message.cpp
   error_text.cpp
   lost_messages.cpp
+  message_description.cpp
   message_types.cpp
   record.cpp
   record_window.cpp

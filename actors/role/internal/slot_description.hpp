@@ -10,12 +10,6 @@
 
 namespace synod {
 
-/// Returns the names and counts of a batch's commands, in the order of first occurrence: "SET 3, GET, open a session 2". Lists at
-/// most `max_explained_names` names of at most `max_name` bytes each. Further commands are only counted.
-std::string commands_of(schema::Batch::Reader batch);
-inline constexpr size_t max_explained_names = 16;
-inline constexpr size_t max_name = 24;
-
 /// Appends one entry to a description.
 void add(std::vector<status_entry>& to, const char* name, int64_t value);
 void add(std::vector<status_entry>& to, const char* name, std::string value);

@@ -169,7 +169,7 @@ void rolling_restart(scripted_cluster& cluster) {
   for (auto victim : {a, b, c, a, b, c}) {
     expect_ok_to_stop(cluster, victim, "yes");
     auto in_flight = cluster.send(d, "INCR n");
-    cluster.wait_until_sent(d, "request session");
+    cluster.wait_until_sent(d, "request");
     cluster.host(victim).announce_stop();
     expect_readiness(cluster, victim, "stopping");
     expect_ok_to_stop(cluster, (victim + 1) % 3, "1 of 3 acceptors would be left");
@@ -177,7 +177,7 @@ void rolling_restart(scripted_cluster& cluster) {
     for (auto at : {victim, d})
       cluster.expect(at, "INCR n", std::to_string(++count), 30ms);
     in_flight = cluster.send(d, "INCR n");
-    cluster.wait_until_sent(d, "request session");
+    cluster.wait_until_sent(d, "request");
     cluster.terminate(victim);
     expect_start(cluster, "INCR", cluster.reply_to(in_flight, 30ms), std::to_string(++count));
     expect_ok_to_stop(cluster, (victim + 1) % 3, "1 of 3 acceptors would be left");
@@ -193,13 +193,13 @@ void stop_answers_all(scripted_cluster& cluster) {
   for (int i = 1; i < 3000; ++i) // A connection starts only some at a time.
     commands += "\r\nINCR n";
   auto sent = cluster.send(follower, commands);
-  cluster.wait_until_sent(follower, "request session");
+  cluster.wait_until_sent(follower, "request");
   cluster.host(follower).stop_gateway();
   cluster.check(count_of(cluster.all_replies_to(sent, 100ms), ':') == 3000, "each command gets its result");
   cluster.freeze(follower);
   cluster.freeze(leader);
   sent = cluster.send(other, commands);
-  cluster.wait_until_sent(other, "request session");
+  cluster.wait_until_sent(other, "request");
   cluster.host(other).stop_gateway();
   cluster.check(count_of(cluster.all_replies_to(sent, 3200ms), '-') == 3000, "without a majority, each command gets an error");
 }

@@ -113,7 +113,7 @@ void decisions_arrive_during_fetch(scripted_cluster& cluster, duration time_per_
   cluster.host(follower).slow_down_disk(40ms);
   cluster.repair(other, follower);
   auto read = cluster.send(follower, "GET n");
-  cluster.wait_until_sent(other, "snapshot");
+  cluster.wait_until_sent(other, "snapshot chunk");
   cluster.wait(60ms);
   cluster.slow_down({"INCR", time_per_command, state_machine::work_per_turn});
   cluster.repair(leader, follower);

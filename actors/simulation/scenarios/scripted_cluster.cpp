@@ -61,7 +61,8 @@ simulated_host& scripted_cluster::host(node index) {
 void scripted_cluster::on_send(node from, const caf::message& content) {
   if (content.match_elements<message<schema::P1a>>())
     ballots_.insert(ballot_of(content.get_as<message<schema::P1a>>(0)->getBallot()));
-  if (awaited_ && awaited_->first == from && describe(content).starts_with(awaited_->second))
+  auto is_opening = content.match_elements<message<schema::Request>>() && content.get_as<message<schema::Request>>(0)->isOpen();
+  if (awaited_ && awaited_->first == from && !is_opening && facts_of(content).kind == awaited_->second)
     awaited_.reset();
   if (on_message)
     on_message(from, content);

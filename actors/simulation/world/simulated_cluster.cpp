@@ -25,8 +25,8 @@ simulated_cluster::simulated_cluster(plan given, const registry& known, tracing 
     tracer.start(traced.file);
   if ((tracer.recorder = traced.recorder ? traced.recorder : traced.on ? &trace_recorder_ : nullptr)) {
     std::function print = [this](const std::string& line) { tracer.record(time.now(), "{}", line); };
-    tracer.recorder->start({[this] { return time.now(); }, [this] { return running_place(); }, drawn.config,
-                            traced.on ? print : nullptr, [](auto& content) { return describe(content); }});
+    tracer.recorder->start(
+      {[this] { return time.now(); }, [this] { return running_place(); }, drawn.config, traced.on ? print : nullptr});
   }
   auto& config = *drawn.config;
   auto& replicas = config.options_of("replica");

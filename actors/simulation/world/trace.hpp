@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/records/recorder.hpp"
+#include "synod/actors/role/internal/message_description.hpp"
 #include "synod/actors/simulation/random.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/roles.hpp"
@@ -64,11 +65,6 @@ private:
   std::deque<std::string> last_;
 };
 
-/// Formats a message between roles.
-std::string describe(const caf::message& content);
-
-/// Formats a batch as a short hash and its first requests.
-std::string describe(schema::Batch::Reader value);
-std::string describe(schema::Pvalue::Reader pvalue);
+using synod::describe; // The overload for operations of clients would hide these.
 
 } // namespace synod::simulation

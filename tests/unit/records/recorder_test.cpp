@@ -2,8 +2,8 @@
 
 #include "harness.hpp"
 
-#include "synod/actors/records/message_facts.hpp"
 #include "synod/actors/records/recorder.hpp"
+#include "synod/actors/role/internal/message_description.hpp"
 #include "synod/actors/role/step_observer.hpp"
 
 #include <doctest/doctest.h>
@@ -26,8 +26,8 @@ void start(records::recorder& recorder) {
 } // namespace
 
 TEST_CASE("texts of clients are cut and printable") {
-  CHECK(records::printable({"a\0\xff\n", 4}, 40) == R"(a\x00\xff\x0a)");
-  CHECK(records::printable("abcdef", 3) == "abc…");
+  CHECK(printable({"a\0\xff\n", 4}, 40) == R"(a\x00\xff\x0a)");
+  CHECK(printable("abcdef", 3) == "abc…");
 }
 
 TEST_CASE("a text cannot end the script element of the page") {
@@ -89,7 +89,7 @@ TEST_CASE("a recorder with windows pauses when its allowance is used, and record
 TEST_CASE("texts name ballots as records do") {
   cluster names;
   names.nodes.push_back({"c", 3, {}, {}, {}});
-  CHECK(records::with_short_ballots("<<12,3.2>,5> after <0,0.0>, not <1,3 or <", &names) == "<12c,5> after none, not <1,3 or <");
+  CHECK(with_short_ballots("<<12,3.2>,5> after <0,0.0>, not <1,3 or <", &names) == "<12c,5> after none, not <1,3 or <");
 }
 
 TEST_CASE("the changes of omitted records become the state at the start") {

@@ -1,3 +1,4 @@
+#include "synod/actors/role/internal/message_description.hpp"
 #include "synod/actors/role/internal/slot_description.hpp"
 
 #include "harness.hpp"
@@ -19,7 +20,7 @@ std::string commands_in(std::vector<message<schema::Request>> requests) {
 TEST_CASE("a batch's commands are listed by name and count") {
   CHECK(commands_in({}).empty());
   CHECK(commands_in({open_request(1), request_of(5, 1, {{"SET", "k", "v"}, {"incr", "n"}, {"set", "k", "v"}}), open_request(2)})
-        == "open a session 2, SET 2, INCR");
+        == "the opening of a session 2, SET 2, INCR");
 }
 
 TEST_CASE("a transaction is listed with its commands") {
@@ -30,11 +31,18 @@ TEST_CASE("a transaction is listed with its commands") {
 
 TEST_CASE("command names from clients are sanitized, and limited in length and number") {
   CHECK(commands_in({request_of(5, 1, {{"a\x1b[31m\n"}, {}})}) == "A?[31M?, (no name)");
-  CHECK(commands_in({request_of(5, 1, {{std::string(1000, 'x')}})}) == std::string(max_name, 'X'));
+  CHECK(commands_in({request_of(5, 1, {{std::string(1000, 'x')}})}) == std::string(max_explained_name_bytes, 'X'));
   std::vector<std::vector<std::string>> many;
   for (size_t i = 0; i < max_explained_names + 3; ++i)
     many.push_back({"c" + std::to_string(i)});
   CHECK(commands_in({request_of(5, 1, many)}).ends_with("C15 and 3 others"));
+}
+
+TEST_CASE("any message is described by the fields that differ from their defaults") {
+  builder<schema::P1a> p1a;
+  p1a->initBallot().setRound(3);
+  p1a->setFirstSlot(7);
+  CHECK(describe(caf::make_message(p1a.finish())) == "p1a ballot=<3,0.0> firstSlot=7");
 }
 
 } // namespace synod::slot_description_test

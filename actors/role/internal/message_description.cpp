@@ -1,11 +1,10 @@
-#include "synod/actors/records/message_facts.hpp"
+#include "synod/actors/role/internal/message_description.hpp"
 
-#include "synod/actors/leader/peer_view.hpp"
 #include "synod/actors/role/state_machine.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/operations.hpp"
 
-#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <cxxabi.h>
 
@@ -13,7 +12,7 @@
 #include <cstdlib>
 #include <memory>
 
-namespace synod::records {
+namespace synod {
 
 namespace {
 
@@ -105,6 +104,105 @@ uint64_t short_hash(schema::Batch::Reader value) {
   return hash_for_digest(identity) & 0xffff;
 }
 
+/// Returns the command's name in upper case. Replaces unprintable bytes, because the name comes from a client.
+std::string command_name(arguments command) {
+  if (command.empty())
+    return "(no name)";
+  std::string name;
+  for (auto letter : command[0].substr(0, max_explained_name_bytes))
+    name += letter >= 'a' && letter <= 'z' ? static_cast<char>(letter - 'a' + 'A') : letter > ' ' && letter < 127 ? letter : '?';
+  return name;
+}
+
+/// Counts names, in the order of their first occurrence.
+class counted_names {
+public:
+  void add(std::string name) {
+    auto found = std::find_if(names_.begin(), names_.end(), [&](auto& entry) { return entry.first == name; });
+    if (found != names_.end())
+      ++found->second;
+    else if (names_.size() < max_explained_names)
+      names_.emplace_back(std::move(name), 1);
+    else
+      ++others_;
+  }
+
+  std::string text() const {
+    std::string all;
+    for (auto& [name, count] : names_)
+      all += (all.empty() ? "" : ", ") + name + (count > 1 ? " " + std::to_string(count) : "");
+    return others_ == 0 ? all : all + fmt::format(" and {} others", others_);
+  }
+
+private:
+  std::vector<std::pair<std::string, uint64_t>> names_;
+  uint64_t others_ = 0;
+};
+
+void add_names(counted_names& to, const operation& performed) {
+  if (performed.what() != operation::kind::transaction)
+    return to.add(performed.what() == operation::kind::command ? command_name(performed.texts()) : command_text(performed));
+  to.add("EXEC");
+  for (size_t i = 0; i < performed.commands(); ++i)
+    to.add(command_name(performed.command(i)));
+}
+
+// -- any message, by its schema ---------------------------------------------------
+
+std::string field_text(capnp::DynamicValue::Reader value);
+
+std::string struct_text(capnp::DynamicStruct::Reader value) {
+  switch (value.getSchema().getProto().getId()) {
+    case capnp::typeId<schema::Pvalue>():
+      return describe(value.as<schema::Pvalue>());
+    case capnp::typeId<schema::Operations>():
+      return commands_text(value.as<schema::Operations>());
+    case capnp::typeId<schema::Reply>():
+      return reply_text(value.as<schema::Reply>());
+  }
+  std::vector<std::string> fields;
+  for (auto field : value.getSchema().getFields())
+    if (value.has(field, field.getType().isVoid() ? capnp::HasMode::NON_NULL : capnp::HasMode::NON_DEFAULT))
+      fields.push_back(fmt::format("{}={}", field.getProto().getName().cStr(), field_text(value.get(field))));
+  return fmt::to_string(fmt::join(fields, " "));
+}
+
+std::string list_text(capnp::DynamicList::Reader list) {
+  std::vector<std::string> shown;
+  for (unsigned i = 0; i < std::min(list.size(), list.getSchema().getElementType().isStruct() ? 2u : 16u); ++i)
+    shown.push_back(field_text(list[i]));
+  return fmt::format("[{}{}]", fmt::join(shown, " "), and_more(list.size() - shown.size() + 1));
+}
+
+std::string field_text(capnp::DynamicValue::Reader value) {
+  constexpr size_t max_characters = 200;
+  switch (value.getType()) {
+    case capnp::DynamicValue::STRUCT:
+      if (value.as<capnp::DynamicStruct>().getSchema() == capnp::Schema::from<schema::Ballot>())
+        return to_string(ballot_of(value.as<schema::Ballot>()));
+      return '(' + struct_text(value.as<capnp::DynamicStruct>()) + ')';
+    case capnp::DynamicValue::LIST:
+      return list_text(value.as<capnp::DynamicList>());
+    case capnp::DynamicValue::DATA:
+      return fmt::format("({} bytes)", value.as<capnp::Data>().size());
+    default:
+      return printable(kj::str(value).cStr(), max_characters);
+  }
+}
+
+template <class T>
+void append_payload(const caf::message& content, size_t index, std::string& text) {
+  if constexpr (requires { typename T::schema; })
+    if (content.match_element<T>(index))
+      text.append(" ").append(struct_text(*content.get_as<T>(index)));
+}
+
+template <size_t... Ids>
+void append_payloads(const caf::message& content, std::string& text, std::index_sequence<Ids...>) {
+  for (size_t i = 0; i < content.size(); ++i)
+    (append_payload<typename caf::type_by_id<caf::id_block::synod::begin + Ids>::type>(content, i, text), ...);
+}
+
 /// Calls `use` if the first or the second element has the type T.
 template <class T>
 void with_element(const caf::message& content, auto use) {
@@ -133,36 +231,57 @@ std::string value_text(schema::Batch::Reader value) {
   return fmt::format("#{:04x} {}", short_hash(value), content);
 }
 
+std::string commands_of(schema::Batch::Reader batch) {
+  if (batch.getLost())
+    return "lost: no surviving log had a value for this slot";
+  counted_names names;
+  operation_reader operations;
+  for (auto request : batch.getRequests())
+    if (!request.isCommands())
+      names.add(request_text(request));
+    else
+      for (operations.begin(request.getCommands().getOperations()); operations.next();)
+        add_names(names, *operations);
+  return batch.getFailed() ? "failed by --fail-slot: " + names.text() : names.text();
+}
+
+std::string describe(schema::Pvalue::Reader pvalue) {
+  return fmt::format("<{},{},{}>", to_string(ballot_of(pvalue.getBallot())), pvalue.getSlot(), value_text(pvalue.getValue()));
+}
+
+std::string describe(const caf::message& content) {
+  if (content.match_elements<peer>()) {
+    auto& change = content.get_as<peer>(0);
+    return fmt::format("peer: {} of node {} is {}", change.role, change.node, change.handle ? "connected" : "disconnected");
+  }
+  std::string payloads;
+  append_payloads(content, payloads, std::make_index_sequence<caf::id_block::synod::end - caf::id_block::synod::begin>{});
+  if (!payloads.empty() || (content.size() > 0 && content.match_element<caf::atom_value>(0)))
+    return kind_of(content) + payloads;
+  auto text = caf::to_string(content); // A user's type prints itself.
+  return text.find("<unprintable>") == text.npos ? text : kind_of(content);
+}
+
 message_facts facts_of(const caf::message& content) {
   message_facts facts{kind_of(content)};
-  auto add_slot = [&](slot_number slot) {
-    if (facts.slots.size() < message_facts::max_slots)
-      facts.slots.push_back(slot);
-  };
   with_element<message<schema::Pvalue>>(content, [&](auto& pvalue) {
     if (auto under = ballot_of(pvalue->getBallot()); under != ballot{})
       facts.under = under;
     facts.text = value_text(pvalue->getValue());
-    add_slot(pvalue->getSlot());
+    facts.add_slot(pvalue->getSlot());
   });
   with_element<message<schema::P1a>>(content, [&](auto& p1a) { facts.under = ballot_of(p1a->getBallot()); });
   with_element<message<schema::P1b>>(content, [&](auto& p1b) {
     facts.under = ballot_of(p1b->getBallot());
     for (auto encoded : p1b->getPvalues())
       if (auto pvalue = message<schema::Pvalue>::from(words_of(encoded)))
-        add_slot((*pvalue)->getSlot());
+        facts.add_slot((*pvalue)->getSlot());
   });
   with_element<message<schema::P2b>>(content, [&](auto& p2b) {
     facts.under = ballot_of(p2b->getBallot());
     for (auto slot : p2b->getSlots())
-      add_slot(slot);
+      facts.add_slot(slot);
   });
-  with_element<adopted>(content, [&](auto& result) {
-    facts.under = result.promised;
-    for (auto& entry : result.pvalues)
-      add_slot(entry.first);
-  });
-  with_element<preempted>(content, [&](auto& notice) { facts.under = notice.by; });
   with_element<message<schema::Request>>(content, [&](auto& request) { facts.text = request_text(*request); });
   with_element<message<schema::Query>>(content, [&](auto& query) {
     facts.kind = query->getIsProbe() ? "probe" : "read";
@@ -177,4 +296,4 @@ message_facts facts_of(const caf::message& content) {
   return facts;
 }
 
-} // namespace synod::records
+} // namespace synod

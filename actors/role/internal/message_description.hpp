@@ -1,4 +1,4 @@
-// The description of a message in a record.
+// Describes messages for people: in the trace, on the page, and in `synod-ctl explain`.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace synod::records {
+namespace synod {
 
 struct message_facts {
   static constexpr size_t max_slots = 16;
@@ -18,10 +18,27 @@ struct message_facts {
   std::optional<ballot> under{};    ///< the message's ballot
   std::vector<slot_number> slots{}; ///< the first `max_slots`
   std::string text{};               ///< the value of a slot, the commands of a request, or the replies; short and printable
+
+  void add_slot(slot_number slot) {
+    if (slots.size() < max_slots)
+      slots.push_back(slot);
+  }
 };
 
 /// Works for any message. Only those of the paper's protocol have more than a kind.
 message_facts facts_of(const caf::message& content);
+
+/// Returns the kind of any message, and all fields that differ from their defaults: "p1a ballot=<1,2.1> firstSlot=7". Long texts
+/// and lists are cut.
+std::string describe(const caf::message& content);
+/// Returns the paper's triple: "<BALLOT,SLOT,VALUE>".
+std::string describe(schema::Pvalue::Reader pvalue);
+
+/// Returns the names and counts of a batch's commands, in the order of first occurrence: "SET 3, GET". Shows no keys or values.
+/// Lists at most `max_explained_names` names of at most `max_explained_name_bytes` bytes each. Further commands are only counted.
+std::string commands_of(schema::Batch::Reader batch);
+inline constexpr size_t max_explained_names = 16;
+inline constexpr size_t max_explained_name_bytes = 24;
 
 /// Returns a short hash and the first command, such as "#d58b SET greeting hello".
 std::string value_text(schema::Batch::Reader value);
@@ -52,4 +69,4 @@ std::string with_short_ballots(const std::string& text, const Names* names) {
 /// Returns at most `limit` characters and an ellipsis. Escapes every byte that is not printable ASCII.
 std::string printable(std::string_view bytes, size_t limit);
 
-} // namespace synod::records
+} // namespace synod
