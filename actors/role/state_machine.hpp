@@ -8,6 +8,7 @@
 #include "synod/messages/status.hpp"
 #include "synod/messages/versions.hpp"
 
+#include <any>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -148,6 +149,8 @@ struct command_spec {
   /// Optional: one line that describes the arguments. Nodes refuse each other if it differs. A node also refuses to start if a
   /// write with a shape has changed or is missing, because its log may contain that command.
   const char* shape = nullptr;
+  /// Optional: further facts for roles that know this state machine. The store describes its blocking commands to gateways here.
+  const std::any* extension = nullptr;
 
   /// Returns whether `arity` allows this number of arguments, including the name.
   bool accepts_count(size_t arguments) const {

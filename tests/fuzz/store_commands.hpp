@@ -101,7 +101,7 @@ private:
     else if (word == "<script>")
       to.emplace_back(input_.PickValueInArray(scripts));
     else if (word == "<sha>")
-      to.push_back(key_value::scripts::sha1_of(input_.PickValueInArray(scripts)));
+      to.push_back(key_value::sha1_of(input_.PickValueInArray(scripts)));
     else if (word == "<bytes>")
       to.push_back(input_.ConsumeBytesAsString(below(8)));
     else if (word == "<long>")

@@ -1,7 +1,7 @@
 #include "synod/actors/control/import/key_copier.hpp"
 
 #include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/redis/events/change_feed.hpp"
+#include "synod/actors/redis/protocol/store_contract.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -96,7 +96,7 @@ void key_copier::copy_keys(const redis_reply& names) {
     unique_names.insert(name.text);
   std::vector<scanned_key> existing, missing;
   for (auto name : unique_names) {
-    if (name.starts_with(temporary_prefix) || name == key_value::change_feed::key)
+    if (name.starts_with(temporary_prefix) || name == key_value::change_feed_key)
       report_.skip_key(database_, name, "Synod reserves this name");
     else
       target_.send({"EXISTS", name}, [&, name](const redis_reply& count) {

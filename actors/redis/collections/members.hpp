@@ -1,7 +1,7 @@
 // How sets and hashes store their members and fields.
 #pragma once
 
-#include "synod/actors/redis/collections/packing.hpp"
+#include "synod/actors/redis/protocol/packing.hpp"
 
 #include <xxhash.h>
 

@@ -10,7 +10,6 @@ synod_sources(synod
   parsing.cpp
   replies.cpp
   scanning.cpp
-  scripts.cpp
   set_algebra.cpp
   sets.cpp
   sorted_set_algebra.cpp

@@ -45,7 +45,7 @@ void set_feed_limit(machine& m, std::string_view name, std::string_view value) {
   if (memory_in(name, value) > m.bounds().store_bytes)
     refuse(errors::invalid_setting(name, "argument must not exceed maxmemory"));
   m.events().feed.set_limit(memory_in(name, value));
-  m.events().wake(0, change_feed::key, value_type::stream); // Waiting readers may have to get an error.
+  m.events().wake(0, change_feed_key, value_type::stream); // Waiting readers may have to get an error.
 }
 
 void set_script_limit(machine& m, std::string_view name, std::string_view value) {

@@ -58,7 +58,7 @@ stream_id range_end_in(std::string_view argument) {
 // -- reading ------------------------------------------------------------------
 
 stream readable_stream(const machine& m, std::string_view key) {
-  return stream{key == change_feed::key ? m.events().feed.items() : m.items(key, stream_type)};
+  return stream{key == change_feed_key ? m.events().feed.items() : m.items(key, stream_type)};
 }
 
 void pay_for_entry(const machine& m, item entry) {
@@ -97,7 +97,7 @@ void write_entries(stream source, const std::vector<stream_id>& ids, reply resul
 // -- changing -----------------------------------------------------------------
 
 collection writable_stream(machine& m, std::string_view key) {
-  if (key == change_feed::key)
+  if (key == change_feed_key)
     refuse("ERR the change feed is read-only, and has no consumer groups");
   return {m, key, stream_type};
 }

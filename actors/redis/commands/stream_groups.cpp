@@ -29,7 +29,7 @@ struct group_options {
 
 collection stream_of_xgroup(machine& m, arguments args, bool may_be_absent = false) {
   m.budget().spend(4, cost::search);
-  if (args[2] != change_feed::key && !m.find(args[2], stream_type) && !may_be_absent)
+  if (args[2] != change_feed_key && !m.find(args[2], stream_type) && !may_be_absent)
     refuse("ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to "
            "create an empty stream automatically.");
   return writable_stream(m, args[2]);

@@ -75,7 +75,7 @@ std::optional<wait_condition> waits_for_entries(arguments args) {
 
 /// Returns whether this is a retry, and the key has ceased to be a stream.
 bool has_vanished(const machine& m, std::string_view key) {
-  return m.attempt() == machine::attempt_kind::retry && key != change_feed::key && !first_present(m, {&key, 1}, stream_type);
+  return m.attempt() == machine::attempt_kind::retry && key != change_feed_key && !first_present(m, {&key, 1}, stream_type);
 }
 
 rank_range entries_after(stream source, stream_id id) {
@@ -97,7 +97,7 @@ void xread(const machine& m, arguments args, reply result) {
     if (options.ids[i] == ">")
       refuse("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.");
     auto after = options.ids[i] == "$" ? source.read_header().last_id : stream_id_in(options.ids[i]);
-    if (auto* error = key == change_feed::key ? m.events().feed.check_start(after) : nullptr)
+    if (auto* error = key == change_feed_key ? m.events().feed.check_start(after) : nullptr)
       refuse(error);
     if (auto ranks = entries_after(source, after); ranks.size() > 0)
       found.emplace_back(key, ranks);

@@ -186,7 +186,7 @@ void xrange(const machine& m, arguments args, reply result) {
     count = static_cast<size_t>(std::max<int64_t>(integer_in(options[1]), 0));
   }
   auto source = readable_stream(m, args[1]);
-  if (args[1] == change_feed::key && first != stream_id{} && first <= source.read_header().max_deleted_id)
+  if (args[1] == change_feed_key && first != stream_id{} && first <= source.read_header().max_deleted_id)
     if (auto* error = m.events().feed.check_start(*first.previous()))
       refuse(error);
   if (count == 0 && !source.items().empty())

@@ -56,7 +56,7 @@ constexpr command writes(const char* name, int arity, decltype(command::apply) a
 constexpr command adds(const char* name, int arity, decltype(command::apply) apply, keys at = {}) {
   return {spec(name, arity, command_spec::write, at), apply, nullptr, true};
 }
-constexpr command blocking(command attempt, decltype(command::waits) waits) {
+constexpr command blocking(command attempt, wait_function waits) {
   attempt.waits = waits;
   return attempt;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/collections/stream.hpp"
+#include "synod/actors/redis/protocol/store_contract.hpp"
 
 namespace synod::key_value {
 
@@ -11,9 +12,6 @@ namespace synod::key_value {
 /// Bound: the entries take at most `limit_bytes`, counted like `tree::bytes`. The oldest ones are dropped, but never the last.
 class change_feed {
 public:
-  /// The name under which XREAD, XRANGE, XREVRANGE and XLEN find the feed, in every database.
-  static constexpr std::string_view key = "__synod_changes__";
-
   bool is_enabled() const { return limit_bytes_ > 0; }
   size_t limit_bytes() const { return limit_bytes_; }
   /// A limit of 0 disables the feed and drops its entries.

@@ -48,7 +48,7 @@ void key_events::changed(size_t database, event_class kind, std::string_view eve
   auto number = std::to_string(database);
   if (feed.is_enabled() && kind != event_class::new_key) {
     feed.add(number, key, event);
-    wake(0, change_feed::key, value_type::stream);
+    wake(0, change_feed_key, value_type::stream);
   }
   if (!filter.has(static_cast<char>(kind)))
     return;
@@ -61,7 +61,7 @@ void key_events::changed(size_t database, event_class kind, std::string_view eve
 void key_events::flushed(std::optional<size_t> database) {
   feed.add(database ? std::to_string(*database) : "*", "", database ? "flushdb" : "flushall");
   if (feed.is_enabled())
-    wake(0, change_feed::key, value_type::stream);
+    wake(0, change_feed_key, value_type::stream);
   if (sink_)
     emit(*sink_, keys_flushed{});
 }

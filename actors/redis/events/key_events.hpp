@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/events/change_feed.hpp"
-#include "synod/actors/redis/events/notification.hpp"
+#include "synod/actors/redis/protocol/notification.hpp"
 
 namespace synod::key_value {
 

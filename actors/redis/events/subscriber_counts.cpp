@@ -1,6 +1,6 @@
 #include "synod/actors/redis/events/subscriber_counts.hpp"
 
-#include "synod/actors/redis/collections/packing.hpp"
+#include "synod/actors/redis/protocol/packing.hpp"
 
 #include <algorithm>
 

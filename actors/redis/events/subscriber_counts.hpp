@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/collections/tree.hpp"
-#include "synod/actors/redis/events/notification.hpp"
+#include "synod/actors/redis/protocol/notification.hpp"
 
 #include <map>
 

@@ -1,6 +1,6 @@
 #include "synod/actors/redis/gateway/blocking_command.hpp"
 
-#include "synod/actors/redis/store/work_budget.hpp"
+#include "synod/actors/redis/protocol/store_contract.hpp"
 
 #include <algorithm>
 

@@ -25,13 +25,13 @@ bool is_key_value(const command_table<>& of_machine) {
   return of_machine.find(key_value::for_gateways::select) != nullptr;
 }
 
-gateway_command row_of(const command_spec& spec, const command_table<>& of_machine) {
+gateway_command row_of(const command_spec& spec) {
   gateway_command row{spec};
-  if (auto* known = is_key_value(of_machine) ? key_value::all_commands().find(spec.name) : nullptr) {
+  if (auto* known = std::any_cast<key_value::gateway_traits>(spec.extension)) {
     row.waits = known->waits;
     if (known->is_scripting)
       row.needs = gateway_command::requirement::script;
-    row.has_machine_subcommands = !known->apply && !known->query;
+    row.has_machine_subcommands = known->has_subcommands;
   }
   return row;
 }
@@ -44,7 +44,7 @@ std::vector<gateway_command> combined(std::span<const gateway_command> own, std:
       row.how = gateway_command::kind::local;
   for (auto& spec : machine_commands)
     if (std::string_view{spec.name}.find('|') == std::string_view::npos)
-      rows.push_back(row_of(spec, of_machine));
+      rows.push_back(row_of(spec));
   if (is_key_value(of_machine))
     for (auto* name : {"subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe"}) {
       std::string_view text = name;
@@ -68,8 +68,8 @@ std::vector<gateway_command> subcommands_of(std::span<const gateway_command> com
   for (auto& spec : machine_commands) {
     std::string_view name = spec.name;
     if (auto* parent = of_machine.find(name.substr(0, name.find('|')));
-        parent && parent->name != name && row_of(*parent, of_machine).has_machine_subcommands)
-      rows.push_back(row_of(spec, of_machine));
+        parent && parent->name != name && row_of(*parent).has_machine_subcommands)
+      rows.push_back(row_of(spec));
   }
   return rows;
 }

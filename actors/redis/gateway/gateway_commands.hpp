@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/protocol/resp.hpp"
-#include "synod/actors/redis/store/command.hpp"
+#include "synod/actors/redis/protocol/store_contract.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/user_table.hpp"
 
@@ -42,8 +42,7 @@ struct gateway_command {
   /// For a subcommand of which the state machine may perform a part. Returns the state machine's command if the arguments need
   /// it, or null. That command has the subcommand's full name, and gets the arguments after the subcommand.
   const gateway_command* (*replicated_form)(arguments args) = nullptr;
-  /// Set for a blocking command (`key_value::command::waits`).
-  decltype(key_value::command::waits) waits = nullptr;
+  key_value::wait_function waits = nullptr; ///< set for a blocking command
   bool has_machine_subcommands = false;
 
   bool is_permitted(const user_rights& rights) const {

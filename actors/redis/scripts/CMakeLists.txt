@@ -9,6 +9,6 @@ synod_sources(synod
   patterns.cpp
   redis_table.cpp
   sandbox.cpp
-  script_cache.cpp
+  script_commands.cpp
   structs.cpp
 )

@@ -2,7 +2,6 @@
 #include "synod/actors/redis/store/machine.hpp"
 
 #include <mpfr.h>
-#include <openssl/sha.h>
 #include <spdlog/fmt/ranges.h>
 
 #include <clocale>
@@ -74,13 +73,6 @@ void set_global_list(lua_State* lua, const char* name, arguments texts) {
 }
 
 } // namespace
-
-std::string sha1_of(std::string_view text) {
-  std::array<unsigned char, SHA_DIGEST_LENGTH> digest;
-  if (!SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data()))
-    throw std::system_error{std::make_error_code(std::errc::not_supported), "OpenSSL computes no SHA-1"};
-  return fmt::format("{:02x}", fmt::join(digest, ""));
-}
 
 interpreter::interpreter() {
   work_budget unlimited;

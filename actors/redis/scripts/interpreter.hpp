@@ -16,9 +16,6 @@ class work_budget;
 
 namespace synod::key_value::scripts {
 
-/// Returns the SHA-1 of `text` in hexadecimal digits.
-std::string sha1_of(std::string_view text);
-
 struct script {
   std::string_view sha;
   std::string_view code; ///< the source without its shebang

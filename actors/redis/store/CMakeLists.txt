@@ -6,6 +6,7 @@ synod_sources(synod
   key_value.cpp
   machine.cpp
   restore.cpp
+  script_cache.cpp
   snapshot.cpp
   store.cpp
 )

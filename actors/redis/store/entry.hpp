@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/redis/protocol/store_contract.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -10,8 +11,6 @@
 
 namespace synod::key_value {
 
-/// The numbers are part of snapshots and notifications.
-enum class value_type : uint8_t { string, list, set, sorted_set, hash, stream };
 /// Returns the name that TYPE reports.
 const char* name_of(value_type type);
 

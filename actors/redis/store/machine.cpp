@@ -5,13 +5,12 @@
 
 #include <algorithm>
 #include <array>
+#include <deque>
 #include <stdexcept>
 
 namespace synod::key_value {
 
 namespace {
-
-constexpr std::string_view versioned_name_prefix{"\0synod database\0", 16}; // followed by the database as one byte
 
 const command& checked(command_table<command>::lookup_result found) {
   if (found.error)
@@ -35,17 +34,13 @@ void reply_or_refuse(reply result, work_budget& budget, auto perform) {
 
 } // namespace
 
-std::string for_gateways::versioned_name(size_t database, std::string_view key) {
-  if (database == 0 && !key.starts_with(versioned_name_prefix))
-    return std::string{key};
-  return (std::string{versioned_name_prefix} + static_cast<char>(database)).append(key);
-}
-
 std::span<const command_spec> machine::commands() const {
   static const auto specs = [] {
     std::vector<command_spec> list;
+    static std::deque<std::any> traits;
     for (auto& row : all_commands())
-      list.push_back(row.spec);
+      list.emplace_back(row.spec).extension =
+        &traits.emplace_back(gateway_traits{row.waits, row.is_scripting, !row.apply && !row.query});
     return list;
   }();
   return specs;
@@ -182,12 +177,6 @@ void machine::perform_for_script(const command& found, arguments args, reply res
   reply_or_refuse(result, budget_, [&] { perform(found, args, result); });
 }
 
-scripts::interpreter& machine::interpreter() {
-  if (!interpreter_)
-    interpreter_ = std::make_unique<scripts::interpreter>();
-  return *interpreter_;
-}
-
 void machine::perform(const command& found, arguments args, reply result) {
   budget_.spend(args.size(), cost::argument);
   if (found.grows && refuses_growth())
@@ -275,13 +264,8 @@ const tree& machine::items(std::string_view key, value_type type) const {
   return stored ? stored->items() : none;
 }
 
-uint64_t machine::version(std::string_view key) const {
-  size_t index = 0;
-  if (auto size = versioned_name_prefix.size();
-      has_collections() && key.starts_with(versioned_name_prefix) && key.size() > size) {
-    index = static_cast<uint8_t>(key[size]) % database_count;
-    key.remove_prefix(size + 1);
-  }
+uint64_t machine::version(std::string_view name) const {
+  auto [index, key] = for_gateways::split_versioned_name(name);
   return databases_[index] ? databases_[index]->version(key) : 0;
 }
 

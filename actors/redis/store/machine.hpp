@@ -3,9 +3,8 @@
 
 #include "synod/actors/redis/events/key_events.hpp"
 #include "synod/actors/redis/events/subscriber_counts.hpp"
-#include "synod/actors/redis/scripts/interpreter.hpp"
-#include "synod/actors/redis/scripts/script_cache.hpp"
 #include "synod/actors/redis/store/command.hpp"
+#include "synod/actors/redis/store/script_cache.hpp"
 #include "synod/actors/redis/store/store.hpp"
 #include "synod/actors/redis/store/work_budget.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
@@ -13,6 +12,10 @@
 #include <random>
 
 namespace synod::key_value {
+
+namespace scripts {
+class interpreter;
+}
 
 /// Advances `state`, and returns the next number of SplitMix64. Consecutive states give unrelated results.
 uint64_t next_mixed(uint64_t& state);
@@ -49,7 +52,7 @@ public:
   bool background_step() override;
   bool needs_aligned_arguments() const override { return false; }
   void query(arguments command, reply result) const override;
-  uint64_t version(std::string_view key) const override;
+  uint64_t version(std::string_view name) const override;
   std::optional<int64_t> next_deadline() const override;
   void emit_to(notification_sink* sink) override;
   void describe(status_entries& to) const override;
@@ -119,7 +122,8 @@ public:
   void set_script_limit(uint64_t work) { script_limit_ = work; }
   script_cache& known_scripts() { return known_scripts_; }
   const script_cache& known_scripts() const { return known_scripts_; }
-  scripts::interpreter& interpreter();
+  /// Returns the place of this replica's interpreter, which the first script fills.
+  std::shared_ptr<scripts::interpreter>& interpreter() { return interpreter_; }
 
   struct caller_rights {
     bool may_read = true;
@@ -163,8 +167,8 @@ private:
   mutable std::minstd_rand random_;
   mutable uint64_t mixed_random_;
 
-  mutable store::lookup_counts read_lookups_;         // of the reads that this replica has answered
-  std::unique_ptr<scripts::interpreter> interpreter_; // created for the first script
+  mutable store::lookup_counts read_lookups_; // of the reads that this replica has answered
+  std::shared_ptr<scripts::interpreter> interpreter_;
 };
 
 } // namespace synod::key_value

@@ -1,6 +1,6 @@
 #include "synod/actors/redis/store/store.hpp"
 
-#include "synod/actors/redis/collections/packing.hpp"
+#include "synod/actors/redis/protocol/packing.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
 #include <xxhash.h>

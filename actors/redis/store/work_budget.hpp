@@ -1,21 +1,13 @@
 // Limits the work of a command or transaction, equally on every replica.
 #pragma once
 
+#include "synod/actors/redis/protocol/store_contract.hpp"
 #include "synod/actors/role/state_machine.hpp"
 
 #include <algorithm>
 #include <string>
 
 namespace synod::key_value {
-
-/// The error reply of a command. A command may throw it only before its first change.
-struct refusal {
-  std::string text;
-};
-
-[[noreturn]] inline void refuse(std::string text) {
-  throw refusal{std::move(text)};
-}
 
 /// Prices in the units of `state_machine::work`. They decide which commands fail, so changing one needs a new version of the
 /// state machine.

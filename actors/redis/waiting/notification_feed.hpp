@@ -1,7 +1,7 @@
 // A gateway's position in the notifications of the state machine.
 #pragma once
 
-#include "synod/actors/redis/events/notification.hpp"
+#include "synod/actors/redis/protocol/notification.hpp"
 
 #include <chrono>
 #include <deque>

@@ -1,7 +1,7 @@
 // The channels and patterns to which the clients of a gateway have subscribed.
 #pragma once
 
-#include "synod/actors/redis/events/notification.hpp"
+#include "synod/actors/redis/protocol/notification.hpp"
 
 #include <array>
 #include <chrono>

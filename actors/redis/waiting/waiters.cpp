@@ -1,6 +1,6 @@
 #include "synod/actors/redis/waiting/waiters.hpp"
 
-#include "synod/actors/redis/events/change_feed.hpp"
+#include "synod/actors/redis/protocol/store_contract.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod {
@@ -11,7 +11,7 @@ bool waiters::add(uint64_t client, size_t database, const key_value::wait_condit
   auto& added = clients_[client];
   auto group = condition.group ? std::optional{hash_for_digest(*condition.group)} : std::nullopt;
   for (auto key : condition.keys) {
-    auto is_feed = key == key_value::change_feed::key && condition.type == key_value::value_type::stream;
+    auto is_feed = key == key_value::change_feed_key && condition.type == key_value::value_type::stream;
     auto queue = queues_.try_emplace({key_value::waited_key(is_feed ? 0 : database, key), condition.type, group}).first;
     if (auto& entries = queue->second; entries.empty() || entries.back().client != client) // A command may repeat a key.
       added.entries.emplace_back(queue, entries.insert(entries.end(), {client}));

@@ -1,8 +1,8 @@
 // The clients of a gateway that wait in a blocking command.
 #pragma once
 
-#include "synod/actors/redis/events/notification.hpp"
-#include "synod/actors/redis/store/command.hpp"
+#include "synod/actors/redis/protocol/notification.hpp"
+#include "synod/actors/redis/protocol/store_contract.hpp"
 
 #include <list>
 #include <map>

@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/workloads/data_type_clients.hpp"
 
-#include "synod/actors/redis/store/command.hpp"
+#include "synod/actors/redis/protocol/store_contract.hpp"
 #include "synod/actors/simulation/workloads/data_type_commands.hpp"
 
 #include <spdlog/fmt/ranges.h>

@@ -1,7 +1,7 @@
 // The notifications that the key-value state machine sends to gateways.
 #pragma once
 
-#include "synod/actors/redis/store/entry.hpp"
+#include "synod/actors/redis/protocol/store_contract.hpp"
 #include "synod/actors/role/state_machine.hpp"
 
 #include <string>

@@ -2,12 +2,19 @@
 #include "synod/actors/redis/commands/parsing.hpp"
 #include "synod/actors/redis/commands/replies.hpp"
 #include "synod/actors/redis/commands/table.hpp"
+#include "synod/actors/redis/scripts/interpreter.hpp"
 
 namespace synod::key_value {
 
 namespace {
 
 constexpr size_t max_source_bytes = 1u << 20;
+
+scripts::interpreter& interpreter_of(machine& m) {
+  if (!m.interpreter())
+    m.interpreter() = std::make_shared<scripts::interpreter>();
+  return *m.interpreter();
+}
 
 /// Removes the text up to the next separator from `rest`, and returns it.
 std::string_view take_until(std::string_view& rest, std::string_view separators) {
@@ -69,7 +76,7 @@ std::string sha_of_source(const machine& m, std::string_view source) {
   if (source.size() > max_source_bytes)
     refuse("ERR a script may have at most 1 MiB");
   m.budget().spend(source.size(), 2 * cost::byte);
-  return scripts::sha1_of(source);
+  return sha1_of(source);
 }
 
 template <bool HasSource, bool IsReadOnly>
@@ -95,16 +102,16 @@ void evaluate(machine& m, arguments args, reply result) {
                             rest.subspan(static_cast<size_t>(keys)),
                             IsReadOnly || source.is_read_only,
                             growth_for(m, source)};
-  m.interpreter().prepare(call.what, m.budget());
+  interpreter_of(m).prepare(call.what, m.budget());
   if (HasSource)
     m.known_scripts().add(sha, *text, false); // The script runs even if there is no space to keep it.
-  m.interpreter().run(call, m, result);
+  interpreter_of(m).run(call, m, result);
 }
 
 void script_load(machine& m, arguments args, reply result) {
   m.budget().limit_to(m.script_limit());
   auto sha = sha_of_source(m, args[2]);
-  m.interpreter().prepare({sha, parsed_source{m, args[2]}.code}, m.budget());
+  interpreter_of(m).prepare({sha, parsed_source{m, args[2]}.code}, m.budget());
   if (!m.known_scripts().add(sha, args[2], true))
     refuse("ERR the loaded scripts exceed 64 MiB; use SCRIPT FLUSH");
   result.bulk(sha);

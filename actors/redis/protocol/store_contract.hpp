@@ -1,0 +1,75 @@
+// The names and types that the gateway and the store share. A program can therefore have a gateway without the store.
+#pragma once
+
+#include "synod/actors/role/state_machine.hpp"
+
+#include <chrono>
+
+namespace synod::key_value {
+
+/// The numbers are part of snapshots and notifications.
+enum class value_type : uint8_t { string, list, set, sorted_set, hash, stream };
+
+/// The error reply of a command. A command may throw it only before its first change.
+struct refusal {
+  std::string text;
+};
+
+[[noreturn]] inline void refuse(std::string text) {
+  throw refusal{std::move(text)};
+}
+
+/// The name under which XREAD, XRANGE, XREVRANGE and XLEN find the change feed, in every database.
+constexpr std::string_view change_feed_key = "__synod_changes__";
+
+constexpr size_t database_count = 16;
+
+/// The settings of CONFIG that are replicated state.
+constexpr std::string_view decided_setting_names[] = {"maxmemory", "notify-keyspace-events", "synod-change-feed",
+                                                      "synod-script-limit"};
+
+/// The keys and the timeout of a blocking command. The views refer to the command's arguments.
+struct wait_condition {
+  arguments keys;
+  value_type type;
+  std::chrono::milliseconds timeout;       ///< 0 means none
+  std::optional<std::string_view> group{}; ///< of XREADGROUP
+};
+
+/// The store never blocks: it returns nil or the null array, and the gateway tries again. This function returns what the command
+/// waits for, or `nullopt` if it does not wait with these arguments. Throws `refusal` if they are invalid.
+using wait_function = std::optional<wait_condition> (*)(arguments);
+
+/// The `command_spec::extension` of the store's commands.
+struct gateway_traits {
+  wait_function waits; ///< null unless the command can block
+  bool is_scripting;   ///< needs the right to use scripts
+  bool has_subcommands;
+};
+
+/// Returns the SHA-1 of `text` in hexadecimal digits, which is the name of a script.
+std::string sha1_of(std::string_view text);
+
+/// Commands that only gateways send.
+namespace for_gateways {
+
+/// `gateway|select DATABASE COMMAND...` performs the command in another database than 0.
+constexpr const char* select = "gateway|select";
+/// `gateway|attempt DATABASE COMMAND...` does the same for the first attempt of a blocking command. An XREAD without a result
+/// returns its ids in one bulk string, separated by spaces, with each `$` resolved.
+constexpr const char* attempt = "gateway|attempt";
+/// `gateway|retry DATABASE COMMAND...` is a later attempt, for which a key of another type counts as empty.
+constexpr const char* retry = "gateway|retry";
+/// `gateway|restrict DATABASE RIGHTS COMMAND...` runs a script for a user who lacks a right. RIGHTS is "r", "w" or empty.
+constexpr const char* restrict = "gateway|restrict";
+/// `gateway|subscribers NODE START [KIND NAME COUNT]...` calls `subscriber_counts::report`, and returns its result.
+constexpr const char* subscribers = "gateway|subscribers";
+
+/// Returns the name under which `state_machine::version` finds a key of a database. Most keys of database 0 keep their name.
+std::string versioned_name(size_t database, std::string_view key);
+/// Reverses `versioned_name`: returns the database and the key.
+std::pair<size_t, std::string_view> split_versioned_name(std::string_view name);
+
+} // namespace for_gateways
+
+} // namespace synod::key_value
