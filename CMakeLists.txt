@@ -5,6 +5,7 @@ include(CMakeDependentOption)
 include(GNUInstallDirs)
 
 # As a subproject, Synod builds only its libraries and enables no compiler warnings.
+option(SYNOD_STORE "Build the store for Redis applications and its servers, which need Lua and MPFR" ON)
 option(SYNOD_APPS "Build the executables" ${PROJECT_IS_TOP_LEVEL})
 cmake_dependent_option(SYNOD_TESTS "Build the tests and their dependencies" ${PROJECT_IS_TOP_LEVEL} SYNOD_APPS OFF)
 option(SYNOD_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
@@ -17,6 +18,8 @@ option(SYNOD_MIMALLOC "Link the servers and the simulator with the allocator mim
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+# Plugins can link the libraries. Programs get the same options, because they share the precompiled header.
+add_compile_options(-fPIC -fno-semantic-interposition)
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)

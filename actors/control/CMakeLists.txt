@@ -1,9 +1,6 @@
 # synod-ctl is a library, so that users can build it with their own roles and state machines.
-add_library(synod_control STATIC)
-set_target_properties(synod_control PROPERTIES EXPORT_NAME control)
-add_library(synod::control ALIAS synod_control)
-target_link_libraries(synod_control PUBLIC synod PRIVATE synod::hiredis $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
-target_precompile_headers(synod_control REUSE_FROM synod_messages)
+synod_library(control)
+target_link_libraries(synod_control PRIVATE synod::hiredis $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 
 synod_sources(synod_control
   backup.cpp

@@ -89,12 +89,13 @@ void monitor_actor::on_exit() {
 void monitor_actor::on_request(uint64_t client, const http::request& received) {
   auto& path = received.path;
   auto is_probe = path == "/livez" || path == "/readyz";
-  if (options_.page && (path.starts_with("/data/") || page_file(path)))
+  if (options_.page && (path.starts_with("/data/") || options_.page->file(path)))
     return on_page_request(client, received);
   if (options_.nodes.empty() || (!is_probe && path != "/metrics"))
-    return server_.respond(client, plain_response(404, options_.nodes.empty()
-                                                         ? "not found; this port serves the page at /"
-                                                         : "not found; this port serves /, /livez, /readyz and /metrics"));
+    return server_.respond(client,
+                           plain_response(404, options_.nodes.empty() ? "not found; this port serves the page at /"
+                                               : options_.page ? "not found; this port serves /, /livez, /readyz and /metrics"
+                                                               : "not found; this port serves /livez, /readyz and /metrics"));
   // OPTIONS is the default method of HAProxy's checks.
   if (received.method != "GET" && received.method != "HEAD" && !(is_probe && received.method == "OPTIONS"))
     return server_.respond(client, plain_response(405, "expected GET or HEAD", "Allow: GET, HEAD\r\n"));

@@ -1,7 +1,7 @@
 // The actor behind an HTTP port: health checks, metrics and the page.
 #pragma once
 
-#include "synod/actors/http/page.hpp"
+#include "synod/actors/http/page_source.hpp"
 #include "synod/actors/http/server.hpp"
 #include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/user_table.hpp"

@@ -48,7 +48,7 @@ std::optional<response> monitor_actor::check_viewer(uint64_t client, const http:
 
 /// Other sites can make a browser send requests, but cannot read /data/about. So only the page itself knows the token.
 void monitor_actor::on_page_request(uint64_t client, const http::request& received) {
-  auto file = page_file(received.path);
+  auto file = options_.page->file(received.path);
   auto needs_token = !file && received.path != "/data/about";
   if (auto refusal = check_viewer(client, received))
     return server_.respond(client, *refusal);

@@ -13,6 +13,8 @@
 
 namespace synod {
 
+class page_factory;
+
 /// Roles and state machines by name; the built-in ones (actors/node/process/built_in.hpp) are registered like any other.
 class registry {
 public:
@@ -26,6 +28,10 @@ public:
   /// Selects the state machine of cluster files that name none. The default is "key-value".
   void set_default_machine(std::string name) { default_machine_ = std::move(name); }
   const std::string& default_machine() const { return default_machine_; }
+
+  /// For `with_page`. Without a page, which is the default, HTTP ports serve only health and metrics.
+  void set_page(std::shared_ptr<const page_factory> page) { page_ = std::move(page); }
+  const page_factory* page() const { return page_.get(); }
 
   /// Lets the types of a `CAF_BEGIN_TYPE_ID_BLOCK` travel between hosts. The block's ids must start at
   /// `caf::id_block::synod::end` or later. Each type needs an `inspect` function, and must be registered on every node that sends
@@ -94,6 +100,7 @@ private:
   std::map<std::string, actor_factory> actor_types_;
   std::vector<void (*)(caf::actor_system_config&)> message_types_;
   std::string default_machine_ = cluster{}.state_machine;
+  std::shared_ptr<const page_factory> page_;
   bool accepts_unknown_ = false;
 };
 

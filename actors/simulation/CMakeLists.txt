@@ -1,9 +1,6 @@
 # The simulator is a library, so that tests and users can run it with their own roles.
-add_library(synod_simulation STATIC)
-set_target_properties(synod_simulation PROPERTIES EXPORT_NAME simulation)
-add_library(synod::simulation ALIAS synod_simulation)
-target_link_libraries(synod_simulation PUBLIC synod PRIVATE synod::xxhash $<BUILD_INTERFACE:CLI11::CLI11>)
-target_precompile_headers(synod_simulation REUSE_FROM synod_messages)
+synod_library(simulation)
+target_link_libraries(synod_simulation PUBLIC synod_gateway synod_page PRIVATE synod::xxhash $<BUILD_INTERFACE:CLI11::CLI11>)
 
 synod_sources(synod_simulation
   plan.cpp

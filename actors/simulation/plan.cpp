@@ -2,6 +2,7 @@
 
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/simulation/workloads/workload.hpp"
 
@@ -104,6 +105,12 @@ std::vector<std::vector<std::string>> draw_layout(random_stream& random, unsigne
   return nodes;
 }
 
+void remove_gateways(std::vector<std::vector<std::string>>& nodes) {
+  for (auto& roles : nodes)
+    std::erase(roles, "gateway");
+  std::erase(nodes, std::vector<std::string>{});
+}
+
 /// Returns a random permutation of node ids, or an empty list for the default ids.
 std::vector<uint64_t> draw_ids(random_stream& random, size_t count) {
   std::vector<uint64_t> ids;
@@ -167,8 +174,10 @@ std::string write_cluster(random_stream& random, const plan& plan, const std::ve
   add_option("disk-reserve", random_stream{plan.options.seed, "disk reserve"}.of<int>({0, 64, 256}), "KiB");
   add_option("cache-size", random.of<int>({0, 4, 64, 65536}), "KiB");
   add_option("piece-size", random.of<int>({4, 64, 1024}), "KiB");
-  text += "\n[gateway]\n";
-  add_option("request-timeout", random.of<int>({1000, 5000}), "ms");
+  if (plan.knows_gateway) {
+    text += "\n[gateway]\n";
+    add_option("request-timeout", random.of<int>({1000, 5000}), "ms");
+  }
   auto ids = draw_ids(random, nodes.size());
   if (auto* user = plan.options.user_workload) {
     text += fmt::format("\n[state-machine]\nname = \"{}\"\n", user->machine);
@@ -241,6 +250,11 @@ std::vector<uint32_t> draw_spared(random_stream random, const cluster& config) {
 
 } // namespace
 
+bool has_scripts(const registry& known) {
+  auto* store = known.machine(cluster{}.state_machine);
+  return store && command_table<>{store->make(option_values{store->options}, 0)->commands()}.find("eval");
+}
+
 plan draw(const run_options& options, const registry& known) {
   plan plan;
   plan.options = options;
@@ -251,13 +265,16 @@ plan draw(const run_options& options, const registry& known) {
                          && (!options.draws_faults || random_stream{options.seed, "has fault", i}.chance(450'000)));
   auto drawn_nodes = static_cast<unsigned>(shape.of<int>({3, 3, 3, 5, 7}));
   auto layout = draw_layout(shape, options.nodes.value_or(drawn_nodes));
+  plan.knows_gateway = known.role("gateway") != nullptr;
+  if (!plan.knows_gateway)
+    remove_gateways(layout);
   if (plan.has(fault::members)) {
     random_stream more{options.seed, "joiners"};
     plan.idle_hosts = plan.has(fault::reused_name) ? 2 : 0;
     for (auto count = more.between(1, 4) + plan.idle_hosts; count > 0; --count) {
       plan.joiners.push_back(static_cast<uint32_t>(layout.size()));
       layout.push_back({"replica", "leader", "acceptor"});
-      if (more.below(2) == 0)
+      if (more.below(2) == 0 && plan.knows_gateway)
         layout.back().push_back("gateway");
     }
     plan.faults.reset(static_cast<size_t>(fault::lost_disk)); // Both faults together could destroy the majority.
@@ -289,8 +306,8 @@ plan draw(const run_options& options, const registry& known) {
   plan.reads_percent = static_cast<unsigned>(load.between(10, 70));
   plan.large_value_bytes = static_cast<unsigned>(load.of<int>({0, 0, 300, 3000}));
   plan.socket_buffer_bytes = random_stream{options.seed, "sockets"}.of<size_t>({64u << 10, 64u << 10, 1024, 100});
-  plan.has_data_types =
-    !options.user_workload && (options.always_has_data_types || random_stream{options.seed, "has data types"}.below(2) == 0);
+  plan.has_data_types = !options.user_workload && has_scripts(known)
+                        && (options.always_has_data_types || random_stream{options.seed, "has data types"}.below(2) == 0);
   if (options.user_workload)
     plan.groups = 1; // Any command may touch any key.
   make_limits_small(random_stream{options.seed, "limits"}, plan, config->role_options);

@@ -110,6 +110,7 @@ struct plan {
   /// If set, the state machine has the commands of orders.hpp, and all hosts start with this release.
   std::optional<orders_release> first_release;
   unsigned clients = 0;
+  bool knows_gateway = true; ///< whether the program has that role
   bool has_data_types = false;
   limit_values small_limits;
   duration bulk_job_time = std::chrono::milliseconds{2}; ///< mean duration of a disk job for a snapshot
@@ -129,6 +130,9 @@ struct plan {
   bool joins(uint32_t node) const { return std::find(joiners.begin(), joiners.end(), node) != joiners.end(); }
   bool spares(uint32_t node) const { return std::find(spared.begin(), spared.end(), node) != spared.end(); }
 };
+
+/// Returns whether the program has the store with its scripts, which `data_type_clients` and some scenarios need.
+bool has_scripts(const registry& known);
 
 /// Draws the plan for `options.seed`. `known` provides the roles and state machines.
 plan draw(const run_options& options, const registry& known);

@@ -1,8 +1,8 @@
 #include "synod/actors/simulation/simulator.hpp"
 
-#include "synod/actors/http/page.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/page/static_page.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/simulation/processes.hpp"
 #include "synod/actors/simulation/program_options.hpp"
@@ -121,7 +121,7 @@ int export_one(const run_options& options, const registry& known, const std::str
   }
   records::recorder recorder;
   auto result = run(options, known, {.recorder = &recorder});
-  file << http::self_contained_page(recorder.to_json(command_line(options)));
+  file << self_contained_page(recorder.to_json(command_line(options)));
   file.close();
   if (!file) {
     std::perror(("error: cannot write " + path).c_str());
@@ -141,7 +141,9 @@ int run_scenarios(const program_options& given, const registry& known) {
     print_to(stdout, "{}: {}\n", story->name, story->claim);
     std::fflush(stdout);
     run_statistics numbers;
-    if (auto failed = run_all(options, given.runs, given.jobs, known, numbers))
+    if (story->cluster.needs_scripts && !has_scripts(known))
+      print_to(stdout, "  is skipped, because this build has no scripts\n");
+    else if (auto failed = run_all(options, given.runs, given.jobs, known, numbers))
       status = report(options, *failed, known);
     else
       print_to(stdout, "  holds for seeds {} to {}; the longest wait for a reply was {} ms\n", options.seed,
@@ -177,6 +179,8 @@ int simulate(const registry& known, const run_options& defaults, int argc, char*
 } // namespace
 
 int run_simulator(const registry& known, int argc, char** argv) {
+  if (!known.machine(cluster{}.state_machine) || !known.role("gateway"))
+    return bad_arguments("without a workload, the registry needs synod::with_store and synod::with_gateway");
   return simulate(known, {}, argc, argv);
 }
 

@@ -18,5 +18,5 @@ synod_sources(synod-bench
   report.cpp
   resp_connection.cpp
 )
-target_link_libraries(synod-bench PRIVATE synod_bench synod::hiredis synod::uv CLI11::CLI11 nlohmann_json::nlohmann_json)
+target_link_libraries(synod-bench PRIVATE synod_bench synod_store synod::hiredis synod::uv CLI11::CLI11 nlohmann_json::nlohmann_json)
 target_precompile_headers(synod-bench REUSE_FROM synod_messages)

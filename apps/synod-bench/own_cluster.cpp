@@ -1,9 +1,10 @@
 #include "own_cluster.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/logging.hpp"
+#include "synod/actors/redis/with_gateway.hpp"
+#include "synod/actors/redis/with_store.hpp"
 #include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/messages/status.hpp"
@@ -69,7 +70,7 @@ role_definition own_cluster::clients_role() {
 }
 
 caf::error own_cluster::start() {
-  known_ = built_in();
+  known_ = with_gateway(with_store());
   known_.add(clients_role());
   auto config = dev_cluster(options_.nodes, 0, known_);
   for (auto& node : config.nodes) {

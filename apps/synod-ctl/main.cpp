@@ -1,6 +1,7 @@
 #include "synod/actors/control/run_control.hpp"
-#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/redis/with_gateway.hpp"
+#include "synod/actors/redis/with_store.hpp"
 
 int main(int argc, char** argv) {
-  synod::run_control(synod::built_in(), argc, argv);
+  synod::run_control(synod::with_gateway(synod::with_store()), argc, argv);
 }

@@ -1,6 +1,7 @@
-#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/redis/with_gateway.hpp"
+#include "synod/actors/redis/with_store.hpp"
 #include "synod/actors/simulation/simulator.hpp"
 
 int main(int argc, char** argv) {
-  return synod::simulation::run_simulator(synod::built_in(), argc, argv);
+  return synod::simulation::run_simulator(synod::with_gateway(synod::with_store()), argc, argv);
 }

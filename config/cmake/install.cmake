@@ -1,15 +1,21 @@
 # Rules for `cmake --install` and for the Debian package (`cpack`).
 include(CMakePackageConfigHelpers)
 set(package_directory ${CMAKE_INSTALL_LIBDIR}/cmake/synod)
+set(libraries synod_messages synod synod_control synod_gateway synod_page synod_simulation)
+set(programs synod-ctl)
+if(SYNOD_STORE)
+  list(APPEND libraries synod_store)
+  list(APPEND programs synod-bench synod-dev synod-node synod-sim)
+endif()
 
 # `cmake --install` and cpack first build all programs, because apps/run builds only one.
 if(SYNOD_APPS)
   install(CODE "execute_process(COMMAND \"${CMAKE_COMMAND}\" --build \"${PROJECT_BINARY_DIR}\" --target installed-files COMMAND_ERROR_IS_FATAL ANY)")
   add_custom_target(installed-files)
-  add_dependencies(installed-files synod_messages synod synod_control synod_simulation synod-bench synod-ctl synod-dev synod-node synod-sim)
+  add_dependencies(installed-files ${libraries} ${programs})
 endif()
 
-install(TARGETS synod_messages synod synod_control synod_simulation EXPORT synod
+install(TARGETS ${libraries} EXPORT synod
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
   FILE_SET api DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(DIRECTORY messages DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/synod FILES_MATCHING PATTERN *.capnp)
@@ -20,7 +26,7 @@ install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cm
 
 # The target `reference` describes the installed headers in BUILD/reference/html. A warning makes it fail.
 set(headers "")
-foreach(library synod_messages synod synod_control synod_simulation)
+foreach(library ${libraries})
   get_target_property(own ${library} HEADER_SET_api)
   list(APPEND headers ${own})
 endforeach()
@@ -30,7 +36,6 @@ configure_file(config/cmake/Doxyfile ${PROJECT_BINARY_DIR}/Doxyfile @ONLY)
 add_custom_target(reference COMMAND doxygen Doxyfile WORKING_DIRECTORY ${PROJECT_BINARY_DIR} VERBATIM)
 
 if(SYNOD_APPS)
-  set(programs synod-bench synod-ctl synod-dev synod-node synod-sim)
   set(synod-bench_is "measure the throughput and latency of a Synod cluster")
   set(synod-ctl_is "inspect and administer a Synod cluster")
   set(synod-dev_is "a whole Synod cluster in one process")
@@ -38,7 +43,7 @@ if(SYNOD_APPS)
   set(synod-sim_is "simulate Synod clusters under faults")
   install(TARGETS ${programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
   # The pages keep their folders, so that the links between them work.
-  foreach(page README.md actors/README.md actors/http/README.md actors/http/page.png actors/records/README.md actors/redis/README.md actors/redis/scripts/README.md
+  foreach(page README.md actors/README.md actors/page/README.md actors/page/page.png actors/page/steps/README.md actors/redis/README.md actors/redis/scripts/README.md
       actors/redis/applications.md apps/compare/README.md apps/compare/compare.svg
       apps/examples/README.md apps/examples/roles.md config/README.md config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf
       config/gateway-only.conf config/debian/changelog messages/protocol.md tests/README.md tests/simulation/mutants.md)

@@ -59,3 +59,13 @@ function(synod_headers target)
   list(TRANSFORM ARGN PREPEND ${SYNOD_INCLUDE}/synod/${folder}/ OUTPUT_VARIABLE headers)
   target_sources(${target} PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYNOD_INCLUDE} FILES ${headers})
 endfunction()
+
+# synod_library(NAME)
+# Adds the target synod_NAME, which users link as synod::NAME, on top of synod::synod.
+function(synod_library name)
+  add_library(synod_${name} STATIC)
+  add_library(synod::${name} ALIAS synod_${name})
+  set_target_properties(synod_${name} PROPERTIES EXPORT_NAME ${name})
+  target_link_libraries(synod_${name} PUBLIC synod)
+  target_precompile_headers(synod_${name} REUSE_FROM synod_messages)
+endfunction()

@@ -1,4 +1,3 @@
-# find_package(synod) provides the library, synod::synod, and the simulator for custom roles and state machines,
-# synod::simulation.
+# find_package(synod) provides synod::synod, and synod::gateway, synod::store, synod::page, synod::simulation and synod::control.
 include(${CMAKE_CURRENT_LIST_DIR}/synod-dependencies.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/synod-targets.cmake)

@@ -40,7 +40,7 @@ class Counter:
 @pytest.mark.long
 @pytest.mark.main_use
 def test_every_call_is_counted_once_although_processes_are_killed():
-    cluster = Cluster(extra="[replica]\nsnapshot-after = 16384\n")
+    cluster = Cluster({name: ["replica", "leader", "acceptor"] for name in "abc"}, extra="[replica]\nsnapshot-after = 16384\n")
     cluster.start = lambda *names: None  # The counter prints no `ready` line.
     with cluster:
         running = {name: Counter(cluster, name) for name in "abc"}
@@ -63,7 +63,8 @@ def test_every_call_is_counted_once_although_processes_are_killed():
             counter.thread.join(60)
         totals = [total for counter in everyone for total in counter.totals]
         unanswered = sum(counter.sent for counter in everyone) - len(totals)
-        value = cluster.client("a").retry("VALUE")
+        running["a"].process.stdin.write(b"0\n")
+        value = int(running["a"].process.stdout.readline())
         assert all(counter.sent == len(counter.totals) for counter in running.values()), "a call of a living process has failed"
         assert len(set(totals)) == len(totals) and max(totals) <= value, "a call was lost"
         assert value <= len(totals) + unanswered, "a call was counted twice"

@@ -1,6 +1,7 @@
 // synod-node with a role that sends 1 GiB to its peer on every other node, much faster than a slow network can carry it.
 #include "synod/actors/library/embedding/run.hpp"
-#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/redis/with_gateway.hpp"
+#include "synod/actors/redis/with_store.hpp"
 #include "synod/messages/status.hpp"
 
 namespace {
@@ -44,7 +45,7 @@ private:
 } // namespace
 
 int main(int argc, char** argv) {
-  auto known = synod::built_in();
+  auto known = synod::with_gateway(synod::with_store());
   known.add(synod::role_definition{
     "flooder", "", {}, [](auto& context) { return synod::spawn_role<flooder>(context, context.self.node); }});
   return synod::run_node(known, argc, argv);

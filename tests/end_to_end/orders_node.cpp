@@ -1,6 +1,7 @@
 // synod-node with the state machine "orders". Environment variables select the release (actors/simulation/workloads/orders.hpp).
 #include "synod/actors/library/embedding/run.hpp"
-#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/redis/with_gateway.hpp"
+#include "synod/actors/redis/with_store.hpp"
 #include "synod/actors/simulation/workloads/orders.hpp"
 
 #include <cstdlib>
@@ -10,7 +11,7 @@ int main(int argc, char** argv) {
   synod::simulation::orders_release release{.is_later = number("ORDERS_RELEASE") == 2,
                                             .forgets_version = number("ORDERS_FORGETS_VERSION") == 1,
                                             .host_amount = number("ORDERS_HOST_AMOUNT")};
-  auto known = synod::built_in();
+  auto known = synod::with_gateway(synod::with_store());
   auto orders = *known.machine("key-value");
   orders.name = "orders";
   orders.make = [inner = orders.make, release](auto& options, uint64_t seed) {

@@ -19,8 +19,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/examples/README.md"
 RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
     "config/operations/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
-PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "actors/README.md", "actors/http/README.md",
-         "actors/records/README.md", "actors/redis/applications.md", "apps/compare/README.md", "tests/README.md",
+PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "actors/README.md", "actors/page/README.md",
+         "actors/page/steps/README.md", "actors/redis/applications.md", "apps/compare/README.md", "tests/README.md",
          *(str(page.relative_to(ROOT)) for page in sorted(ROOT.glob("config/operations/*.md")))]
 
 # The sections whose commands are tested. commands() adds those that run here; other tests run the ones listed below.
@@ -34,6 +34,7 @@ covered = {
     ("config/operations/import.md", "Passwords and TLS"),  # tests/end_to_end/import_redis_test.py
     (OPERATIONS, "Installing"),  # the stage `package` of tests/run
     (EXAMPLE, "The counter"),  # tests/end_to_end/installed
+    (EXAMPLE, "Redis clients for the counter"),
     (EXAMPLE, "The scheduler"),  # tests/end_to_end/installed
     (EXAMPLE, "The bank"),  # tests/package/check and tests/end_to_end/installed
     (EXAMPLE, "The reference"),  # tests/end_to_end/installed
@@ -73,8 +74,8 @@ RESTORE_COPIES = commands(RUNBOOK, "Older copies of several nodes")
 CHANGE_MEMBERS = commands(MEMBERS, "Changing members")
 SECURE = commands(SECURITY, *SECURITY_TITLES)
 SIMULATE = commands("tests/README.md", "The simulator", "Scenarios")
-VIEW = commands("actors/http/README.md", "A simulated cluster")
-EXPORT = commands("actors/http/README.md", "Exporting a run")
+VIEW = commands("actors/page/README.md", "A simulated cluster")
+EXPORT = commands("actors/page/README.md", "Exporting a run")
 
 
 def run(folder, *scripts):

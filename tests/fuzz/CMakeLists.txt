@@ -1,7 +1,7 @@
 foreach(target client http link member script store)
   add_executable(fuzz-${target} ${target}.cpp)
   target_include_directories(fuzz-${target} PRIVATE ../unit)
-  target_link_libraries(fuzz-${target} PRIVATE synod_simulation -fsanitize=fuzzer)
+  target_link_libraries(fuzz-${target} PRIVATE synod_simulation synod_store -fsanitize=fuzzer)
   target_precompile_headers(fuzz-${target} REUSE_FROM synod_messages)
 endforeach()
 # Addresses seed the hash tables, so they change the coverage and thereby the inputs. Some containers forbid fixed addresses.

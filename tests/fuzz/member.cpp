@@ -4,8 +4,9 @@
 #include "test_environment.hpp"
 
 #include "synod/actors/client/client.hpp"
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/redis/with_gateway.hpp"
+#include "synod/actors/redis/with_store.hpp"
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
@@ -107,7 +108,7 @@ caf::message any_message(FuzzedDataProvider& input) {
                 Pong>(input);
 }
 
-const registry known = built_in();
+const registry known = with_gateway(with_store());
 constexpr const char* broken_invariant = "broken invariant";
 
 class node_environment : public test::test_environment {

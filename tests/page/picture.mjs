@@ -1,4 +1,4 @@
-// Makes the README's picture from a scenario: build/page/picture.png. Copy it to actors/http/page.png after a change of the page.
+// Makes the README's picture from a scenario: build/page/picture.png. Copy it to actors/page/page.png after a change of the page.
 import { browser, pressUntil, start, withPage } from "./browser.mjs";
 
 const server = await start("synod-sim", ["--view", "--http-port=0"], /http:\S+/);

@@ -1,3 +1,9 @@
+add_test(NAME short-series COMMAND synod-sim --seed=1 --runs=30)
+add_test(NAME scenarios COMMAND synod-sim --scenario=all --seed=1 --runs=2)
+if(NOT SYNOD_STORE) # The recorded seeds give other runs without scripts.
+  return()
+endif()
+
 add_executable(find-mutants)
 synod_sources(find-mutants
   find_mutants.cpp
@@ -5,7 +11,7 @@ synod_sources(find-mutants
 )
 add_subdirectory(mutants)
 target_include_directories(find-mutants PRIVATE ..)
-target_link_libraries(find-mutants PRIVATE example_jobs)
+target_link_libraries(find-mutants PRIVATE example_jobs synod_store)
 target_precompile_headers(find-mutants REUSE_FROM synod_messages)
 if(SYNOD_MIMALLOC)
   synod_import(synod::mimalloc mimalloc mimalloc.h)
@@ -13,8 +19,6 @@ if(SYNOD_MIMALLOC)
 endif()
 
 add_test(NAME regression-seeds COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-seeds $<TARGET_FILE:synod-sim>)
-add_test(NAME short-series COMMAND synod-sim --seed=1 --runs=30)
-add_test(NAME scenarios COMMAND synod-sim --scenario=all --seed=1 --runs=2)
 add_test(NAME marks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-marks $<TARGET_FILE:synod-sim>)
 add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/mutants.md)
 set_tests_properties(marks mutants PROPERTIES LABELS extended TIMEOUT 3000)

@@ -4,7 +4,8 @@
 #include "scheduler/roles.hpp"
 #include "synod/actors/simulation/faults/mutants.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/redis/with_gateway.hpp"
+#include "synod/actors/redis/with_store.hpp"
 
 namespace synod::test {
 
@@ -22,7 +23,7 @@ const std::vector<mutant>& mutants() {
 }
 
 registry registry_with(const mutant& variant) {
-  auto known = variant.runs_scheduler ? jobs::all_roles() : built_in();
+  auto known = variant.runs_scheduler ? jobs::all_roles() : with_gateway(with_store());
   if (variant.runs_scheduler)
     known.add(jobs::machine);
   if (variant.role)

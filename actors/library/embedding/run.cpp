@@ -237,7 +237,7 @@ private:
   bool was_received_ = false;
 };
 
-void print_dev_banner(const process& running, const cluster& config, const std::string& where,
+void print_dev_banner(const registry& known, const process& running, const cluster& config, const std::string& where,
                       const std::optional<endpoint>& http) {
   std::cout << "Synod " << release_version << ": " << config.nodes.size() << " nodes in this process, data in " << where << "\n";
   std::optional<endpoint> first;
@@ -248,7 +248,7 @@ void print_dev_banner(const process& running, const cluster& config, const std::
     }
   if (auto address = http ? (config.http_tls ? "https://" : "http://") + to_string(*http) : ""; http)
     std::cout << "  health and metrics: " << address << "/readyz, " << address << "/metrics\n"
-              << "Watch Paxos at work: " << address << "\n";
+              << (known.page() ? "Watch Paxos at work: " + address + "\n" : "");
   if (first)
     std::cout << "Try: redis-cli -h " << first->host << " -p " << first->port
               << (config.state_machine == "key-value" ? " set greeting hello\n" : " command list\n");
@@ -363,6 +363,9 @@ int run_dev(const registry& known, int argc, char** argv) try {
   if (!options.allows_core_dumps && !options.config_file.empty()) // The default cluster has no secrets.
     forbid_core_dumps();
 
+  if (options.config_file.empty() && !(known.role("gateway") && known.machine(known.default_machine())))
+    return bad_arguments("this program needs --config-file, because it lacks the gateway or the state machine '"
+                         + known.default_machine() + "'");
   auto config = options.config_file.empty() ? dev_cluster(options.nodes, options.first_port, known)
                                             : read_cluster(options.config_file, known);
   if (!config)
@@ -384,7 +387,8 @@ int run_dev(const registry& known, int argc, char** argv) try {
   };
   basic_local_cluster nodes{&known, nullptr, 0, {{}, options.data_directory}, &hooks};
   signal.mark_started(*running, {}); // All nodes stop together, so clients have nowhere else to go.
-  print_dev_banner(*running, *config, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"), http);
+  print_dev_banner(known, *running, *config, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"),
+                   http);
   signal.wait();
   nodes.shut_down();
   flush_and_exit(exit_status::clean);

@@ -2,8 +2,6 @@
 
 #include "synod/actors/acceptor/acceptor_role.hpp"
 #include "synod/actors/leader/leader_role.hpp"
-#include "synod/actors/redis/gateway/gateway_role.hpp"
-#include "synod/actors/redis/store/key_value.hpp"
 #include "synod/actors/replica/replica_role.hpp"
 
 namespace synod {
@@ -13,8 +11,6 @@ registry built_in() {
   all.add(replica_role());
   all.add(leader_role());
   all.add(acceptor_role());
-  all.add(gateway_role());
-  all.add(key_value_machine());
   return all;
 }
 

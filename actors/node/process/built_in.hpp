@@ -1,11 +1,12 @@
-// The roles and state machines that come with Synod.
+// The roles of Paxos.
 #pragma once
 
 #include "synod/actors/role/registry.hpp"
 
 namespace synod {
 
-/// Returns a registry with replica, leader, acceptor, gateway and the key-value state machine. A program can add its own.
+/// Returns a registry with replica, leader and acceptor. A program adds its own roles and state machines, or calls
+/// `with_gateway`, `with_store` or `with_page`.
 registry built_in();
 
 } // namespace synod

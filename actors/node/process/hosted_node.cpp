@@ -181,11 +181,11 @@ public:
     lock_.reset();
   }
 
-  bool wants_events() override { return options_.recorder || environment::wants_events(); }
+  bool wants_events() override { return options_.observer || environment::wants_events(); }
 
   void report(const event& reported) override {
-    if (options_.recorder && step_observer::current) // The observer is null in other threads, and between two windows.
-      options_.recorder->on_event(reported);
+    if (options_.observer)
+      options_.observer->on_event(reported);
     if (log_->should_log(spdlog::level::debug))
       log_->debug(to_string(reported, start.config().get()));
   }
@@ -225,11 +225,6 @@ std::optional<endpoint> hosted_node::clients_at() const {
   return actor_ ? environment_->clients_at : std::nullopt;
 }
 
-void hosted_node::record(std::function<void(records::recorder&)> use) const {
-  if (auto* recorder = options_.recorder)
-    loop_scheduler::of(options_.system).post(loop_task{[recorder, use = std::move(use)] { use(*recorder); }});
-}
-
 // -- starting -------------------------------------------------------------------
 
 caf::error hosted_node::start() {
@@ -258,7 +253,8 @@ caf::error hosted_node::claim() {
 }
 
 remote_actors hosted_node::start_actor_directory() {
-  record([own = self()](auto& recorder) { recorder.on_start(own.name, own.roles); });
+  if (options_.observer)
+    options_.observer->on_start(self());
   add_role({actor_directory_name, spawn_actor_directory(options_.known, environment_, self().id)});
   return {roles_.back().handle, self().id};
 }
@@ -274,7 +270,8 @@ caf::error hosted_node::start_role(const std::string& name, const spawn_function
   if (!spawned)
     return spawned.error();
   add_role({name, *spawned, options_.known.role(name)->explains});
-  record([role = *spawned, name, node = self().name](auto& recorder) { recorder.adopt(role, {node, name}); });
+  if (options_.observer)
+    options_.observer->on_role(self().name, name, *spawned);
   caf::scoped_actor asker{options_.system};
   asker->monitor(*spawned);
   caf::error problem;
@@ -379,8 +376,8 @@ caf::error hosted_node::check_identity_of(const hosted_node& other) {
 }
 
 void hosted_node::update_peer(const hosted_node& other) {
-  auto is_reachable = other.actor_ != nullptr;
-  record([=, own = self().name, name = other.self().name](auto& recorder) { recorder.set_connected(own, name, is_reachable); });
+  if (options_.observer)
+    options_.observer->on_link(self().name, other.self().name, other.actor_ != nullptr);
   auto names = other.self().roles;
   names.insert(names.begin(), actor_directory_name);
   for (auto& name : names)
@@ -409,7 +406,8 @@ std::vector<caf::actor> hosted_node::draining_roles() const {
 }
 
 void hosted_node::ask_to_stop() {
-  record([name = self().name](auto& recorder) { recorder.on_stop(name, "is stopped"); });
+  if (options_.observer)
+    options_.observer->on_stop(self().name);
   if (peer_listener_)
     peer_listener_->close();
   caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown);

@@ -3,7 +3,7 @@
 
 #include "synod/actors/node/process/credentials.hpp"
 #include "synod/actors/node/process/node_start.hpp"
-#include "synod/actors/records/recorder.hpp"
+#include "synod/actors/node/process/page_factory.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/transport/listener.hpp"
 
@@ -26,7 +26,7 @@ public:
     std::shared_ptr<spdlog::logger> log;
     bool connects;                                                ///< false if all nodes are in this process
     uint64_t open_files;                                          ///< this node's share of the limit
-    records::recorder* recorder;                                  ///< may be null
+    node_observer* observer;                                      ///< may be null
     std::function<caf::error()> open_http;                        ///< called when the node has locked its directory
     std::function<void(const std::string& why, int status)> exit; ///< after a fatal error
     std::function<void(const std::string& text)> report_status;   ///< for these three functions, see `node_manager::options`
@@ -81,7 +81,6 @@ private:
   caf::expected<uint64_t> last_record() override;
   void add_role(node_manager::local_role role);
   void spawn_node();
-  void record(std::function<void(records::recorder&)> use) const;
 
   options options_;
   std::shared_ptr<local_environment> environment_;

@@ -1,7 +1,7 @@
 // Opens an HTTP port of a process.
 #pragma once
 
-#include "synod/actors/http/page.hpp"
+#include "synod/actors/http/page_source.hpp"
 #include "synod/actors/node/process/credentials.hpp"
 
 #include <caf/all.hpp>

@@ -113,8 +113,8 @@ caf::expected<endpoint> process::open_http(const endpoint& where, const std::vec
     return problem;
   auto log = options_.make_log(nodes.front());
   auto fatal = [this, log](const std::string& why) { fail(*log, why, exit_status::failed); };
-  if (!page)
-    page = std::make_shared<health_page>(config_);
+  if (!page && known_.page())
+    page = known_.page()->for_one_node(config_);
   auto port = open_http_port(system_, *config_, *credentials_, {where, nodes, open_files_of_node(connects), log, fatal, page});
   if (!port)
     return port.error();
@@ -130,17 +130,14 @@ caf::expected<endpoint> process::open_dev_http(uint16_t port) {
   std::vector<std::string> names;
   for (auto& node : config_->nodes)
     names.push_back(node.name);
-  auto page = std::make_shared<dev_page>(config_, loop_scheduler::of(system_),
-                                         dev_page::controls{[this](auto& node, bool runs) { return set_running(node, runs); },
-                                                            [this](auto& node) { return clients_at(node); }});
-  auto bound = open_http({"127.0.0.1", port}, names, false, page);
-  if (!bound)
-    return bound;
-  dev_page_ = page;
-  auto log = options_.make_log("steps");
-  std::function print = [log](const std::string& line) { log->trace("{}", line); };
-  page->start(log->should_log(spdlog::level::trace) ? print : nullptr);
-  return bound;
+  page_factory::observing_page page;
+  if (known_.page())
+    page = known_.page()->for_all_nodes(
+      config_, loop_scheduler::of(system_),
+      {[this](auto& node, bool runs) { return set_running(node, runs); }, [this](auto& node) { return clients_at(node); }},
+      options_.make_log("steps"));
+  observer_ = page.observer;
+  return open_http({"127.0.0.1", port}, names, false, page.source);
 }
 
 // -- starting -------------------------------------------------------------------
@@ -153,11 +150,11 @@ std::unique_ptr<hosted_node> process::make_node(node_start prepared, bool connec
     return bound ? caf::error{} : with_context("node " + self.name, bound.error());
   };
   return std::make_unique<hosted_node>(
-    std::move(prepared), hosted_node::options{known_, system_, *credentials_, log, connects, open_files_of_node(connects),
-                                              dev_page_ ? &dev_page_->recorder() : nullptr, open_own_http,
-                                              [this, log](const std::string& why, int status) { fail(*log, why, status); },
-                                              options_.report_status, options_.leave, options_.report_alive,
-                                              options_.spawn_client, [this](auto& spawned) { note_spawned(spawned); }});
+    std::move(prepared),
+    hosted_node::options{known_, system_, *credentials_, log, connects, open_files_of_node(connects), observer_.get(),
+                         open_own_http, [this, log](const std::string& why, int status) { fail(*log, why, status); },
+                         options_.report_status, options_.leave, options_.report_alive, options_.spawn_client,
+                         [this](auto& spawned) { note_spawned(spawned); }});
 }
 
 caf::error process::start(node_start prepared, bool connects) {

@@ -1,7 +1,6 @@
 // Hosts one node (synod-node) or several nodes (synod-dev) in an operating system process.
 #pragma once
 
-#include "synod/actors/node/page/dev_page.hpp"
 #include "synod/actors/node/process/hosted_node.hpp"
 #include "synod/actors/node/process/http_port.hpp"
 #include "synod/actors/role/registry.hpp"
@@ -43,11 +42,11 @@ public:
   caf::error start(node_start prepared, bool connects);
 
   /// Serves health and metrics of these nodes, also before they have started. Returns the bound address. `start` opens a node's
-  /// own port, unless this function has done so. The default `page` is a `health_page`.
+  /// own port, unless this function has done so. The default `page` is `page_factory::for_one_node`.
   caf::expected<endpoint> open_http(const endpoint& where, const std::vector<std::string>& nodes, bool connects,
                                     std::shared_ptr<http::page_source> page = nullptr);
-  /// Opens a port on loopback for all nodes, with a `dev_page`. Call it before `start`. The process must then never be destroyed,
-  /// because the page's threads use it.
+  /// Opens a port on loopback for all nodes, with `page_factory::for_all_nodes`. Call it before `start`. The process must then
+  /// never be destroyed, because the page's threads use it.
   caf::expected<endpoint> open_dev_http(uint16_t port);
 
   /// Lets other nodes, and synod-ctl, connect to the nodes of this process. Called last.
@@ -88,7 +87,7 @@ private:
   std::shared_ptr<const cluster> config_;
   options options_;
   std::optional<credentials> credentials_;   // loaded when the first node or HTTP port starts
-  std::shared_ptr<dev_page> dev_page_;       // may be null
+  std::shared_ptr<node_observer> observer_;  // may be null
   std::mutex halt_mutex_;                    // for the next two members
   std::vector<caf::weak_actor_ptr> spawned_; // roles and node actors
   bool has_failed_ = false;

@@ -1,4 +1,4 @@
-synod_sources(synod
+synod_sources(synod_store
   sorted_set.cpp
   stream.cpp
   tree.cpp

@@ -1,4 +1,4 @@
-synod_sources(synod
+synod_sources(synod_store
   bit_fields.cpp
   bits.cpp
   channels.cpp

@@ -1,4 +1,4 @@
-synod_sources(synod
+synod_sources(synod_store
   change_feed.cpp
   key_events.cpp
   subscriber_counts.cpp

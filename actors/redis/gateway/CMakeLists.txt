@@ -1,4 +1,4 @@
-synod_sources(synod
+synod_sources(synod_gateway
   blocking_command.cpp
   client_commands.cpp
   client_table.cpp

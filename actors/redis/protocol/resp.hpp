@@ -81,9 +81,6 @@ private:
   bool awaits_login_ = false;
 };
 
-/// Returns the first reply of `bytes`, which are in version 2, as text for a person. Returns `nullopt` if bytes are missing.
-std::optional<std::string> first_reply_as_text(std::string_view bytes);
-
 /// Clears a string or a vector and frees its memory. Assigning an empty container may keep the capacity.
 template <class T>
 void clear_and_free(T& container) {

@@ -1,5 +1,5 @@
 include(lua.cmake)
-synod_sources(synod
+synod_sources(synod_store
   conversions.cpp
   heap.cpp
   interpreter.cpp

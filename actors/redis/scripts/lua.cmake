@@ -1,6 +1,7 @@
 # Combines Debian's static Lua, cjson and bit into one object file of the library. Their code stays as it is, but:
 # - Their calls of the functions below go to synod_metered_NAME (metered_lua.cpp, metered_numbers.cpp).
 # - Their own functions get the prefix synod_, so that a program can link another Lua. lua_names.hpp has a macro for each one.
+# - Their references to the standard streams go to metered_lua.cpp, because a shared library could not link them.
 set(metered
   luaD_poscall luaD_precall luaD_throw luaF_findupval luaH_get luaH_getn luaH_getnum luaH_next luaH_set luaH_setnum luaS_newlstr
   lua_checkstack lua_tointeger free malloc memcmp realloc strcoll strtod __snprintf_chk __sprintf_chk
@@ -22,7 +23,7 @@ list(TRANSFORM used PREPEND --undefined=)
 execute_process(COMMAND ${SYNOD_GNU_LINKER} --relocatable ${redirections} ${used} ${archives} -o ${object}.new COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND ${CMAKE_NM} --extern-only ${object}.new OUTPUT_VARIABLE symbols COMMAND_ERROR_IS_FATAL ANY)
 
-set(renames "")
+set(renames --redefine-sym=stdin=synod_lua_stdin --redefine-sym=stdout=synod_lua_stdout --redefine-sym=stderr=synod_lua_stderr)
 foreach(name IN LISTS metered)
   if(NOT symbols MATCHES " U __wrap_${name}\n")
     message(FATAL_ERROR "this build of Lua never calls ${name}, so scripts would get other results; use Debian's liblua5.1-0-dev")
@@ -40,5 +41,5 @@ endforeach()
 execute_process(COMMAND ${CMAKE_OBJCOPY} ${renames} ${object}.new COMMAND_ERROR_IS_FATAL ANY)
 file(COPY_FILE ${object}.new ${object} ONLY_IF_DIFFERENT)
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/synod/actors/redis/scripts/lua_names.hpp CONTENT "${macros}")
-target_sources(synod PRIVATE ${object})
-target_include_directories(synod SYSTEM PRIVATE ${SYNOD_LUA_INCLUDE})
+target_sources(synod_store PRIVATE ${object})
+target_include_directories(synod_store SYSTEM PRIVATE ${SYNOD_LUA_INCLUDE})

@@ -289,6 +289,9 @@ void* synod_metered_malloc(size_t bytes) {
 
 void synod_metered_free(void*) {}
 
+// Debian compiles its static Lua for executables, so Lua reaches only variables of its own program or shared library.
+[[gnu::visibility("hidden")]] FILE *synod_lua_stdin = stdin, *synod_lua_stdout = stdout, *synod_lua_stderr = stderr;
+
 } // extern "C"
 
 } // namespace synod::key_value::scripts

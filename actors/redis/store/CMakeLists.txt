@@ -1,12 +1,13 @@
-synod_sources(synod
+synod_sources(synod_store
   collection.cpp
   entry.cpp
-  extended_float.cpp
   garbage.cpp
-  key_value.cpp
   machine.cpp
   restore.cpp
   script_cache.cpp
   snapshot.cpp
   store.cpp
 )
+if(SYNOD_STORE)
+  synod_sources(synod_store extended_float.cpp)
+endif()

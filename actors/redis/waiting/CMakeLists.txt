@@ -1,4 +1,4 @@
-synod_sources(synod
+synod_sources(synod_gateway
   listeners.cpp
   notification_feed.cpp
   subscriptions.cpp

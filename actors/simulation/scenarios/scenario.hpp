@@ -18,6 +18,7 @@ struct scenario_cluster {
   unsigned gateways = 0;                   ///< with only a gateway; they follow the witnesses
   bool full_nodes_vote = true;             ///< false: only the witnesses have acceptors
   bool full_nodes_lead = true;             ///< false: only the witnesses have leaders
+  bool needs_scripts = false;              ///< a build without Lua skips the scenario
 
   static constexpr unsigned idle_hosts = 3;
   unsigned members() const { return full_nodes + witnesses + gateways; }

@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
-#include "synod/actors/redis/protocol/resp.hpp"
+#include "synod/actors/page/reply_text.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 
 #include <algorithm>
@@ -108,9 +108,9 @@ std::string scripted_cluster::await_reply(request sent, duration limit) {
   auto& pending = requests_.at(sent);
   wait_until(fmt::format("'{:.80}' is answered within {} ms", pending.command, limit / std::chrono::milliseconds{1}),
              std::max(duration{0}, pending.sent_at + limit - now()),
-             [&] { return pending.is_closed || resp::first_reply_as_text(pending.received); });
+             [&] { return pending.is_closed || first_reply_as_text(pending.received); });
   longest_wait_ = std::max(longest_wait_, now() - pending.sent_at);
-  return resp::first_reply_as_text(pending.received).value_or("(connection closed)");
+  return first_reply_as_text(pending.received).value_or("(connection closed)");
 }
 
 void scripted_cluster::on_bytes(uint64_t connection, std::string_view bytes) {
@@ -126,7 +126,7 @@ void scripted_cluster::on_closed(uint64_t connection) {
 void scripted_cluster::note_reply(pending_request& pending) {
   if (!world_.tracer.recorder || pending.is_noted)
     return;
-  auto reply = resp::first_reply_as_text(pending.received);
+  auto reply = first_reply_as_text(pending.received);
   if ((pending.is_noted = reply || pending.is_closed))
     world_.tracer.note("client", now(), "client: {} returns {}", pending.command.substr(0, 80),
                        reply.value_or("(connection closed)").substr(0, 200));

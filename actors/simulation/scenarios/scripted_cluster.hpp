@@ -53,8 +53,8 @@ public:
 
   void wait(duration length);
   void wait_until(const std::string& what, duration limit, const std::function<bool()>& holds);
-  /// Waits until the node sends a message whose description in the trace starts with `kind`, such as "p2a". The message is then
-  /// in flight.
+  /// Waits until the node sends a message of this `message_facts::kind`, such as "p2a". Openings of sessions do not count. The
+  /// message is then in flight.
   void wait_until_sent(node from, const std::string& kind);
 
   // -- commands -----------------------------------------------------------------

@@ -1,9 +1,10 @@
 #include "synod/actors/simulation/view/view.hpp"
 
 #include "synod/actors/http/monitor.hpp"
-#include "synod/actors/node/page/page_json.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/logging.hpp"
+#include "synod/actors/page/page_json.hpp"
+#include "synod/actors/page/static_page.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/simulation/view/requested_run.hpp"
 #include "synod/actors/transport/socket_server.hpp"
@@ -25,7 +26,7 @@ namespace {
 /// A request gets the status 202 until its run is complete.
 ///
 /// Bounds: `max_runs` wait, run or are kept. A new run replaces the oldest one that is not running.
-class simulation_page : public http::page_source {
+class simulation_page : public static_page {
 public:
   static constexpr size_t max_runs = 4;
 

@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/world/simulated_cluster.hpp"
 
-#include "synod/actors/node/page/page_json.hpp"
+#include "synod/actors/page/page_json.hpp"
 #include "synod/actors/simulation/checks/user_roles.hpp"
 
 #include <stdexcept>

@@ -1,7 +1,7 @@
 // The event trace of a run, in the paper's terms.
 #pragma once
 
-#include "synod/actors/records/recorder.hpp"
+#include "synod/actors/page/steps/recorder.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
 #include "synod/actors/simulation/random.hpp"
 #include "synod/messages/batch.hpp"

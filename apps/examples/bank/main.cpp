@@ -6,12 +6,13 @@
 
 #include <synod/actors/control/run_control.hpp>
 #include <synod/actors/library/embedding/run.hpp>
-#include <synod/actors/node/process/built_in.hpp>
+#include <synod/actors/page/with_page.hpp>
+#include <synod/actors/redis/with_gateway.hpp>
 
 #include <string_view>
 
 int main(int argc, char** argv) {
-  auto known = synod::built_in();
+  auto known = synod::with_page(synod::with_gateway());
   known.add(bank::bank_machine());
   known.add(bank::auditor_role());
   bank::add_offices(known);

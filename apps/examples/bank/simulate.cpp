@@ -3,7 +3,7 @@
 #include "bank.hpp"
 #include "offices.hpp"
 
-#include <synod/actors/node/process/built_in.hpp>
+#include <synod/actors/redis/with_gateway.hpp>
 #include <synod/actors/simulation/simulator.hpp>
 
 namespace {
@@ -47,7 +47,7 @@ std::optional<std::string> check(const synod::state_machine& bank, std::span<con
 } // namespace
 
 int main(int argc, char** argv) {
-  auto known = synod::built_in();
+  auto known = synod::with_gateway();
   known.add(bank::bank_machine());
   known.add(bank::auditor_role());
   bank::add_offices(known);

@@ -5,7 +5,7 @@ project(scheduler LANGUAGES C CXX)
 find_package(synod REQUIRED)
 
 add_library(jobs STATIC change_log.cpp scheduler_role.cpp)
-target_link_libraries(jobs PUBLIC synod::synod)
+target_link_libraries(jobs PUBLIC synod::gateway)
 
 add_executable(scheduler main.cpp)
 target_link_libraries(scheduler PRIVATE jobs)

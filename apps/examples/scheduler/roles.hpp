@@ -2,7 +2,7 @@
 #pragma once
 
 #include <synod/actors/library/singleton.hpp>
-#include <synod/actors/node/process/built_in.hpp>
+#include <synod/actors/redis/with_gateway.hpp>
 
 #include <string_view>
 
@@ -14,7 +14,7 @@ synod::role_definition scheduler_role();
 synod::role_definition change_log_role();
 
 inline synod::registry all_roles() {
-  auto known = synod::built_in();
+  auto known = synod::with_gateway();
   known.add(synod::singleton(scheduler_role()));
   known.add(change_log_role());
   return known;

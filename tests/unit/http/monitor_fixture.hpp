@@ -5,6 +5,7 @@
 #include "test_sockets.hpp"
 
 #include "synod/actors/http/monitor.hpp"
+#include "synod/actors/page/static_page.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/logger.h>
@@ -14,7 +15,7 @@
 namespace synod::test {
 
 /// Answers every request for data with its path.
-struct echoing_source : http::page_source {
+struct echoing_source : static_page {
   std::string about() const override { return "{}"; }
   void serve(const context&, const http::request& received, const responder& respond) override {
     respond(http::json_response("data of " + received.path));

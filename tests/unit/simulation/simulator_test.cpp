@@ -1,9 +1,9 @@
 #include "synod/actors/acceptor/acceptor_role.hpp"
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/simulation/faults/mutants.hpp"
 #include "synod/actors/simulation/shrink.hpp"
 #include "synod/actors/simulation/view/requested_run.hpp"
 #include "synod/actors/simulation/workloads/workload.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -18,7 +18,7 @@ using namespace synod::simulation;
 
 namespace {
 
-std::string traced(const run_options& options, const registry& known = built_in()) {
+std::string traced(const run_options& options, const registry& known = test::with_redis()) {
   auto* file = std::tmpfile();
   REQUIRE(file);
   run(options, known, {true, file});
@@ -30,7 +30,7 @@ std::string traced(const run_options& options, const registry& known = built_in(
 }
 
 registry with_acceptor(decltype(role_definition::spawn) spawn) {
-  auto known = built_in();
+  auto known = test::with_redis();
   auto role = acceptor_role();
   role.spawn = std::move(spawn);
   known.add(role);
@@ -86,7 +86,7 @@ TEST_CASE("the same seed gives the same trace, and different seeds give differen
 }
 
 TEST_CASE("tracing does not change a run" * long_runs) {
-  auto known = built_in();
+  auto known = test::with_redis();
   auto silent = run(seed(7), known);
   auto loud = run(seed(7), known, {true, nullptr});
   CHECK(silent.numbers.steps == loud.numbers.steps);
@@ -110,7 +110,7 @@ TEST_CASE("an address with a wrong run is refused") {
 TEST_CASE("a branch has the records of its origin up to the viewer's action") {
   auto records_of = [](const char* action) {
     auto wanted = parse_run({{"scenario", "first-write"}, {*action ? "do1" : "unused", action}}, {});
-    return record_run(wanted.value(), built_in());
+    return record_run(wanted.value(), test::with_redis());
   };
   auto origin = records_of(""), branch = records_of("300:kill:b");
   auto common = branch.rfind('\n', branch.find(R"("kind":"branch")"));
@@ -121,7 +121,7 @@ TEST_CASE("a branch has the records of its origin up to the viewer's action") {
 
 TEST_CASE("a viewer may stop the node that a scenario has cloned") {
   auto wanted = parse_run({{"scenario", "clone-of-running-node"}, {"do1", "3000:kill:a"}}, {});
-  auto recording = record_run(wanted.value(), built_in());
+  auto recording = record_run(wanted.value(), test::with_redis());
   CHECK(recording.find("IS A CLONE") < recording.find(R"("kind":"branch")"));
   CHECK(recording.find(R"("kind":"broken")") == std::string::npos);
 }
@@ -135,7 +135,7 @@ TEST_CASE("no actions of a viewer break an invariant") {
       options.interventions.push_back({after, static_cast<intervention::kind>(random.below(10)),
                                        static_cast<uint32_t>(random.below(4)), random.below(4), "INCR n"});
     records::recorder recorder{{.records = 0}};
-    auto result = run(options, built_in(), {.recorder = &recorder});
+    auto result = run(options, test::with_redis(), {.recorder = &recorder});
     CHECK(result.broken.value_or(violation{}).text == "");
   }
 }
@@ -146,7 +146,7 @@ TEST_CASE("a run uses the given numbers of nodes and clients and the given fault
   options.clients = 9;
   REQUIRE(!parse_faults("kill,drop", options.faults));
   options.draws_faults = false;
-  auto x = run(options, built_in());
+  auto x = run(options, test::with_redis());
   CHECK(!x.broken);
   CHECK(x.acceptors == 7);
   CHECK(x.clients == 9);
@@ -159,11 +159,11 @@ TEST_CASE("a run uses the given numbers of nodes and clients and the given fault
 TEST_CASE("without faults, all outcomes are known and nodes restart only for the final read") {
   auto options = seed(5);
   options.faults.reset();
-  auto x = run(options, built_in());
+  auto x = run(options, test::with_redis());
   CHECK(!x.broken);
   CHECK(x.numbers.fault_events == 0);
   CHECK(x.numbers.unknown == 0);
-  CHECK(x.numbers.starts == 2 * draw(options, built_in()).config->nodes.size());
+  CHECK(x.numbers.starts == 2 * draw(options, test::with_redis()).config->nodes.size());
 }
 
 TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes leased reads stale" * long_runs) {
@@ -181,7 +181,7 @@ TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes l
   REQUIRE(!parse_faults("partition,cut,drift", options.faults));
   auto run_with = [&](unsigned drift_beyond) {
     options.drift_beyond = drift_beyond;
-    return run(options, built_in());
+    return run(options, test::with_redis());
   };
   constexpr uint64_t max_runs = 100;
   uint64_t leased_rounds = 0;
@@ -206,7 +206,7 @@ TEST_CASE("the simulator names the slot at which a replica first differs") {
     void apply(count) { address = ++calls >= 10 ? reinterpret_cast<uintptr_t>(this) : 0; }
   };
   auto described = machine<unreliable>("unreliable").command<count>("count");
-  auto known = built_in();
+  auto known = test::with_redis();
   known.add(described);
   auto counts = examples(described, count{});
   run_options options;
@@ -225,7 +225,7 @@ TEST_CASE("a workload places its roles, sets their options and inspects them") {
     }
     int64_t option;
   };
-  auto known = built_in();
+  auto known = test::with_redis();
   known.add(role_definition{"idle", "", {{"size", option_spec::kind::number, "1", ""}}, [](const role_context& context) {
                               return spawn_role<idle_role>(context, context.options.number("size"));
                             }});

@@ -1,6 +1,6 @@
 #include "library/embedding/embedded_fixture.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -197,7 +197,7 @@ TEST_CASE("a client at its limit does not keep a singleton from starting") {
 }
 
 TEST_CASE("a singleton works with the key-value store, and a clean stop does not wait for the ttl") {
-  local_cluster cluster{built_in(), 3, with_snapshots()};
+  local_cluster cluster{test::with_redis(), 3, with_snapshots()};
   std::promise<void> started[2];
   auto start = [&](size_t node) {
     return cluster[node].singleton("job", {1h}, [&, node](tenure& held) {

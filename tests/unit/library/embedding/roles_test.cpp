@@ -1,7 +1,7 @@
 // The faults of users' roles, on real links and within one process.
 #include "library/embedding/embedded_fixture.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -65,7 +65,7 @@ public:
 };
 
 registry with_script(script run) {
-  auto known = built_in();
+  auto known = test::with_redis();
   known.add_messages<caf::id_block::embedding_test>();
   known.add_actor_type<failing_actor>("failing");
   known.add(role_definition{

@@ -2,8 +2,8 @@
 
 #include "temporary_directory.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/transport/tcp.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -50,7 +50,7 @@ struct fixture {
     ::setenv("TMPDIR", (scratch.path() / "tmp").c_str(), 1);
     for (auto each : {STDOUT_FILENO, STDERR_FILENO})
       ::dup2(::open("/dev/null", O_WRONLY), each);
-    auto known = built_in();
+    auto known = test::with_redis();
     known.add(role_definition{"odd", "does not serve", {}, std::move(spawn)});
     arguments.insert(arguments.begin(), {"program", "--config-file=" + (scratch.path() / "cluster.conf").string()});
     std::vector<char*> pointers;

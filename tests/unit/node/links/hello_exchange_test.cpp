@@ -1,9 +1,9 @@
 #include "config_directory.hpp"
 
 #include "synod/actors/node/links/hello_exchange.hpp"
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -12,7 +12,7 @@ namespace synod::hello_exchange_test {
 namespace {
 
 std::shared_ptr<cluster> three_and_a_gateway() {
-  auto known = built_in();
+  auto known = test::with_redis();
   auto read = read_cluster(test::config_directory / "three-nodes.conf", known);
   REQUIRE(read);
   auto config = std::make_shared<cluster>(*read);

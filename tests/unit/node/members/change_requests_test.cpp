@@ -2,8 +2,8 @@
 
 #include "config_directory.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 #include <spdlog/logger.h>
@@ -31,7 +31,7 @@ struct fixture {
     return subject.on_poll(request.finish(), node);
   }
 
-  cluster file = *read_cluster(test::config_directory / "three-nodes.conf", built_in());
+  cluster file = *read_cluster(test::config_directory / "three-nodes.conf", test::with_redis());
   membership members;
   spdlog::logger log{"a"};
   link_table links{*file.find("a"), members, {}, 1, log};

@@ -1,9 +1,9 @@
 #include "config_directory.hpp"
 #include "temporary_directory.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -30,7 +30,7 @@ roles = ["acceptor"]
 )";
 
 std::string error_of(const std::string& text) {
-  auto found = parse_cluster(text, "file.conf", built_in());
+  auto found = parse_cluster(text, "file.conf", test::with_redis());
   if (found)
     return "no error";
   return text_of(found.error());
@@ -46,7 +46,7 @@ std::string replaced(std::string text, const std::string& from, const std::strin
 
 TEST_CASE("a valid cluster file is read, with defaults for omitted options") {
   auto found = parse_cluster(valid + "[replica]\nwindow = 7\nbatch-limit = \"64KiB\"\n[leader]\nping-interval = \"50ms\"\n",
-                             "file.conf", built_in());
+                             "file.conf", test::with_redis());
   REQUIRE(found);
   CHECK(found->nodes.size() == 2);
   CHECK(to_string(*found->nodes[0].resp) == "127.0.0.1:7201");
@@ -106,7 +106,7 @@ TEST_CASE("an error in a cluster file names file, line, key, what was found and 
 
 TEST_CASE("a node's id is explicit or derived from its name, and does not depend on the order of nodes") {
   auto ids = [](const std::string& text) {
-    auto found = parse_cluster(text, "file.conf", built_in());
+    auto found = parse_cluster(text, "file.conf", test::with_redis());
     REQUIRE(found);
     return std::pair{found->find("a")->id, found->find("b")->id};
   };
@@ -167,7 +167,7 @@ TEST_CASE("the secret file is relative to the cluster file and must not be world
   test::temporary_directory scratch;
   auto file = (scratch.path() / "cluster.conf").string(), secret_path = (scratch.path() / "secret").string();
   auto with_secret = "secret-file = \"secret\"\n" + valid;
-  auto read = [&] { return parse_cluster(with_secret, file, built_in()); };
+  auto read = [&] { return parse_cluster(with_secret, file, test::with_redis()); };
   auto error = [&] { return text_of(read().error()); };
   auto write = [&](const std::string& secret) { std::ofstream{secret_path} << secret; };
   CHECK(error() == file + ":1: key 'secret-file': " + secret_path + ": cannot be read: No such file or directory");
@@ -195,19 +195,19 @@ TEST_CASE("--secret-file overrides the key secret-file, whose file then need not
   std::ofstream{file} << "secret-file = \"not there\"\n" << valid;
   std::ofstream{given} << "given in another way\n";
   std::filesystem::permissions(given, std::filesystem::perms{0400});
-  REQUIRE(read_cluster(file, built_in(), given));
-  CHECK(read_cluster(file, built_in(), given)->secrets.at(0) == "given in another way");
-  CHECK(text_of(read_cluster(file, built_in(), file).error()).find("--secret-file: " + file + ": everybody")
+  REQUIRE(read_cluster(file, test::with_redis(), given));
+  CHECK(read_cluster(file, test::with_redis(), given)->secrets.at(0) == "given in another way");
+  CHECK(text_of(read_cluster(file, test::with_redis(), file).error()).find("--secret-file: " + file + ": everybody")
         != std::string::npos);
   auto empty = (scratch.path() / "empty").string();
   std::ofstream{empty} << "\n";
   std::filesystem::permissions(empty, std::filesystem::perms{0400});
-  CHECK(text_of(read_cluster(file, built_in(), empty).error()).find("not there: cannot be read") != std::string::npos);
+  CHECK(text_of(read_cluster(file, test::with_redis(), empty).error()).find("not there: cannot be read") != std::string::npos);
   std::ofstream{file} << "secret-file = \"empty\"\n" << valid;
-  CHECK(text_of(read_cluster(file, built_in(), empty).error()).find("found 0") != std::string::npos);
+  CHECK(text_of(read_cluster(file, test::with_redis(), empty).error()).find("found 0") != std::string::npos);
   std::ofstream{file} << valid;
-  REQUIRE(read_cluster(file, built_in(), empty));
-  CHECK(read_cluster(file, built_in(), empty)->secrets.empty());
+  REQUIRE(read_cluster(file, test::with_redis(), empty));
+  CHECK(read_cluster(file, test::with_redis(), empty)->secrets.empty());
 }
 
 TEST_CASE("loopback is recognized by the address, not by a prefix of the host name") {
@@ -230,7 +230,7 @@ TEST_CASE("nodes on different hosts may have the same loopback address for clien
 TEST_CASE("a node may listen at another address than it announces") {
   auto with = [](const std::string& line) { return replaced(valid, "resp = ", line + "\nresp = "); };
   for (auto [given, bound] : {std::pair{"::1", "[::1]:7301"}, {"[::1]", "[::1]:7301"}, {"localhost:9", "127.0.0.1:9"}}) {
-    auto found = parse_cluster(with(std::string{"listen = \""} + given + "\""), "file.conf", built_in());
+    auto found = parse_cluster(with(std::string{"listen = \""} + given + "\""), "file.conf", test::with_redis());
     REQUIRE(found);
     CHECK(to_string(found->nodes[0].node_port()) == bound);
     CHECK(to_string(found->nodes[0].address) == "127.0.0.1:7301");
@@ -250,7 +250,7 @@ TEST_CASE("the client address may be a host name") {
 }
 
 TEST_CASE("localhost as a client address means 127.0.0.1") {
-  auto found = parse_cluster(replaced(valid, "\"7201\"", "\"localhost:7201\""), "file.conf", built_in());
+  auto found = parse_cluster(replaced(valid, "\"7201\"", "\"localhost:7201\""), "file.conf", test::with_redis());
   REQUIRE(found);
   CHECK(to_string(*found->nodes[0].resp) == "127.0.0.1:7201");
 }
@@ -261,16 +261,16 @@ TEST_CASE("an empty cluster file is reported as empty") {
   test::temporary_directory scratch;
   auto path = scratch.path() / "cluster.conf";
   std::ofstream{path};
-  auto found = read_cluster(path, built_in());
+  auto found = read_cluster(path, test::with_redis());
   REQUIRE(!found);
   CHECK(text_of(found.error()) == path.string() + ": is empty: expected cluster = \"NAME\" and [[node]] tables");
-  CHECK(text_of(read_cluster(scratch.path(), built_in()).error()).ends_with("cannot be read: expected a regular file"));
+  CHECK(text_of(read_cluster(scratch.path(), test::with_redis()).error()).ends_with("cannot be read: expected a regular file"));
 }
 
 TEST_CASE("a cluster file must be a regular file of at most 1 MiB") {
   test::temporary_directory scratch;
   auto path = scratch.path() / "cluster.conf";
-  auto error = [&] { return text_of(read_cluster(path, built_in()).error()); };
+  auto error = [&] { return text_of(read_cluster(path, test::with_redis()).error()); };
   std::filesystem::create_symlink("/dev/zero", path);
   CHECK(error() == path.string() + ": cannot be read: expected a regular file");
   std::filesystem::remove(path);
@@ -278,14 +278,14 @@ TEST_CASE("a cluster file must be a regular file of at most 1 MiB") {
   CHECK(error() == path.string() + ": cannot be read: expected a regular file");
   std::filesystem::remove(path);
   std::ofstream{path} << valid << std::string((1 << 20) - valid.size(), '#');
-  CHECK(read_cluster(path, built_in()));
+  CHECK(read_cluster(path, test::with_redis()));
   std::ofstream{path, std::ios::app} << "#";
   CHECK(error() == path.string() + ": is too large: expected at most 1048576 bytes");
 }
 
 TEST_CASE("the example cluster files are valid") {
   for (auto* name : {"three-nodes.conf", "separate-acceptors.conf"})
-    CHECK(read_cluster(test::config_directory / name, built_in()));
+    CHECK(read_cluster(test::config_directory / name, test::with_redis()));
 }
 
 } // namespace synod::cluster_file_test

@@ -2,10 +2,10 @@
 #include "harness.hpp"
 #include "test_environment.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/node_manager.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
+#include "with_redis.hpp"
 
 #include <spdlog/sinks/ostream_sink.h>
 #include <spdlog/spdlog.h>
@@ -25,7 +25,7 @@ using handles = std::vector<caf::strong_actor_ptr>;
 /// Node c; the test plays nodes a and b, which connect to it.
 struct fixture {
   fixture() {
-    auto known = built_in();
+    auto known = test::with_redis();
     auto read = read_cluster(test::config_directory / "three-nodes.conf", known);
     REQUIRE(read);
     config = std::make_shared<const cluster>(*read);

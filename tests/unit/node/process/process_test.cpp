@@ -2,10 +2,10 @@
 
 #include "temporary_directory.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/logging.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -40,7 +40,7 @@ roles = ["replica", "leader", "acceptor", "broken"]
     return status;
   }
 
-  registry known = built_in();
+  registry known = test::with_redis();
   temporary_directory directory;
   std::ostringstream errors;
 };

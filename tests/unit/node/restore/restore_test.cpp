@@ -3,12 +3,12 @@
 #include "harness.hpp"
 #include "replica/fresh_state.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -27,7 +27,7 @@ struct fixture {
     auto found = describe_snapshot(*files, backup);
     REQUIRE(found);
     what = *found;
-    config = dev_cluster(3, 7101, built_in());
+    config = dev_cluster(3, 7101, test::with_redis());
     config.name = "new";
     config.role_options.at("acceptor")
       .set("segment-size", int64_t{64 << 10}); // Small, because the test writes one for every simulated crash.
@@ -56,8 +56,8 @@ struct fixture {
   }
 
   std::string restore() {
-    auto failure = restore_from_backup({built_in(), *files, [this] { return random += 7; }}, config, config.nodes.front().name,
-                                       backup, "/data", [](auto&) {});
+    auto failure = restore_from_backup({test::with_redis(), *files, [this] { return random += 7; }}, config,
+                                       config.nodes.front().name, backup, "/data", [](auto&) {});
     return failure ? text_of(failure) : std::string{};
   }
 
@@ -81,7 +81,7 @@ struct fixture {
     };
     std::function<progress(const std::string&)> reading = [](const std::string&) { return progress{}; };
     for (auto* name : {"acceptor", "replica"})
-      built_in().role(name)->verify({*files, data, cluster, node, on_finding, reading});
+      test::with_redis().role(name)->verify({*files, data, cluster, node, on_finding, reading});
     return all;
   }
 

@@ -3,11 +3,11 @@
 #include "harness.hpp"
 #include "replica/fresh_state.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -66,7 +66,7 @@ struct fixture {
 
   simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files = on.plug();
-  registry known = built_in();
+  registry known = test::with_redis();
   uint64_t random = 1;
   restore_tools tools{known, *files, [this] { return random += 8; }};
   cluster config = dev_cluster(3, 7101, known);

@@ -1,10 +1,10 @@
 #include "config_directory.hpp"
 #include "harness.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -16,7 +16,7 @@ namespace {
 
 struct fixture {
   fixture() {
-    auto known = built_in();
+    auto known = test::with_redis();
     auto read = read_cluster(test::config_directory / "three-nodes.conf", known);
     REQUIRE(read);
     file = *read;

@@ -3,10 +3,10 @@
 #include "acceptor/log/logs.hpp"
 #include "temporary_directory.hpp"
 
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/peer_identities.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -41,7 +41,7 @@ struct fixture {
   bool verify() {
     problems.clear();
     all.clear();
-    return verify_data_directory(built_in(), files, path, [&](const finding& finding) {
+    return verify_data_directory(test::with_redis(), files, path, [&](const finding& finding) {
       all += finding.part + ": " + finding.text + "\n";
       if (finding.is_problem)
         problems.push_back(finding.part + ": " + finding.text);
@@ -87,7 +87,7 @@ TEST_CASE_FIXTURE(fixture, "verify reports its progress through a large part") {
   std::string what;
   uint64_t last = 0, of = 0;
   CHECK(verify_data_directory(
-    built_in(), files, path, [](const finding&) {},
+    test::with_redis(), files, path, [](const finding&) {},
     [&](const std::string& part) {
       what = part;
       return [&](uint64_t bytes, uint64_t of_bytes) {

@@ -212,11 +212,4 @@ TEST_CASE("the words of an inline command are freed while the next command is in
   CHECK(subject.held_bytes() < 2 * line.size());
 }
 
-TEST_CASE("a reply becomes text only when it is complete") {
-  std::string_view nested = "*4\r\n$2\r\n\r\n\r\n*0\r\n*2\r\n:7\r\n$-1\r\n-ERR no\r\n";
-  CHECK(resp::first_reply_as_text(std::string{nested} + "+next\r\n") == "\r\n, (empty list), 7, (nil), ERR no");
-  for (size_t size = 0; size < nested.size(); ++size)
-    CHECK(!resp::first_reply_as_text(nested.substr(0, size)));
-}
-
 } // namespace synod::resp_test

@@ -1,7 +1,7 @@
 // Users' roles in the simulator.
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/simulation/run.hpp"
 #include "synod/actors/simulation/workloads/workload.hpp"
+#include "with_redis.hpp"
 
 #include <doctest/doctest.h>
 
@@ -65,7 +65,7 @@ private:
 };
 
 run_result run_employers(uint64_t seed, counts& seen) {
-  auto known = built_in();
+  auto known = test::with_redis();
   known.add_actor_type<worker>("worker");
   known.add(role_definition{
     "employer", "", {}, [&](auto& context) { return spawn_role<employer>(context, context.actors, context.self.node, &seen); }});

@@ -1,5 +1,5 @@
 // How the recorder limits its work in a real process.
-#include "synod/actors/records/recorder_state.hpp"
+#include "synod/actors/page/steps/recorder_state.hpp"
 
 #include "synod/actors/acceptor/acceptor.hpp"
 #include "synod/actors/role/internal/hosted_flag.hpp"

@@ -1,4 +1,4 @@
-#include "synod/actors/node/page/page_json.hpp"
+#include "synod/actors/page/page_json.hpp"
 
 #include "synod/actors/node/health/slot_history.hpp"
 #include "synod/actors/role/internal/message_description.hpp"

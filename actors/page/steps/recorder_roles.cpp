@@ -1,5 +1,5 @@
 // How the recorder reads the paper's variables from the roles after a step.
-#include "synod/actors/records/recorder_state.hpp"
+#include "synod/actors/page/steps/recorder_state.hpp"
 
 #include "synod/actors/acceptor/acceptor.hpp"
 #include "synod/actors/leader/commander.hpp"

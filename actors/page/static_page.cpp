@@ -1,10 +1,10 @@
-#include "synod/actors/http/page.hpp"
+#include "synod/actors/page/static_page.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
 #include <cctype>
 
-namespace synod::http {
+namespace synod {
 
 namespace {
 
@@ -37,17 +37,17 @@ std::string without_tags(std::string_view json) {
 
 } // namespace
 
-std::optional<response> page_file(std::string_view path) {
+std::optional<http::response> static_page::file(std::string_view path) const {
   if (path == "/")
-    return response{.body = fmt::format("{}<link rel=\"stylesheet\" href=\"style.css\">\n"
-                                        "<script type=\"module\" src=\"main.js\"></script>\n",
-                                        page_files().at("index.html")),
-                    .content_type = "text/html; charset=utf-8"};
+    return http::response{.body = fmt::format("{}<link rel=\"stylesheet\" href=\"style.css\">\n"
+                                              "<script type=\"module\" src=\"main.js\"></script>\n",
+                                              page_files().at("index.html")),
+                          .content_type = "text/html; charset=utf-8"};
   auto found = page_files().find(path.substr(1));
   if (found == page_files().end() || path.ends_with(".html"))
     return std::nullopt;
-  return response{.body = std::string{found->second},
-                  .content_type = path.ends_with(".css") ? "text/css; charset=utf-8" : "text/javascript; charset=utf-8"};
+  return http::response{.body = std::string{found->second},
+                        .content_type = path.ends_with(".css") ? "text/css; charset=utf-8" : "text/javascript; charset=utf-8"};
 }
 
 /// Browsers load no modules from files, so an import map gives each module a data address.
@@ -65,4 +65,4 @@ std::string self_contained_page(std::string_view recording) {
                      frame, page_files().at("style.css"), modules, without_tags(recording));
 }
 
-} // namespace synod::http
+} // namespace synod

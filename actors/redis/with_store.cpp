@@ -1,10 +1,12 @@
-#include "synod/actors/redis/store/key_value.hpp"
+#include "synod/actors/redis/with_store.hpp"
 
 #include "synod/actors/redis/store/machine.hpp"
 
 namespace synod {
 
-state_machine_definition key_value_machine() {
+namespace {
+
+state_machine_definition store_definition() {
   using kind = option_spec::kind;
   return {
     "key-value",
@@ -16,6 +18,13 @@ state_machine_definition key_value_machine() {
       return std::make_unique<key_value::machine>(
         key_value::machine::limits{options.bytes("value-limit"), options.bytes("store-limit")}, seed);
     }};
+}
+
+} // namespace
+
+registry with_store(registry known) {
+  known.add(store_definition());
+  return known;
 }
 
 } // namespace synod

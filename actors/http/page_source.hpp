@@ -1,4 +1,4 @@
-// The page that shows records and health. Its files are in page/, and README.md describes it.
+// The interface through which an HTTP port serves a page. actors/page/ implements it.
 #pragma once
 
 #include "synod/actors/http/server.hpp"
@@ -12,7 +12,7 @@
 
 namespace synod::http {
 
-/// Provides the data of a page. All functions run in a message handler of the port's actor.
+/// Provides the files and the data of a page. All functions run in a message handler of the port's actor.
 class page_source {
 public:
   struct context {
@@ -23,6 +23,8 @@ public:
 
   virtual ~page_source() = default;
 
+  /// Returns the file for a path such as "/" or "/main.js", or `nullopt` if there is none.
+  virtual std::optional<response> file(std::string_view path) const = 0;
   /// Returns a JSON object that describes this source for the page.
   virtual std::string about() const = 0;
   /// Answers a request below /data/, from a viewer that may see the page. Calls `respond` once, now or in a later handler.
@@ -34,12 +36,5 @@ public:
 inline response json_response(std::string body) {
   return {.body = std::move(body), .content_type = "application/json"};
 }
-
-/// Returns the file for a path such as "/" or "/main.js", or `nullopt` if there is none.
-std::optional<response> page_file(std::string_view path);
-
-/// Returns one HTML file that contains the page and `recording`, which is a result of `recorder::to_json`. The file loads nothing
-/// from the network.
-std::string self_contained_page(std::string_view recording);
 
 } // namespace synod::http

@@ -1,6 +1,6 @@
-#include "synod/actors/node/page/health_page.hpp"
+#include "synod/actors/page/health_page.hpp"
 
-#include "synod/actors/node/page/page_json.hpp"
+#include "synod/actors/page/page_json.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

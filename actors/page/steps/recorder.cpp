@@ -1,4 +1,4 @@
-#include "synod/actors/records/recorder_state.hpp"
+#include "synod/actors/page/steps/recorder_state.hpp"
 
 #include "synod/actors/leader/peer_view.hpp"
 #include "synod/actors/role/internal/hosted_flag.hpp"

@@ -1,7 +1,7 @@
 // The private part of the recorder. It is apart so that its users do not compile the JSON library.
 #pragma once
 
-#include "synod/actors/records/recorder.hpp"
+#include "synod/actors/page/steps/recorder.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
 #include "synod/actors/role/step_observer.hpp"
 

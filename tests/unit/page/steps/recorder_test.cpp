@@ -1,8 +1,8 @@
-#include "synod/actors/http/page.hpp"
+#include "synod/actors/page/static_page.hpp"
 
 #include "harness.hpp"
 
-#include "synod/actors/records/recorder.hpp"
+#include "synod/actors/page/steps/recorder.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
 #include "synod/actors/role/step_observer.hpp"
 
@@ -34,7 +34,7 @@ TEST_CASE("a text cannot end the script element of the page") {
   records::recorder recorder;
   start(recorder);
   recorder.note("client", "</script><!--<img id=injected>");
-  auto page = http::self_contained_page(recorder.to_json("<img id=injected>"));
+  auto page = self_contained_page(recorder.to_json("<img id=injected>"));
   CHECK(page.find("id=injected") != page.npos);
   CHECK(page.find("<img id=injected") == page.npos);
 }

@@ -1,4 +1,4 @@
-synod_sources(synod
+synod_sources(synod_page
   recorder.cpp
   recorder_roles.cpp
   recorder_windows.cpp

@@ -1,9 +1,9 @@
 // The data of the page that every node serves.
 #pragma once
 
-#include "synod/actors/http/page.hpp"
 #include "synod/actors/node/health/node_report.hpp"
-#include "synod/actors/records/recorder.hpp"
+#include "synod/actors/page/static_page.hpp"
+#include "synod/actors/page/steps/recorder.hpp"
 
 #include <chrono>
 #include <memory>
@@ -16,7 +16,7 @@ namespace synod {
 ///
 /// Bounds: one sample in each `sample_interval`, and only while somebody has the page open; `max_samples` of them are kept. At
 /// most `max_histories` slots are asked for at a time; further requests get the status 429.
-class health_page : public http::page_source {
+class health_page : public static_page {
 public:
   static constexpr std::chrono::seconds sample_interval{1};
   static constexpr std::chrono::seconds idle_time{10};             ///< without a request; then sampling stops

@@ -1,7 +1,8 @@
-#include "synod/actors/node/page/dev_page.hpp"
+#include "synod/actors/page/dev_page.hpp"
 
-#include "synod/actors/redis/protocol/resp.hpp"
+#include "synod/actors/page/reply_text.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/step_observer.hpp"
 #include "synod/actors/transport/loop_scheduler.hpp"
 #include "synod/actors/transport/tcp.hpp"
 
@@ -30,7 +31,7 @@ std::string await_reply(int socket) {
     auto size = ::read(socket, bytes, sizeof bytes);
     if (size <= 0)
       return "(connection closed)";
-    if (auto reply = resp::first_reply_as_text(received.append(bytes, static_cast<size_t>(size))))
+    if (auto reply = first_reply_as_text(received.append(bytes, static_cast<size_t>(size))))
       return *reply;
   }
   return "(a long reply)";
@@ -49,13 +50,34 @@ std::string send_inline(const std::optional<endpoint>& to, const std::string& li
 
 } // namespace
 
-dev_page::dev_page(std::shared_ptr<const cluster> config, loop_scheduler& loop, controls cluster_controls)
-  : health_page{std::move(config), record_limits}, loop_{loop}, controls_{std::move(cluster_controls)} {}
+dev_page::dev_page(std::shared_ptr<const cluster> config, loop_scheduler& loop, cluster_controls controls)
+  : health_page{std::move(config), record_limits}, loop_{loop}, controls_{std::move(controls)} {}
 
 void dev_page::start(std::function<void(const std::string&)> print) {
   loop_.post(loop_task{[self = shared_from_this(), print] {
     self->recorder_.start({.now = [&page = *self] { return page.elapsed(); }, .names = self->config_, .print = print});
   }});
+}
+
+void dev_page::on_start(const node_description& node) {
+  loop_.post(loop_task{[=, this] { recorder_.on_start(node.name, node.roles); }});
+}
+
+void dev_page::on_role(const std::string& node, const std::string& role, const caf::actor& spawned) {
+  loop_.post(loop_task{[=, this] { recorder_.adopt(spawned, {node, role}); }});
+}
+
+void dev_page::on_link(const std::string& node, const std::string& other, bool is_connected) {
+  loop_.post(loop_task{[=, this] { recorder_.set_connected(node, other, is_connected); }});
+}
+
+void dev_page::on_event(const event& reported) {
+  if (step_observer::current) // The observer is null in other threads, and between two windows.
+    recorder_.on_event(reported);
+}
+
+void dev_page::on_stop(const std::string& node) {
+  loop_.post(loop_task{[=, this] { recorder_.on_stop(node, "is stopped"); }});
 }
 
 /// Samples also without a viewer, so that the curves cover the whole recording.

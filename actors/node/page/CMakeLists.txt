@@ -1,5 +1,0 @@
-synod_sources(synod
-  dev_page.cpp
-  health_page.cpp
-  page_json.cpp
-)

@@ -1,0 +1,25 @@
+synod_library(page)
+target_link_libraries(synod_page PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+
+synod_sources(synod_page
+  dev_page.cpp
+  health_page.cpp
+  page_json.cpp
+  reply_text.cpp
+  static_page.cpp
+  with_page.cpp
+)
+synod_headers(synod_page with_page.hpp)
+add_subdirectory(steps)
+
+# Each file of the page becomes a string literal, so the programs need no files at run time.
+set(page_files index.html style.css cluster.js controls.js diagram.js health.js inspector.js main.js markup.js recording.js slots.js
+  sources.js story.js timeline.js)
+set(literals "")
+foreach(name IN LISTS page_files)
+  file(READ static/${name} content)
+  string(APPEND literals "{\"${name}\", R\"synod_page(${content})synod_page\"},\n")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS static/${name})
+endforeach()
+file(CONFIGURE OUTPUT generated/page_files.inc CONTENT "@literals@" @ONLY)
+target_include_directories(synod_page PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)

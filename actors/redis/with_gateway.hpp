@@ -1,0 +1,11 @@
+// Adds the gateway to a program. Link `synod::gateway`.
+#pragma once
+
+#include "synod/actors/node/process/built_in.hpp"
+
+namespace synod {
+
+/// Returns `known` with the role "gateway", through which Redis clients use any state machine.
+registry with_gateway(registry known = built_in());
+
+} // namespace synod

@@ -1,0 +1,1 @@
+synod_sources(synod_store replacements.cpp)
