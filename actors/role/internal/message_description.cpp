@@ -157,6 +157,8 @@ std::string struct_text(capnp::DynamicStruct::Reader value) {
       return describe(value.as<schema::Pvalue>());
     case capnp::typeId<schema::Operations>():
       return commands_text(value.as<schema::Operations>());
+    case capnp::typeId<schema::Configuration>():
+      return fmt::format("number={}", value.as<schema::Configuration>().getNumber());
     case capnp::typeId<schema::Reply>():
       return reply_text(value.as<schema::Reply>());
   }
