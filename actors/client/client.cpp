@@ -12,6 +12,7 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::milliseconds client_tick_interval{50};
+constexpr std::chrono::milliseconds health_request_interval{400};
 constexpr std::chrono::milliseconds max_replica_timeout{5000};
 constexpr std::chrono::seconds subscription_heartbeat{1};           // A replica answers a Subscribe within this time.
 constexpr size_t max_operations_bytes = request_limit_bytes - 1024; // Leaves space for the request's other fields.
@@ -96,6 +97,7 @@ void client::on_exit() {
     if (auto closing = session_.closing_request())
       send(replicas_.current(), *closing);
   replicas_.clear();
+  nodes_.clear();
 }
 
 // -- operations -------------------------------------------------------------------
@@ -253,6 +255,10 @@ void client::on_notifications(const message<schema::Notifications>& reply) {
 // -- replicas -------------------------------------------------------------------
 
 void client::on_peer(const peer& change) {
+  if (change.role == "node" && change.handle)
+    nodes_[change.node] = caf::actor_cast<node_actor>(change.handle);
+  else if (change.role == "node")
+    nodes_.erase(change.node);
   if (change.role != "replica")
     return; // The node announces every role.
   replicas_.renew(change);
@@ -265,6 +271,7 @@ void client::on_peer(const peer& change) {
 
 /// Sends all unanswered operations to the replica that was just chosen.
 void client::use_chosen_replica(const char* reason) {
+  waits_to_leave_ = false;
   session_.lose_replica(*this);
   if (!replicas_.current())
     return events_.delayed("operations", "no replica is connected");
@@ -274,6 +281,38 @@ void client::use_chosen_replica(const char* reason) {
   for (auto& [number, pending] : subscriptions_)
     send_subscription(pending);
   flush();
+}
+
+void client::request_health() {
+  auto asked = nodes_.find(options_.local_node != 0 ? options_.local_node : replicas_.node());
+  if (asked == nodes_.end() || clock().now() < next_health_request_)
+    return;
+  next_health_request_ = clock().now() + health_request_interval;
+  request(asked->second, health_request_interval, health_atom_v)
+    .then([this, from = asked->first](const message<schema::Health>& health) { on_health(from, health); },
+          [](const caf::error&) {}); // The next request follows anyway.
+}
+
+void client::on_health(node_id from, const message<schema::Health>& health) {
+  if (from == options_.local_node)
+    replicas_.on_health(health);
+  else if (health
+             ->getIsStopping()) // The lists in `health` are useless, because a client outside the cluster has its own node ids.
+    replicas_.note_stopping(from);
+  if (replicas_.can_return_to_local() && health->getNoWrites().size() == 0 && session_.idle())
+    use_chosen_replica(replicas_.choose());
+  waits_to_leave_ = replicas_.reason_to_leave() != nullptr;
+  flush();
+}
+
+void client::flush() {
+  if (auto* why = waits_to_leave_ ? replicas_.reason_to_leave() : nullptr) {
+    if (session_.in_flight() > 0 && !replicas_.must_leave())
+      return; // The next replica may not have kept large results.
+    replicas_.choose();
+    return use_chosen_replica(why);
+  }
+  replicas_.flush(*this, session_);
 }
 
 /// Returns whether the replica has timed out. If so, doubles the timeout for the next replica.
@@ -291,6 +330,7 @@ bool client::check_timeout() {
 void client::on_tick() {
   delayed_send(this, client_tick_interval, tick_atom_v);
   replicas_.send_acks(*this);
+  request_health();
   if (check_timeout()) {
     replicas_.choose_next();
     use_chosen_replica("the previous replica did not answer in time");

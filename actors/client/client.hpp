@@ -35,6 +35,9 @@ enum class client_fault : uint8_t {
 /// `subscribe` returns the notifications that follow a position, or an empty reply after about a second (messages/client.capnp).
 /// `typed_client` in library/ is an easier way to use all three.
 ///
+/// The client asks its node for its health, and leaves a stopping or unusable replica as a gateway does (`replica_selector`).
+/// A client outside the cluster asks the node of its replica instead.
+///
 /// Replicas keep a bounded amount of results for retries (replica/state/session_table.hpp). If a retry needs a result that was
 /// not kept, the reply is "ERR the command was performed, its result is no longer kept". With the default `max_in_flight`, that
 /// can happen to results of more than about 7.5 KiB.
@@ -73,7 +76,7 @@ protected:
 
   /// Queues one command for the next `flush`. Returns the connection number of its ticket, or `nullopt` at a limit.
   std::optional<uint64_t> submit(std::span<const std::string> words, bool is_query);
-  void flush() { replicas_.flush(*this, session_); }
+  void flush();
   /// Handles `wake_atom`.
   virtual void on_wake() {}
   virtual void on_peer(const peer& change);
@@ -113,6 +116,8 @@ private:
   void note_reply(caf::actor_clock::time_point& last);
   void on_tick();
   void use_chosen_replica(const char* reason);
+  void request_health();
+  void on_health(node_id from, const message<schema::Health>& health);
   bool check_timeout();
   message<schema::RoleStatus> status() const;
 
@@ -121,6 +126,9 @@ private:
   options options_;
   client_session session_;
   replica_selector replicas_;
+  std::map<node_id, node_actor> nodes_; // that were announced as peers
+  caf::actor_clock::time_point next_health_request_{};
+  bool waits_to_leave_ = false; // the current replica is stopping, so it gets no further operations
   std::map<uint64_t, pending_request> pending_;
   std::map<uint64_t, pending_subscription> subscriptions_;
   uint64_t last_request_ = 0;

@@ -17,6 +17,7 @@ bool lists_node(capnp::List<uint32_t>::Reader nodes, node_id wanted) {
 
 bool replica_selector::renew(const peer& change) {
   latencies_.forget(change.node);
+  stopping_.erase(change.node);
   if (change.handle)
     connected_[change.node] = caf::actor_cast<replica_actor>(change.handle);
   else
@@ -56,10 +57,12 @@ const char* replica_selector::reason_to_leave() const {
 }
 
 bool replica_selector::must_leave() const {
-  return has_healthier() && lists_node(health_->getUnusableReplicas(), node_);
+  return health_ && has_healthier() && lists_node(health_->getUnusableReplicas(), node_);
 }
 
 bool replica_selector::avoids(node_id replica) const {
+  if (stopping_.contains(replica))
+    return true;
   return health_ && (lists_node(health_->getUnusableReplicas(), replica) || lists_node(health_->getStoppingReplicas(), replica));
 }
 

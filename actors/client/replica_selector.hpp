@@ -6,6 +6,7 @@
 #include "synod/actors/role/peers.hpp"
 
 #include <map>
+#include <set>
 
 namespace synod {
 
@@ -27,6 +28,8 @@ public:
   /// Applies a `peer` message about a replica. Returns whether it concerns the current replica, which is then released.
   bool renew(const peer& change);
   void on_health(message<schema::Health> health) { health_ = std::move(health); }
+  /// For an owner without a node, which has no `Health` of its own. Avoids a connected replica until it reconnects.
+  void note_stopping(node_id replica) { stopping_.insert(replica); }
 
   /// Chooses the local replica if possible, otherwise like `choose_next`. Returns the reason, or null if no replica is connected.
   const char* choose();
@@ -93,6 +96,7 @@ private:
   replica_actor current_;
   node_id node_ = 0;
   message<schema::Health> health_; // null before the first report
+  std::set<node_id> stopping_;
   replica_latencies latencies_;
   pending_acks acks_;
 };

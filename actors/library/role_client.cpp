@@ -27,7 +27,7 @@ public:
   }
 
   void on_peer(const peer& change) const {
-    if (auto to = caf::actor_cast<caf::actor>(client_); to && change.role == "replica")
+    if (auto to = caf::actor_cast<caf::actor>(client_); to && (change.role == "replica" || change.role == "node"))
       caf::anon_send(to, change);
   }
 

@@ -103,7 +103,8 @@ private:
     if (std::exchange(to.node, node) != node) {
       monitor(node);
       options_->log->info("connected with node {0}; peer={0}", to.name);
-      caf::anon_send(options_->client, peer{to.number, "replica", node});
+      for (auto* role : {"node", "replica"})
+        caf::anon_send(options_->client, peer{to.number, role, node});
     }
     answer_waiter();
     if (auto members = configurations_of(hello.getConfigurations());
@@ -158,7 +159,8 @@ private:
       if (to.node.get() == caf::actor_cast<caf::actor_control_block*>(down.source)) {
         options_->log->info("lost connection to node {0}: {1}; peer={0}", to.name, text_of(down.reason));
         to.node = nullptr;
-        caf::anon_send(options_->client, peer{to.number, "replica", nullptr});
+        for (auto* role : {"node", "replica"})
+          caf::anon_send(options_->client, peer{to.number, role, nullptr});
       }
   }
 

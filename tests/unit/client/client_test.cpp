@@ -45,11 +45,25 @@ private:
   std::shared_ptr<results> results_;
 };
 
+/// Answers requests for the node's health.
+class health_source : public caf::event_based_actor {
+public:
+  health_source(caf::actor_config& config, message<schema::Health> health)
+    : caf::event_based_actor{config}, health_{std::move(health)} {}
+
+  caf::behavior make_behavior() override {
+    return {[this](health_atom) { return health_; }};
+  }
+
+private:
+  message<schema::Health> health_;
+};
+
 /// A client, an actor that uses it, and three probes as replicas.
 struct fixture {
-  fixture() {
+  explicit fixture(node_id local_node = 2) {
     client::options options;
-    options.local_node = 2;
+    options.local_node = local_node;
     options.session.lifetime = 60s;
     subject = in.spawn<client>(host, options);
     user = caf::actor_cast<caf::actor>(in.spawn<requester>(subject, outcome));
@@ -63,6 +77,13 @@ struct fixture {
   void lose(node_id node) {
     caf::anon_send(subject, peer{node, "replica", nullptr});
     in.run();
+  }
+  /// Lets a node report the health that `write` describes, and waits until the client has asked for it.
+  void report(node_id node, auto write) {
+    builder<schema::Health> health;
+    write(*health);
+    caf::anon_send(subject, peer{node, "node", caf::actor_cast<caf::strong_actor_ptr>(in.spawn<health_source>(health.finish()))});
+    in.pass(400ms);
   }
   void open(probe& replica, uint64_t session) {
     auto [request] = replica->take<message<schema::Request>>();
@@ -134,6 +155,41 @@ TEST_CASE_FIXTURE(fixture, "a client sends the same request to the next replica 
   respond(a, 7, 1, "again");
   CHECK(outcome->replies.size() == 1);
   CHECK(host->reported("client ignored responses: their operations were already answered; cid=1"));
+}
+
+TEST_CASE("a client leaves a stopping replica as soon as its operations in flight are answered") {
+  for (node_id local_node : {4, 0}) { // on a node without a replica, and outside the cluster
+    CAPTURE(local_node);
+    fixture with{local_node};
+    with.reach(1, with.a);
+    with.reach(3, with.c);
+    with.ask(perform_atom_v, {"SET", "k", "1"});
+    with.open(with.a, 7);
+    if (local_node != 0)
+      with.report(local_node, [](auto health) { health.setStoppingReplicas({1}); });
+    else
+      with.report(1, [](auto health) { health.setIsStopping(true); });
+    with.ask(perform_atom_v, {"SET", "k", "2"});
+    CHECK_FALSE(with.c->has<message<schema::Request>>());
+    with.respond(with.a, 7, 1, "first");
+    CHECK(with.a->count<message<schema::Request>>() == 1);
+    CHECK(with.c->count<message<schema::Request>>() == 1);
+    with.respond(with.c, 7, 2, "second");
+    CHECK(with.outcome->replies == std::vector<std::string>{"first", "second"});
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a client leaves an unusable local replica at once, and returns when its node is ready") {
+  reach(2, b);
+  reach(3, c);
+  ask(perform_atom_v, {"SET", "k", "v"});
+  open(b, 7);
+  report(2, [](auto health) { health.setUnusableReplicas({2}); });
+  CHECK(c->has<message<schema::Request>>());
+  respond(c, 7, 1, "OK");
+  report(2, [](auto) {});
+  ask(query_atom_v, {"GET", "k"});
+  CHECK(b->has<message<schema::Query>>());
 }
 
 TEST_CASE_FIXTURE(fixture, "queries need no session") {
