@@ -75,9 +75,8 @@ void replica::serve_subscribers() {
 }
 
 subscribers::source replica::notification_source() const {
-  auto& state = execution_->state();
-  return {state.notifications,      slot_out(), state.has_reserved_commands(), leader_.is_alive(clock().now()), clock().now(),
-          execution_->is_in_batch()};
+  auto now = clock().now();
+  return {execution_->state().notifications, slot_out(), leader_.is_alive(now), now, execution_->is_in_batch()};
 }
 
 // -- catching up --------------------------------------------------------------

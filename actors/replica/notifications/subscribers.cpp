@@ -36,10 +36,6 @@ message<schema::Notifications> subscribers::add(const caf::strong_actor_ptr& cli
                                                 const source& from) {
   auto number = request.getNumber();
   auto after = position::of(request.getAfter());
-  // A replica that lags may not have reached the raise of the version.
-  if (!from.is_enabled && after <= from.log.end(from.slot_out))
-    return reply_with(number, after, {subscribe_outcome::REFUSED, after},
-                      "the version in use has no notifications; run synod-ctl raise-version");
   auto continues = request.getContinues();
   mark_rare<"notifications: a subscriber asks within a batch">(from.is_in_batch);
   if (!from.is_in_batch)

@@ -26,7 +26,6 @@ public:
   struct source {
     const notification_log& log;
     uint64_t slot_out;
-    bool is_enabled; ///< the version in use has notifications
     bool has_leader; ///< without a leader, the replica sends no heartbeats, so that clients try another one
     time_point now;
     bool is_in_batch = false; ///< the log has a part of a batch, which subscribers must not see

@@ -79,8 +79,7 @@ public:
         return wrong("the header has no configuration");
       into->sessions.restore_clock(head->getSessionsExpiredAt());
       into->singletons.restore(*head);
-      if (head->hasLastDropped())
-        into->notifications.restore_last_dropped(position::of(head->getLastDropped()));
+      into->notifications.restore_last_dropped(position::of(head->getLastDropped()));
       if (auto version = cluster_version::of(*head); version.is_set()) {
         if (auto obstacle = into->cannot_use(version)) // The file is intact, so the caller must not discard it.
           return runtime_failure(path_.string() + ": " + *obstacle);
@@ -334,8 +333,7 @@ state_snapshot::state_snapshot(replicated_state& state, const snapshot_origin& o
     machine_{state.machine->begin_snapshot()},
     sessions_{std::make_unique<session_table::snapshot_view>(state.sessions)},
     notifications_{state.notifications.kept()},
-    others_digest_{state.notifications.digest() + state.singletons.digest()},
-    writes_empty_chunks_{state.has_reserved_commands()} {
+    others_digest_{state.notifications.digest() + state.singletons.digest()} {
   write_identity(*head_, origin, {slot_out_, token_}, state.members);
   head_->setFormatVersion(snapshot_format_version);
   head_->setLogTime(state.log_time);
@@ -424,8 +422,6 @@ std::vector<snapshot_record> state_snapshot::next_notifications() {
 
 std::vector<snapshot_record> state_snapshot::next_chunks() {
   auto chunk = machine_->next();
-  while (chunk.empty() && !writes_empty_chunks_ && machine_->is_empty_chunk())
-    chunk = machine_->next();
   std::vector<snapshot_record> records;
   for (auto is_chunk = !chunk.empty() || machine_->is_empty_chunk(); is_chunk; is_chunk = !chunk.empty()) {
     auto part = chunk.substr(0, max_chunk_bytes);

@@ -104,8 +104,7 @@ private:
   std::unique_ptr<snapshot_source> machine_;
   std::unique_ptr<session_table::snapshot_view> sessions_;
   std::deque<notification_log::part> notifications_;
-  uint64_t others_digest_;   // 0 without notifications and singletons, as in releases that have neither
-  bool writes_empty_chunks_; // Earlier releases would take one for the end.
+  uint64_t others_digest_; // of the notifications and singletons
   part next_ = part::head;
   record_number sequence_ = 0;
   uint64_t sessions_written_ = 0;

@@ -84,7 +84,7 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   log_time = std::max(log_time, bounded_time(batch.getTime()));
   notifications.begin_batch(slot_out);
   notifications.keep(machine->kept_notification_bytes());
-  machine->emit_to(version.rules >= rules_with_notifications ? &notifications : nullptr);
+  machine->emit_to(&notifications);
   machine->begin_batch(log_time, slot_out);
   sessions.expire(log_time);
   fails_ = batch.getFailed();
@@ -284,7 +284,7 @@ void execution::write_versions(arguments keys, reply result) const {
 
 /// Applies all commands of the transaction, or none if one of them is unknown or a watched key has changed.
 void execution::apply_transaction(const operation& requested, reply result) {
-  for (size_t i = 0; i < requested.commands() && state_.version.rules >= rules_with_checked_transactions; ++i)
+  for (size_t i = 0; i < requested.commands(); ++i)
     if (auto error = check(requested.command(i)))
       return result.error("EXECABORT Transaction discarded because of: " + *error);
   for (auto& [key, version] : requested.watched())
@@ -299,7 +299,7 @@ void execution::apply_transaction(const operation& requested, reply result) {
 }
 
 void execution::apply_command(arguments command, reply result) {
-  if (reserved::includes(command) && state_.has_reserved_commands())
+  if (reserved::includes(command))
     apply_reserved(command, result);
   else
     apply_to_machine(command, result);
@@ -369,7 +369,7 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
 
 void execution::answer_operation(const operation& requested, reply result) const {
   if (requested.what() == operation::kind::command) {
-    if (reserved::includes(requested.texts()) && state_.has_reserved_commands())
+    if (reserved::includes(requested.texts()))
       answer_reserved(requested.texts(), result);
     else
       query_machine(requested.texts(), result);

@@ -37,8 +37,6 @@ struct replicated_state {
   notification_log notifications = {};
   singleton_table singletons = {};
 
-  /// Returns whether the version in use has notifications and singletons. A new cluster may be read before its first batch.
-  bool has_reserved_commands() const { return version.rules >= rules_with_notifications || !version.is_set(); }
   /// Returns the newest version that this release can perform.
   cluster_version newest_version() const { return {rules_versions.newest, machine->supported_versions().newest}; }
   /// Returns why this release cannot perform batches under `wanted`, and what to do, or `nullopt` if it can.

@@ -67,7 +67,7 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
     digests_[slot] = digest(*machine_, &(state_bytes_ = 0));
   // With the same small limits as the replicas, the reference would repeat their bugs in the code for large data.
   const scoped_limits limits{usual_steps()};
-  machine_->emit_to(version_.rules >= rules_with_notifications ? this : nullptr);
+  machine_->emit_to(this);
   machine_->begin_batch(log_time_, slot);
   evaluate_open_reads();
   expire_sessions();

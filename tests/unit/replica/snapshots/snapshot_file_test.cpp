@@ -220,7 +220,6 @@ TEST_CASE_FIXTURE(fixture, "empty chunks are restored, unless the state machine 
     std::vector<std::string> restored;
   };
   state.machine = std::make_unique<with_gaps>();
-  state.version = {rules_with_notifications, 1};
   write();
   CHECK(check_snapshot(*files, path, origin));
   for (auto counts : {true, false}) {
@@ -260,11 +259,11 @@ TEST_CASE_FIXTURE(fixture, "restoring a snapshot reports its progress") {
 
 TEST_CASE_FIXTURE(fixture, "a snapshot keeps the version in use, and an earlier release does not mistake it for damage") {
   state = fresh_with_orders(true);
-  state.use({2, 5});
+  state.use({rules_versions.newest, 5});
   write();
   auto later = fresh_with_orders(true), earlier = fresh_with_orders(false);
   REQUIRE(restore_snapshot(*files, path, origin, later));
-  CHECK(later.version == cluster_version{2, 5});
+  CHECK(later.version == cluster_version{rules_versions.newest, 5});
   CHECK(later.machine->version_in_use() == 5);
   auto refused = restore_snapshot(*files, path, origin, earlier);
   REQUIRE_FALSE(refused);

@@ -266,11 +266,11 @@ TEST_CASE("the releases with and without a later command refuse it with the same
 }
 
 TEST_CASE_FIXTURE(release_fixture, "a batch raises the version in use, and neither a no-op nor an earlier version lowers it") {
-  perform_under({2, 5});
+  perform_under({rules_versions.newest, 5});
   perform_under({});
   perform({request_of(first_session, 1, {{"ORDER", "7"}})}, 0, 1);
   CHECK(texts() == std::vector<std::string>{"7"});
-  CHECK(subject.state().version == cluster_version{2, 5});
+  CHECK(subject.state().version == cluster_version{rules_versions.newest, 5});
   CHECK(subject.state().machine->version_in_use() == 5);
 }
 
@@ -282,17 +282,15 @@ TEST_CASE("a release stops at a version of the state machine that it does not su
   set_violation_handler(before);
 }
 
-TEST_CASE("from version 2 of the rules on, a transaction with an unknown command performs nothing") {
-  for (uint16_t rules : {1, 2}) {
-    release_fixture x;
-    operation_buffer packed;
-    packed.add([](auto& to) {
-      to.transaction(std::map<std::string, uint64_t>{}, std::vector<std::vector<std::string>>{{"INCR", "n"}, {"ORDER", "7"}});
-    });
-    x.perform({packed.take_request(first_session, 1), request_of(first_session, 2, {{"INCR", "n"}})}, 0, rules);
-    CHECK(x.texts().front().starts_with("EXECABORT") == (rules == 2));
-    CHECK(x.texts().back() == (rules == 2 ? "1" : "2"));
-  }
+TEST_CASE("a transaction with an unknown command performs nothing") {
+  release_fixture x;
+  operation_buffer packed;
+  packed.add([](auto& to) {
+    to.transaction(std::map<std::string, uint64_t>{}, std::vector<std::vector<std::string>>{{"INCR", "n"}, {"ORDER", "7"}});
+  });
+  x.perform({packed.take_request(first_session, 1), request_of(first_session, 2, {{"INCR", "n"}})});
+  CHECK(x.texts().front().starts_with("EXECABORT"));
+  CHECK(x.texts().back() == "1");
 }
 
 /// A state machine whose APPEND changes the state and then throws. The appended value selects the exception.
