@@ -143,6 +143,6 @@ struct Notifications {
     ahead @1;                # the replica has not performed the slot of `after`; ask again
     truncated @2;            # notifications after `after` are no longer kept
     unknown @3;              # `after` belongs to another history
-    refused @4;              # too many subscribers wait, or the version in use has no notifications
+    refused @4;              # too many subscribers wait
   }
 }

@@ -8,8 +8,7 @@
 #include <span>
 #include <string_view>
 
-/// These commands exist from `rules_with_notifications` on (versions.hpp). They are ordinary commands in the log, so nodes of
-/// earlier releases can store them. Gateways do not offer them. messages/protocol.md explains how singletons use them.
+/// These are ordinary commands in the log. Gateways do not offer them. messages/protocol.md explains how singletons use them.
 namespace synod::reserved {
 
 /// No command of a state machine may start with this text.

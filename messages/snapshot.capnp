@@ -17,9 +17,9 @@ struct SnapshotHead {
   sessionsExpiredAt @6 :Int64; # log time of the last check for expired sessions
   configurations @7 :Configurations; # the latest configurations
   commandsFailed @8 :UInt64; # number of commands for which the state machine threw an exception
-  rules @9 :UInt16 = 1;      # the version in use (versions.hpp); both parts are 0 before the cluster's first batch
-  machineVersion @10 :UInt16 = 1;
-  lastDropped @11 :Client.Position; # of the last notification that is not kept; absent in snapshots of earlier releases
+  rules @9 :UInt16;          # the version in use (versions.hpp); both parts are 0 before the cluster's first batch
+  machineVersion @10 :UInt16;
+  lastDropped @11 :Client.Position; # of the last notification that is not kept
   singletons @12 :List(Singleton);
   struct Singleton {
     name @0 :Data;

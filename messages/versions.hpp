@@ -20,13 +20,7 @@ struct version_range {
 constexpr version_range protocol_versions{10, 10};
 
 /// Versions of the rules by which a replica performs requests, for any state machine.
-///
-/// 1. The first version.
-/// 2. A transaction that contains an unknown command, or a wrong number of arguments, performs none of its commands.
-/// 3. Notifications, singletons and the other commands of reserved_commands.hpp. Snapshots keep empty chunks.
-constexpr version_range rules_versions{1, 3};
-constexpr uint16_t rules_with_checked_transactions = 2;
-constexpr uint16_t rules_with_notifications = 3;
+constexpr version_range rules_versions{1, 1};
 
 /// Determines how a batch is performed. The version in use is part of the replicated state, and neither part ever falls.
 struct cluster_version {
@@ -53,7 +47,7 @@ struct cluster_version {
   }
 };
 
-/// Returns a text such as "3 (rules 2)".
+/// Returns a text such as "3 (rules 1)".
 std::string to_string(cluster_version version);
 
 } // namespace synod

@@ -107,7 +107,7 @@ void old_release_joins(scripted_cluster& cluster) {
   constexpr node d = 3;
   cluster.host(d).installed = earlier;
   cluster.join();
-  cluster.ctl_fails("add-node d", "node d supports up to version 4 (rules 3), but version 5 (rules 3) is in use");
+  cluster.ctl_fails("add-node d", "node d supports up to version 4 (rules 1), but version 5 (rules 1) is in use");
   install(cluster, later, {d});
   cluster.ctl("add-node d");
   cluster.expect(d, "TOTAL", "7");

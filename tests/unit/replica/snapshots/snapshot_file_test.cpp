@@ -271,9 +271,4 @@ TEST_CASE_FIXTURE(fixture, "a snapshot keeps the version in use, and an earlier 
   CHECK(text_of(refused.error()).ends_with("upgrade this node"));
 }
 
-TEST_CASE("a snapshot from before the versions has the first version") {
-  builder<schema::SnapshotHead> head;
-  CHECK(cluster_version::of(head->asReader()) == cluster_version{1, 1});
-}
-
 } // namespace synod::snapshot_file_test
