@@ -160,7 +160,7 @@ caf::error node_start::start_roles(const registry& definitions, const environmen
 caf::error node_start::open(disk& files, uint64_t random_token) {
   if (auto problem = directory_.open(files, path_, owner(), random_token))
     return problem;
-  if (auto problem = known_->open(files, path_, members_.all()))
+  if (auto problem = known_->open(files, path_))
     return problem;
   if (auto stored = read_message<schema::LastBackup>(files, path_ / node_manager::last_backup_file)) // The file is optional.
     last_backup_ms_ = (*stored)->getTime();

@@ -43,7 +43,7 @@ std::optional<std::string> check_history(const surviving_node& earlier, const su
   if (!earlier.unreadable.empty() || !later.unreadable.empty() || !earlier.has_started || !later.has_started)
     return std::nullopt;
   if (earlier.members.empty() && later.members.empty()) {
-    auto differs = change_since(earlier.shared_settings, later.shared_settings);
+    auto differs = disagreement(earlier.shared_settings, later.shared_settings);
     return differs ? std::optional{fmt::format("one has \"{}\", the other \"{}\"", differs->first, differs->second)}
                    : std::nullopt;
   }
@@ -64,11 +64,9 @@ std::optional<std::string> check_pair(const surviving_node& a, const surviving_n
     return fmt::format("one was restored from {}, the other from {}", origin_of(a), origin_of(b));
   for (auto& here : a.known)
     for (auto& there : b.known) {
-      auto is_same_node = here.id != 0 && there.id != 0 ? here.id == there.id : here.name == there.name;
       // A removed node may have been wiped, and may have met one of the two afterwards. Another cluster may have removed
       // the same ids, but then the two know no directory in common.
-      if (is_same_node && here.token != there.token
-          && !(is_removed(std::max(here.id, there.id), all) && knows_a_directory_of(a, b)))
+      if (here.id == there.id && here.token != there.token && !(is_removed(here.id, all) && knows_a_directory_of(a, b)))
         return fmt::format("they know node '{}' with different data directories ({:016x} and {:016x})", here.name, here.token,
                            there.token);
     }
@@ -93,7 +91,7 @@ caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesy
   // The state machine must compute the same state again, so its options must not differ.
   auto same = file;
   same.origin = origin_in(node.shared_settings);
-  if (auto differs = change_since(without_members(node.shared_settings), without_members(shared_settings_of(same))))
+  if (auto differs = disagreement(without_members(node.shared_settings), without_members(shared_settings_of(same))))
     return invalid_input(fmt::format("{}: was created with \"{}\", but the cluster file says \"{}\"", directory.string(),
                                      differs->first, differs->second));
   node.has_started = identity->getRequiredEntries().size() > 0;

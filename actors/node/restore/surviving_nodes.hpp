@@ -13,7 +13,7 @@ namespace synod {
 /// The identity of a stopped node, and its knowledge of the other nodes.
 struct surviving_node {
   struct known_directory {
-    node_id id; ///< 0 in files of earlier development builds
+    node_id id;
     std::string name;
     uint64_t token;
   };

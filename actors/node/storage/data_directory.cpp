@@ -140,7 +140,7 @@ caf::error data_directory::check_identity(disk& files, const std::vector<std::st
     original = without_members(original);
     now = without_members(now);
   }
-  if (auto differs = change_since(original, now))
+  if (auto differs = disagreement(original, now))
     return wrong_directory(
       "was created with \"" + differs->first + "\", but the cluster file says \"" + differs->second
       + "\". Undo this edit: leases, window, session lifetime and state machine options are fixed. To change the "

@@ -37,7 +37,7 @@ public:
     bool decided = false;        ///< decided members override the cluster file, so members are not compared
   };
 
-  static constexpr uint32_t format_version = 6;
+  static constexpr uint32_t format_version = 7;
   static constexpr const char* identity_file = "identity";
   static constexpr const char* incarnation_file = "incarnation";
 
@@ -81,7 +81,7 @@ private:
   owner owner_;
   uint64_t token_ = 0;
   std::set<std::string> required_entries_; // files and folders that must exist
-  bool is_identity_current_ = true;        // the stored format version and shared settings are up to date
+  bool is_identity_current_ = true;        // the stored shared settings are up to date
   uint32_t incarnation_ = 0;
   directory_history history_;
 };

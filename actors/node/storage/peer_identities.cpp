@@ -36,7 +36,7 @@ bool directory_history::has_written_without(start missing) const {
   return !starts.empty() && record > (first == starts.end() ? starts.back() : *first).record;
 }
 
-caf::error peer_identities::open(disk& files, const std::filesystem::path& directory, const configurations& members) {
+caf::error peer_identities::open(disk& files, const std::filesystem::path& directory) {
   path_ = directory / file_name;
   auto names = files.list(directory);
   if (!names)
@@ -48,7 +48,7 @@ caf::error peer_identities::open(disk& files, const std::filesystem::path& direc
     for (auto node : (*found)->getNodes())
       if (node.getNode().size() == 0 || node.getToken() == 0)
         return damaged_message(path_);
-    peers_ = entries_of(**found, members);
+    peers_ = entries_of(**found);
   }
   return store_now(files); // An earlier process may have been killed before it had synced the file.
 }
@@ -158,21 +158,15 @@ void peer_identities::write(schema::KnownNodes::Builder to) const {
   }
 }
 
-peer_identities::entries entries_of(schema::KnownNodes::Reader source, const configurations& members) {
+peer_identities::entries entries_of(schema::KnownNodes::Reader source) {
   peer_identities::entries all;
-  for (auto node : source.getNodes()) {
-    std::string name = node.getNode().cStr();
-    auto* named = node.getId() != 0 || members.empty() ? nullptr : members.latest().find(name);
-    if (named && named->token != 0 && named->token != node.getToken())
-      continue; // The entry belongs to an earlier node of that name.
-    if (auto id = named ? named->id : node.getId(); id != 0)
-      all[id] = {name,
-                 node.getToken(),
-                 {node.getStart(), node.getRecord()},
-                 {node.getReported().getNumber(), node.getReported().getRecord()},
-                 node.getHasVotedAsCopy(),
-                 node.getAddress()};
-  }
+  for (auto node : source.getNodes())
+    all[node.getId()] = {node.getNode().cStr(),
+                         node.getToken(),
+                         {node.getStart(), node.getRecord()},
+                         {node.getReported().getNumber(), node.getReported().getRecord()},
+                         node.getHasVotedAsCopy(),
+                         node.getAddress()};
   return all;
 }
 

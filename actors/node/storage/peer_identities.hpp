@@ -71,8 +71,8 @@ public:
 
   using entries = std::map<node_id, entry>;
 
-  /// Loads the file, or creates it if it does not exist. Entries without an id get it from `members`. Blocks.
-  caf::error open(disk& files, const std::filesystem::path& directory, const configurations& members = {});
+  /// Loads the file, or creates it if it does not exist. Blocks.
+  caf::error open(disk& files, const std::filesystem::path& directory);
 
   const entries& all() const { return peers_; }
 
@@ -137,8 +137,8 @@ bool is_remembered(const auto& node) {
   return node.has("acceptor") || node.has("leader");
 }
 
-/// Returns the entries by id. Entries without an id get it from the latest configuration of `members`, or are dropped.
-peer_identities::entries entries_of(schema::KnownNodes::Reader source, const configurations& members = {});
+/// Returns the entries by id.
+peer_identities::entries entries_of(schema::KnownNodes::Reader source);
 
 directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record);
 void write(const directory_history& source, capnp::List<schema::Start>::Builder to);

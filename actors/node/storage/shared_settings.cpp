@@ -17,7 +17,6 @@ namespace {
 constexpr std::string_view option_line_begin = "state machine's ";
 constexpr std::string_view machine_line_begin = "state machine ";
 constexpr std::string_view member_line_begin = "node ";
-constexpr std::string_view window_line_begin = "WINDOW ";
 constexpr std::string_view origin_line_begin = "restored from ";
 
 std::string option_line_start(const std::string& name) {
@@ -57,7 +56,7 @@ std::string first_extra_line(const std::set<std::string>& all, const std::set<st
 std::set<std::string> all_lines(const cluster& config) {
   std::set<std::string> lines{
     "cluster '" + config.name + "'",
-    std::string{window_line_begin} + std::to_string(config.options_of("replica").number("window")),
+    "WINDOW " + std::to_string(config.options_of("replica").number("window")),
     std::string{machine_line_begin} + config.state_machine,
     "session-lifetime " + std::to_string(config.options_of("replica").duration("session-lifetime").count()) + " ms",
   };
@@ -84,14 +83,6 @@ void drop_unknown_options(std::set<std::string>& lines, const std::set<std::stri
     auto option = line.substr(0, line.find(' ', option_line_begin.size()) + 1);
     return std::none_of(others.begin(), others.end(), [&](auto& entry) { return entry.starts_with(option); });
   });
-}
-
-std::optional<std::pair<std::string, std::string>> first_difference(std::set<std::string> first, std::set<std::string> second) {
-  drop_unknown_options(first, second);
-  drop_unknown_options(second, first);
-  if (first == second)
-    return std::nullopt;
-  return std::pair{first_extra_line(first, second), first_extra_line(second, first)};
 }
 
 std::string joined(const std::set<std::string>& lines) {
@@ -157,14 +148,12 @@ std::string without_first_values(const std::string& shared_settings, const clust
 }
 
 std::optional<std::pair<std::string, std::string>> disagreement(const std::string& here, const std::string& there) {
-  return first_difference(lines_of(here), lines_of(there));
-}
-
-std::optional<std::pair<std::string, std::string>> change_since(const std::string& stored, const std::string& now) {
-  auto before = lines_of(stored), after = lines_of(now);
-  auto has_window = std::any_of(before.begin(), before.end(), [](auto& entry) { return entry.starts_with(window_line_begin); });
-  std::erase_if(after, [&](const std::string& line) { return line.starts_with(window_line_begin) && !has_window; });
-  return first_difference(before, after);
+  auto first = lines_of(here), second = lines_of(there);
+  drop_unknown_options(first, second);
+  drop_unknown_options(second, first);
+  if (first == second)
+    return std::nullopt;
+  return std::pair{first_extra_line(first, second), first_extra_line(second, first)};
 }
 
 } // namespace synod

@@ -41,8 +41,4 @@ std::string without_first_values(const std::string& shared_settings, const clust
 /// Ignores options of the state machine that only one side has, because they belong to a later release.
 std::optional<std::pair<std::string, std::string>> disagreement(const std::string& here, const std::string& there);
 
-/// Like `disagreement`, for the settings stored in a data directory and the current ones. Accepts any WINDOW if the stored
-/// settings have none.
-std::optional<std::pair<std::string, std::string>> change_since(const std::string& stored, const std::string& now);
-
 } // namespace synod

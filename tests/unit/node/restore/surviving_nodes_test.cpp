@@ -48,9 +48,6 @@ TEST_CASE("directories that know each other belong to one cluster") {
 TEST_CASE("directories that know a member with different tokens belong to different clusters") {
   CHECK(checked({node_of(1, {1, 2}), node_of(3, {3, 2}, 200)})
           .starts_with("error: /c: belongs to a different cluster than /a: they know node 'b' with different data directories"));
-  auto earlier_build = node_of(1, {1, 2});
-  earlier_build.known.back().id = 0;
-  CHECK(checked({earlier_build, node_of(3, {3, 2}, 200)}).starts_with("error:"));
 }
 
 TEST_CASE("directories with different members or origins belong to different clusters") {

@@ -159,7 +159,7 @@ TEST_CASE_FIXTURE(fixture, "a directory of another node or cluster is refused") 
 
 TEST_CASE_FIXTURE(fixture, "a directory that was made by another version is refused, and both versions are named") {
   builder<schema::Identity> older;
-  older->setFormatVersion(5);
+  older->setFormatVersion(6);
   older->setCluster("test");
   older->setNode("a");
   auto content = older.finish();
@@ -167,10 +167,12 @@ TEST_CASE_FIXTURE(fixture, "a directory that was made by another version is refu
   words.insert(words.end(), content.words().begin(), content.words().end());
   files = on.plug();
   REQUIRE(!write_atomically(*files, "/data/identity", std::as_bytes(std::span{words})));
+  auto before = on.copy();
   auto wrong = open();
   REQUIRE(wrong);
+  CHECK((on.copy() == before));
   CHECK(wrong == caf::sec::invalid_argument);
-  CHECK(text_of(wrong).find("has format version 5, but this program supports only version 6") != std::string::npos);
+  CHECK(text_of(wrong).find("has format version 6, but this program supports only version 7") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a directory that holds something else is refused") {

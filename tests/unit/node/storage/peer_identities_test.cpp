@@ -64,20 +64,6 @@ TEST_CASE_FIXTURE(fixture, "an identity counts as durable only when its own job 
   CHECK_FALSE(subject.find(3));
 }
 
-TEST_CASE_FIXTURE(fixture, "entries of a file without ids are assigned to the members of their names") {
-  builder<schema::KnownNodes> old;
-  auto list = old->initNodes(2);
-  for (unsigned i : {0u, 1u}) {
-    list[i].setNode(i == 0 ? "b" : "removed");
-    list[i].setToken(77);
-  }
-  auto written = old.finish();
-  REQUIRE(!write_in_place(*files, "/data/nodes", written.content()));
-  REQUIRE(!subject.open(*files, "/data", configurations{configuration{0, {{b, "b", "h", 1, {"acceptor"}}}}}));
-  CHECK(subject.all() == peer_identities::entries{{b, {"b", 77}}});
-  CHECK(entries_of(*written, configurations{configuration{1, {{9, "b", "h", 1, {"acceptor"}, 1, 78}}}}).empty());
-}
-
 TEST_CASE("a history contains its own starts and records, but no later ones") {
   directory_history x{{{5, 0}, {6, 100}, {7, 200}}, 250};
   CHECK(x.contains({5, 100}));

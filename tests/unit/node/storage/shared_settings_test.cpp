@@ -57,10 +57,10 @@ TEST_CASE("lease settings cannot change, and are omitted if leases are off") {
   auto none = without_members(shared_settings_of(three()));
   CHECK(none.find("lease ") == std::string::npos);
   CHECK(with("lease-clock-drift", 10'000).find("lease 500 ms, clocks 10000 millionths wrong") != std::string::npos);
-  CHECK(change_since(none, with("lease", 500)));
-  CHECK(change_since(with("lease", 500), none));
-  CHECK(change_since(with("lease", 500), with("lease", 600)));
-  CHECK(change_since(with("lease-clock-drift", 10'000), with("lease-clock-drift", 20'000)));
+  CHECK(disagreement(none, with("lease", 500)));
+  CHECK(disagreement(with("lease", 500), none));
+  CHECK(disagreement(with("lease", 500), with("lease", 600)));
+  CHECK(disagreement(with("lease-clock-drift", 10'000), with("lease-clock-drift", 20'000)));
 }
 
 TEST_CASE("local options may differ between nodes") {
@@ -86,22 +86,20 @@ TEST_CASE("members are those of the latest configuration") {
   CHECK(text.find("' with acceptor") != std::string::npos);
 }
 
-TEST_CASE("stored settings without WINDOW accept any WINDOW") {
-  CHECK_FALSE(change_since("cluster 'x'\n", "cluster 'x'\nWINDOW 256\n"));
-  CHECK(change_since("cluster 'x'\nWINDOW 256\n", "cluster 'x'\nWINDOW 7\n"));
+TEST_CASE("WINDOW cannot change") {
+  CHECK(disagreement("cluster 'x'\nWINDOW 256\n", "cluster 'x'\nWINDOW 7\n"));
 }
 
 TEST_CASE("an option of the state machine that only one release has is accepted; a changed option is not") {
   std::string before = "cluster 'x'\nstate machine's limit 5\n";
-  CHECK_FALSE(change_since(before, before));
-  CHECK_FALSE(change_since(before, before + "state machine's new 7\n"));
-  auto other = change_since(before, "cluster 'x'\nstate machine's limit 6\n");
+  CHECK_FALSE(disagreement(before, before));
+  CHECK_FALSE(disagreement(before, before + "state machine's new 7\n"));
+  auto other = disagreement(before, "cluster 'x'\nstate machine's limit 6\n");
   REQUIRE(other);
   CHECK(other->first == "state machine's limit 5");
   CHECK(other->second == "state machine's limit 6");
-  CHECK_FALSE(change_since(before, "cluster 'x'\n"));
-  CHECK_FALSE(disagreement(before, before + "state machine's new 7\n"));
-  CHECK(change_since(before, before + "node 7 is 'z' with acceptor\n"));
+  CHECK_FALSE(disagreement(before, "cluster 'x'\n"));
+  CHECK(disagreement(before, before + "node 7 is 'z' with acceptor\n"));
 }
 
 } // namespace synod::shared_settings_test
