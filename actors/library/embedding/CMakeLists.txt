@@ -1,6 +1,6 @@
 synod_sources(synod
   connect.cpp
-  embedded_process.cpp
+  embedding.cpp
   local_cluster.cpp
   node.cpp
   replica_finder.cpp

@@ -1,6 +1,6 @@
 #include "synod/actors/library/embedding/connect.hpp"
 
-#include "synod/actors/library/embedding/embedded_process.hpp"
+#include "synod/actors/library/embedding/embedding.hpp"
 #include "synod/actors/library/embedding/replica_finder.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"

@@ -1,6 +1,6 @@
 #include "synod/actors/library/embedding/local_cluster.hpp"
 
-#include "synod/actors/library/embedding/embedded_process.hpp"
+#include "synod/actors/library/embedding/embedding.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 
@@ -31,7 +31,7 @@ void read_stored_settings(cluster& config, const std::filesystem::path& all) {
 
 basic_local_cluster::basic_local_cluster(const registry* known, const basic_machine* described, size_t size,
                                          local_cluster_options options, const program_hooks* hooks)
-  : process_{std::make_shared<embedded_process>(known, described, options, hooks)} {
+  : process_{std::make_shared<embedding>(known, described, options, hooks)} {
   check_may_wait("the constructor of a local_cluster");
   if (!hooks) // The program may change its working directory later.
     for (auto* path : {&options.config_file, &options.data_directory})

@@ -35,7 +35,7 @@ public:
 
 protected:
   /// \cond
-  std::shared_ptr<embedded_process> process_;
+  std::shared_ptr<embedding> process_;
   std::vector<std::string> names_;
   /// \endcond
 
@@ -69,7 +69,7 @@ public:
 
   private:
     friend local_cluster;
-    member(std::shared_ptr<embedded_process> process, std::string name) : basic_member{std::move(process), std::move(name)} {}
+    member(std::shared_ptr<embedding> process, std::string name) : basic_member{std::move(process), std::move(name)} {}
   };
 
   /// Throws `std::out_of_range` for a wrong index.

@@ -1,6 +1,6 @@
 #include "synod/actors/library/embedding/node.hpp"
 
-#include "synod/actors/library/embedding/embedded_process.hpp"
+#include "synod/actors/library/embedding/embedding.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/join.hpp"
 #include "synod/actors/node/process/logging.hpp"
@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::chrono::seconds join_warning_interval{10};
 
-cluster cluster_of(const embedded_process& host, const node_options& options) {
+cluster cluster_of(const embedding& host, const node_options& options) {
   if (options.data_directory.empty())
     throw start_error{"node_options::data_directory is empty: a node needs a directory for its durable state", true};
   if (options.config_file.empty()) {
@@ -34,7 +34,7 @@ cluster cluster_of(const embedded_process& host, const node_options& options) {
 }
 
 /// Waits until a member answers.
-caf::expected<message<schema::Hello>> wait_to_join(const embedded_process& host, const cluster& file, const std::string& name) {
+caf::expected<message<schema::Hello>> wait_to_join(const embedding& host, const cluster& file, const std::string& name) {
   std::map<std::string, std::chrono::steady_clock::time_point> next_warnings; // by member
   return wait_for_hello(file, name, [&](const node_description& member, const std::string& why) {
     auto text = fmt::format("waiting to join: cannot reach node {} at {}: {}", member.name, to_string(member.address), why);
@@ -49,7 +49,7 @@ caf::expected<message<schema::Hello>> wait_to_join(const embedded_process& host,
 }
 
 /// Reads the data directory. A node that joins then waits for a member.
-caf::error prepare(const embedded_process& host, node_start& start, bool joins) {
+caf::error prepare(const embedding& host, startup& start, bool joins) {
   local_disk files;
   if (auto problem = start.load(files, joins))
     return problem;
@@ -86,7 +86,7 @@ std::shared_ptr<const basic_machine> basic_member::described() const {
 }
 
 basic_node::basic_node(const registry* known, const basic_machine* described, node_options options, const program_hooks* hooks)
-  : basic_member{std::make_shared<embedded_process>(known, described, options, hooks), options.name} {
+  : basic_member{std::make_shared<embedding>(known, described, options, hooks), options.name} {
   check_may_wait("the constructor of a node");
   if (!hooks) // The program may change its working directory later.
     for (auto* path : {&options.config_file, &options.data_directory, &options.secret_file})
@@ -97,7 +97,7 @@ basic_node::basic_node(const registry* known, const basic_machine* described, no
     name_ = config.nodes.front().name;
   if (hooks && hooks->adjust)
     hooks->adjust(config);
-  node_start start{std::make_shared<const cluster>(std::move(config)), name_, options.data_directory};
+  startup start{std::make_shared<const cluster>(std::move(config)), name_, options.data_directory};
   process_->start(start.config(), [&](process& running) {
     // Health checks are answered during a long start. `start` tries again and reports a failure, after it has checked that no
     // other process runs as this node.

@@ -11,7 +11,7 @@ class logger;
 
 namespace synod {
 
-class embedded_process;
+class embedding;
 class registry;
 struct program_hooks;
 
@@ -59,12 +59,11 @@ public:
 
 protected:
   /// \cond
-  basic_member(std::shared_ptr<embedded_process> process, std::string name)
-    : process_{std::move(process)}, name_{std::move(name)} {}
+  basic_member(std::shared_ptr<embedding> process, std::string name) : process_{std::move(process)}, name_{std::move(name)} {}
   std::shared_ptr<call_backend> backend() const;
   std::shared_ptr<const basic_machine> described() const;
 
-  std::shared_ptr<embedded_process> process_;
+  std::shared_ptr<embedding> process_;
   std::string name_;
   /// \endcond
 };

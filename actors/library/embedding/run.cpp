@@ -1,6 +1,6 @@
 #include "synod/actors/library/embedding/run.hpp"
 
-#include "synod/actors/library/embedding/embedded_process.hpp"
+#include "synod/actors/library/embedding/embedding.hpp"
 #include "synod/actors/library/embedding/local_cluster.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"

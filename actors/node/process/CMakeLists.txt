@@ -22,5 +22,5 @@ synod_sources(synod
   join.cpp
   node_manager.cpp
   node_manager_links.cpp
-  node_start.cpp
+  startup.cpp
 )

@@ -109,7 +109,7 @@ process_usage usage_of_process() {
 /// The real clocks, disk, sockets and log for the roles of one node.
 class hosted_node::local_environment : public environment {
 public:
-  local_environment(node_start prepared, const options& opts) : start{std::move(prepared)}, options_{opts} {}
+  local_environment(startup prepared, const options& opts) : start{std::move(prepared)}, options_{opts} {}
 
   caf::error claim() {
     if (auto problem = start.check(files_))
@@ -192,7 +192,7 @@ public:
 
   void fatal(const std::string& why) override { options_.exit(why, exit_status::failed); }
 
-  node_start start;
+  startup start;
   std::optional<endpoint> clients_at;
 
 private:
@@ -207,7 +207,7 @@ private:
   local_disk files_{&loop_scheduler::of(options_.system)};
 };
 
-hosted_node::hosted_node(node_start prepared, options opts)
+hosted_node::hosted_node(startup prepared, options opts)
   : options_{std::move(opts)}, environment_{std::make_shared<local_environment>(std::move(prepared), options_)} {}
 
 hosted_node::~hosted_node() = default;

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/node/process/credentials.hpp"
-#include "synod/actors/node/process/node_start.hpp"
 #include "synod/actors/node/process/page_factory.hpp"
+#include "synod/actors/node/process/startup.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/transport/listener.hpp"
 
@@ -16,7 +16,7 @@ namespace synod {
 
 /// Owns the data directory, the roles, the node actor and the ports of a node, from `start` to `stop`. A node that starts again
 /// is a new object. All functions may block, so they must not run in the loop. They are not thread-safe.
-class hosted_node : node_start::launcher {
+class hosted_node : startup::launcher {
 public:
   /// The referenced objects must outlive the node's actors.
   struct options {
@@ -36,7 +36,7 @@ public:
     std::function<void(const caf::actor&)> on_spawned;           ///< called for each role and for the node actor
   };
 
-  hosted_node(node_start prepared, options opts);
+  hosted_node(startup prepared, options opts);
   ~hosted_node() override;
 
   /// Opens the data directory, and starts the roles and the node actor. After an error, only `stop` may be called.

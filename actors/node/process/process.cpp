@@ -142,7 +142,7 @@ caf::expected<endpoint> process::open_dev_http(uint16_t port) {
 
 // -- starting -------------------------------------------------------------------
 
-std::unique_ptr<hosted_node> process::make_node(node_start prepared, bool connects) {
+std::unique_ptr<hosted_node> process::make_node(startup prepared, bool connects) {
   auto self = prepared.self();
   auto log = options_.make_log(self.name);
   auto open_own_http = [this, self, connects]() -> caf::error {
@@ -157,7 +157,7 @@ std::unique_ptr<hosted_node> process::make_node(node_start prepared, bool connec
                          [this](auto& spawned) { note_spawned(spawned); }});
 }
 
-caf::error process::start(node_start prepared, bool connects) {
+caf::error process::start(startup prepared, bool connects) {
   std::lock_guard guard{mutex_};
   if (nodes_.empty())
     config_ = prepared.config();

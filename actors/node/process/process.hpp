@@ -39,7 +39,7 @@ public:
 
   /// Opens the data directory and starts the node's roles. `connects` is false if all nodes are in this process. The first
   /// node's cluster replaces the constructor's `config`, and further nodes must have the same one.
-  caf::error start(node_start prepared, bool connects);
+  caf::error start(startup prepared, bool connects);
 
   /// Serves health and metrics of these nodes, also before they have started. Returns the bound address. `start` opens a node's
   /// own port, unless this function has done so. The default `page` is `page_factory::for_one_node`.
@@ -76,7 +76,7 @@ private:
   void fail(spdlog::logger& log, const std::string& why, int status);
   void halt(const std::string& why);
   void note_spawned(const caf::actor& spawned);
-  std::unique_ptr<hosted_node> make_node(node_start prepared, bool connects);
+  std::unique_ptr<hosted_node> make_node(startup prepared, bool connects);
   void announce_to_http(const hosted_node& changed);
   caf::error introduce(const std::function<bool(const hosted_node&)>& is_new);
   void stop_alone(hosted_node& stopping);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/health/node_report.hpp"
-#include "synod/actors/node/process/node_start.hpp"
+#include "synod/actors/node/process/startup.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/simulation/checks/invariants.hpp"
 #include "synod/actors/simulation/plan.hpp"
@@ -35,7 +35,7 @@ struct run_context {
 };
 
 /// A host that runs the real roles and the real node actor. Its process can be killed and restarted; its disk and clocks persist.
-class simulated_host : public participant, node_start::launcher {
+class simulated_host : public participant, startup::launcher {
 public:
   static constexpr const char* directory = "/data";
 
@@ -187,7 +187,7 @@ private:
   std::string spawning_;        // name of the role being spawned
   random_stream random_;
   std::shared_ptr<spdlog::logger> log_;
-  std::optional<node_start> start_; // of the latest process
+  std::optional<startup> start_; // of the latest process
   const node_manager* node_ = nullptr;
   membership last_members_;
   uint64_t start_number_ = 0;

@@ -1,4 +1,4 @@
-#include "synod/actors/library/embedding/embedded_process.hpp"
+#include "synod/actors/library/embedding/embedding.hpp"
 
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
@@ -49,8 +49,7 @@ std::shared_ptr<spdlog::logger> logger_or_none(std::shared_ptr<spdlog::logger> g
   return none;
 }
 
-embedded_process::embedded_process(const registry* known, const basic_machine* described, embedding_options options,
-                                   const program_hooks* hooks)
+embedding::embedding(const registry* known, const basic_machine* described, embedding_options options, const program_hooks* hooks)
   : known_{std::make_unique<registry>(known ? *known : built_in())},
     described_{described ? std::make_shared<const basic_machine>(*described) : nullptr},
     options_{std::move(options)},
@@ -62,7 +61,7 @@ embedded_process::embedded_process(const registry* known, const basic_machine* d
   known_->set_default_machine(described->name());
 }
 
-process::options embedded_process::library_options() {
+process::options embedding::library_options() {
   process::options made;
   made.make_log = [log = logger_or_none(options_.logger)](const std::string& node) {
     return log->name() == node ? log : log->clone(node);
@@ -89,7 +88,7 @@ process::options embedded_process::library_options() {
   return made;
 }
 
-cluster embedded_process::checked(caf::expected<cluster> config) const {
+cluster embedding::checked(caf::expected<cluster> config) const {
   if (!config)
     throw start_error{text_of(config.error()), true};
   if (described_ && config->state_machine != described_->name())
@@ -99,11 +98,11 @@ cluster embedded_process::checked(caf::expected<cluster> config) const {
   return std::move(*config);
 }
 
-cluster embedded_process::read(const std::filesystem::path& file, const std::filesystem::path& secret_file) const {
+cluster embedding::read(const std::filesystem::path& file, const std::filesystem::path& secret_file) const {
   return checked(read_cluster(file, *known_, secret_file));
 }
 
-cluster embedded_process::without_ports(size_t size, const std::vector<std::string>& roles, const std::string& settings) const {
+cluster embedding::without_ports(size_t size, const std::vector<std::string>& roles, const std::string& settings) const {
   constexpr size_t max_size = 9;
   if (size < 1 || size > max_size)
     throw start_error{fmt::format("expected 1 to {} nodes, found {}", max_size, size), true};
@@ -118,7 +117,7 @@ cluster embedded_process::without_ports(size_t size, const std::vector<std::stri
   return config;
 }
 
-void embedded_process::start(std::shared_ptr<const cluster> config, const std::function<caf::error(process&)>& start_nodes) try {
+void embedding::start(std::shared_ptr<const cluster> config, const std::function<caf::error(process&)>& start_nodes) try {
   caf::error problem;
   run([&] {
     probe_threads();
@@ -143,7 +142,7 @@ void embedded_process::start(std::shared_ptr<const cluster> config, const std::f
   }
 }
 
-std::shared_ptr<call_queue> embedded_process::queue_of(const std::string& node) {
+std::shared_ptr<call_queue> embedding::queue_of(const std::string& node) {
   std::lock_guard guard{mutex_};
   auto& queue = queues_[node];
   if (!queue)
@@ -151,7 +150,7 @@ std::shared_ptr<call_queue> embedded_process::queue_of(const std::string& node) 
   return queue;
 }
 
-void embedded_process::with_process(const char* caller, const std::function<void(process&)>& use) {
+void embedding::with_process(const char* caller, const std::function<void(process&)>& use) {
   check_may_wait(caller);
   std::lock_guard guard{process_mutex_};
   if (!process_)
@@ -160,7 +159,7 @@ void embedded_process::with_process(const char* caller, const std::function<void
 }
 
 /// The node repeats its checks and its proposal whenever it is asked, as by synod-ctl.
-std::string embedded_process::raise_version(const std::string& node) {
+std::string embedding::raise_version(const std::string& node) {
   constexpr std::chrono::milliseconds poll_interval{50};
   builder<schema::Change> raise;
   raise->setToken(uint64_t{std::random_device{}()} << 32 | std::random_device{}());
@@ -180,7 +179,7 @@ std::string embedded_process::raise_version(const std::string& node) {
   }
 }
 
-void embedded_process::note_end(std::optional<std::string> failure) {
+void embedding::note_end(std::optional<std::string> failure) {
   std::lock_guard guard{mutex_};
   has_ended_ = true;
   if (failure)
@@ -188,7 +187,7 @@ void embedded_process::note_end(std::optional<std::string> failure) {
   ended_.notify_all();
 }
 
-void embedded_process::wait() {
+void embedding::wait() {
   check_may_wait("node::wait");
   std::unique_lock guard{mutex_};
   ended_.wait(guard, [this] { return has_ended_; });
@@ -196,7 +195,7 @@ void embedded_process::wait() {
     throw error{"the node has failed: " + *failure_};
 }
 
-void embedded_process::stop() {
+void embedding::stop() {
   constexpr std::chrono::seconds handover_time{3};
   check_may_wait("node::stop");
   stop_singletons({});
@@ -217,7 +216,7 @@ void embedded_process::stop() {
   stop_singletons(no_timeout);
 }
 
-void embedded_process::stop_singletons(std::chrono::nanoseconds limit) {
+void embedding::stop_singletons(std::chrono::nanoseconds limit) {
   std::unique_lock guard{mutex_};
   auto queues = queues_;
   guard.unlock();
@@ -225,18 +224,18 @@ void embedded_process::stop_singletons(std::chrono::nanoseconds limit) {
     queue->stop_singletons(limit);
 }
 
-void embedded_process::run(const std::function<void()>& work) const {
+void embedding::run(const std::function<void()>& work) const {
   is_program_ ? work() : run_in_own_thread(work);
 }
 
-void embedded_process::stop_at_end() noexcept {
+void embedding::stop_at_end() noexcept {
   if (loop_activity::current)
     std::thread{[self = shared_from_this()] { self->stop(); }}.detach();
   else
     stop();
 }
 
-void embedded_process::remove_temporary() const {
+void embedding::remove_temporary() const {
   std::error_code ignored;
   if (!temporary_.empty())
     std::filesystem::remove_all(temporary_, ignored);

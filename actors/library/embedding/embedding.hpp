@@ -19,9 +19,9 @@ void run_in_own_thread(const std::function<void()>& work);
 std::shared_ptr<spdlog::logger> logger_or_none(std::shared_ptr<spdlog::logger> given);
 
 /// Owns a `process`, its registry and the queues of its clients, and turns its errors into exceptions. Thread-safe after `start`.
-class embedded_process : public std::enable_shared_from_this<embedded_process> {
+class embedding : public std::enable_shared_from_this<embedding> {
 public:
-  embedded_process(const registry* known, const basic_machine* described, embedding_options options, const program_hooks* hooks);
+  embedding(const registry* known, const basic_machine* described, embedding_options options, const program_hooks* hooks);
 
   /// Reads a cluster file. Throws `start_error`, also if the file selects another state machine.
   cluster read(const std::filesystem::path& file, const std::filesystem::path& secret_file = {}) const;

@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/node_start.hpp"
+#include "synod/actors/node/process/startup.hpp"
 
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/node/storage/stored_commands.hpp"
@@ -36,12 +36,12 @@ std::optional<std::string> check_cluster(const cluster& file, schema::Hello::Rea
 
 } // namespace
 
-node_start::node_start(std::shared_ptr<const cluster> file, std::string name, std::filesystem::path directory)
+startup::startup(std::shared_ptr<const cluster> file, std::string name, std::filesystem::path directory)
   : file_{std::move(file)}, config_{file_}, name_{std::move(name)}, path_{std::move(directory)}, id_{file_->find(name_)->id} {
   members_.begin(*file_);
 }
 
-caf::error node_start::load(disk& files, bool joins) {
+caf::error startup::load(disk& files, bool joins) {
   members_ = {};
   if (auto problem = members_.read(files, path_))
     return problem;
@@ -68,7 +68,7 @@ caf::error node_start::load(disk& files, bool joins) {
 }
 
 /// Moves the node to the front, because an edited file may give its id to another node.
-void node_start::set_id(cluster& file, node_id id) {
+void startup::set_id(cluster& file, node_id id) {
   auto own = std::find_if(file.nodes.begin(), file.nodes.end(), [this](auto& node) { return node.name == name_; });
   own->id = id_ = id;
   std::rotate(file.nodes.begin(), own, own + 1);
@@ -76,7 +76,7 @@ void node_start::set_id(cluster& file, node_id id) {
 
 /// Replaces the file's other members by those with which the directory was created. The file may show a change that this node has
 /// missed. Only a decided configuration proves that, and trusting the file could create a second majority.
-void node_start::use_initial_members(cluster& file, const std::vector<member>& stored) {
+void startup::use_initial_members(cluster& file, const std::vector<member>& stored) {
   auto edited = file;
   std::erase_if(file.nodes, [&](auto& node) {
     auto is_stored = std::any_of(stored.begin(), stored.end(), [&](auto& known) { return known.name == node.name; });
@@ -99,12 +99,12 @@ void node_start::use_initial_members(cluster& file, const std::vector<member>& s
                   differs->first, differs->second));
 }
 
-void node_start::use(cluster file) {
+void startup::use(cluster file) {
   file_ = std::make_shared<const cluster>(std::move(file));
   config_ = must_join() ? file_ : std::make_shared<const cluster>(members_.now(*file_, id_));
 }
 
-caf::error node_start::join(schema::Hello::Reader hello, node_id random_id) {
+caf::error startup::join(schema::Hello::Reader hello, node_id random_id) {
   auto file = *file_;
   file.origin = origin_in(hello.getSharedSettings().cStr());
   adopt_first_values(file, hello.getSharedSettings().cStr());
@@ -124,16 +124,16 @@ caf::error node_start::join(schema::Hello::Reader hello, node_id random_id) {
   return caf::none;
 }
 
-data_directory::owner node_start::owner() const {
+data_directory::owner startup::owner() const {
   return {config_->name, name_, id_, shared_settings_of(*config_), members_.overrides_file()};
 }
 
-caf::error node_start::check(disk& files) const {
+caf::error startup::check(disk& files) const {
   return data_directory{}.check(files, path_, owner());
 }
 
-caf::error node_start::start_roles(const registry& definitions, const environment_ptr& host, const state_machine& machine,
-                                   launcher& steps) {
+caf::error startup::start_roles(const registry& definitions, const environment_ptr& host, const state_machine& machine,
+                                launcher& steps) {
   if (auto problem = check_commands(machine.commands()))
     return invalid_input(*problem);
   release_ = release{machine};
@@ -157,7 +157,7 @@ caf::error node_start::start_roles(const registry& definitions, const environmen
 }
 
 /// Initializes an empty directory with `random_token`, counts the start, and stores the members.
-caf::error node_start::open(disk& files, uint64_t random_token) {
+caf::error startup::open(disk& files, uint64_t random_token) {
   if (auto problem = directory_.open(files, path_, owner(), random_token))
     return problem;
   if (auto problem = known_->open(files, path_))
@@ -167,7 +167,7 @@ caf::error node_start::open(disk& files, uint64_t random_token) {
   return members_.needs_storing() ? members_.remember(files, path_)() : caf::error{};
 }
 
-caf::error node_start::seal(disk& files, uint64_t random, uint64_t record) {
+caf::error startup::seal(disk& files, uint64_t random, uint64_t record) {
   if (auto problem = directory_.seal(files, self().roles))
     return problem;
   if (auto problem = directory_.add_start(files, random, record))
@@ -176,7 +176,7 @@ caf::error node_start::seal(disk& files, uint64_t random, uint64_t record) {
   return caf::none;
 }
 
-node_manager::options node_start::node_options(environment& host) const {
+node_manager::options startup::node_options(environment& host) const {
   node_manager::options options;
   options.file = file_;
   options.members = members_;
@@ -192,7 +192,7 @@ node_manager::options node_start::node_options(environment& host) const {
   return options;
 }
 
-std::vector<std::string> node_start::warnings() const {
+std::vector<std::string> startup::warnings() const {
   auto all = warnings_;
   if (auto differs = members_.contradiction(*file_))
     all.push_back(*differs + "; using the decided configuration instead of the cluster file");

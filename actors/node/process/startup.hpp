@@ -12,7 +12,7 @@ namespace synod {
 ///
 /// The data directory overrides the cluster file: it determines the node's id and the members. The file provides the node's own
 /// address and roles, and further addresses for its peers. All steps block. Errors in the file or directory are `invalid_input`.
-class node_start {
+class startup {
 public:
   /// The steps in which a real process and the simulator differ, because they schedule and await actors differently.
   class launcher {
@@ -30,7 +30,7 @@ public:
   };
 
   /// `file` must name the node. Without `load`, the node has the id and the members of the file.
-  node_start(std::shared_ptr<const cluster> file, std::string name, std::filesystem::path directory);
+  startup(std::shared_ptr<const cluster> file, std::string name, std::filesystem::path directory);
 
   /// Reads the node's id, origin, members and first values of options. `joins` matters only for a directory that has never been
   /// used.
