@@ -244,19 +244,20 @@ using node_actor =
                    caf::reacts_to<message<schema::Durable>>,                      // from its replica or another node
                    caf::replies_to<message<schema::Change>>::with<message<schema::ChangeState>>, // from synod-ctl
                    caf::reacts_to<message<schema::Query>>,                                       // from synod-ctl, to its replica
-                   caf::reacts_to<message<schema::Request>>,         // from a client that is no member, to its replica
-                   caf::reacts_to<message<schema::Subscribe>>,       // likewise
-                   caf::reacts_to<message<schema::AskSnapshot>>,     // from synod-ctl, to its replica: a backup
-                   caf::reacts_to<message<schema::Compare>>,         // from synod-ctl, to its replica
-                   caf::reacts_to<tick_atom, uint32_t>,              // from itself: connect to that node; own id: timer
-                   caf::reacts_to<io_completed>,                     // from the disk
-                   caf::reacts_to<peer>,                             // from its process, if that hosts all nodes
-                   caf::reacts_to<wake_atom>,                        // from itself: send the next probes
-                   caf::reacts_to<message<schema::Highest>>,         // from an acceptor, for a probe
-                   caf::reacts_to<message<schema::QueryReplies>>,    // from a replica, for a probe
-                   caf::reacts_to<stopping_atom, uint32_t>,          // that node will stop soon
-                   caf::replies_to<backup_atom>::with<caf::ok_atom>, // from synod-ctl: a backup is complete
-                   caf::replies_to<health_atom>::with<message<schema::Health>>,                // from the HTTP port
+                   caf::reacts_to<message<schema::Request>>,                    // from a client that is no member, to its replica
+                   caf::reacts_to<message<schema::Subscribe>>,                  // likewise
+                   caf::reacts_to<message<schema::AskSnapshot>>,                // from synod-ctl, to its replica: a backup
+                   caf::reacts_to<message<schema::Compare>>,                    // from synod-ctl, to its replica
+                   caf::reacts_to<tick_atom>,                                   // from itself, every second
+                   caf::reacts_to<caf::connect_atom, uint32_t>,                 // from itself: connect to that node again
+                   caf::reacts_to<io_completed>,                                // from the disk
+                   caf::reacts_to<peer>,                                        // from its process, if that hosts all nodes
+                   caf::reacts_to<wake_atom>,                                   // from itself: send the next probes
+                   caf::reacts_to<message<schema::Highest>>,                    // from an acceptor, for a probe
+                   caf::reacts_to<message<schema::QueryReplies>>,               // from a replica, for a probe
+                   caf::reacts_to<stopping_atom, uint32_t>,                     // that node will stop soon
+                   caf::replies_to<backup_atom>::with<caf::ok_atom>,            // from synod-ctl: a backup is complete
+                   caf::replies_to<health_atom>::with<message<schema::Health>>, // from the HTTP port
                    caf::replies_to<peers_atom>::with<std::vector<caf::strong_actor_ptr>>,      // the connected members
                    caf::replies_to<status_atom>::with<message<schema::NodeStatus>>,            // from synod-ctl
                    caf::replies_to<explain_atom, uint64_t>::with<message<schema::NodeStatus>>, // from synod-ctl, with a slot

@@ -46,11 +46,12 @@ node_manager::behavior_type node_manager::make_behavior() {
   for (auto& [other, link] : links_.all())
     connect(other);
   if (options_.connects)
-    delayed_send(this, node_tick_interval, tick_atom_v, options_.self);
+    delayed_send(this, node_tick_interval, tick_atom_v);
   delayed_send(this, health_probes::interval, wake_atom_v);
   return {
     [this](const message<schema::Hello>& hello, const handles& roles) { return on_hello(hello, roles); },
-    [this](tick_atom, node_id other) { other == options_.self ? on_tick() : connect(other); },
+    [this](tick_atom) { on_tick(); },
+    [this](caf::connect_atom, node_id other) { connect(other); },
     [](const io_completed& completion) { completion.then(completion.failure); },
     [this](const message<schema::Performed>& reported) { on_performed(reported); },
     [this](const message<schema::Durable>& reported) { on_durable(reported); },
@@ -96,7 +97,7 @@ void node_manager::on_down(const caf::down_msg& down) {
 }
 
 void node_manager::on_tick() {
-  delayed_send(this, node_tick_interval, tick_atom_v, options_.self);
+  delayed_send(this, node_tick_interval, tick_atom_v);
   if (options_.report_alive)
     options_.report_alive();
   forget_links();

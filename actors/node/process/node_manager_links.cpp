@@ -57,7 +57,7 @@ void node_manager::connect_instead(node_id other) {
 
 void node_manager::connect_later(node_id other) {
   if (links_.find(other))
-    delayed_send(this, links_.back_off(other, clock().now()), tick_atom_v, other);
+    delayed_send(this, links_.back_off(other, clock().now()), caf::connect_atom::value, other);
 }
 
 void node_manager::abandon_attempt(node_id other) {
