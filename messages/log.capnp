@@ -54,7 +54,7 @@ struct KnownNodes {
     token @1 :UInt64;
     start @2 :UInt64;        # number of the latest start in which the writer has accepted that node; 0: none
     record @3 :UInt64;       # the last record of the node's log that is known to be durable since then
-    id @4 :UInt32;           # 0 in files of earlier development builds
+    id @4 :UInt32;
     reported @5 :Start;      # the latest other start in which a third node has accepted it, with its last durable record
     hasVotedAsCopy @6 :Bool; # an older copy of the directory has taken part in the protocol
     address @7 :UInt64;      # XXH3 of the "HOST:PORT" that the node announced in `start`; 0: unknown

@@ -17,7 +17,7 @@ struct version_range {
 };
 
 /// Versions of the protocol between processes. Two processes connect if their ranges overlap.
-constexpr version_range protocol_versions{10, 10};
+constexpr version_range protocol_versions{11, 11};
 
 /// Versions of the rules by which a replica performs requests, for any state machine.
 constexpr version_range rules_versions{1, 1};
