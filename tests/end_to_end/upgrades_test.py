@@ -49,8 +49,8 @@ def test_nodes_can_go_back_until_the_version_is_raised():
         assert str(transaction[-1]).startswith("EXECABORT") and reply(cluster, "c", "GET", "part") is None, "%r" % transaction
         assert totals(cluster) == [0, 0, 0], "no replica has performed ORDER"
         status, out, _ = ctl(cluster, "status")
-        assert status == 0 and "synod-ctl raise-version" in out and "node b supports 5" in out, out
-        refused(cluster, "node c supports only up to version 4", "raise-version")
+        assert status == 0 and "synod-ctl raise-version" in out and "node b supports 2" in out, out
+        refused(cluster, "node c supports only up to version 1", "raise-version")
         install(cluster, "2", "c")
         cluster.kill(*"abc")  # The replicas start without a snapshot, and so without a version.
         cluster.start(*"abc")
@@ -61,7 +61,7 @@ def test_nodes_can_go_back_until_the_version_is_raised():
         cluster.kill("c")
         refused(cluster, "node c does not answer", "raise-version")
         cluster.start("c")
-        assert change(cluster, "raise-version").startswith("version 5 (rules 1) is in use"), "the version rises"
+        assert change(cluster, "raise-version").startswith("version 2 (rules 1) is in use"), "the version rises"
         assert "already in use" in change(cluster, "raise-version"), "the command can be repeated"
         assert reply(cluster, "a", "ORDER", 7) == 7 and totals(cluster) == [7, 7, 7], "all replicas perform ORDER"
 
@@ -76,7 +76,7 @@ def test_nodes_can_go_back_until_the_version_is_raised():
 
         cluster.environment["d"] = {"ORDERS_RELEASE": "1"}
         join(cluster, "d", "abc")
-        refused(cluster, "node d supports up to version 4", "add-node", "d")
+        refused(cluster, "node d supports up to version 1", "add-node", "d")
         status, out, _ = ctl(cluster, "--json", "status", config=os.path.join(cluster.dir, "d.conf"))
         assert status == 1 and "release-too-old" in out, out
         cluster.kill("d")
@@ -106,7 +106,7 @@ def test_a_backup_keeps_the_version():
             if round_number == 0:
                 check_refused(cluster, "a")
                 change(cluster, "raise-version")
-            assert reply(cluster, "a", "ORDER", 7) == 7 * (round_number + 1), "ORDER works from version 5 on"
+            assert reply(cluster, "a", "ORDER", 7) == 7 * (round_number + 1), "ORDER works from version 2 on"
 
 
 def test_a_restore_from_survivors_keeps_the_version():
@@ -135,4 +135,4 @@ def test_a_release_that_adds_a_command_without_a_version_is_refused():
     cluster.environment["c"]["ORDERS_FORGETS_VERSION"] = "1"
     with cluster:
         cluster.wait_for_service("ab")
-        wait_until(lambda: "order, arity 2, write, since version 4" in cluster.refusal("a", "c"), "a refuses c and names the command")
+        wait_until(lambda: "order, arity 2, write, since version 1" in cluster.refusal("a", "c"), "a refuses c and names the command")

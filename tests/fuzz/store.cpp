@@ -57,7 +57,6 @@ struct step {
   bool is_query = false;
   int64_t now = 1'700'000'000'000;
   uint64_t slot = 0;
-  uint16_t version = 1;
 };
 
 struct outcome {
@@ -73,10 +72,8 @@ public:
   outcome perform(const step& next, bool wants_replies = true) {
     outcome_ = {};
     machine_.emit_to(this);
-    if (!next.is_query) {
-      machine_.use_version(next.version);
+    if (!next.is_query)
       machine_.begin_batch(next.now, next.slot);
-    }
     auto is_transaction = next.commands.size() > 1;
     if (auto error = is_transaction ? begin_transaction(next.commands) : std::nullopt)
       return {*error, outcome_.effects};
@@ -113,7 +110,7 @@ private:
     for (auto& word : command)
       args.emplace_back(word.empty() ? "" : copies.emplace_back(word.begin(), word.end()).data(), word.size());
     auto found = all_commands().look_up(args);
-    if (found.error || found.command->spec.since > machine_.version_in_use())
+    if (found.error)
       return;
     for (size_t i = 0; prints_commands && i < args.size(); ++i)
       std::cerr << excerpt(args[i]) << (i + 1 < args.size() ? ' ' : '\n');
@@ -160,7 +157,7 @@ private:
 };
 
 /// Replaces a step by the next one. The first steps create a key of each type.
-void advance(step& current, command_generator& draw, uint16_t max_version) {
+void advance(step& current, command_generator& draw) {
   constexpr auto types = command_generator::type_count;
   if (current.slot < types || draw.one_in(16)) {
     current.commands = draw.fill(current.slot < types ? current.slot : draw.below(types));
@@ -174,8 +171,6 @@ void advance(step& current, command_generator& draw, uint16_t max_version) {
     return;
   ++current.slot;
   current.now += draw.one_in(8) ? int64_t{1} << draw.below(15) : 0;
-  if (current.version < max_version && draw.one_in(64))
-    ++current.version;
 }
 
 void require_success_of_all_commands() {
@@ -193,12 +188,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   FuzzedDataProvider input{data, size};
   command_generator draw{input};
   checked_store original, restored;
-  auto max_version = original->supported_versions().newest;
-  step current{.version = draw.one_in(8) ? uint16_t{1} : max_version};
+  step current{};
   auto perform_next = [&] {
     if (draw.one_in(8))
       original->background_step();
-    advance(current, draw, max_version);
+    advance(current, draw);
     return original.perform(current);
   };
   std::unique_ptr<snapshot_source> source;
@@ -209,7 +203,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
   source.reset(); // A replica may abandon a snapshot.
 
-  restored->use_version(original->version_in_use());
   auto digest = original.digest();
   source = original->begin_snapshot();
   std::vector<std::string> chunks;

@@ -58,29 +58,24 @@ void set_script_limit(machine& m, std::string_view name, std::string_view value)
 }
 
 struct decided_setting {
-  uint16_t since;
   std::string (*get)(const machine&);
   void (*set)(machine&, std::string_view name, std::string_view value);
 };
 
 /// In the order of `decided_setting_names`.
 constexpr decided_setting decided_settings[] = {
-  {version_with_config, [](const machine& m) { return std::to_string(m.bounds().store_bytes); }, set_max_memory},
-  {version_with_collections, [](const machine& m) { return m.events().filter.text(); }, set_event_filter},
-  {version_with_collections, [](const machine& m) { return std::to_string(m.events().feed.limit_bytes()); }, set_feed_limit},
-  {version_with_scripts, [](const machine& m) { return std::to_string(m.script_limit()); }, set_script_limit},
+  {[](const machine& m) { return std::to_string(m.bounds().store_bytes); }, set_max_memory},
+  {[](const machine& m) { return m.events().filter.text(); }, set_event_filter},
+  {[](const machine& m) { return std::to_string(m.events().feed.limit_bytes()); }, set_feed_limit},
+  {[](const machine& m) { return std::to_string(m.script_limit()); }, set_script_limit},
 };
 static_assert(std::size(decided_settings) == std::size(decided_setting_names));
-
-bool is_in_use(const machine& m, const decided_setting& setting) {
-  return setting.since <= std::max(m.version_in_use(), version_with_config);
-}
 
 /// config|get PATTERN...: replies with the names and values of the matching settings.
 void config_get(const machine& m, arguments args, reply result) {
   auto bytes_left = redis::setting_pattern_bytes;
   std::vector<std::string> texts;
-  for (size_t i = 0; i < std::size(decided_settings) && is_in_use(m, decided_settings[i]); ++i)
+  for (size_t i = 0; i < std::size(decided_settings); ++i)
     if (auto name = redis::matching_setting(args.subspan(1), decided_setting_names[i], bytes_left))
       texts.insert(texts.end(), {std::string{*name}, decided_settings[i].get(m)});
   m.budget().spend(redis::setting_pattern_bytes - bytes_left, cost::pattern_byte);
@@ -91,7 +86,7 @@ void config_get(const machine& m, arguments args, reply result) {
 
 /// config|set NAME VALUE
 void config_set(machine& m, arguments args, reply result) {
-  for (size_t i = 0; i < std::size(decided_settings) && is_in_use(m, decided_settings[i]); ++i)
+  for (size_t i = 0; i < std::size(decided_settings); ++i)
     if (is(args[1], decided_setting_names[i])) {
       decided_settings[i].set(m, decided_setting_names[i], args[2]);
       return result.status("OK");
@@ -100,8 +95,8 @@ void config_set(machine& m, arguments args, reply result) {
 }
 
 constexpr command config_table[] = {
-  {{.name = "config|get", .arity = -2, .access = command_spec::read, .since = version_with_config}, nullptr, config_get},
-  {{.name = "config|set", .arity = 3, .access = command_spec::write, .since = version_with_config}, config_set},
+  row::reads("config|get", -2, config_get, row::no_keys),
+  row::writes("config|set", 3, config_set, row::no_keys),
 };
 
 } // namespace

@@ -60,8 +60,8 @@ void rename_to(machine& m, arguments args, const entry& source) {
   transfer(m, source, m.selected(), args[2], "rename_from", "rename_to");
 }
 
-size_t database_in(const machine& m, std::string_view argument) {
-  if (auto problem = redis::check_database_index(argument, m.has_collections() ? database_count : 1))
+size_t database_in(std::string_view argument) {
+  if (auto problem = redis::check_database_index(argument, database_count))
     refuse(*problem);
   return count_in(argument);
 }
@@ -98,7 +98,7 @@ void copy(machine& m, arguments args, reply result) {
     if (is(args[i], "replace"))
       replace = true;
     else if (is(args[i], "db") && i + 1 < args.size())
-      database = database_in(m, args[++i]);
+      database = database_in(args[++i]);
     else
       return result.error(errors::syntax);
   }
@@ -112,7 +112,7 @@ void copy(machine& m, arguments args, reply result) {
 }
 
 void move_key(machine& m, arguments args, reply result) {
-  auto database = database_in(m, args[2]);
+  auto database = database_in(args[2]);
   if (database == m.selected())
     return result.error(same_objects);
   auto* stored = m.data().find(args[1]);
@@ -171,10 +171,10 @@ void scan(const machine& m, arguments args, reply result) {
 /// Picks a key from the first non-empty shard after a random position. The choice is only roughly uniform.
 void randomkey(const machine& m, arguments, reply result) {
   auto& data = m.data();
-  auto begin = m.random() % shard_count;
+  auto begin = m.random_below(shard_count);
   for (size_t i = 0; i < shard_count; ++i)
     if (auto live = live_entries(m, data.at((begin + i) % shard_count)); !live.empty())
-      return result.bulk(live[m.random() % live.size()]->key());
+      return result.bulk(live[m.random_below(live.size())]->key());
   result.nil();
 }
 
@@ -183,13 +183,12 @@ template <bool IsForAll>
 void flush(machine& m, arguments args, reply result) {
   if (args.size() > 2 || (args.size() == 2 && !is(args[1], "async") && !is(args[1], "sync")))
     return result.error(errors::syntax);
-  auto indexes = IsForAll && m.has_collections() ? m.used_databases() : std::vector{m.selected()};
+  auto indexes = IsForAll ? m.used_databases() : std::vector{m.selected()};
   for (auto index : indexes)
     m.budget().spend(m.database(index).size() > 0 ? shard_count : 0, cost::step);
   for (auto index : indexes)
-    m.database(index).clear(!m.has_collections());
-  if (m.has_collections())
-    m.events().flushed(IsForAll ? std::nullopt : std::optional{m.selected()});
+    m.database(index).clear();
+  m.events().flushed(IsForAll ? std::nullopt : std::optional{m.selected()});
   result.status("OK");
 }
 

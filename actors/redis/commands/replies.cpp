@@ -38,7 +38,7 @@ void write_help(const machine& m, arguments args, reply result) {
   std::vector<const char*> names;
   for (auto& each : all_commands()) {
     auto& spec = each.spec;
-    if (std::string_view{spec.name}.starts_with(prefix) && spec.since <= std::max(m.version_in_use(), version_with_collections))
+    if (std::string_view{spec.name}.starts_with(prefix) && spec.since <= m.version_in_use())
       names.push_back(spec.name + prefix.size());
   }
   array_writer out{result, names.size()};

@@ -6,7 +6,6 @@
 #include "synod/actors/redis/store/extended_float.hpp"
 
 #include <algorithm>
-#include <cmath>
 
 namespace synod::key_value {
 
@@ -287,22 +286,12 @@ void decrby(machine& m, arguments args, reply result) {
   add(m, args[1], -number, result);
 }
 
-/// The arithmetic before `version_with_collections`, which a replay of older batches needs.
-float_sum add_long_doubles(std::string_view value, std::string_view increment) {
-  using outcome = float_sum::outcome;
-  auto first = redis::parse_float(value), second = redis::parse_float(increment);
-  if (!first || !second)
-    return {outcome::bad_value};
-  return std::isfinite(*first + *second) ? float_sum{outcome::valid, redis::format_float(*first + *second)}
-                                         : float_sum{outcome::not_finite};
-}
-
 void incrbyfloat(machine& m, arguments args, reply result) {
   using outcome = float_sum::outcome;
   auto* stored = find_string(m, args[1]);
   auto before = stored ? stored->value() : "0";
   m.budget().spend(1, float_cost(before) + float_cost(args[2]));
-  auto sum = m.has_collections() ? add_floats(before, args[2]) : add_long_doubles(before, args[2]);
+  auto sum = add_floats(before, args[2]);
   if (sum.what != outcome::valid)
     return result.error(sum.what == outcome::not_finite ? "ERR increment would produce NaN or Infinity" : errors::not_a_float);
   check_size(m, sum.text.size());

@@ -27,7 +27,7 @@ std::span<const command> stream_info_commands();
 std::span<const command> stream_read_commands();
 std::span<const command> string_commands();
 
-/// Functions that return a row for a command of `version_with_collections`.
+/// Functions that return a row of the table.
 namespace row {
 
 /// The first and the last argument that is a key, as in `command_spec`.
@@ -39,7 +39,7 @@ struct keys {
 constexpr keys no_keys{0, 0};
 
 constexpr command_spec spec(const char* name, int arity, command_spec::kind access, keys at) {
-  return {name, arity, access, at.first, at.last, at.first == 0 ? 0 : 1, version_with_collections};
+  return {name, arity, access, at.first, at.last, at.first == 0 ? 0 : 1};
 }
 constexpr command reads(const char* name, int arity, decltype(command::query) query, keys at = {}) {
   return {spec(name, arity, command_spec::read, at), nullptr, query};
@@ -54,7 +54,7 @@ constexpr command writes(const char* name, int arity, decltype(command::apply) a
 }
 /// A write that a full store refuses.
 constexpr command adds(const char* name, int arity, decltype(command::apply) apply, keys at = {}) {
-  return {spec(name, arity, command_spec::write, at), apply, nullptr, true};
+  return {.spec = spec(name, arity, command_spec::write, at), .apply = apply, .grows = true, .stores_arguments = true};
 }
 constexpr command blocking(command attempt, wait_function waits) {
   attempt.waits = waits;

@@ -23,25 +23,6 @@ std::optional<int64_t> parse_integer(std::string_view text) {
   return number;
 }
 
-namespace {
-
-constexpr size_t float_bytes = 5 * 1024; // Enough for the largest long double and its decimals.
-
-} // namespace
-
-std::optional<long double> parse_float(std::string_view text) {
-  if (text.empty() || text.size() >= float_bytes || std::isspace(static_cast<unsigned char>(text[0])))
-    return std::nullopt;
-  std::string copy{text};
-  char* end = nullptr;
-  errno = 0;
-  auto number = std::strtold(copy.c_str(), &end);
-  auto out_of_range = errno == ERANGE && (std::isinf(number) || number == 0);
-  if (end != copy.c_str() + copy.size() || out_of_range || std::isnan(number))
-    return std::nullopt;
-  return number;
-}
-
 std::string format_size(size_t bytes) {
   constexpr std::string_view units = "BKMGTP";
   auto number = static_cast<double>(bytes);
@@ -51,18 +32,6 @@ std::string format_size(size_t bytes) {
   std::array<char, 32> text;
   std::snprintf(text.data(), text.size(), unit == 0 ? "%.0f%c" : "%.2f%c", number, units[unit]);
   return text.data();
-}
-
-std::string format_float(long double number) {
-  char buffer[float_bytes];
-  auto size = std::snprintf(buffer, sizeof buffer, "%.17Lf", number);
-  std::string text{buffer, static_cast<size_t>(size)};
-  if (text.find('.') != std::string::npos) {
-    text.erase(text.find_last_not_of('0') + 1);
-    if (text.ends_with('.'))
-      text.pop_back();
-  }
-  return text == "-0" ? "0" : text;
 }
 
 std::optional<uint64_t> parse_cursor(std::string_view text) {

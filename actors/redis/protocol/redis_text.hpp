@@ -14,14 +14,8 @@ namespace synod::redis {
 /// Returns the integer, or `nullopt` if Redis would refuse it. Plus signs, leading zeros and spaces are not allowed.
 std::optional<int64_t> parse_integer(std::string_view text);
 
-/// Returns the number, or `nullopt` if it is malformed, NaN, out of range, or 5 KiB or longer. Accepts "inf", but no spaces.
-std::optional<long double> parse_float(std::string_view text);
-
 /// Returns a cursor of SCAN, or `nullopt` if it is invalid. An empty text means 0, and a sign is allowed.
 std::optional<uint64_t> parse_cursor(std::string_view text);
-
-/// Formats like INCRBYFLOAT: at most 17 decimals, no trailing zeros, no exponent.
-std::string format_float(long double number);
 
 /// Formats a size as INFO does: 1536 becomes "1.50K".
 std::string format_size(size_t bytes);

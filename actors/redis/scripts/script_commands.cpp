@@ -137,7 +137,6 @@ void script_kill(const machine&, arguments, reply result) {
 }
 
 constexpr command scripting(command row) {
-  row.spec.since = version_with_scripts;
   row.is_scripting = true;
   return row;
 }

@@ -54,12 +54,12 @@ void machine::begin_batch(int64_t now, uint64_t sequence) {
   decided_seed_ = sequence * 48271;
   events_.begin_batch(sequence);
   subscribers_.expire(now);
-  for (auto& each : std::span{databases_}.first(database_end_))
-    if (each) {
-      each->set_time(now);
-      each->listen(has_collections() ? this : nullptr);
+  for (auto& created : std::span{databases_}.first(database_end_))
+    if (created) {
+      created->set_time(now);
+      created->listen(this);
     }
-  auto allowed = has_collections() ? expiries_per_batch : expiries_per_batch_before_collections;
+  auto allowed = expiries_per_batch;
   for (selected_ = 0; selected_ < database_end_; ++selected_)
     allowed -= databases_[selected_] ? remove_expired(allowed) : 0;
   selected_ = 0;
@@ -69,7 +69,7 @@ void machine::begin_batch(int64_t now, uint64_t sequence) {
 size_t machine::remove_expired(size_t max_keys) {
   size_t removed = 0;
   for (std::optional<size_t> key_bytes; removed < max_keys && (key_bytes = data().remove_expired());)
-    removed += has_collections() ? 1 + *key_bytes / 1024 : 1;
+    removed += 1 + *key_bytes / 1024;
   mark_rare<"store: removes as many expired keys as one step may">(removed > 0 && removed >= max_keys);
   budget_.count(removed * 4 * cost::search);
   return std::min(removed, max_keys);
@@ -77,8 +77,8 @@ size_t machine::remove_expired(size_t max_keys) {
 
 std::optional<int64_t> machine::next_deadline() const {
   auto first = subscribers_.next_deadline();
-  for (auto& each : std::span{databases_}.first(database_end_))
-    if (auto deadline = each ? each->next_deadline() : std::nullopt)
+  for (auto& created : std::span{databases_}.first(database_end_))
+    if (auto deadline = created ? created->next_deadline() : std::nullopt)
       first = std::min(first.value_or(INT64_MAX), *deadline);
   return first;
 }
@@ -124,8 +124,8 @@ const command& machine::resolve(arguments& args) const {
       caller_ = {args[2] == "r", args[2] == "w"};
     args = args.subspan(name == for_gateways::restrict ? 3 : 2);
     auto inner = all_commands().look_up(args);
-    // An earlier release does not know the command. A prefix comes before its own version only in a read of a new cluster.
-    if (inner.command && inner.command->spec.since > version_in_use() && has_collections())
+    // An earlier release does not know the command.
+    if (inner.command && inner.command->spec.since > version_in_use())
       refuse(unknown_command_error(args[0]));
     found = &checked(inner);
   }
@@ -143,21 +143,21 @@ std::optional<std::string> machine::begin_transaction(const operation& transacti
       return false;
     }
   };
-  for (size_t i = 0; has_collections() && is_full() && i < transaction.commands(); ++i)
+  for (size_t i = 0; is_full() && i < transaction.commands(); ++i)
     if (grows(transaction.command(i))) {
       mark_rare<"store: is too full for a transaction">();
       return std::string{"EXECABORT Transaction discarded because of: "} + redis::errors::out_of_memory;
     }
-  budget_.renew(has_collections());
+  budget_.renew();
   is_in_transaction_ = true;
   return std::nullopt;
 }
 
 void machine::apply(arguments args, reply result) {
   constexpr uint64_t cheap_work = 64 * 1024, work_per_allocation = 128;
-  mixed_random_ = ++decided_seed_ ^ slot_ << 32;
+  random_ = ++decided_seed_ ^ slot_ << 32;
   if (!is_in_transaction_)
-    budget_.renew(has_collections());
+    budget_.renew();
   auto before = budget_.total();
   is_in_script_ = false;
   reply_or_refuse(result, budget_, [&] {
@@ -173,7 +173,6 @@ void machine::apply(arguments args, reply result) {
 void machine::perform_for_script(const command& found, arguments args, reply result) {
   is_in_script_ = true;
   attempt_ = attempt_kind::none;
-  ++decided_seed_;
   reply_or_refuse(result, budget_, [&] { perform(found, args, result); });
 }
 
@@ -181,23 +180,22 @@ void machine::perform(const command& found, arguments args, reply result) {
   budget_.spend(args.size(), cost::argument);
   if (found.grows && refuses_growth())
     return result.error(redis::errors::out_of_memory);
-  if (found.grows && found.spec.since >= version_with_collections
+  if (found.stores_arguments
       && std::any_of(args.begin() + 2, args.end(), [&](auto word) { return word.size() > limits_.value_bytes; }))
     return result.error(redis::errors::too_long);
   if (found.apply) {
     auto index = selected_, deadlines_before = data().expiring();
     found.apply(*this, args, result);
     selected_ = index;
-    if (data().expiring() > deadlines_before && has_collections() && !found.is_scripting)
+    if (data().expiring() > deadlines_before && !found.is_scripting)
       remove_expired(data().expiring() - deadlines_before);
-  } else if (result.wanted() || (is_in_transaction_ && has_collections())) { // A read uses up the transaction's budget.
-    random_.seed(static_cast<std::minstd_rand::result_type>(decided_seed_ % std::minstd_rand::max() + 1));
+  } else if (result.wanted() || is_in_transaction_) { // A read uses up the transaction's budget.
     read(found, args, result);
   }
 }
 
 void machine::query(arguments args, reply result) const {
-  budget_.renew(has_collections());
+  budget_.renew();
   reply_or_refuse(result, budget_, [&] {
     auto& found = resolve(args);
     budget_.spend(args.size(), cost::argument);
@@ -222,7 +220,7 @@ uint64_t next_mixed(uint64_t& state) {
 }
 
 size_t machine::random_below(size_t limit) const {
-  return next_mixed(mixed_random_) % limit;
+  return next_mixed(random_) % limit;
 }
 
 // -- databases ----------------------------------------------------------------
@@ -230,7 +228,7 @@ size_t machine::random_below(size_t limit) const {
 store& machine::create_database(size_t index) const {
   auto& created = *(databases_[index] = std::make_unique<store>());
   created.set_time(now_);
-  created.listen(has_collections() ? static_cast<store::listener*>(const_cast<machine*>(this)) : nullptr);
+  created.listen(const_cast<machine*>(this));
   database_end_ = std::max(database_end_, index + 1);
   return created;
 }
@@ -245,9 +243,9 @@ std::vector<size_t> machine::used_databases() const {
 
 size_t machine::bytes() const {
   auto sum = known_scripts_.items().bytes();
-  for (auto& each : std::span{databases_}.first(database_end_))
-    if (each)
-      sum += each->bytes() + (has_collections() ? each->deadline_bytes() : 0);
+  for (auto& created : std::span{databases_}.first(database_end_))
+    if (created)
+      sum += created->bytes() + created->deadline_bytes();
   return sum;
 }
 
@@ -276,9 +274,9 @@ bool machine::background_step() {
 
 /// Returns whether garbage remains.
 bool machine::free_garbage(size_t allocations) {
-  for (auto& each : std::span{databases_}.first(database_end_))
-    if (each)
-      allocations = each->removed().free_some(allocations);
+  for (auto& created : std::span{databases_}.first(database_end_))
+    if (created)
+      allocations = created->removed().free_some(allocations);
   allocations = known_scripts_.removed().free_some(allocations);
   return subscribers_.removed().free_some(events_.feed.removed().free_some(allocations)) == 0;
 }

@@ -9,8 +9,6 @@
 #include "synod/actors/redis/store/work_budget.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
-#include <random>
-
 namespace synod::key_value {
 
 namespace scripts {
@@ -33,12 +31,10 @@ public:
 
   /// Each command also removes as many expired keys as it has added deadlines, so that removal keeps up with any load.
   static constexpr auto& expiries_per_batch = shrinkable<"store: expiries per batch", 256, 1, affects::results>();
-  static constexpr size_t expiries_per_batch_before_collections = 10000;
 
   /// `seed` affects only the random choices of queries. A command that is decided in a slot makes the same choice on all
   /// replicas.
-  machine(limits bounds, uint64_t seed)
-    : limits_{bounds}, random_{static_cast<std::minstd_rand::result_type>(seed | 1)}, mixed_random_{seed} {}
+  machine(limits bounds, uint64_t seed) : limits_{bounds}, random_{seed} {}
 
   // -- state_machine
 
@@ -64,7 +60,6 @@ public:
 
   // -- for commands
 
-  bool has_collections() const { return version_in_use() >= version_with_collections; }
   int64_t now() const { return now_; }
   uint64_t slot() const { return slot_; }
   const limits& bounds() const { return limits_; }
@@ -72,9 +67,7 @@ public:
   /// Returns the size that counts towards the store's limit.
   size_t bytes() const;
   /// Returns whether the current command must not add data. A transaction is checked only once, at its start. So is a script.
-  bool refuses_growth() const {
-    return !(is_in_transaction_ && has_collections()) && attempt_ != attempt_kind::retry && !is_in_script_ && is_full();
-  }
+  bool refuses_growth() const { return !is_in_transaction_ && attempt_ != attempt_kind::retry && !is_in_script_ && is_full(); }
   work_budget& budget() const { return budget_; }
 
   /// Returns the selected database. Each command starts with database 0, or with the one that its gateway has named.
@@ -106,8 +99,6 @@ public:
   subscriber_counts& subscribers() { return subscribers_; }
   const subscriber_counts& subscribers() const { return subscribers_; }
 
-  /// Returns the next number for RANDOMKEY, which keeps the generator of version 1.
-  uint64_t random() const { return random_(); }
   /// Returns a random number below `limit`, which must not be 0.
   size_t random_below(size_t limit) const;
 
@@ -116,7 +107,6 @@ public:
   /// About a tenth of a second.
   static constexpr uint64_t default_script_limit = 150'000'000;
 
-  bool has_scripts() const { return version_in_use() >= version_with_scripts; }
   /// Returns the work that a script may do. The scripts of a transaction share it.
   uint64_t script_limit() const { return script_limit_; }
   void set_script_limit(uint64_t work) { script_limit_ = work; }
@@ -164,8 +154,7 @@ private:
   mutable caller_rights caller_;
   bool is_in_script_ = false;
   mutable work_budget budget_;
-  mutable std::minstd_rand random_;
-  mutable uint64_t mixed_random_;
+  mutable uint64_t random_;
 
   mutable store::lookup_counts read_lookups_; // of the reads that this replica has answered
   std::shared_ptr<scripts::interpreter> interpreter_;

@@ -15,22 +15,25 @@ public:
   int64_t read_head() {
     if (!has_more())
       refuse("the snapshot is empty");
-    if (from_.raw(formats::magic.size()) == formats::magic)
-      format_ = from_.number<uint8_t>();
-    if (format_ < 1 || format_ > version_with_scripts)
+    if (from_.raw(snapshot_format::magic.size()) != snapshot_format::magic)
       refuse(bad_head_error);
-    if (format_ >= version_with_config)
-      into_.set_store_limit(number());
-    if (format_ >= version_with_scripts)
-      into_.set_script_limit(number());
+    into_.set_store_limit(number());
+    into_.set_script_limit(number());
     auto now = static_cast<int64_t>(number());
-    has_parts() ? read_long_head() : read_removals(into_.database(0));
+    into_.events().filter.bits = static_cast<uint16_t>(number());
+    feed_limit_bytes_ = number();
+    for (auto left = number(); left > 0; --left) {
+      auto& gateway = gateways_[number()];
+      gateway = {number(), number(), static_cast<int64_t>(number())};
+    }
+    for (auto left = number(); left > 0; --left)
+      read_removals(into_.database(number_below(database_count, bad_head_error)));
     return now;
   }
 
   void read_entries() {
     while (has_more())
-      has_parts() ? read_entry() : read_whole_entry();
+      read_entry();
     if (feed_.empty() != (feed_limit_bytes_ == 0))
       refuse("the snapshot's change feed does not match its limit");
     into_.events().feed.restore(feed_limit_bytes_, std::move(feed_));
@@ -38,18 +41,14 @@ public:
   }
 
   static constexpr const char* bad_head_error =
-    "the snapshot's header is damaged or is not format 1 to 4 of the key-value state machine";
+    "the snapshot's header is damaged or is not format 1 of the key-value state machine";
 
 private:
-  bool has_parts() const { return format_ >= version_with_collections; }
-  uint64_t number() { return has_parts() ? from_.varint() : __builtin_bswap64(from_.number<uint64_t>()); }
-  std::string_view text() { return from_.raw(number()); }
+  uint64_t number() { return from_.varint(); }
+  std::string_view text() { return from_.text(); }
   uint64_t number_below(uint64_t limit, const char* error) {
     auto value = number();
     return value < limit ? value : (refuse(error), 0);
-  }
-  uint64_t entry_version() {
-    return number_below(entry::max_version + 1, "an entry of the snapshot has a version above the maximum");
   }
 
   /// Reads the next chunk if the current one is used up.
@@ -57,17 +56,6 @@ private:
     if (from_.rest.empty())
       from_.rest = chunk_ = read_();
     return !from_.rest.empty();
-  }
-
-  void read_long_head() {
-    into_.events().filter.bits = static_cast<uint16_t>(number());
-    feed_limit_bytes_ = number();
-    for (auto left = number(); left > 0; --left) {
-      auto& record = gateways_[number()];
-      record = {number(), number(), static_cast<int64_t>(number())};
-    }
-    for (auto left = number(); left > 0; --left)
-      read_removals(into_.database(number_below(database_count, bad_head_error)));
   }
 
   void read_removals(store& data) {
@@ -78,26 +66,19 @@ private:
     }
   }
 
-  void read_whole_entry() {
-    auto key = text(), value = text();
-    auto expires = static_cast<int64_t>(number());
-    into_.database(0).restore(key, value, expires, entry_version());
-  }
-
   void read_entry() {
     constexpr const char* unknown = "an entry of the snapshot has an unknown space or type";
-    auto space =
-      number_below((format_ < version_with_scripts ? formats::subscribers_space : formats::scripts_space) + 1, unknown);
+    auto space = number_below(snapshot_format::scripts_space + 1, unknown);
     auto type = static_cast<value_type>(number_below(static_cast<uint64_t>(value_type::stream) + 1, unknown));
     key_ = text();
     auto expires = static_cast<int64_t>(number());
-    auto version = entry_version();
+    auto version = number_below(entry::max_version + 1, "an entry of the snapshot has a version above the maximum");
     auto size = number();
-    if (space == formats::change_feed_space)
+    if (space == snapshot_format::change_feed_space)
       feed_ = read_tree(size);
-    else if (space == formats::subscribers_space)
+    else if (space == snapshot_format::subscribers_space)
       gateways_.at(version).counts = read_tree(size);
-    else if (space == formats::scripts_space)
+    else if (space == snapshot_format::scripts_space)
       into_.known_scripts().restore(read_tree(size));
     else if (type == value_type::string)
       into_.database(space).restore(key_, read_string(size), expires, version);
@@ -129,7 +110,6 @@ private:
   const std::function<std::string()>& read_;
   std::string chunk_;
   unpacker from_;
-  uint8_t format_ = 0;
   std::string key_;
   std::string value_;
   tree_garbage garbage_;
@@ -155,9 +135,9 @@ std::optional<std::string> machine::restore(const std::function<std::string()>& 
     now_ = reader.read_head();
     problem = "an entry of the snapshot is incomplete";
     reader.read_entries();
-    for (auto& each : databases_)
-      if (each)
-        each->set_time(now_);
+    for (auto& restored : databases_)
+      if (restored)
+        restored->set_time(now_);
     return std::nullopt;
   } catch (const refusal& error) {
     problem = error.text;

@@ -13,47 +13,29 @@ namespace {
 
 constexpr auto& full_chunk_bytes = shrinkable<"store: bytes of a snapshot's chunk", snapshot_chunk_bytes, 256>();
 
-/// Appends numbers in the encoding of a format.
-struct number_writer {
-  packer& to;
-  bool uses_varints;
+void write_numbers(packer& to, auto... numbers) {
+  (to.varint(static_cast<uint64_t>(numbers)), ...);
+}
 
-  template <class... Numbers>
-  void operator()(Numbers... numbers) const {
-    (write(static_cast<uint64_t>(numbers)), ...);
-  }
-  void write(uint64_t number) const { uses_varints ? to.varint(number) : to.number(__builtin_bswap64(number)); }
-};
-
-void write_removals(const store& data, number_writer numbers) {
+void write_removals(packer& to, const store& data) {
   auto& removals = data.removals();
-  numbers(data.last_version(), std::count_if(removals.begin(), removals.end(), [](auto removal) { return removal != 0; }));
+  write_numbers(to, data.last_version(),
+                std::count_if(removals.begin(), removals.end(), [](auto removal) { return removal != 0; }));
   for (size_t i = 0; i < removals.size(); ++i)
     if (removals[i] != 0)
-      numbers(i, removals[i]);
+      write_numbers(to, i, removals[i]);
 }
 
 packer head_of(const machine& source) {
   packer head;
-  head.raw(formats::magic).number(static_cast<uint8_t>(std::min(source.version_in_use(), version_with_scripts)));
-  number_writer numbers{head, source.has_collections()};
-  if (source.version_in_use() >= version_with_config)
-    numbers(source.bounds().store_bytes);
-  if (source.has_scripts())
-    numbers(source.script_limit());
-  numbers(source.now());
-  if (!source.has_collections()) {
-    write_removals(source.database(0), numbers);
-    return head;
-  }
-  numbers(source.events().filter.bits, source.events().feed.limit_bytes(), source.subscribers().all().size());
-  for (auto& [node, record] : source.subscribers().all())
-    numbers(node, record.start, record.created, record.deadline);
-  numbers(source.used_databases().size());
-  for (auto index : source.used_databases()) {
-    numbers(index);
-    write_removals(source.database(index), numbers);
-  }
+  head.raw(snapshot_format::magic);
+  write_numbers(head, source.bounds().store_bytes, source.script_limit(), source.now());
+  write_numbers(head, source.events().filter.bits, source.events().feed.limit_bytes(), source.subscribers().all().size());
+  for (auto& [node, gateway] : source.subscribers().all())
+    write_numbers(head, node, gateway.start, gateway.created, gateway.deadline);
+  write_numbers(head, source.used_databases().size());
+  for (auto index : source.used_databases())
+    write_removals(head.varint(index), source.database(index));
   return head;
 }
 
@@ -64,22 +46,13 @@ size_t value_bytes_of(const entry& stored) {
 /// Writes one entry in parts, and computes its hash.
 class entry_writer {
 public:
-  /// Writes the beginning. In an old format, that is the whole entry.
-  entry_writer(const entry& stored, uint64_t space, bool has_parts, packer& to) : stored_{stored} {
+  /// Writes all that precedes the parts.
+  entry_writer(const entry& stored, uint64_t space, packer& to)
+    : stored_{stored}, size_{stored.is_string() ? stored.value().size() : stored.items().size()} {
     auto start = to.bytes.size();
-    number_writer numbers{to, has_parts};
-    if (has_parts) {
-      size_ = stored.is_string() ? stored.value().size() : stored.items().size();
-      numbers(space, stored.type(), stored.key().size());
-      to.raw(stored.key());
-      numbers(stored.expires(), stored.version(), size_);
-    } else {
-      numbers(stored.key().size());
-      to.raw(stored.key());
-      numbers(stored.value().size());
-      to.raw(stored.value());
-      numbers(stored.expires(), stored.version());
-    }
+    write_numbers(to, space, stored.type());
+    to.text(stored.key());
+    write_numbers(to, stored.expires(), stored.version(), size_);
     hash_ = hash_for_digest(std::string_view{to.bytes}.substr(start));
   }
 
@@ -89,12 +62,12 @@ public:
   void write_part(packer& to) {
     auto start = to.bytes.size();
     if (stored_.is_string()) {
-      auto part = stored_.value().substr(written_, formats::part_bytes);
+      auto part = stored_.value().substr(written_, snapshot_format::part_bytes);
       to.text(part);
       written_ += part.size();
     } else {
       auto& items = stored_.items();
-      auto end = items.rank_after(items.bytes(0, written_) + formats::part_bytes);
+      auto end = items.rank_after(items.bytes(0, written_) + snapshot_format::part_bytes);
       to.varint(end - written_);
       for (auto each : items.range(std::exchange(written_, end), end))
         to.text(each.key).text(each.value);
@@ -104,7 +77,7 @@ public:
 
 private:
   const entry& stored_;
-  size_t size_ = 0;
+  size_t size_;
   size_t written_ = 0;
   uint64_t hash_;
 };
@@ -195,14 +168,13 @@ private:
 /// snapshot owns all unwritten shards.
 class copy_on_write_snapshot final : public snapshot_source {
 public:
-  copy_on_write_snapshot(const machine& of, bool may_change)
-    : has_parts_{of.has_collections()}, chunk_{head_of(of)}, digest_{hash_for_digest(chunk_.bytes)} {
+  copy_on_write_snapshot(const machine& of, bool may_change) : chunk_{head_of(of)}, digest_{hash_for_digest(chunk_.bytes)} {
     for (auto index : of.used_databases())
       databases_.emplace_back(index, of.database(index), may_change ? &of.budget() : nullptr);
-    add_tree(formats::change_feed_space, 0, of.events().feed.items());
-    add_tree(formats::scripts_space, 0, of.known_scripts().items());
+    add_tree(snapshot_format::change_feed_space, 0, of.events().feed.items());
+    add_tree(snapshot_format::scripts_space, 0, of.known_scripts().items());
     for (auto& [node, record] : of.subscribers().all())
-      add_tree(formats::subscribers_space, node, record.counts);
+      add_tree(snapshot_format::subscribers_space, node, record.counts);
   }
 
   std::string_view next() override {
@@ -252,7 +224,7 @@ private:
 
   /// A large entry may change between its parts, so it is written from a copy.
   void write_or_save(const entry& stored, unwritten_entries& database) {
-    if (has_parts_ && value_bytes_of(stored) > formats::part_bytes) {
+    if (value_bytes_of(stored) > snapshot_format::part_bytes) {
       mark_rare<"store: writes an entry in parts">();
       return database.save(stored);
     }
@@ -263,7 +235,7 @@ private:
   /// Returns whether the entry is complete. Otherwise the next call must have the same entry.
   bool write_part(const entry& stored, uint64_t space) {
     if (!writer_)
-      writer_.emplace(stored, space, has_parts_, chunk_);
+      writer_.emplace(stored, space, chunk_);
     if (!writer_->is_complete())
       writer_->write_part(chunk_);
     if (!writer_->is_complete())
@@ -273,7 +245,6 @@ private:
     return true;
   }
 
-  bool has_parts_;
   bool has_started_ = false;
   packer chunk_;
   uint64_t digest_;

@@ -1,4 +1,4 @@
-// The formats of the key-value state machine's snapshots.
+// The format of the key-value state machine's snapshots.
 #pragma once
 
 #include "synod/actors/role/simulator_hooks.hpp"
@@ -6,30 +6,21 @@
 #include <cstdint>
 #include <string_view>
 
-/// The format's number is the version of the state machine. The first chunk starts with "synkv" 0 0 and that number.
+/// Numbers are varints, and a text is its size and its bytes. The first chunk starts with the head:
 ///
-/// In formats 1 and 2, numbers have eight bytes, little-endian. The head continues with:
-///
-///     store limit              only in format 2
-///     log time, last version
-///     removals                 the number of shards that keys were removed from; of each: its index and its removal version
-///
-/// Whole entries follow in every chunk, in any order: key size, key, value size, value, deadline (log time, or 0), version.
-///
-/// In format 3, numbers are varints, and a text is its size and its bytes. The head continues with:
-///
-///     store limit, log time, notify-keyspace-events, limit of the change feed
+///     `magic`
+///     store limit, synod-script-limit, log time, notify-keyspace-events, limit of the change feed
 ///     number of gateways       of each: node, start, slot of creation, deadline
-///     number of databases      of each: index, last version, removals as above
+///     number of databases      of each: index, last version, removals
+///     removals                 the number of shards that keys were removed from; of each: its index and its removal version
 ///
 /// Entries follow in any order: space, type, key, deadline, version, size. The size counts the bytes of a string, or the items of
 /// a tree. Parts follow until the size is reached. A part of a string is a text. A part of a tree is a number of items, and the
 /// key and the value of each as texts. A chunk may end before any part.
-///
-/// Format 4 adds synod-script-limit after the store limit, and the space of the scripts.
-namespace synod::key_value::formats {
+namespace synod::key_value::snapshot_format {
 
-constexpr std::string_view magic{"synkv\0\0", 7};
+/// Ends with the number of the format.
+constexpr std::string_view magic{"synstore\1"};
 
 /// The space of an entry is its database, or one of these.
 constexpr uint64_t change_feed_space = 16;
@@ -39,4 +30,4 @@ constexpr uint64_t scripts_space = 18;
 /// A part ends as soon as it has this size. The digest depends on it.
 constexpr auto& part_bytes = shrinkable<"store: bytes of a part of a snapshot's entry", 32u << 10, 64, affects::results>();
 
-} // namespace synod::key_value::formats
+} // namespace synod::key_value::snapshot_format

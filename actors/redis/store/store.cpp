@@ -232,13 +232,13 @@ void store::set_expiry(std::string_view key, int64_t expires) {
 }
 
 /// Only the removal of a live key counts as a change. To find out whether a shard has one, this function visits its expired keys.
-void store::clear(bool is_exact) {
+void store::clear() {
   constexpr size_t max_visited = 1000;
   auto version = ++version_;
   if (size_ == 0)
     return;
   auto expired_count = deadlines_.find(deadline_key(now_ + 1, "")).rank;
-  auto visits = expired_count > 0 && (is_exact || expired_count <= max_visited);
+  auto visits = expired_count > 0 && expired_count <= max_visited;
   for (size_t i = 0; i < shard_count; ++i)
     for (auto& stored : at(i)) {
       auto is_live = !visits || !expired(*stored);

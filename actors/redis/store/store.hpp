@@ -79,8 +79,8 @@ public:
   void count_resized(size_t bytes_before, size_t bytes_after) { bytes_ += bytes_after - bytes_before; }
   bool erase(std::string_view key);
   void set_expiry(std::string_view key, int64_t expires);
-  /// Removes all keys. If `is_exact` is false and many keys have expired, some absent keys may get a new `version`.
-  void clear(bool is_exact);
+  /// Removes all keys. If many keys have expired, some absent keys may get a new `version`.
+  void clear();
 
   /// Returns the deleted data that is not freed.
   garbage& removed() { return garbage_; }

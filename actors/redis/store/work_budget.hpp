@@ -29,9 +29,9 @@ public:
   static constexpr uint64_t limit = reply_limit_bytes * cost::reply_byte;
   static constexpr const char* exceeded_error = "ERR the command exceeds the work limit; read or change fewer elements at once";
 
-  /// Without a limit, the work is only counted.
-  void renew(bool is_limited) {
-    left_ = is_limited ? limit : UINT64_MAX;
+  /// Starts the budget of the next command or transaction. Before the first call, the work is only counted.
+  void renew() {
+    left_ = limit;
     spare_left_ = limit / 8;
     ++renewals_;
   }

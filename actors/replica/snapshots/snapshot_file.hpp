@@ -31,7 +31,7 @@ struct snapshot_info {
 /// A snapshot is a file `SLOT.snapshot`, where SLOT is its zero-padded slot_out. Its records (role/internal/record.hpp) are a
 /// header, the sessions, the kept notifications, the chunks that the state machine wrote, and an end marker
 /// (messages/snapshot.capnp).
-constexpr uint32_t snapshot_format_version = 1;
+constexpr uint32_t snapshot_format_version = 2;
 std::filesystem::path snapshot_path(const std::filesystem::path& directory, slot_number slot_out);
 /// Returns the slot in a snapshot's file name, or `nullopt` if `name` is not such a name.
 std::optional<slot_number> snapshot_slot(const std::string& name);

@@ -13,7 +13,7 @@ using node = scripted_cluster::node;
 constexpr node a = 0, b = 1, c = 2;
 constexpr orders_release earlier{}, later{.is_later = true};
 constexpr const char* refusal =
-  "ERR unknown command 'ORDER' in version 4 of the state machine; a command of a later version needs "
+  "ERR unknown command 'ORDER' in version 1 of the state machine; a command of a later version needs "
   "synod-ctl raise-version";
 
 void install(scripted_cluster& cluster, orders_release release, std::initializer_list<node> nodes) {
@@ -67,7 +67,7 @@ void write_a_lot(scripted_cluster& cluster, node at) {
 void new_command_waits(scripted_cluster& cluster) {
   install(cluster, later, {a, b});
   cluster.expect(a, "ORDER 7", refusal);
-  cluster.ctl_fails("raise-version", "node c supports only up to version 4");
+  cluster.ctl_fails("raise-version", "node c supports only up to version 1");
   install(cluster, later, {c});
   expect_everywhere(cluster, "TOTAL", "0");
   cluster.kill(b);
@@ -107,7 +107,7 @@ void old_release_joins(scripted_cluster& cluster) {
   constexpr node d = 3;
   cluster.host(d).installed = earlier;
   cluster.join();
-  cluster.ctl_fails("add-node d", "node d supports up to version 4 (rules 1), but version 5 (rules 1) is in use");
+  cluster.ctl_fails("add-node d", "node d supports up to version 1 (rules 1), but version 2 (rules 1) is in use");
   install(cluster, later, {d});
   cluster.ctl("add-node d");
   cluster.expect(d, "TOTAL", "7");
@@ -119,7 +119,7 @@ void command_lacks_version(scripted_cluster& cluster) {
   cluster.start(c);
   cluster.wait(2s);
   for (auto each : {a, b, c})
-    cluster.check(cluster.problems(each).find("order, arity 2, write, since version 4") != std::string::npos,
+    cluster.check(cluster.problems(each).find("order, arity 2, write, since version 1") != std::string::npos,
                   "status names the command");
   cluster.expect(a, "SET key value", "OK", 30ms);
 }

@@ -35,14 +35,11 @@ TEST_CASE_FIXTURE(fixture, "a lower maxmemory deletes nothing, and a full store 
   CHECK(run({"set", "other", "value"}) == "+OK");
 }
 
-TEST_CASE_FIXTURE(fixture, "snapshots have the limit from version 2 on, and keep their old format before") {
-  CHECK(snapshot_of(subject).starts_with(std::string_view{"synkv\0\0\1", 8}));
-  subject.use_version(2);
+TEST_CASE_FIXTURE(fixture, "snapshots have the limit") {
   auto digest = subject.begin_snapshot()->digest();
   run({"config|set", "maxmemory", "77"});
   CHECK(subject.begin_snapshot()->digest() != digest);
   fixture other;
-  other.subject.use_version(2);
   auto chunk = snapshot_of(subject);
   CHECK_FALSE(other.subject.restore([&] { return std::exchange(chunk, {}); }));
   CHECK(other.subject.bounds().store_bytes == 77);

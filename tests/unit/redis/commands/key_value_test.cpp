@@ -229,7 +229,7 @@ TEST_CASE_FIXTURE(fixture, "RENAME and COPY keep the expiry, and TYPE and RANDOM
   CHECK(r("COPY d c") == ":0");
   CHECK(r("COPY d c REPLACE") == ":1");
   CHECK(r("COPY d e DB 0") == ":1");
-  CHECK(r("COPY d e DB 1") == "-ERR DB index is out of range");
+  CHECK(r("COPY d e DB 16") == "-ERR DB index is out of range");
   CHECK(r("PTTL e") == ":500");
   CHECK(r("TYPE e") == "+string");
   CHECK(r("TYPE none") == "+none");
@@ -286,7 +286,7 @@ TEST_CASE_FIXTURE(fixture, "INFO reports memory and keys") {
   r("SET c 3 PX 700");
   CHECK(r("INFO keyspace") == "$# Keyspace\r\ndb0:keys=3,expires=2,avg_ttl=600\r\n");
   auto memory = r("INFO MEMORY");
-  CHECK(memory.find("used_memory:" + std::to_string(subject.data().bytes()) + "\r\n") != std::string::npos);
+  CHECK(memory.find("used_memory:" + std::to_string(subject.bytes()) + "\r\n") != std::string::npos);
   CHECK(memory.find("maxmemory_human:1.00M\r\n") != std::string::npos);
   CHECK(r("INFO") == memory + "\r\n" + r("INFO Keyspace").substr(1));
   CHECK(r("INFO server") == "$");

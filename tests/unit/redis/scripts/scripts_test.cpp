@@ -108,9 +108,3 @@ TEST_CASE_FIXTURE(scripts_fixture, "the cache evicts unused scripts of EVAL, is 
     CHECK(cache.add(sha1_of(std::to_string(i)), large, true) == (i < 63));
   CHECK_FALSE(cache.find(hot));
 }
-
-TEST_CASE_FIXTURE(synod::test::collections_fixture, "before its version, a script is as unknown as in the previous release") {
-  CHECK(run({"gateway|select", "1", "EVAL", "return 1", "0"}) == "-" + synod::unknown_command_error("EVAL"));
-  CHECK(run({"CONFIG|GET", "*script*"}) == "*");
-  CHECK(chunks_of(subject).front()[7] == 3);
-}

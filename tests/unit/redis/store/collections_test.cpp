@@ -155,20 +155,6 @@ TEST_CASE_FIXTURE(fixture, "databases have separate keys and versions") {
     CHECK(r(line).starts_with("-ERR"));
 }
 
-TEST_CASE("before the version rises, snapshots, sizes and errors stay as they were") {
-  test::key_value_fixture old;
-  old.subject.use_version(key_value::version_with_config);
-  old.at(1000);
-  for (int i = 0; i < 3000; ++i)
-    old.run({"SET", std::to_string(1000 + i), "v", "PX", "5"});
-  CHECK(old.subject.bytes() == 3000 * (4 + 1 + 96));
-  CHECK(old("COPY 1000 x DB 1") == "-ERR DB index is out of range");
-  CHECK(old("CONFIG|SET notify-keyspace-events KA").starts_with("-ERR Unknown option"));
-  CHECK(fixture::chunks_of(old.subject)[0].starts_with(std::string_view{"synkv\0\0\2", 8}));
-  old.at(2000);
-  CHECK(old.subject.data().size() == 0);
-}
-
 // -- snapshots ----------------------------------------------------------------
 
 TEST_CASE_FIXTURE(fixture, "a snapshot writes large values in small chunks, as they were at its start") {

@@ -1,7 +1,7 @@
 // The software arithmetic of INCRBYFLOAT gives the results of x86-64.
 #include "synod/actors/redis/store/extended_float.hpp"
 
-#include "synod/actors/redis/protocol/redis_text.hpp"
+#include "native_floats.hpp"
 
 #include <doctest/doctest.h>
 
@@ -22,6 +22,8 @@ TEST_CASE("sums have a mantissa of 64 bits on every processor") {
   CHECK(add_floats("-1e-30", "0").text == "0");
   CHECK(add_floats("0x1.8p1", "-5e0").text == "-2");
   CHECK(add_floats("1e4932", "1e4932").what == outcome::not_finite);
+  CHECK(add_floats("0x1.1p-16446", "1").text == "1"); // rounds to the smallest number
+  CHECK(add_floats("0x1p-16446", "1").what == outcome::bad_value);
   CHECK(add_floats("inf", "-Infinity").what == outcome::not_finite);
   for (auto* wrong : {"", " 1", "1 ", "nan", "1e", "0x", ".", "1..2", "--1", "1e4933", "1e-5000", "1e99999999999"})
     CHECK(add_floats(wrong, "1").what == outcome::bad_value);
@@ -42,9 +44,8 @@ TEST_CASE("random sums equal those of the processor" * doctest::skip(std::numeri
   };
   for (int i = 0; i < 20'000; ++i) {
     auto first = operand(), second = operand();
-    auto a = redis::parse_float(first), b = redis::parse_float(second);
     INFO(first, " + ", second);
-    REQUIRE(add_floats(first, second).text == (a && b && std::isfinite(*a + *b) ? redis::format_float(*a + *b) : ""));
+    REQUIRE(add_floats(first, second).text == test::add_native_floats(first, second).text);
   }
 }
 

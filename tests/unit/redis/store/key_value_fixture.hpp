@@ -59,11 +59,10 @@ struct key_value_fixture {
   key_value::machine subject{{1000, 1 << 20}, 1};
 };
 
-/// The same in the version with collections, with large limits.
+/// The same with large limits.
 struct collections_fixture : key_value_fixture {
   collections_fixture() {
     subject = key_value::machine{{}, 1};
-    subject.use_version(key_value::version_with_collections);
     at(1000);
   }
 

@@ -127,6 +127,8 @@ TEST_CASE_FIXTURE(fixture, "a new snapshot can start after the previous one was 
 
 TEST_CASE_FIXTURE(fixture, "snapshot chunks are small") {
   fill();
+  for (int i = 0; i < 1000; ++i)
+    set(i, std::string(300, 'x'));
   auto source = subject.begin_snapshot();
   size_t chunk_count = 0;
   for (auto chunk = source->next(); !chunk.empty(); chunk = source->next(), ++chunk_count)

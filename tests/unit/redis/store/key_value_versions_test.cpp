@@ -87,6 +87,7 @@ TEST_CASE_FIXTURE(fixture, "removing an expired key does not change its version"
 }
 
 TEST_CASE_FIXTURE(fixture, "a snapshot restores the same state") {
+  subject.set_store_limit(2 << 20);
   at(1000);
   for (int i = 0; i < 2000; ++i)
     run({"SET", "key:" + std::to_string(i), std::string(static_cast<size_t>(i % 900), 'x'), "PX", std::to_string(100 + i)});
@@ -112,9 +113,8 @@ TEST_CASE_FIXTURE(fixture, "a snapshot is the same bytes on every host") {
   std::string chunk;
   subject.snapshot([&](std::string_view text) { chunk += text; });
   using namespace std::string_literals;
-  auto number = [](char low, char next = 0) { return std::string{low, next, 0, 0, 0, 0, 0, 0}; };
-  CHECK(chunk
-        == "synkv\0\0\1"s + number(2, 1) + number(1) + number(0) + number(1) + "k" + number(1) + "v" + number(0) + number(1));
+  auto limits = "\x80\x80\x40\x80\xa3\xc3\x47"s, time = "\x82\2"s, no_events = "\0\0\0"s, databases = "\1\0\1\0"s;
+  CHECK(chunk == "synstore\1" + limits + time + no_events + databases + "\0\0\1k\0\1\1\1v"s);
 }
 
 TEST_CASE_FIXTURE(fixture, "a damaged or incomplete snapshot is refused and leaves the store empty") {
@@ -131,22 +131,22 @@ TEST_CASE_FIXTURE(fixture, "a damaged or incomplete snapshot is refused and leav
   key_value::machine other{{1000, 1 << 20}, 2};
   CHECK_FALSE(restore(other, whole));
   CHECK(other.data().size() == 1);
-  auto head = 8 + 8 + 8 + 8 + 16; // A header with one removal. Without entries it is a valid snapshot.
+  auto head = whole.find("one") - 3; // A header with one removal. Without entries it is a valid snapshot.
   for (size_t size = 0; size < whole.size(); ++size) {
-    if (static_cast<int>(size) == head)
+    if (size == head)
       continue;
     CAPTURE(size);
     CHECK(restore(other, whole.substr(0, size)).has_value());
     CHECK(other.data().size() == 0);
   }
   auto newer = whole;
-  newer[7] = 2;
+  newer[8] = 2;
   CHECK(restore(other, newer).has_value());
   auto foreign = whole;
   foreign[0] = 'x';
   CHECK(restore(other, foreign).has_value());
   auto no_such_shard = whole;
-  no_such_shard[8 + 8 + 8 + 8 + 7] = 1;
+  no_such_shard.insert(head - 11, "\xff\xff"); // lengthens the index before a version of ten bytes
   CHECK(restore(other, no_such_shard).has_value());
 }
 

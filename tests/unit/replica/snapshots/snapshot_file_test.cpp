@@ -259,12 +259,12 @@ TEST_CASE_FIXTURE(fixture, "restoring a snapshot reports its progress") {
 
 TEST_CASE_FIXTURE(fixture, "a snapshot keeps the version in use, and an earlier release does not mistake it for damage") {
   state = fresh_with_orders(true);
-  state.use({rules_versions.newest, 5});
+  state.use({rules_versions.newest, 2});
   write();
   auto later = fresh_with_orders(true), earlier = fresh_with_orders(false);
   REQUIRE(restore_snapshot(*files, path, origin, later));
-  CHECK(later.version == cluster_version{rules_versions.newest, 5});
-  CHECK(later.machine->version_in_use() == 5);
+  CHECK(later.version == cluster_version{rules_versions.newest, 2});
+  CHECK(later.machine->version_in_use() == 2);
   auto refused = restore_snapshot(*files, path, origin, earlier);
   REQUIRE_FALSE(refused);
   CHECK(refused.error() != caf::sec::invalid_argument);

@@ -266,18 +266,18 @@ TEST_CASE("the releases with and without a later command refuse it with the same
 }
 
 TEST_CASE_FIXTURE(release_fixture, "a batch raises the version in use, and neither a no-op nor an earlier version lowers it") {
-  perform_under({rules_versions.newest, 5});
+  perform_under({rules_versions.newest, 2});
   perform_under({});
   perform({request_of(first_session, 1, {{"ORDER", "7"}})}, 0, 1);
   CHECK(texts() == std::vector<std::string>{"7"});
-  CHECK(subject.state().version == cluster_version{rules_versions.newest, 5});
-  CHECK(subject.state().machine->version_in_use() == 5);
+  CHECK(subject.state().version == cluster_version{rules_versions.newest, 2});
+  CHECK(subject.state().machine->version_in_use() == 2);
 }
 
 TEST_CASE("a release stops at a version of the state machine that it does not support") {
   auto before = set_violation_handler([](auto, auto& text) { throw std::runtime_error{std::string{text}}; });
   release_fixture x{false};
-  CHECK_THROWS_WITH(x.perform_under({1, 5}), doctest::Contains("upgrade this node"));
+  CHECK_THROWS_WITH(x.perform_under({1, 2}), doctest::Contains("upgrade this node"));
   CHECK(x.subject.slot_out() == 2);
   set_violation_handler(before);
 }
