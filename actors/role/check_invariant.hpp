@@ -20,6 +20,9 @@ violation_handler set_violation_handler(violation_handler handler);
 /// to stderr, and exits with status 1. In a node with its own handler for fatal errors, stops the node and throws instead.
 [[noreturn]] void fail_invariant(std::string_view invariant, const std::string& details);
 
+/// Enables checks that visit a whole data structure. Only tests and the simulator set this, before any role runs.
+inline constinit bool checks_costly_invariants = false;
+
 /// Calls `fail_invariant` if `holds` is false, because continuing could corrupt the replicated state. messages/protocol.md lists
 /// the protocol's invariants; A1 to R5 are the paper's. `details` and `args` are formatted only after a violation.
 template <class... Ts>

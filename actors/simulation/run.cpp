@@ -320,7 +320,7 @@ void run_statistics::add(const run_statistics& other) {
 }
 
 run_result run(const run_options& options, const registry& known, tracing traced) {
-  simulator_hooks::counts_marks = true;
+  checks_costly_invariants = simulator_hooks::counts_marks = true;
   auto result = options.story ? run_scenario(options, known, traced) : simulation{options, known, traced}.run();
   simulator_hooks::counts_marks = false;
   auto& marks = simulator_hooks::all<simulator_hooks::mark>();

@@ -4,6 +4,7 @@
 
 #include "synod/actors/redis/protocol/resp.hpp"
 #include "synod/actors/redis/store/machine.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <cstdlib>
 #include <cstring>
@@ -233,6 +234,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
 /// Reads the options with two dashes, which libFuzzer ignores. tests/README.md describes them.
 extern "C" int LLVMFuzzerInitialize(int* count, char*** values) {
   std::set<std::string_view> options{*values, *values + *count};
+  checks_costly_invariants = true;
   prints_commands = options.contains("--print-commands");
   is_fixed_series = options.contains("--fixed-series");
   all_commands(); // The table must exist before `atexit`, or it would be destroyed before the check.

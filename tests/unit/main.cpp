@@ -2,6 +2,8 @@
 #include "config_directory.hpp"
 #include "recent_log.hpp"
 
+#include "synod/actors/role/check_invariant.hpp"
+
 #include <doctest/doctest.h>
 
 #include <iostream>
@@ -30,7 +32,7 @@ struct log_printer : doctest::IReporter {
   }
 
   void report_query(const doctest::QueryData&) override {}
-  void test_run_start() override {}
+  void test_run_start() override { synod::checks_costly_invariants = true; }
   void test_run_end(const doctest::TestRunStats&) override {}
   void test_case_reenter(const doctest::TestCaseData&) override {}
   void test_case_exception(const doctest::TestCaseException&) override {}

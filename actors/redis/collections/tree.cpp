@@ -2,6 +2,7 @@
 #include "synod/actors/redis/collections/tree.hpp"
 
 #include "synod/actors/redis/collections/tree_nodes.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <algorithm>
 
@@ -151,6 +152,35 @@ size_t tree_garbage::free_some(size_t nodes) {
     parent.count = 0;
   }
   return nodes;
+}
+
+namespace {
+
+void check_totals(const tree_nodes::node* visited) {
+  using namespace tree_nodes;
+  check_invariant(visited->count > 0 && visited->references > 0, "tree", "a node is empty or freed");
+  if (visited->is_leaf)
+    return;
+  uint64_t items = 0, bytes = 0;
+  for (auto& stored : as_branch(visited).children()) {
+    check_totals(stored.to);
+    check_invariant(stored == child_of(stored.to), "tree", "a branch has outdated figures of a child");
+    items += stored.items;
+    bytes += stored.bytes;
+  }
+  check_invariant(items == items_of(visited) && bytes == bytes_of(visited), "tree", "a branch has wrong totals");
+}
+
+} // namespace
+
+void tree::check_invariants() const {
+  if (root_)
+    check_totals(root_);
+  std::string_view previous; // The items of a list have empty keys.
+  for (auto next : all()) {
+    check_invariant(previous.empty() || previous < next.key, "tree", "the keys do not ascend");
+    previous = next.key;
+  }
 }
 
 } // namespace synod::key_value

@@ -102,6 +102,9 @@ public:
   /// Inserts or replaces the item with this key. Returns whether the key is new.
   bool put(item added, tree_garbage& garbage);
 
+  /// Visits all nodes: none is empty, and the totals of each branch match its children. In a tree with keys, the keys ascend.
+  void check_invariants() const;
+
 private:
   friend class tree_garbage;
 

@@ -1,5 +1,6 @@
 // Part of class tree: inserting, replacing and erasing.
 #include "synod/actors/redis/collections/tree_nodes.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
@@ -217,6 +218,7 @@ node* erase_from(node* at, size_t first, size_t last, tree_garbage& garbage) {
 
 void tree::insert(size_t rank, item added, tree_garbage& garbage) {
   using namespace tree_nodes;
+  check_invariant(rank <= size(), "tree", "an item is inserted after the end");
   if (!root_) {
     root_ = with_item(leaf::make(leaf::space_for(added)), 0, added);
     return;
@@ -230,6 +232,7 @@ void tree::insert(size_t rank, item added, tree_garbage& garbage) {
 }
 
 void tree::replace(size_t rank, item changed, tree_garbage& garbage) {
+  check_invariant(rank < size(), "tree", "a missing item is replaced");
   if ((*this)[rank].size() == changed.size() && changed.size() < tree_nodes::leaf::max_bytes) {
     root_ = tree_nodes::overwrite(root_, rank, changed.value, garbage);
     return;
@@ -239,6 +242,7 @@ void tree::replace(size_t rank, item changed, tree_garbage& garbage) {
 }
 
 void tree::erase(size_t first, size_t last, tree_garbage& garbage) {
+  check_invariant(first >= last || last <= size(), "tree", "missing items are erased");
   if (first < last)
     root_ = tree_nodes::erase_from(root_, first, last, garbage);
   while (root_ && !root_->is_leaf && root_->count == 1) {

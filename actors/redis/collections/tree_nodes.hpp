@@ -68,6 +68,8 @@ struct child {
   uint64_t items = 0;
   uint64_t bytes = 0; ///< as in `tree::bytes`
   prefix first{};     ///< of the first item
+
+  bool operator==(const child&) const = default;
 };
 child child_of(node* to);
 

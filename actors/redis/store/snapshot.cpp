@@ -1,6 +1,7 @@
 // Writes snapshots of the key-value state machine, as snapshot_format.hpp describes.
 #include "synod/actors/redis/store/machine.hpp"
 #include "synod/actors/redis/store/snapshot_format.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
@@ -91,6 +92,8 @@ public:
   /// Without `budget`, the database must not change.
   unwritten_entries(size_t index, store& of, work_budget* budget)
     : space{index}, store_{of}, budget_{budget}, shards_{of.size() > 0 ? of.share() : nullptr} {
+    if (budget_ && checks_costly_invariants)
+      store_.check_invariants();
     if (budget_)
       store_.watch(this);
   }

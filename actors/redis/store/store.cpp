@@ -1,6 +1,7 @@
 #include "synod/actors/redis/store/store.hpp"
 
 #include "synod/actors/redis/protocol/packing.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
 #include <xxhash.h>
@@ -88,7 +89,9 @@ std::optional<size_t> store::remove_expired() {
   if (deadlines_.empty() || *next_deadline() > now_)
     return std::nullopt;
   auto key = deadlines_[0].key.substr(sizeof(int64_t));
-  remove(look_up(key));
+  auto where = look_up(key);
+  check_invariant(is_stored(where), "deadlines", "the index has a key that is not stored");
+  remove(where);
   ++expired_keys_;
   return key.size();
 }
@@ -128,7 +131,8 @@ void store::move_deadline(std::string_view key, int64_t from, int64_t to) {
   if (from == to)
     return;
   if (from != 0) {
-    auto rank = deadlines_.find(deadline_key(from, key)).rank;
+    auto [rank, found] = deadlines_.find(deadline_key(from, key));
+    check_invariant(found.has_value(), "deadlines", "the index lacks the deadline {}", from);
     deadlines_.erase(rank, rank + 1, garbage_.trees);
   }
   if (to != 0)
@@ -150,6 +154,8 @@ entry& store::fit(const location& where, size_t value_bytes, size_t capacity, in
 
 char* store::grow(std::string_view key, size_t size) {
   auto where = look_up(key);
+  check_invariant(is_stored(where) && where.stored()->is_string() && where.stored()->value().size() <= size, "store",
+                  "only an existing string can grow");
   before_change(where);
   auto before = (*where.position)->value().size();
   auto& stored = fit(where, size, size + size / 8, (*where.position)->expires()); // Spare capacity for further appends.
@@ -262,11 +268,35 @@ void store::remove(const location& where) {
   auto& removal = removals_[where.shard_index];
   removal = std::max(removal, version | absent_bit);
   move_deadline(removed->key(), removed->expires(), 0);
+  check_invariant(size_ > 0 && bytes_ >= footprint(*removed), "store", "a removed key was not counted");
   --size_;
   bytes_ -= footprint(*removed);
   if (listener_)
     listener_->on_removed(*removed, expired(*removed));
   garbage_.add(std::move(removed));
+}
+
+void store::check_invariants() const {
+  size_t keys = 0, expiring_keys = 0, sum = 0;
+  for (size_t i = 0; i < shard_count; ++i) {
+    if (at(i).empty())
+      continue;
+    for (auto& stored : at(i)) {
+      ++keys;
+      expiring_keys += stored->may_expire();
+      sum += footprint(*stored);
+      check_invariant(stored->version() <= version_, "store", "an entry has a future version, so a snapshot would omit it");
+      check_invariant(!stored->may_expire() || deadlines_.find(deadline_key(stored->expires(), stored->key())).value, "deadlines",
+                      "the index lacks the deadline {}", stored->expires());
+      check_invariant(stored->is_string() || !stored->items().empty(), "store", "a key has an empty collection");
+      if (!stored->is_string())
+        stored->items().check_invariants();
+    }
+  }
+  check_invariant(keys == size_ && sum == bytes_, "store", "{} keys of {} bytes are counted as {} of {}", keys, sum, size_,
+                  bytes_);
+  check_invariant(expiring_keys == deadlines_.size(), "deadlines", "the index has keys that are not stored");
+  deadlines_.check_invariants();
 }
 
 } // namespace synod::key_value

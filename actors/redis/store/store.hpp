@@ -104,6 +104,9 @@ public:
   /// Returns the mean time to live of a sample of the keys with a deadline, in milliseconds.
   int64_t mean_time_left() const;
 
+  /// Visits all entries, and compares them with the counts and the index of deadlines. Call it between two commands.
+  void check_invariants() const;
+
   // -- versions and snapshots
 
   /// Returns a number that changes whenever the key may have changed, even if it was created and deleted again. Used by WATCH.

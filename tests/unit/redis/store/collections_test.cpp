@@ -1,6 +1,8 @@
 // What Redis cannot show about collections: limits, equal replicas, snapshots and work in steps.
 #include "redis/store/key_value_fixture.hpp"
 
+#include "synod/actors/role/check_invariant.hpp"
+
 #include <doctest/doctest.h>
 
 namespace synod::collections_test {
@@ -153,6 +155,25 @@ TEST_CASE_FIXTURE(fixture, "databases have separate keys and versions") {
   for (auto* line : {"gateway|select 16 GET k", "gateway|select -1 GET k", "gateway|select 1 GET",
                      "gateway|select 1 gateway|select 1 GET k", "XGROUP NOPE"})
     CHECK(r(line).starts_with("-ERR"));
+}
+
+TEST_CASE_FIXTURE(fixture, "the invariants notice a change that bypasses the store's bookkeeping") {
+  run({"SADD", "k", "a", "b"});
+  auto& data = subject.data();
+  data.check_invariants();
+  auto& stored = data.change(*data.find("k"));
+  SUBCASE("an item that is not counted") {
+    stored.items().erase(0, 1, data.removed().trees);
+  }
+  SUBCASE("an empty collection") {
+    data.put("empty", key_value::value_type::set, {}, 0);
+  }
+  SUBCASE("a future version") {
+    stored.version(99);
+  }
+  auto previous = set_violation_handler([](auto name, auto&) { throw std::logic_error{std::string{name}}; });
+  CHECK_THROWS_WITH(data.check_invariants(), "store");
+  set_violation_handler(previous);
 }
 
 // -- snapshots ----------------------------------------------------------------
