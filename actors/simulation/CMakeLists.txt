@@ -3,21 +3,16 @@ synod_library(simulation)
 target_link_libraries(synod_simulation PUBLIC synod_gateway synod_page PRIVATE synod::xxhash $<BUILD_INTERFACE:CLI11::CLI11>)
 
 synod_sources(synod_simulation
-  plan.cpp
-  processes.cpp
   program_options.cpp
-  random.cpp
-  run.cpp
-  shrink.cpp
   simulator.cpp
-  small_limits.cpp
 )
 synod_headers(synod_simulation
-  random.hpp
   simulator.hpp
 )
 add_subdirectory(faults)
+add_subdirectory(plan)
+add_subdirectory(runs)
 add_subdirectory(workloads)
 synod_folders(scenarios scenarios)
 synod_folders(view COLD view)
-synod_folders(world world checks)
+synod_folders(world world checks hosts)

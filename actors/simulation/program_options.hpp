@@ -1,7 +1,7 @@
 // The command line of a simulator program.
 #pragma once
 
-#include "synod/actors/simulation/plan.hpp"
+#include "synod/actors/simulation/plan/plan.hpp"
 
 #include <caf/error.hpp>
 

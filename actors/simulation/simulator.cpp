@@ -4,10 +4,10 @@
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/page/static_page.hpp"
 #include "synod/actors/role/command_table.hpp"
-#include "synod/actors/simulation/processes.hpp"
 #include "synod/actors/simulation/program_options.hpp"
+#include "synod/actors/simulation/runs/processes.hpp"
+#include "synod/actors/simulation/runs/shrink.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
-#include "synod/actors/simulation/shrink.hpp"
 #include "synod/actors/simulation/view/view.hpp"
 
 #include <sys/resource.h>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/registry.hpp"
-#include "synod/actors/simulation/workloads/workload.hpp"
+#include "synod/actors/simulation/plan/workload.hpp"
 
 namespace synod::simulation {
 

@@ -1,8 +1,8 @@
-// synod-node with the state machine "orders". Environment variables select the release (actors/simulation/workloads/orders.hpp).
+// synod-node with the state machine "orders". Environment variables select the release (actors/simulation/plan/orders.hpp).
 #include "synod/actors/library/embedding/run.hpp"
 #include "synod/actors/redis/with_gateway.hpp"
 #include "synod/actors/redis/with_store.hpp"
-#include "synod/actors/simulation/workloads/orders.hpp"
+#include "synod/actors/simulation/plan/orders.hpp"
 
 #include <cstdlib>
 

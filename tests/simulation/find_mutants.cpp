@@ -5,7 +5,7 @@
 #include "scheduler/workload.hpp"
 #include "simulation/mutants.hpp"
 
-#include "synod/actors/simulation/processes.hpp"
+#include "synod/actors/simulation/runs/processes.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/simulator.hpp"
 

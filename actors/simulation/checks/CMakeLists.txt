@@ -6,7 +6,6 @@ synod_sources(synod_simulation
   linearizability.cpp
   model.cpp
   reference.cpp
-  restore_checks.cpp
+  run_result.cpp
   snapshot_check.cpp
-  user_roles.cpp
 )

@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/checks/end_checks.hpp"
 
 #include "synod/actors/simulation/checks/linearizability.hpp"
-#include "synod/actors/simulation/workloads/workload.hpp"
+#include "synod/actors/simulation/plan/workload.hpp"
 
 #include <spdlog/fmt/fmt.h>
 #include <spdlog/fmt/ranges.h>

@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/checks/reference.hpp"
 
 #include "synod/actors/simulation/checks/history.hpp"
-#include "synod/actors/simulation/small_limits.hpp"
+#include "synod/actors/simulation/plan/small_limits.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
 #include <xxhash.h>

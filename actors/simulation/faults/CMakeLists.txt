@@ -6,5 +6,6 @@ synod_sources(synod_simulation
   nemesis.cpp
   nemesis_copies.cpp
   nemesis_members.cpp
+  restore_checks.cpp
   upgrades.cpp
 )

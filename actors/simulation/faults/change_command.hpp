@@ -1,7 +1,7 @@
 // An operator's command that changes the members.
 #pragma once
 
-#include "synod/actors/simulation/world/simulated_host.hpp"
+#include "synod/actors/simulation/hosts/simulated_host.hpp"
 
 namespace synod::simulation {
 

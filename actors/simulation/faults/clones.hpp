@@ -1,7 +1,7 @@
 // Processes that run on copies of data directories.
 #pragma once
 
-#include "synod/actors/simulation/world/simulated_host.hpp"
+#include "synod/actors/simulation/hosts/simulated_host.hpp"
 
 namespace synod::simulation {
 

@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/faults/disasters.hpp"
 
-#include "synod/actors/simulation/run.hpp"
+#include "synod/actors/simulation/checks/run_result.hpp"
 
 namespace synod::simulation {
 

@@ -1,8 +1,8 @@
 // The faults after which an operator restores a cluster from surviving data directories.
 #pragma once
 
-#include "synod/actors/simulation/checks/restore_checks.hpp"
-#include "synod/actors/simulation/world/simulated_cluster.hpp"
+#include "synod/actors/simulation/faults/restore_checks.hpp"
+#include "synod/actors/simulation/hosts/simulated_cluster.hpp"
 
 #include <deque>
 

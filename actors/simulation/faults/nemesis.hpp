@@ -3,7 +3,7 @@
 
 #include "synod/actors/simulation/faults/change_command.hpp"
 #include "synod/actors/simulation/faults/upgrades.hpp"
-#include "synod/actors/simulation/world/simulated_host.hpp"
+#include "synod/actors/simulation/hosts/simulated_host.hpp"
 
 namespace synod::simulation {
 

@@ -1,7 +1,7 @@
 // Stories about a whole cluster, in virtual time.
 #pragma once
 
-#include "synod/actors/simulation/run.hpp"
+#include "synod/actors/simulation/checks/run_result.hpp"
 
 #include <span>
 

@@ -3,8 +3,8 @@
 
 #include "synod/actors/simulation/faults/change_command.hpp"
 #include "synod/actors/simulation/faults/clones.hpp"
-#include "synod/actors/simulation/world/simulated_cluster.hpp"
-#include "synod/actors/simulation/world/simulated_restore.hpp"
+#include "synod/actors/simulation/hosts/simulated_cluster.hpp"
+#include "synod/actors/simulation/hosts/simulated_restore.hpp"
 
 #include <functional>
 #include <map>

@@ -1,4 +1,4 @@
-// Scenarios about releases, versions and comparisons of states. The state machine has the commands of workloads/orders.hpp.
+// Scenarios about releases, versions and comparisons of states. The state machine has the commands of plan/orders.hpp.
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 #include "synod/messages/status.hpp"

@@ -1,7 +1,7 @@
 // synod-sim --view.
 #pragma once
 
-#include "synod/actors/simulation/plan.hpp"
+#include "synod/actors/simulation/plan/plan.hpp"
 
 namespace synod::simulation {
 

@@ -1,8 +1,6 @@
 synod_sources(synod_simulation
-  client_endpoint.cpp
   data_type_clients.cpp
   data_type_commands.cpp
-  orders.cpp
   resp_caller.cpp
   resp_client.cpp
   resp_text.cpp
@@ -10,4 +8,3 @@ synod_sources(synod_simulation
   steady_client.cpp
   workload_client.cpp
 )
-synod_headers(synod_simulation workload.hpp)

@@ -1,7 +1,7 @@
 // A simulated Redis connection with one call at a time.
 #pragma once
 
-#include "synod/actors/simulation/world/simulated_host.hpp"
+#include "synod/actors/simulation/hosts/simulated_host.hpp"
 #include "synod/actors/simulation/world/tcp.hpp"
 
 namespace synod::simulation {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/client/client.hpp"
-#include "synod/actors/simulation/workloads/client_endpoint.hpp"
 #include "synod/actors/simulation/workloads/workload_client.hpp"
+#include "synod/actors/simulation/world/client_endpoint.hpp"
 
 #include <map>
 

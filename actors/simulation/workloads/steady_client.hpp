@@ -1,8 +1,8 @@
 // Checks that a healthy majority stays available during faults.
 #pragma once
 
-#include "synod/actors/simulation/workloads/client_endpoint.hpp"
-#include "synod/actors/simulation/world/simulated_host.hpp"
+#include "synod/actors/simulation/hosts/simulated_host.hpp"
+#include "synod/actors/simulation/world/client_endpoint.hpp"
 
 #include <map>
 

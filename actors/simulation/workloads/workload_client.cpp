@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/workloads/workload_client.hpp"
 
 #include "synod/actors/role/command_table.hpp"
-#include "synod/actors/simulation/workloads/workload.hpp"
+#include "synod/actors/simulation/plan/workload.hpp"
 
 #include <algorithm>
 #include <numeric>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/simulation/checks/history.hpp"
-#include "synod/actors/simulation/world/simulated_host.hpp"
+#include "synod/actors/simulation/hosts/simulated_host.hpp"
 
 namespace synod::simulation {
 

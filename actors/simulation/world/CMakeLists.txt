@@ -1,11 +1,7 @@
 synod_sources(synod_simulation
-  disk_queue.cpp
+  client_endpoint.cpp
   network.cpp
-  simulated_cluster.cpp
   simulated_disk.cpp
-  simulated_host.cpp
-  simulated_restore.cpp
-  simulated_transport.cpp
   tcp.cpp
   timeline.cpp
   trace.cpp

@@ -5,7 +5,7 @@
 
 #include "synod/actors/redis/store/machine.hpp"
 #include "synod/actors/replica/state/execution.hpp"
-#include "synod/actors/simulation/workloads/orders.hpp"
+#include "synod/actors/simulation/plan/orders.hpp"
 
 namespace synod::test {
 

@@ -1,8 +1,8 @@
 #include "synod/actors/acceptor/acceptor_role.hpp"
 #include "synod/actors/simulation/faults/mutants.hpp"
-#include "synod/actors/simulation/shrink.hpp"
+#include "synod/actors/simulation/plan/workload.hpp"
+#include "synod/actors/simulation/runs/shrink.hpp"
 #include "synod/actors/simulation/view/requested_run.hpp"
-#include "synod/actors/simulation/workloads/workload.hpp"
 #include "with_redis.hpp"
 
 #include <doctest/doctest.h>

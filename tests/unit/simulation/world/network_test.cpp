@@ -1,6 +1,6 @@
 // Users' roles in the simulator.
-#include "synod/actors/simulation/run.hpp"
-#include "synod/actors/simulation/workloads/workload.hpp"
+#include "synod/actors/simulation/plan/workload.hpp"
+#include "synod/actors/simulation/runs/run.hpp"
 #include "with_redis.hpp"
 
 #include <doctest/doctest.h>

@@ -1,10 +1,10 @@
-#include "synod/actors/simulation/world/simulated_host.hpp"
+#include "synod/actors/simulation/hosts/simulated_host.hpp"
 
 #include "synod/actors/acceptor/log/log_recovery.hpp"
 #include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
-#include "synod/actors/simulation/workloads/client_endpoint.hpp"
-#include "synod/actors/simulation/world/simulated_transport.hpp"
+#include "synod/actors/simulation/hosts/simulated_transport.hpp"
+#include "synod/actors/simulation/world/client_endpoint.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 
 #include <spdlog/sinks/base_sink.h>

@@ -1,4 +1,4 @@
-#include "synod/actors/simulation/world/disk_queue.hpp"
+#include "synod/actors/simulation/hosts/disk_queue.hpp"
 
 namespace synod::simulation {
 

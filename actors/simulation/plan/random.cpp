@@ -1,4 +1,4 @@
-#include "synod/actors/simulation/random.hpp"
+#include "synod/actors/simulation/plan/random.hpp"
 
 #include <xxhash.h>
 

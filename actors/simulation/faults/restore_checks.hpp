@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/simulation/checks/end_checks.hpp"
-#include "synod/actors/simulation/world/simulated_restore.hpp"
+#include "synod/actors/simulation/hosts/simulated_restore.hpp"
 
 #include <map>
 #include <unordered_map>

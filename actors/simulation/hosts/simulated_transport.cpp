@@ -1,4 +1,4 @@
-#include "synod/actors/simulation/world/simulated_transport.hpp"
+#include "synod/actors/simulation/hosts/simulated_transport.hpp"
 
 #include "synod/actors/role/internal/error_text.hpp"
 

@@ -1,4 +1,4 @@
-#include "synod/actors/simulation/workloads/client_endpoint.hpp"
+#include "synod/actors/simulation/world/client_endpoint.hpp"
 
 namespace synod::simulation {
 

@@ -1,16 +1,16 @@
-#include "synod/actors/simulation/run.hpp"
+#include "synod/actors/simulation/runs/run.hpp"
 
 #include "synod/actors/simulation/checks/end_checks.hpp"
-#include "synod/actors/simulation/checks/user_roles.hpp"
 #include "synod/actors/simulation/faults/disasters.hpp"
 #include "synod/actors/simulation/faults/nemesis.hpp"
+#include "synod/actors/simulation/hosts/simulated_cluster.hpp"
+#include "synod/actors/simulation/hosts/user_roles.hpp"
+#include "synod/actors/simulation/plan/workload.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/workloads/data_type_clients.hpp"
 #include "synod/actors/simulation/workloads/resp_client.hpp"
 #include "synod/actors/simulation/workloads/session_client.hpp"
 #include "synod/actors/simulation/workloads/steady_client.hpp"
-#include "synod/actors/simulation/workloads/workload.hpp"
-#include "synod/actors/simulation/world/simulated_cluster.hpp"
 
 #include <numeric>
 
@@ -300,24 +300,6 @@ private:
 };
 
 } // namespace
-
-void run_statistics::add(const run_statistics& other) {
-  runs += other.runs;
-  virtual_ms += other.virtual_ms;
-  steps += other.steps;
-  messages += other.messages;
-  operations += other.operations;
-  unknown += other.unknown;
-  slots += other.slots;
-  fault_events += other.fault_events;
-  starts += other.starts;
-  cuts += other.cuts;
-  max_wait_ms = std::max(max_wait_ms, other.max_wait_ms);
-  undecided += other.undecided;
-  leased_rounds += other.leased_rounds;
-  for (size_t i = 0; i < max_marks; ++i)
-    marks[i] += other.marks[i];
-}
 
 run_result run(const run_options& options, const registry& known, tracing traced) {
   checks_costly_invariants = simulator_hooks::counts_marks = true;

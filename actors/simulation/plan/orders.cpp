@@ -1,4 +1,4 @@
-#include "synod/actors/simulation/workloads/orders.hpp"
+#include "synod/actors/simulation/plan/orders.hpp"
 
 #include "synod/actors/role/command_table.hpp"
 

@@ -2,10 +2,10 @@
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/simulation/random.hpp"
-#include "synod/actors/simulation/scenarios/intervention.hpp"
-#include "synod/actors/simulation/small_limits.hpp"
-#include "synod/actors/simulation/workloads/orders.hpp"
+#include "synod/actors/simulation/plan/intervention.hpp"
+#include "synod/actors/simulation/plan/orders.hpp"
+#include "synod/actors/simulation/plan/random.hpp"
+#include "synod/actors/simulation/plan/small_limits.hpp"
 
 #include <algorithm>
 #include <array>

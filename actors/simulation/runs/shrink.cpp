@@ -1,4 +1,4 @@
-#include "synod/actors/simulation/shrink.hpp"
+#include "synod/actors/simulation/runs/shrink.hpp"
 
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 

@@ -1,6 +1,6 @@
-#include "synod/actors/simulation/small_limits.hpp"
+#include "synod/actors/simulation/plan/small_limits.hpp"
 
-#include "synod/actors/simulation/random.hpp"
+#include "synod/actors/simulation/plan/random.hpp"
 
 #include <algorithm>
 #include <string_view>

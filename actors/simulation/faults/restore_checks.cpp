@@ -1,4 +1,4 @@
-#include "synod/actors/simulation/checks/restore_checks.hpp"
+#include "synod/actors/simulation/faults/restore_checks.hpp"
 
 #include "synod/actors/acceptor/log/salvage.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"

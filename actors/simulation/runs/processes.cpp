@@ -1,4 +1,4 @@
-#include "synod/actors/simulation/processes.hpp"
+#include "synod/actors/simulation/runs/processes.hpp"
 
 #include "synod/actors/node/process/command_line.hpp"
 

@@ -1,7 +1,7 @@
-#include "synod/actors/simulation/world/simulated_cluster.hpp"
+#include "synod/actors/simulation/hosts/simulated_cluster.hpp"
 
 #include "synod/actors/page/page_json.hpp"
-#include "synod/actors/simulation/checks/user_roles.hpp"
+#include "synod/actors/simulation/hosts/user_roles.hpp"
 
 #include <stdexcept>
 

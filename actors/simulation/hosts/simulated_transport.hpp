@@ -1,7 +1,7 @@
 // The transport of a simulated node actor.
 #pragma once
 
-#include "synod/actors/simulation/world/simulated_host.hpp"
+#include "synod/actors/simulation/hosts/simulated_host.hpp"
 
 namespace synod::simulation {
 

@@ -1,9 +1,9 @@
-#include "synod/actors/simulation/checks/user_roles.hpp"
+#include "synod/actors/simulation/hosts/user_roles.hpp"
 
 #include "synod/actors/library/replies.hpp"
 #include "synod/actors/library/singleton_host.hpp"
 #include "synod/actors/role/internal/hosted_flag.hpp"
-#include "synod/actors/simulation/workloads/workload.hpp"
+#include "synod/actors/simulation/plan/workload.hpp"
 
 namespace synod::simulation {
 

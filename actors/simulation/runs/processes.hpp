@@ -1,7 +1,7 @@
 // Runs simulations in child processes, to survive crashes and to use all processors.
 #pragma once
 
-#include "synod/actors/simulation/run.hpp"
+#include "synod/actors/simulation/runs/run.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

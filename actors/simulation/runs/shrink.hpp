@@ -1,7 +1,7 @@
 // Minimizes a failing run.
 #pragma once
 
-#include "synod/actors/simulation/processes.hpp"
+#include "synod/actors/simulation/runs/processes.hpp"
 
 namespace synod::simulation {
 

@@ -1,8 +1,8 @@
-// A run of the simulation.
+// The result of a run, and its statistics.
 #pragma once
 
 #include "synod/actors/simulation/checks/invariants.hpp"
-#include "synod/actors/simulation/plan.hpp"
+#include "synod/actors/simulation/plan/plan.hpp"
 
 #include <cstdio>
 #include <deque>
@@ -45,8 +45,5 @@ struct run_result {
   unsigned acceptors = 0;
   run_statistics numbers;
 };
-
-/// Runs one seed in this process. `known` provides the roles, which may be mutants.
-run_result run(const run_options& options, const registry& known, tracing traced = {});
 
 } // namespace synod::simulation

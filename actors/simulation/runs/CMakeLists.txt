@@ -1,0 +1,5 @@
+synod_sources(synod_simulation
+  processes.cpp
+  run.cpp
+  shrink.cpp
+)
