@@ -7,6 +7,7 @@ synod_sources(synod_simulation
   restore_scenarios.cpp
   scenario.cpp
   scenarios.cpp
+  scripted_client.cpp
   scripted_cluster.cpp
   scripted_interventions.cpp
   scripted_operator.cpp

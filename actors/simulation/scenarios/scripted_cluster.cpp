@@ -12,7 +12,7 @@ std::string set_command(const std::string& key, size_t value_bytes) {
 }
 
 scripted_cluster::scripted_cluster(simulated_cluster& world) : world_{world} {
-  world_.connect({this});
+  world_.connect({&client_});
   world_.checks->has_expensive_machines = false; // A story makes claims about times and snapshots.
   world_.net->on_send = [this, check_invariants = world_.net->on_send](uint32_t from, const caf::message& content) {
     check_invariants(from, content);
@@ -99,37 +99,16 @@ void scripted_cluster::wait_until_sent(node from, const std::string& kind) {
 scripted_cluster::request scripted_cluster::send(node to, const std::string& command) {
   end_if_taken_over();
   world_.tracer.note("client", now(), "client -> {}: {}", host(to).name(), command.substr(0, 80));
-  auto connection = world_.connections->connect(static_cast<uint32_t>(world_.hosts.size()), to, *this);
-  requests_.emplace(connection, pending_request{command, now()});
-  return connection;
+  return client_.send(to, command);
 }
 
 std::string scripted_cluster::await_reply(request sent, duration limit) {
-  auto& pending = requests_.at(sent);
+  auto& pending = client_.at(sent);
   wait_until(fmt::format("'{:.80}' is answered within {} ms", pending.command, limit / std::chrono::milliseconds{1}),
              std::max(duration{0}, pending.sent_at + limit - now()),
              [&] { return pending.is_closed || first_reply_as_text(pending.received); });
   longest_wait_ = std::max(longest_wait_, now() - pending.sent_at);
   return first_reply_as_text(pending.received).value_or("(connection closed)");
-}
-
-void scripted_cluster::on_bytes(uint64_t connection, std::string_view bytes) {
-  requests_.at(connection).received += bytes;
-  note_reply(requests_.at(connection));
-}
-
-void scripted_cluster::on_closed(uint64_t connection) {
-  requests_.at(connection).is_closed = true;
-  note_reply(requests_.at(connection));
-}
-
-void scripted_cluster::note_reply(pending_request& pending) {
-  if (!world_.tracer.recorder || pending.is_noted)
-    return;
-  auto reply = first_reply_as_text(pending.received);
-  if ((pending.is_noted = reply || pending.is_closed))
-    world_.tracer.note("client", now(), "client: {} returns {}", pending.command.substr(0, 80),
-                       reply.value_or("(connection closed)").substr(0, 200));
 }
 
 std::string scripted_cluster::reply_to(request sent, duration limit) {
@@ -139,15 +118,14 @@ std::string scripted_cluster::reply_to(request sent, duration limit) {
 }
 
 std::string scripted_cluster::all_replies_to(request sent, duration limit) {
-  auto& pending = requests_.at(sent);
+  auto& pending = client_.at(sent);
   wait_until("the gateway closes the connection", limit, [&] { return pending.is_closed; });
   return pending.received;
 }
 
 void scripted_cluster::send_next(request sent, const std::string& command, duration limit) {
   await_reply(sent, limit);
-  requests_.at(sent) = {command, now()};
-  on_connected(sent);
+  client_.send_next(sent, command);
 }
 
 void scripted_cluster::expect(node at, const std::string& command, const std::string& expected, duration limit) {

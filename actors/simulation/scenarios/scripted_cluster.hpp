@@ -5,6 +5,7 @@
 #include "synod/actors/simulation/faults/clones.hpp"
 #include "synod/actors/simulation/hosts/simulated_cluster.hpp"
 #include "synod/actors/simulation/hosts/simulated_restore.hpp"
+#include "synod/actors/simulation/scenarios/scripted_client.hpp"
 
 #include <functional>
 #include <map>
@@ -19,7 +20,7 @@ std::string set_command(const std::string& key, size_t value_bytes);
 
 /// Lets a scenario send Redis commands, inject faults and check claims. Virtual time passes only in functions that wait. A false
 /// claim or a broken invariant ends the script at once.
-class scripted_cluster : private participant, private tcp::client_end {
+class scripted_cluster {
 public:
   using node = uint32_t;    ///< the index of a host; a is 0
   using request = uint64_t; ///< a command in flight
@@ -70,7 +71,7 @@ public:
   /// Waits for the reply like `reply_to`, and then sends another command on the same connection.
   void send_next(request sent, const std::string& command, duration limit = patience);
   /// Returns all bytes that the gateway has sent so far.
-  const std::string& received(request sent) const { return requests_.at(sent).received; }
+  const std::string& received(request sent) const { return client_.at(sent).received; }
   /// Waits until the gateway closes the connection. Returns all bytes that it has sent.
   std::string all_replies_to(request sent, duration limit = patience);
   /// Sends a command, and checks that the reply starts with `expected`.
@@ -153,30 +154,9 @@ private:
 
   struct script_ended {};
 
-  struct pending_request {
-    std::string command;
-    duration sent_at;
-    std::string received{};
-    bool is_closed = false;
-    bool is_noted = false; // the records have its reply
-  };
-
-  // participant
-  const std::string& name() const override { return name_; }
-  bool alive() const override { return true; }
-  const std::vector<role>& roles() const override { return no_roles_; }
-
-  // tcp::client_end
-  void on_connected(uint64_t connection) override {
-    world_.connections->write(connection, requests_.at(connection).command + "\r\n");
-  }
-  void on_bytes(uint64_t connection, std::string_view bytes) override;
-  void on_closed(uint64_t connection) override;
-
   void run_script(void (*script)(scripted_cluster&));
   bool run_until(duration end, const std::function<bool()>& done);
   void stop(node victim, simulated_host::stop_mode how);
-  void note_reply(pending_request& pending);
   std::string await_reply(request sent, duration limit);
   void on_send(node from, const caf::message& content);
 
@@ -189,9 +169,7 @@ private:
   void apply(const intervention& next);
 
   simulated_cluster& world_;
-  std::string name_ = "client";
-  std::vector<role> no_roles_;
-  std::map<request, pending_request> requests_;
+  scripted_client client_{world_};
   std::optional<std::pair<node, std::string>> awaited_; // by `wait_until_sent`
   std::set<ballot> ballots_;
   size_t earlier_elections_ = 0;
