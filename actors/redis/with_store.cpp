@@ -15,8 +15,8 @@ state_machine_definition store_definition() {
      {"store-limit", kind::bytes, "4GiB",
       "first value of maxmemory, the maximum size of all keys and values; CONFIG SET changes it", 1 << 20, INT64_MAX, true}},
     [](const option_values& options, uint64_t seed) {
-      return std::make_unique<key_value::machine>(
-        key_value::machine::limits{options.bytes("value-limit"), options.bytes("store-limit")}, seed);
+      return std::make_unique<redis::machine>(redis::machine::limits{options.bytes("value-limit"), options.bytes("store-limit")},
+                                              seed);
     }};
 }
 

@@ -15,7 +15,7 @@
 namespace {
 
 using namespace synod;
-using key_value::all_commands;
+using redis::all_commands;
 using test::command_generator;
 using test::words;
 
@@ -135,7 +135,7 @@ private:
       note_success(*found.command, command);
   }
 
-  static void note_success(const key_value::command& row, const words& command) {
+  static void note_success(const redis::command& row, const words& command) {
     succeeded_commands.insert(command[0]);
     if (!row.apply && !row.query)
       succeeded_commands.insert(command[0] + '|' + command[1]);
@@ -153,7 +153,7 @@ private:
     return {};
   }
 
-  key_value::machine machine_{{.value_bytes = command_generator::max_value_bytes}, 1};
+  redis::machine machine_{{.value_bytes = command_generator::max_value_bytes}, 1};
   outcome outcome_;
 };
 

@@ -101,7 +101,7 @@ private:
     else if (word == "<script>")
       to.emplace_back(input_.PickValueInArray(scripts));
     else if (word == "<sha>")
-      to.push_back(key_value::sha1_of(input_.PickValueInArray(scripts)));
+      to.push_back(redis::sha1_of(input_.PickValueInArray(scripts)));
     else if (word == "<bytes>")
       to.push_back(input_.ConsumeBytesAsString(below(8)));
     else if (word == "<long>")
@@ -116,7 +116,7 @@ private:
   }
 
   void add_command(words& to) {
-    auto& table = key_value::all_commands();
+    auto& table = redis::all_commands();
     auto& spec = table.begin()[input_.ConsumeIntegral<uint16_t>() % std::ssize(table)].spec;
     std::string name = spec.name;
     if (name.starts_with("flush") && !one_in(8)) // Most commands would otherwise find no key.

@@ -37,8 +37,8 @@ inline std::string format_float(long double number) {
   return text == "-0" ? "0" : text;
 }
 
-inline key_value::float_sum add_native_floats(std::string_view value, std::string_view increment) {
-  using key_value::float_sum;
+inline redis::float_sum add_native_floats(std::string_view value, std::string_view increment) {
+  using redis::float_sum;
   using outcome = float_sum::outcome;
   auto first = parse_float(value), second = parse_float(increment);
   if (!first || !second)

@@ -2,7 +2,7 @@
 #include "../unit/native_floats.hpp"
 #include "synod/actors/redis/commands/table.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 std::span<const command> script_commands() {
   return {};
@@ -13,4 +13,4 @@ float_sum add_floats(std::string_view value, std::string_view increment) {
   return test::add_native_floats(value, increment);
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

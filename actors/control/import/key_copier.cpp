@@ -96,7 +96,7 @@ void key_copier::copy_keys(const redis_reply& names) {
     unique_names.insert(name.text);
   std::vector<scanned_key> existing, missing;
   for (auto name : unique_names) {
-    if (name.starts_with(temporary_prefix) || name == key_value::change_feed_key)
+    if (name.starts_with(temporary_prefix) || name == redis::change_feed_key)
       report_.skip_key(database_, name, "Synod reserves this name");
     else
       target_.send({"EXISTS", name}, [&, name](const redis_reply& count) {

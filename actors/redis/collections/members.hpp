@@ -5,7 +5,7 @@
 
 #include <xxhash.h>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// The key of a member's item is 32 bits of its hash, followed by the member. That hash serves as the cursor of a scan, which is
 /// therefore valid on every replica and after any change. An item of a set has no value.
@@ -23,4 +23,4 @@ inline uint32_t cursor_in(std::string_view key) {
   return unpacker{key}.number<uint32_t>();
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

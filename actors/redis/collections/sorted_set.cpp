@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <bit>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -82,4 +82,4 @@ tree sorted_set::build(const std::vector<scored_member>& members, tree_garbage& 
   return built;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 struct scored_member {
   std::string_view member;
@@ -62,4 +62,4 @@ private:
   const tree& items_;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -126,4 +126,4 @@ stream::delivery stream::unpack_delivery(std::string_view value) {
   return {from.number<int64_t>(), from.varint(), std::string{from.rest}};
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -8,7 +8,7 @@
 #include <span>
 #include <string>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 struct stream_id {
   uint64_t time = 0; ///< milliseconds; in the change feed, the slot
@@ -117,4 +117,4 @@ private:
   const tree& items_;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

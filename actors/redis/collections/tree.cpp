@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -183,4 +183,4 @@ void tree::check_invariants() const {
   }
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace tree_nodes {
 struct node;
@@ -133,4 +133,4 @@ private:
   uint64_t shared_bytes_ = 0;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

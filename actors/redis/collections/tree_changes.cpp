@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace tree_nodes {
 
@@ -259,4 +259,4 @@ bool tree::put(item added, tree_garbage& garbage) {
   return !found.value;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -7,7 +7,7 @@
 #include <cstring>
 #include <new>
 
-namespace synod::key_value::tree_nodes {
+namespace synod::redis::tree_nodes {
 
 // -- leaves -------------------------------------------------------------------
 
@@ -134,4 +134,4 @@ void release(node* any) {
   delete &as_branch(any);
 }
 
-} // namespace synod::key_value::tree_nodes
+} // namespace synod::redis::tree_nodes

@@ -8,7 +8,7 @@
 #include <array>
 #include <span>
 
-namespace synod::key_value::tree_nodes {
+namespace synod::redis::tree_nodes {
 
 /// No node is empty.
 struct node {
@@ -108,4 +108,4 @@ size_t bytes_of(const node* any);
 /// Drops one reference, and frees the nodes that have none left.
 void release(node* any);
 
-} // namespace synod::key_value::tree_nodes
+} // namespace synod::redis::tree_nodes

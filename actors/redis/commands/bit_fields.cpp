@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -130,4 +130,4 @@ std::span<const command> bit_field_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -7,7 +7,7 @@
 #include <bit>
 #include <cstring>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -133,4 +133,4 @@ std::span<const command> bit_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -15,7 +15,7 @@ uint64_t count_pattern_subscribers(const machine& m, std::string_view channel) {
   uint64_t count = 0, bytes_left = max_bytes;
   m.subscribers().for_each(channel_kind::pattern, [&](auto pattern, auto subscribers) {
     bytes_left -= std::min(bytes_left, bytes_per_pattern);
-    count += redis::matches(pattern, channel, bytes_left) && bytes_left > 0 ? subscribers : 0;
+    count += matches(pattern, channel, bytes_left) && bytes_left > 0 ? subscribers : 0;
     return bytes_left > 0;
   });
   m.budget().spend_spare((max_bytes - bytes_left) * cost::pattern_byte);
@@ -100,4 +100,4 @@ std::span<const command> channel_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

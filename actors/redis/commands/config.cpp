@@ -3,7 +3,7 @@
 #include "synod/actors/redis/commands/replies.hpp"
 #include "synod/actors/redis/commands/table.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -12,7 +12,7 @@ std::optional<int64_t> parse_memory(std::string_view text) {
   constexpr std::pair<std::string_view, int64_t> units[] = {
     {"", 1}, {"b", 1}, {"k", 1000}, {"kb", 1 << 10}, {"m", 1'000'000}, {"mb", 1 << 20}, {"g", 1'000'000'000}, {"gb", 1 << 30}};
   auto digits = std::min(text.size(), text.find_first_not_of("0123456789"));
-  auto bytes = redis::parse_integer(text.substr(0, digits));
+  auto bytes = parse_integer(text.substr(0, digits));
   for (auto [unit, factor] : units)
     if (bytes && is(text.substr(digits), unit) && !__builtin_mul_overflow(*bytes, factor, &*bytes))
       return bytes;
@@ -50,7 +50,7 @@ void set_feed_limit(machine& m, std::string_view name, std::string_view value) {
 
 void set_script_limit(machine& m, std::string_view name, std::string_view value) {
   constexpr int64_t lowest = 1'000'000, highest = work_budget::limit;
-  auto work = redis::parse_integer(value).value_or(0);
+  auto work = parse_integer(value).value_or(0);
   if (work < lowest || work > highest)
     refuse(errors::invalid_setting(name, "argument must be between " + std::to_string(lowest) + " and " + std::to_string(highest)
                                            + " inclusive"));
@@ -73,12 +73,12 @@ static_assert(std::size(decided_settings) == std::size(decided_setting_names));
 
 /// config|get PATTERN...: replies with the names and values of the matching settings.
 void config_get(const machine& m, arguments args, reply result) {
-  auto bytes_left = redis::setting_pattern_bytes;
+  auto bytes_left = setting_pattern_bytes;
   std::vector<std::string> texts;
   for (size_t i = 0; i < std::size(decided_settings); ++i)
-    if (auto name = redis::matching_setting(args.subspan(1), decided_setting_names[i], bytes_left))
+    if (auto name = matching_setting(args.subspan(1), decided_setting_names[i], bytes_left))
       texts.insert(texts.end(), {std::string{*name}, decided_settings[i].get(m)});
-  m.budget().spend(redis::setting_pattern_bytes - bytes_left, cost::pattern_byte);
+  m.budget().spend(setting_pattern_bytes - bytes_left, cost::pattern_byte);
   if (bytes_left == 0)
     return result.error(errors::slow_patterns);
   write_texts(m, std::vector<std::string_view>{texts.begin(), texts.end()}, result);
@@ -105,4 +105,4 @@ std::span<const command> config_commands() {
   return config_table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

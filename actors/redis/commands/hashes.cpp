@@ -5,7 +5,7 @@
 #include "synod/actors/redis/store/collection.hpp"
 #include "synod/actors/redis/store/extended_float.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -174,4 +174,4 @@ std::span<const command> hash_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

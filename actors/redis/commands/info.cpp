@@ -3,15 +3,14 @@
 #include "synod/actors/redis/protocol/redis_text.hpp"
 #include "synod/actors/redis/store/machine.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
 void append_memory(const machine& m, std::string& text) {
   auto used = m.bytes(), limit = m.bounds().store_bytes;
-  text += "# Memory\r\nused_memory:" + std::to_string(used) + "\r\nused_memory_human:" + redis::format_size(used)
-          + "\r\nmaxmemory:" + std::to_string(limit) + "\r\nmaxmemory_human:" + redis::format_size(limit)
-          + "\r\nmaxmemory_policy:noeviction\r\n";
+  text += "# Memory\r\nused_memory:" + std::to_string(used) + "\r\nused_memory_human:" + format_size(used) + "\r\nmaxmemory:"
+          + std::to_string(limit) + "\r\nmaxmemory_human:" + format_size(limit) + "\r\nmaxmemory_policy:noeviction\r\n";
   text += "number_of_cached_scripts:" + std::to_string(m.known_scripts().size()) + "\r\n";
 }
 
@@ -27,9 +26,9 @@ void append_keyspace(const machine& m, std::string& text) {
 void info(const machine& m, arguments args, reply result) {
   m.budget().spend(m.used_databases().size() + 1, 64 * cost::search);
   std::string text;
-  if (redis::wants_section(args.subspan(1), "memory"))
+  if (wants_section(args.subspan(1), "memory"))
     append_memory(m, text);
-  if (redis::wants_section(args.subspan(1), "keyspace")) {
+  if (wants_section(args.subspan(1), "keyspace")) {
     if (!text.empty())
       text += "\r\n";
     append_keyspace(m, text);
@@ -47,4 +46,4 @@ std::span<const command> info_commands() {
   return info_table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -4,7 +4,7 @@
 #include "synod/actors/redis/commands/scanning.hpp"
 #include "synod/actors/redis/commands/table.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -61,7 +61,7 @@ void rename_to(machine& m, arguments args, const entry& source) {
 }
 
 size_t database_in(std::string_view argument) {
-  if (auto problem = redis::check_database_index(argument, database_count))
+  if (auto problem = check_database_index(argument, database_count))
     refuse(*problem);
   return count_in(argument);
 }
@@ -229,7 +229,7 @@ void expire_at(machine& m, arguments args, bool seconds, bool absolute, reply re
   auto conditions = parse_conditions(args, result);
   if (!conditions)
     return;
-  auto number = redis::parse_integer(args[2]);
+  auto number = parse_integer(args[2]);
   if (!number)
     return result.error(errors::not_an_integer);
   auto expires = *number;
@@ -351,4 +351,4 @@ std::span<const command> key_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -3,7 +3,7 @@
 
 #include "synod/actors/redis/store/machine.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// Deletes a key, and reports the event. Returns whether the key existed.
 bool delete_key(machine& m, std::string_view key);
@@ -11,4 +11,4 @@ bool delete_key(machine& m, std::string_view key);
 /// Sets the deadline of an entry, or removes it if `expires` is 0, and reports the event. Throws `refusal` at the work limit.
 void change_expiry(machine& m, const entry& stored, int64_t expires);
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -297,4 +297,4 @@ std::span<const command> list_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -5,7 +5,7 @@
 #include <cmath>
 #include <cstdlib>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 bool choice(std::string_view argument, std::string_view first, std::string_view second) {
   if (!is(argument, first) && !is(argument, second))
@@ -14,7 +14,7 @@ bool choice(std::string_view argument, std::string_view first, std::string_view 
 }
 
 int64_t integer_in(std::string_view argument, const char* error) {
-  auto number = redis::parse_integer(argument);
+  auto number = parse_integer(argument);
   if (!number)
     refuse(error);
   return *number;
@@ -85,4 +85,4 @@ std::optional<std::string_view> first_present(const machine& m, arguments keys, 
   return std::nullopt;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

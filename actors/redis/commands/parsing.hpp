@@ -5,13 +5,11 @@
 #include "synod/actors/redis/protocol/redis_text.hpp"
 #include "synod/actors/redis/store/machine.hpp"
 
-namespace synod::key_value {
-
-namespace errors = redis::errors;
+namespace synod::redis {
 
 /// Returns whether an argument is this word, in any case.
 inline bool is(std::string_view argument, std::string_view lower_case_word) {
-  return redis::equals_ignoring_case(argument, lower_case_word);
+  return equals_ignoring_case(argument, lower_case_word);
 }
 /// Returns true for the first word and false for the second.
 bool choice(std::string_view argument, std::string_view first, std::string_view second);
@@ -41,4 +39,4 @@ struct multiple_pop {
 /// Returns the first of the keys that has a value, or `nullopt`. Refuses another type, except in a gateway's retry.
 std::optional<std::string_view> first_present(const machine& m, arguments keys, value_type type);
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 std::string score_text(double score) {
   char text[32];
@@ -46,4 +46,4 @@ void write_help(const machine& m, arguments args, reply result) {
     out.next().status(name);
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

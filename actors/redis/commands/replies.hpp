@@ -5,7 +5,7 @@
 #include "synod/actors/redis/collections/stream.hpp"
 #include "synod/actors/redis/store/machine.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 using shape = schema::Reply::Shape;
 
@@ -45,4 +45,4 @@ void write_texts(const machine& m, std::span<const std::string_view> texts, repl
 /// Writes the names of a command's subcommands.
 void write_help(const machine& m, arguments args, reply result);
 
-} // namespace synod::key_value
+} // namespace synod::redis

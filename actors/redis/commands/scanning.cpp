@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <deque>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 bool pattern_search::finds(std::string_view text) {
   auto before = bytes_left_ += 64 + 4 * text.size();
-  auto is_found = pattern_ == "*" || redis::matches(pattern_, text, bytes_left_);
+  auto is_found = pattern_ == "*" || matches(pattern_, text, bytes_left_);
   budget_.spend(before - bytes_left_, cost::pattern_byte);
   if (bytes_left_ == 0)
     refuse("ERR the pattern takes too long to match");
@@ -33,7 +33,7 @@ scan_options::scan_options(arguments options, bool allows_type) {
 }
 
 uint64_t scan_cursor_in(std::string_view argument) {
-  auto cursor = redis::parse_cursor(argument);
+  auto cursor = parse_cursor(argument);
   if (!cursor)
     refuse("ERR invalid cursor");
   return *cursor;
@@ -106,4 +106,4 @@ std::vector<size_t> random_ranks(const machine& m, size_t size, int64_t count) {
   return ranks;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

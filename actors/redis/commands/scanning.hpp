@@ -4,7 +4,7 @@
 #include "synod/actors/redis/commands/parsing.hpp"
 #include "synod/actors/redis/commands/replies.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// Matches texts against a pattern with a limit of its own, so that an expensive pattern cannot block the replica. The limit is
 /// some tens of milliseconds, plus an amount proportional to the size of the texts.
@@ -45,4 +45,4 @@ struct sample_options {
 /// Returns random ranks below `size`, as `sample_options::count` describes. Pays for looking them up.
 std::vector<size_t> random_ranks(const machine& m, size_t size, int64_t count);
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -114,4 +114,4 @@ std::span<const command> set_algebra_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

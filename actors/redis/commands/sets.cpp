@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -153,4 +153,4 @@ std::span<const command> set_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

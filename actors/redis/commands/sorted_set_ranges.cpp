@@ -6,7 +6,7 @@
 #include <cmath>
 #include <cstdlib>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -234,4 +234,4 @@ std::span<const command> sorted_set_range_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cmath>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -231,4 +231,4 @@ std::span<const command> sorted_set_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

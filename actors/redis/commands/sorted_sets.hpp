@@ -5,7 +5,7 @@
 #include "synod/actors/redis/commands/replies.hpp"
 #include "synod/actors/redis/store/collection.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 constexpr auto sorted_type = value_type::sorted_set;
 
@@ -22,4 +22,4 @@ void erase_ranks(machine& m, collection& set, rank_range ranks);
 void store_sorted_set(machine& m, std::string_view key, const std::vector<scored_member>& members, std::string_view event,
                       reply result);
 
-} // namespace synod::key_value
+} // namespace synod::redis

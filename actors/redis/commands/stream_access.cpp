@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 // -- ids ----------------------------------------------------------------------
 
@@ -10,10 +10,10 @@ namespace {
 
 /// As in Redis, leading zeros, spaces and a plus sign are allowed.
 std::optional<uint64_t> parse_id_part(std::string_view text) {
-  if (auto exact = redis::parse_integer(text))
+  if (auto exact = parse_integer(text))
     return *exact < 0 ? std::nullopt : std::optional{static_cast<uint64_t>(*exact)};
   text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t\n\v\f\r")));
-  return text.empty() ? std::nullopt : redis::parse_cursor(text);
+  return text.empty() ? std::nullopt : parse_cursor(text);
 }
 
 stream_id range_bound_in(std::string_view argument, bool is_start) {
@@ -151,4 +151,4 @@ bool consumer_group::acknowledge(stream_id id) {
          && stored_.remove(stream::with_id(stream::pending_prefix(name_), id));
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

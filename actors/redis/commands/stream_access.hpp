@@ -5,7 +5,7 @@
 #include "synod/actors/redis/commands/replies.hpp"
 #include "synod/actors/redis/store/collection.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 constexpr auto stream_type = value_type::stream;
 
@@ -65,4 +65,4 @@ private:
   std::string_view name_;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -171,4 +171,4 @@ std::span<const command> stream_claim_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -130,4 +130,4 @@ std::span<const command> stream_group_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

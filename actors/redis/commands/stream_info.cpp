@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -212,4 +212,4 @@ std::span<const command> stream_info_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -221,4 +221,4 @@ std::span<const command> stream_read_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

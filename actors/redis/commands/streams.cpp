@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -210,4 +210,4 @@ std::span<const command> stream_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

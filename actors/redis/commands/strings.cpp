@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -61,7 +61,7 @@ void strlen(const machine& m, arguments args, reply result) {
 }
 
 void getrange(const machine& m, arguments args, reply result) {
-  auto from = redis::parse_integer(args[2]), to = redis::parse_integer(args[3]);
+  auto from = parse_integer(args[2]), to = parse_integer(args[3]);
   if (!from || !to)
     return result.error(errors::not_an_integer);
   auto* stored = find_string(m, args[1]);
@@ -347,4 +347,4 @@ std::span<const command> string_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

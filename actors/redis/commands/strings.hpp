@@ -3,7 +3,7 @@
 
 #include "synod/actors/redis/commands/parsing.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// Returns the string at a key, which is empty if the key is absent. Throws `refusal` for another type.
 std::string_view string_at(const machine& m, std::string_view key);
@@ -25,4 +25,4 @@ inline void set_bit(std::span<char> bytes, size_t offset, bool value) {
   bytes[offset / 8] = static_cast<char>(value ? bytes[offset / 8] | mask : bytes[offset / 8] & ~mask);
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

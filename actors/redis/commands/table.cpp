@@ -1,6 +1,6 @@
 #include "synod/actors/redis/commands/table.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 const command_table<command>& all_commands() {
   static const auto table = [] {
@@ -33,4 +33,4 @@ const command_table<command>& all_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -3,7 +3,7 @@
 
 #include "synod/actors/redis/store/command.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 // Each function returns the rows of the source file with a similar name.
 std::span<const command> bit_commands();
@@ -67,4 +67,4 @@ constexpr command parent(const char* name, command_spec::kind access) {
 
 } // namespace row
 
-} // namespace synod::key_value
+} // namespace synod::redis

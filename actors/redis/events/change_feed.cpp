@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 void change_feed::set_limit(size_t bytes) {
   auto was_enabled = is_enabled();
@@ -55,4 +55,4 @@ void change_feed::restore(size_t limit_bytes, tree items) {
   items_ = std::move(items);
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -4,7 +4,7 @@
 #include "synod/actors/redis/collections/stream.hpp"
 #include "synod/actors/redis/protocol/store_contract.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// A stream with one entry for each change: its database, key and event. An id is the slot and the number of the change within
 /// that slot. The feed is replicated state, so a client can resume on any node.
@@ -38,4 +38,4 @@ private:
   stream_id next_;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

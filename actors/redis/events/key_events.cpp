@@ -1,6 +1,6 @@
 #include "synod/actors/redis/events/key_events.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -78,4 +78,4 @@ void key_events::publish(const published_message& message) {
     emit(*sink_, message);
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

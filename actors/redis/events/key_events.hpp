@@ -4,7 +4,7 @@
 #include "synod/actors/redis/events/change_feed.hpp"
 #include "synod/actors/redis/protocol/notification.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// The classes of keyspace events, as the letters of notify-keyspace-events.
 enum class event_class : char {
@@ -54,4 +54,4 @@ private:
   std::optional<key_ready> last_ready_; // in this batch
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

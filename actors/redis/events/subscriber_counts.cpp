@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 uint64_t subscriber_counts::report(uint64_t node, uint64_t start, std::span<const change> changes, uint64_t slot, int64_t now) {
   if (!records_.contains(node) && records_.size() >= max_gateways)
@@ -57,4 +57,4 @@ tree::iterator subscriber_counts::names_of(const gateway_record& record, channel
   return record.counts.range(record.counts.find(channel_key(kind, "")).rank, record.counts.find(channel_key(next_kind, "")).rank);
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -6,7 +6,7 @@
 
 #include <map>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// The numbers that gateways have reported, for PUBLISH and PUBSUB. Delivery does not use them. A gateway's numbers are dropped
 /// if it reports nothing for `lease_ms` of log time.
@@ -60,4 +60,4 @@ private:
   tree_garbage garbage_;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

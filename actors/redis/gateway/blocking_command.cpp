@@ -14,7 +14,7 @@ std::optional<blocking_command> blocking_command::parse(const gateway_command& c
     return std::nullopt;
   auto timeout = condition->timeout.count() == 0 ? forever : std::min(condition->timeout, forever);
   return blocking_command{command, client, *condition, now + timeout};
-} catch (const key_value::refusal&) {
+} catch (const redis::refusal&) {
   return std::nullopt;
 }
 

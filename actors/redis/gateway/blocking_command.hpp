@@ -46,7 +46,7 @@ public:
   /// Requires that the phase is neither `attempting` nor `answered`. After `step::attempt`, the caller must submit one.
   step next_step(const situation& present, waiters& all);
   /// Returns the name of the state machine's command that performs the attempt.
-  const char* attempt_prefix() const { return is_retry_ ? key_value::for_gateways::retry : key_value::for_gateways::attempt; }
+  const char* attempt_prefix() const { return is_retry_ ? redis::for_gateways::retry : redis::for_gateways::attempt; }
   /// Replaces the ids at the end of an XREAD by those of its first attempt, so that `$` keeps its meaning.
   void resolve_ids(std::span<std::string_view> attempt) const;
   /// These accept the outcome of an attempt. They return whether the client gets it as its reply.
@@ -58,7 +58,7 @@ public:
   route way() const { return command_->spec.access == command_spec::read ? route::read : route::logged; }
 
 private:
-  blocking_command(const gateway_command& command, const client_state& client, key_value::wait_condition condition,
+  blocking_command(const gateway_command& command, const client_state& client, redis::wait_condition condition,
                    time_point deadline)
     : command_{&command}, client_{client.id}, database_{client.database}, condition_{condition}, deadline_{deadline} {}
 
@@ -68,7 +68,7 @@ private:
   const gateway_command* command_;
   uint64_t client_;
   size_t database_;
-  key_value::wait_condition condition_;
+  redis::wait_condition condition_;
   time_point deadline_;
   phase phase_ = phase::starting;
   bool is_retry_ = false; // the latest attempt is not the first

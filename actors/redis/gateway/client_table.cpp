@@ -299,12 +299,12 @@ bool client_table::deliver_messages() {
 }
 
 void client_table::publish(std::string_view channel, std::string_view text, int64_t& work_left) {
-  const key_value::published_message message{key_value::channel_kind::plain, channel, text};
+  const redis::published_message message{redis::channel_kind::plain, channel, text};
   subscriptions::cursor first;
   shared_.listening.subscribed.deliver(message, {.slot = UINT64_MAX}, first, work_left, [&](auto& to) { push_to(to, message); });
 }
 
-void client_table::push_to(const subscriptions::recipient& to, const key_value::published_message& message) {
+void client_table::push_to(const subscriptions::recipient& to, const redis::published_message& message) {
   auto& client = clients_.at(to.client);
   if (client.ended)
     return;

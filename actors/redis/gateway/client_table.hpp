@@ -108,7 +108,7 @@ private:
   void limit_unread();
   void give_up_waiting(time_point now);
   void close_inactive(time_point now);
-  void push_to(const subscriptions::recipient& to, const key_value::published_message& message);
+  void push_to(const subscriptions::recipient& to, const redis::published_message& message);
 
   sockets& sockets_;
   gateway_state& shared_;

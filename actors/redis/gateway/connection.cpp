@@ -246,7 +246,7 @@ bool connection::dispatch(arguments args) {
   if (command.how == gateway_command::kind::watch) { // From here on, the arguments of WATCH are the names of its keys.
     std::vector<std::string> names;
     for (auto key : args.subspan(1))
-      names.push_back(shared_.commands.has_data_types() ? key_value::for_gateways::versioned_name(client_.database, key)
+      names.push_back(shared_.commands.has_data_types() ? redis::for_gateways::versioned_name(client_.database, key)
                                                         : std::string{key});
     return follow_plan(command, std::vector<std::string_view>{names.begin(), names.end()});
   }
@@ -362,7 +362,7 @@ std::optional<std::string> connection::denial_of(const gateway_command& command)
       if (auto denial = denial_of(*waiting.command))
         return denial;
       if (auto* rights = restriction_of(*waiting.command, client_);
-          rights && (waiting.args[0] != key_value::for_gateways::restrict || waiting.args[2] != rights))
+          rights && (waiting.args[0] != redis::for_gateways::restrict || waiting.args[2] != rights))
         return "NOPERM the rights of this user have changed since the script was queued";
     }
   return std::nullopt;
@@ -484,7 +484,7 @@ connection::plan connection::plan_subscription(arguments args) const {
   constexpr size_t max_names = 16u << 10; // Limits how long this command blocks other clients.
   auto ends = subscription_changes::is_unsubscribe(args[0]);
   auto names = ends ? arguments{} : args.subspan(1);
-  auto is_too_long = [](auto name) { return name.size() > key_value::max_channel_bytes; };
+  auto is_too_long = [](auto name) { return name.size() > redis::max_channel_bytes; };
   auto is_too_large = names.size() > max_names || std::any_of(names.begin(), names.end(), is_too_long);
   if (transaction_.open())
     return plan::refusal("a transaction is open", "ERR Command not allowed inside a transaction");
@@ -605,11 +605,11 @@ std::span<std::string_view> connection::with_prefix(const char* prefix, size_t d
 /// Returns the command with the prefix that its database and this client's rights need, if any.
 arguments connection::for_replicas(const gateway_command& command, arguments args, size_t database) {
   if (auto* rights = restriction_of(command, client_)) {
-    with_prefix(key_value::for_gateways::restrict, database, args);
+    with_prefix(redis::for_gateways::restrict, database, args);
     prefixed_.insert(prefixed_.begin() + 2, rights);
     return prefixed_;
   }
-  return database != 0 && uses_database(command) ? with_prefix(key_value::for_gateways::select, database, args) : args;
+  return database != 0 && uses_database(command) ? with_prefix(redis::for_gateways::select, database, args) : args;
 }
 
 // -- replies ------------------------------------------------------------------
@@ -737,13 +737,13 @@ void connection::reply_when_counted(std::string confirmations) {
   replies_.add_confirmation(std::move(confirmations));
 }
 
-void connection::push(const key_value::published_message& message, std::optional<std::string_view> pattern) {
+void connection::push(const redis::published_message& message, std::optional<std::string_view> pattern) {
   if (closing())
     return;
   std::string held;
   resp::writer out{replies_.empty() ? output() : held, client_.version};
   out.push(pattern ? 4 : 3);
-  out.bulk(pattern ? "pmessage" : message.kind == key_value::channel_kind::shard ? "smessage" : "message");
+  out.bulk(pattern ? "pmessage" : message.kind == redis::channel_kind::shard ? "smessage" : "message");
   if (pattern)
     out.bulk(*pattern);
   out.bulk(message.channel);

@@ -63,7 +63,7 @@ public:
   /// Sends the confirmations of a SUBSCRIBE or UNSUBSCRIBE, and the messages that wait for them.
   void confirm(uint64_t ticket) { replies_.confirm(ticket); }
   /// Sends a message of a subscription. `pattern` is set if the subscription is one of PSUBSCRIBE.
-  void push(const key_value::published_message& message, std::optional<std::string_view> pattern);
+  void push(const redis::published_message& message, std::optional<std::string_view> pattern);
 
   /// Returns whether the cluster has users and this client has not logged in.
   bool awaits_login() const { return !client_.login && shared_.users; }

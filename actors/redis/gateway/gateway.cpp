@@ -318,7 +318,7 @@ void gateway::report_subscribers() {
   auto words = shared_.listening.subscribed.next_report(now);
   if (!words)
     return;
-  words->insert(words->begin(), {key_value::for_gateways::subscribers, std::to_string(options_.node)});
+  words->insert(words->begin(), {redis::for_gateways::subscribers, std::to_string(options_.node)});
   if (!has_majority() || !session_.submit({own_connection, subscriber_report}, now, [&](auto& to) { to.command(*words); }))
     shared_.listening.subscribed.on_reported(std::nullopt, now);
 }

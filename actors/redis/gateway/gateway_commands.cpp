@@ -22,12 +22,12 @@ std::string unknown_subcommand(const command_spec& parent, std::string_view name
 }
 
 bool is_key_value(const command_table<>& of_machine) {
-  return of_machine.find(key_value::for_gateways::select) != nullptr;
+  return of_machine.find(redis::for_gateways::select) != nullptr;
 }
 
 gateway_command row_of(const command_spec& spec) {
   gateway_command row{spec};
-  if (auto* known = std::any_cast<key_value::gateway_traits>(spec.extension)) {
+  if (auto* known = std::any_cast<redis::gateway_traits>(spec.extension)) {
     row.waits = known->waits;
     if (known->is_scripting)
       row.needs = gateway_command::requirement::script;

@@ -42,7 +42,7 @@ struct gateway_command {
   /// For a subcommand of which the state machine may perform a part. Returns the state machine's command if the arguments need
   /// it, or null. That command has the subcommand's full name, and gets the arguments after the subcommand.
   const gateway_command* (*replicated_form)(arguments args) = nullptr;
-  key_value::wait_function waits = nullptr; ///< set for a blocking command
+  redis::wait_function waits = nullptr; ///< set for a blocking command
   bool has_machine_subcommands = false;
 
   bool is_permitted(const user_rights& rights) const {
@@ -73,7 +73,7 @@ public:
   /// Returns whether the state machine is the key-value one, or extends it. Only then are there databases, blocking commands and
   /// subscriptions.
   bool has_data_types() const { return has_data_types_; }
-  size_t databases() const { return has_data_types_ ? key_value::database_count : 1; }
+  size_t databases() const { return has_data_types_ ? redis::database_count : 1; }
 
   // Iterates over the commands, sorted by name.
   auto begin() const { return commands_.begin(); }

@@ -18,7 +18,7 @@ constexpr auto for_admin = gateway_command::requirement::admin;
 constexpr std::string_view threshold_setting = "slowlog-log-slower-than", length_setting = "slowlog-max-len";
 
 bool is_decided_setting(std::string_view name) {
-  return std::ranges::any_of(key_value::decided_setting_names, [&](auto decided) { return equals_ignoring_case(name, decided); });
+  return std::ranges::any_of(redis::decided_setting_names, [&](auto decided) { return equals_ignoring_case(name, decided); });
 }
 
 std::vector<setting> all_settings(const gateway_state& shared) {
@@ -76,7 +76,7 @@ const gateway_command* replicated_get(arguments args) {
     {"config|get", -2, command_spec::read}, gateway_command::kind::settings, nullptr, nullptr, for_admin};
   auto bytes_left = redis::setting_pattern_bytes;
   auto is_wanted = [&](auto name) { return redis::matching_setting(args.subspan(2), name, bytes_left).has_value(); };
-  return std::ranges::any_of(key_value::decided_setting_names, is_wanted) && bytes_left > 0 ? &shared : nullptr;
+  return std::ranges::any_of(redis::decided_setting_names, is_wanted) && bytes_left > 0 ? &shared : nullptr;
 }
 
 /// No other setting is passed on, because its value could be a password, which must not reach the log.

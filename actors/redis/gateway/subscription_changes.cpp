@@ -61,7 +61,7 @@ std::optional<subscription_changes::reply> subscription_changes::try_to_apply(co
 }
 
 std::string subscription_changes::apply(arguments args, std::optional<position> from, client_state& client, subscriptions& all) {
-  using key_value::channel_kind;
+  using redis::channel_kind;
   auto command = lower_case(args[0]);
   auto prefix = command.substr(0, command.find(from ? "subscribe" : "unsubscribe"));
   auto what = prefix == "p" ? channel_kind::pattern : prefix == "s" ? channel_kind::shard : channel_kind::plain;

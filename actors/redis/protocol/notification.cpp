@@ -3,7 +3,7 @@
 #include "synod/actors/redis/protocol/packing.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -64,4 +64,4 @@ std::optional<published_message> message_decoder::decode(std::string_view conten
   return std::nullopt; // A state machine that extends this one may have notifications of its own.
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -7,7 +7,7 @@
 #include <string>
 #include <variant>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// The numbers are part of commands and snapshots.
 enum class channel_kind : uint8_t { plain, pattern, shard };
@@ -63,4 +63,4 @@ private:
   std::string whole_;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <type_traits>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// Appends to a string.
 struct packer {
@@ -69,4 +69,4 @@ struct unpacker {
   }
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

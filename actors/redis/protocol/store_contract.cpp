@@ -3,7 +3,7 @@
 #include <openssl/sha.h>
 #include <spdlog/fmt/ranges.h>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -31,4 +31,4 @@ std::pair<size_t, std::string_view> for_gateways::split_versioned_name(std::stri
   return {static_cast<uint8_t>(name[size]) % database_count, name.substr(size + 1)};
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -5,7 +5,7 @@
 
 #include <chrono>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// The numbers are part of snapshots and notifications.
 enum class value_type : uint8_t { string, list, set, sorted_set, hash, stream };
@@ -72,4 +72,4 @@ std::pair<size_t, std::string_view> split_versioned_name(std::string_view name);
 
 } // namespace for_gateways
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cmath>
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 namespace {
 
@@ -196,4 +196,4 @@ void write_result(lua_State* lua, reply result, int depth) {
   lua_settop(lua, below);
 }
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

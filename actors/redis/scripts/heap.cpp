@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <new>
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 lua_heap::lua_heap() {
   constexpr size_t alignment = size_t{1} << 32;
@@ -50,4 +50,4 @@ void lua_heap::release() {
   used_ = 0;
 }
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <string_view>
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 /// Allocates consecutive blocks, and frees them only all at once. Lua's collector never runs, so neither weak tables nor the
 /// count of bytes depend on earlier scripts. The heap starts at a multiple of 4 GiB, because Lua hashes the low 32 bits of an
@@ -33,4 +33,4 @@ private:
   size_t used_ = 0;
 };
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

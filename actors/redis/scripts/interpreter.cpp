@@ -6,7 +6,7 @@
 
 #include <clocale>
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 namespace {
 
@@ -145,4 +145,4 @@ void interpreter::run(const script_call& call, machine& target, reply result) {
     result.replace_by_error(error_for(run.stopped), result.taken());
 }
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

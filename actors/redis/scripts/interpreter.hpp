@@ -9,12 +9,12 @@
 
 struct lua_State;
 
-namespace synod::key_value {
+namespace synod::redis {
 class machine;
 class work_budget;
-} // namespace synod::key_value
+} // namespace synod::redis
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 struct script {
   std::string_view sha;
@@ -65,4 +65,4 @@ private:
   uint64_t prepared_in_ = 0; // `work_budget::renewals`
 };
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

@@ -13,7 +13,7 @@
 
 #include <csetjmp>
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 /// Prices in the units of `state_machine::work`. They decide where a script stops, so changing one needs a new version of the
 /// state machine.
@@ -127,4 +127,4 @@ void push_wrapped(lua_State* lua, const char* field, std::string_view text);
 /// Pops a script's result, and writes it.
 void write_result(lua_State* lua, reply result, int depth = 0);
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

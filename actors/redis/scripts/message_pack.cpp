@@ -5,7 +5,7 @@
 #include <cmath>
 #include <limits>
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 namespace {
 
@@ -219,4 +219,4 @@ void add_message_pack(lua_State* lua) {
   luaL_register(lua, nullptr, functions);
 }
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

@@ -7,7 +7,7 @@
 #include <cctype>
 #include <cstring>
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 /// The layouts in Lua 5.1.5, whose private headers Debian does not ship.
 namespace layout {
@@ -294,4 +294,4 @@ void synod_metered_free(void*) {}
 
 } // extern "C"
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

@@ -10,7 +10,7 @@
 #include <cstring>
 #include <limits>
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 namespace {
 
@@ -139,4 +139,4 @@ SYNOD_METERED(tanh)
 
 } // extern "C"
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

@@ -5,7 +5,7 @@
 #include <cctype>
 #include <cstring>
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 namespace {
 
@@ -343,4 +343,4 @@ void add_patterns(lua_State* lua) {
   luaL_register(lua, nullptr, functions);
 }
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cmath>
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 namespace {
 
@@ -28,10 +28,10 @@ bool answer_gateway_command(machine& m, arguments args, reply result) {
     out.next().bulk(std::to_string(m.now() % 1000 * 1000));
   } else if (!is_select) {
     args.size() == 1 ? result.status("PONG") : result.bulk(args[1]);
-  } else if (auto problem = redis::check_database_index(args[1], database_count)) {
+  } else if (auto problem = check_database_index(args[1], database_count)) {
     result.error(*problem);
   } else {
-    m.select(static_cast<size_t>(*redis::parse_integer(args[1])));
+    m.select(static_cast<size_t>(*parse_integer(args[1])));
     result.status("OK");
   }
   return true;
@@ -261,4 +261,4 @@ void add_redis_functions(lua_State* lua) {
   lua_setfield(lua, -2, "REDIS_VERSION");
 }
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

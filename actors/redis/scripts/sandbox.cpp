@@ -13,7 +13,7 @@ int luaopen_bit(lua_State* lua);
 int luaopen_cjson(lua_State* lua);
 }
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 namespace {
 
@@ -321,4 +321,4 @@ lua_State* make_sandbox() {
   return lua;
 }
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

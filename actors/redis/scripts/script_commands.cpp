@@ -4,7 +4,7 @@
 #include "synod/actors/redis/commands/table.hpp"
 #include "synod/actors/redis/scripts/interpreter.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -162,4 +162,4 @@ std::span<const command> script_commands() {
   return table;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -8,7 +8,7 @@
 #include <cstring>
 #include <limits>
 
-namespace synod::key_value::scripts {
+namespace synod::redis::scripts {
 
 namespace {
 
@@ -185,4 +185,4 @@ void add_structs(lua_State* lua) {
   luaL_register(lua, nullptr, functions);
 }
 
-} // namespace synod::key_value::scripts
+} // namespace synod::redis::scripts

@@ -1,6 +1,6 @@
 #include "synod/actors/redis/store/collection.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 template <class Change>
 void collection::change(Change perform) {
@@ -66,4 +66,4 @@ void store_collection(machine& owner, std::string_view key, value_type type, tre
   }
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -3,7 +3,7 @@
 
 #include "synod/actors/redis/store/machine.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// Gives a command the tree of a key in the selected database, and keeps the store's size, versions and snapshot in step. An
 /// absent key reads as an empty tree, and is created by the first change. Without a change, the key keeps its version.
@@ -49,4 +49,4 @@ private:
 /// Replaces a key of any type by a collection, and reports the event. Deletes the key if `items` is empty.
 void store_collection(machine& owner, std::string_view key, value_type type, tree items, std::string_view event);
 
-} // namespace synod::key_value
+} // namespace synod::redis

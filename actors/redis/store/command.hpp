@@ -4,7 +4,7 @@
 #include "synod/actors/redis/store/entry.hpp"
 #include "synod/actors/role/command_table.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 class machine;
 
@@ -24,4 +24,4 @@ struct command {
 /// Returns all commands, of all versions.
 const command_table<command>& all_commands();
 
-} // namespace synod::key_value
+} // namespace synod::redis

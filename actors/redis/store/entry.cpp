@@ -6,7 +6,7 @@
 #include <cstring>
 #include <new>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 void entry_deleter::operator()(entry* allocated) const {
   if (!allocated->is_string())
@@ -81,4 +81,4 @@ void entry::expires(int64_t deadline_ms) {
   std::memcpy(bytes() + expiry_offset(), &deadline_ms, sizeof deadline_ms);
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -9,7 +9,7 @@
 #include <new>
 #include <string_view>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// Returns the name that TYPE reports.
 const char* name_of(value_type type);
@@ -91,4 +91,4 @@ private:
   uint32_t type_ : 3 = 0;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

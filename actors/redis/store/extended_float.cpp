@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <optional>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -114,4 +114,4 @@ float_sum add_floats(std::string_view value, std::string_view increment) {
   return sum.is_finite() ? float_sum{outcome::valid, sum.text()} : float_sum{outcome::not_finite};
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

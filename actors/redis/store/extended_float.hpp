@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 struct float_sum {
   enum class outcome { valid, bad_value, bad_increment, not_finite };
@@ -22,4 +22,4 @@ inline size_t float_cost(std::string_view operand) {
   return is_simple ? 2048 : 256 * 1024;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 void garbage::add(entry_ptr removed) {
   if (!removed->is_string())
@@ -39,4 +39,4 @@ size_t garbage::free_some(size_t count) {
   return trees.free_some(count);
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

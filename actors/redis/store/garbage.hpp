@@ -6,7 +6,7 @@
 #include <deque>
 #include <vector>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// Owns data that is no longer part of the state. Freeing a million keys at once would block all roles for 100 ms.
 ///
@@ -36,4 +36,4 @@ private:
   std::vector<removed_shards> shards_;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

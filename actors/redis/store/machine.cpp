@@ -8,7 +8,7 @@
 #include <deque>
 #include <stdexcept>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -113,9 +113,9 @@ const command& machine::resolve(arguments& args) const {
   if (has_function())
     return *found;
   if (std::string_view name = found->spec.name; name.find('|') != name.npos) {
-    auto index = redis::parse_integer(args[1]);
+    auto index = parse_integer(args[1]);
     if (!index || static_cast<uint64_t>(*index) >= database_count)
-      refuse(redis::errors::no_such_database);
+      refuse(errors::no_such_database);
     selected_ = static_cast<size_t>(*index);
     attempt_ = name == for_gateways::attempt ? attempt_kind::first
                : name == for_gateways::retry ? attempt_kind::retry
@@ -146,7 +146,7 @@ std::optional<std::string> machine::begin_transaction(const operation& transacti
   for (size_t i = 0; is_full() && i < transaction.commands(); ++i)
     if (grows(transaction.command(i))) {
       mark_rare<"store: is too full for a transaction">();
-      return std::string{"EXECABORT Transaction discarded because of: "} + redis::errors::out_of_memory;
+      return std::string{"EXECABORT Transaction discarded because of: "} + errors::out_of_memory;
     }
   budget_.renew();
   is_in_transaction_ = true;
@@ -179,10 +179,10 @@ void machine::perform_for_script(const command& found, arguments args, reply res
 void machine::perform(const command& found, arguments args, reply result) {
   budget_.spend(args.size(), cost::argument);
   if (found.grows && refuses_growth())
-    return result.error(redis::errors::out_of_memory);
+    return result.error(errors::out_of_memory);
   if (found.stores_arguments
       && std::any_of(args.begin() + 2, args.end(), [&](auto word) { return word.size() > limits_.value_bytes; }))
-    return result.error(redis::errors::too_long);
+    return result.error(errors::too_long);
   if (found.apply) {
     auto index = selected_, deadlines_before = data().expiring();
     found.apply(*this, args, result);
@@ -252,7 +252,7 @@ size_t machine::bytes() const {
 const entry* machine::find(std::string_view key, value_type type) const {
   auto* stored = data().find(key);
   if (stored && stored->type() != type)
-    refuse(redis::errors::wrong_type);
+    refuse(errors::wrong_type);
   return stored;
 }
 
@@ -328,4 +328,4 @@ std::map<std::string, int64_t> machine::changeable_options() const {
   return {{"store-limit", static_cast<int64_t>(limits_.store_bytes)}};
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -9,7 +9,7 @@
 #include "synod/actors/redis/store/work_budget.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace scripts {
 class interpreter;
@@ -160,4 +160,4 @@ private:
   std::shared_ptr<scripts::interpreter> interpreter_;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

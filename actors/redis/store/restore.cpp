@@ -2,7 +2,7 @@
 #include "synod/actors/redis/store/machine.hpp"
 #include "synod/actors/redis/store/snapshot_format.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -147,4 +147,4 @@ std::optional<std::string> machine::restore(const std::function<std::string()>& 
   return problem;
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -3,7 +3,7 @@
 #include "synod/actors/redis/protocol/packing.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -74,4 +74,4 @@ void script_cache::erase(std::string_view sha) {
       items_.erase(found.rank, found.rank + 1, garbage_);
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

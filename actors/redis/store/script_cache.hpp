@@ -4,7 +4,7 @@
 #include "synod/actors/redis/collections/tree.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// Finds a script's source by its SHA-1. A script of SCRIPT LOAD is *pinned*, and stays until SCRIPT FLUSH. Scripts of EVAL are
 /// evicted, roughly in the order of their last use.
@@ -41,4 +41,4 @@ private:
   tree_garbage garbage_;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -7,7 +7,7 @@
 
 #include <array>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// A lookup key that equals no entry. Looking it up prefetches the entries that may have this hash.
 struct prefetch_key {
@@ -33,4 +33,4 @@ using shard = absl::flat_hash_set<entry_ptr, key_hash, same_key>;
 constexpr size_t shard_count = 16384;
 using shards = std::array<shard, shard_count>;
 
-} // namespace synod::key_value
+} // namespace synod::redis

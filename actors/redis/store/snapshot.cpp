@@ -8,7 +8,7 @@
 #include <deque>
 #include <list>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -270,4 +270,4 @@ std::unique_ptr<snapshot_source> machine::begin_snapshot() {
   return std::make_unique<copy_on_write_snapshot>(*this, true);
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -17,7 +17,7 @@
 /// Entries follow in any order: space, type, key, deadline, version, size. The size counts the bytes of a string, or the items of
 /// a tree. Parts follow until the size is reached. A part of a string is a text. A part of a tree is a number of items, and the
 /// key and the value of each as texts. A chunk may end before any part.
-namespace synod::key_value::snapshot_format {
+namespace synod::redis::snapshot_format {
 
 /// Ends with the number of the format.
 constexpr std::string_view magic{"synstore\1"};
@@ -30,4 +30,4 @@ constexpr uint64_t scripts_space = 18;
 /// A part ends as soon as it has this size. The digest depends on it.
 constexpr auto& part_bytes = shrinkable<"store: bytes of a part of a snapshot's entry", 32u << 10, 64, affects::results>();
 
-} // namespace synod::key_value::snapshot_format
+} // namespace synod::redis::snapshot_format

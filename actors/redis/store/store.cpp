@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 namespace {
 
@@ -299,4 +299,4 @@ void store::check_invariants() const {
   deadlines_.check_invariants();
 }
 
-} // namespace synod::key_value
+} // namespace synod::redis

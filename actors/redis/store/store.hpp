@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// Keys and values with expiry in log time. A key counts as absent once its deadline has passed, even before it is removed.
 ///
@@ -164,4 +164,4 @@ private:
   uint64_t expired_keys_ = 0;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <string>
 
-namespace synod::key_value {
+namespace synod::redis {
 
 /// Prices in the units of `state_machine::work`. They decide which commands fail, so changing one needs a new version of the
 /// state machine.
@@ -79,4 +79,4 @@ private:
   uint64_t renewals_ = 0;
 };
 
-} // namespace synod::key_value
+} // namespace synod::redis

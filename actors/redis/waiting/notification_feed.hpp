@@ -27,7 +27,7 @@ public:
 
   struct notification {
     position at;
-    key_value::published_message message;
+    redis::published_message message;
   };
 
   /// Returns the position in the reply to `reserved::at`, or `nullopt` if the reply is an error.
@@ -67,7 +67,7 @@ private:
   size_t queued_bytes_ = 0;
   message<schema::Notifications> page_; // is being read
   std::string_view rest_;               // of `page_`
-  key_value::message_decoder decoder_;
+  redis::message_decoder decoder_;
   std::optional<notification> front_;
 };
 

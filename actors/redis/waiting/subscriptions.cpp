@@ -29,7 +29,7 @@ void subscriptions::erase(channel_map::iterator unused) {
 }
 
 void subscriptions::add(uint64_t client, channel_kind kind, std::string_view name, const position& from) {
-  auto found = find_or_add(key_value::channel_key(kind, name));
+  auto found = find_or_add(redis::channel_key(kind, name));
   if (!found->second.subscribers.try_emplace(client, from).second)
     return;
   clients_[client][static_cast<size_t>(kind)].insert(std::string_view{found->first}.substr(1));
@@ -38,7 +38,7 @@ void subscriptions::add(uint64_t client, channel_kind kind, std::string_view nam
 }
 
 void subscriptions::remove(uint64_t client, channel_kind kind, std::string_view name) {
-  auto found = channels_.find(key_value::channel_key(kind, name));
+  auto found = channels_.find(redis::channel_key(kind, name));
   if (found == channels_.end() || found->second.subscribers.erase(client) == 0)
     return;
   auto& names = clients_.at(client);
@@ -78,7 +78,7 @@ std::vector<uint64_t> subscriptions::clients() const {
 
 // -- delivery -----------------------------------------------------------------
 
-bool subscriptions::deliver(const key_value::published_message& message, const position& at, cursor& next, int64_t& work_left,
+bool subscriptions::deliver(const redis::published_message& message, const position& at, cursor& next, int64_t& work_left,
                             const std::function<void(const recipient&)>& use) const {
   constexpr int64_t step_work = 64, matching_work = 8;
   auto visit = [&](const channel_map::value_type& subscribed, std::optional<std::string_view> pattern, bool is_undecided) {
@@ -95,12 +95,12 @@ bool subscriptions::deliver(const key_value::published_message& message, const p
     }
     return true;
   };
-  if (auto exact = channels_.find(key_value::channel_key(message.kind, message.channel));
+  if (auto exact = channels_.find(redis::channel_key(message.kind, message.channel));
       exact != channels_.end() && exact->first >= next.channel && !visit(*exact, std::nullopt, false))
     return false;
   if (message.kind != channel_kind::plain)
     return true;
-  for (auto entry = channels_.lower_bound(std::max(next.channel, key_value::channel_key(channel_kind::pattern, "")));
+  for (auto entry = channels_.lower_bound(std::max(next.channel, redis::channel_key(channel_kind::pattern, "")));
        entry != channels_.end() && entry->first[0] == static_cast<char>(channel_kind::pattern); ++entry) {
     if (work_left <= 0) {
       next = {entry->first, entry->first == next.channel ? next.client : 0};
@@ -108,7 +108,7 @@ bool subscriptions::deliver(const key_value::published_message& message, const p
     }
     auto pattern = std::string_view{entry->first}.substr(1);
     uint64_t allowed = 1024 + pattern.size() + 2 * message.channel.size()
-                       + 30 * std::min(message.channel.size(), key_value::max_channel_bytes),
+                       + 30 * std::min(message.channel.size(), redis::max_channel_bytes),
              bytes_left = allowed;
     auto is_match = redis::matches(pattern, message.channel, bytes_left);
     work_left -= step_work + static_cast<int64_t>(allowed - bytes_left) * matching_work;

@@ -20,7 +20,7 @@ namespace synod {
 /// changes wait. Without subscribers and changes there are no reports.
 class subscriptions {
 public:
-  using channel_kind = key_value::channel_kind;
+  using channel_kind = redis::channel_kind;
   using time_point = std::chrono::steady_clock::time_point;
 
   static constexpr size_t max_bytes = 128u << 20; ///< each subscription counts as its name plus `overhead_bytes`
@@ -59,7 +59,7 @@ public:
   };
   /// Calls `use` for the recipients from `next` on, while `work_left` is above 0. A unit of work is about a nanosecond. `use`
   /// must not change subscriptions. Returns whether all recipients were visited.
-  bool deliver(const key_value::published_message& message, const position& at, cursor& next, int64_t& work_left,
+  bool deliver(const redis::published_message& message, const position& at, cursor& next, int64_t& work_left,
                const std::function<void(const recipient&)>& use) const;
 
   // -- reports

@@ -5,14 +5,14 @@
 
 namespace synod {
 
-bool waiters::add(uint64_t client, size_t database, const key_value::wait_condition& condition) {
+bool waiters::add(uint64_t client, size_t database, const redis::wait_condition& condition) {
   if (keys_ + condition.keys.size() > max_keys)
     return false;
   auto& added = clients_[client];
   auto group = condition.group ? std::optional{hash_for_digest(*condition.group)} : std::nullopt;
   for (auto key : condition.keys) {
-    auto is_feed = key == key_value::change_feed_key && condition.type == key_value::value_type::stream;
-    auto queue = queues_.try_emplace({key_value::waited_key(is_feed ? 0 : database, key), condition.type, group}).first;
+    auto is_feed = key == redis::change_feed_key && condition.type == redis::value_type::stream;
+    auto queue = queues_.try_emplace({redis::waited_key(is_feed ? 0 : database, key), condition.type, group}).first;
     if (auto& entries = queue->second; entries.empty() || entries.back().client != client) // A command may repeat a key.
       added.entries.emplace_back(queue, entries.insert(entries.end(), {client}));
   }
@@ -42,20 +42,20 @@ void waiters::remove(uint64_t client) {
 // -- turns --------------------------------------------------------------------
 
 void waiters::wake_for(std::string_view packed) {
-  std::set<key_value::key_ready> seen;
+  std::set<redis::key_ready> seen;
   auto has_flushed = false;
   while (auto next = empty() ? std::nullopt : packed_notification::take_from(packed)) {
-    auto decoded = key_value::decode_wake_up(next->content);
-    if (auto* ready = std::get_if<key_value::key_ready>(&decoded); ready && seen.insert(*ready).second)
+    auto decoded = redis::decode_wake_up(next->content);
+    if (auto* ready = std::get_if<redis::key_ready>(&decoded); ready && seen.insert(*ready).second)
       wake(*ready);
-    has_flushed |= std::holds_alternative<key_value::keys_flushed>(decoded);
+    has_flushed |= std::holds_alternative<redis::keys_flushed>(decoded);
   }
   mark_rare<"gateway: a flush wakes waiters">(has_flushed);
   if (has_flushed)
     wake_groups();
 }
 
-void waiters::wake(key_value::key_ready ready) {
+void waiters::wake(redis::key_ready ready) {
   for (auto next = queues_.lower_bound({ready.key, ready.type, std::nullopt});
        next != queues_.end() && next->first.key == ready.key && next->first.type == ready.type; ++next)
     wake_queue(*next);
@@ -105,7 +105,7 @@ void waiters::end_attempt(uint64_t client, outcome result) {
 // -- clients that have fed a waiter -------------------------------------------
 
 bool waiters::has_key(size_t database, std::string_view key) const {
-  auto hash = key_value::waited_key(database, key);
+  auto hash = redis::waited_key(database, key);
   auto found = queues_.lower_bound({hash, {}, std::nullopt});
   return found != queues_.end() && found->first.key == hash;
 }

@@ -25,13 +25,13 @@ public:
   static constexpr size_t max_keys = 256u << 10;
 
   /// Call before the client's first attempt. Returns false, and does nothing, if there would be more than `max_keys`.
-  bool add(uint64_t client, size_t database, const key_value::wait_condition& condition);
+  bool add(uint64_t client, size_t database, const redis::wait_condition& condition);
   /// Does nothing if the client does not wait.
   void remove(uint64_t client);
 
   /// Wakes the waiters for a page of packed notifications. Each queue is visited at most twice.
   void wake_for(std::string_view packed);
-  void wake(key_value::key_ready ready);
+  void wake(redis::key_ready ready);
   void wake_all();
   /// Wakes the waiters of XREADGROUP.
   void wake_groups();
@@ -57,11 +57,11 @@ public:
 private:
   struct queue_name {
     uint64_t key;
-    key_value::value_type type;
+    redis::value_type type;
     std::optional<uint64_t> group; // a hash of its name
 
     auto operator<=>(const queue_name&) const = default;
-    bool is_shared() const { return type == key_value::value_type::stream && !group; }
+    bool is_shared() const { return type == redis::value_type::stream && !group; }
   };
   struct queue_entry {
     uint64_t client;

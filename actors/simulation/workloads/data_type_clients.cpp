@@ -60,8 +60,8 @@ void data_type_clients::later(std::function<void()> step) {
 
 /// A blocking command contains its marker. Other writes follow `EXISTS MARKER` in a transaction.
 void data_type_clients::on_performed(arguments performed, const std::string& reply) {
-  auto is_attempt = performed[0] == key_value::for_gateways::attempt || performed[0] == key_value::for_gateways::retry;
-  if (is_attempt || performed[0] == key_value::for_gateways::select)
+  auto is_attempt = performed[0] == redis::for_gateways::attempt || performed[0] == redis::for_gateways::retry;
+  if (is_attempt || performed[0] == redis::for_gateways::select)
     performed = performed.subspan(2);
   if (performed[0] == "PUBLISH")
     messages_.emplace_back(performed[2]);
@@ -122,7 +122,7 @@ void data_type_clients::use(resp_caller& user) {
 
 void data_type_clients::read(resp_caller& user, command sent) {
   auto number = UINT64_MAX - ++markers_; // The other clients count upwards.
-  command in_database{key_value::for_gateways::select, std::to_string(database_)};
+  command in_database{redis::for_gateways::select, std::to_string(database_)};
   in_database.insert(in_database.end(), sent.begin(), sent.end());
   context_.checks->expected().begin_read(number, in_database);
   user.call(some_gateway(), {sent}, call_limit, [=, this, &user](auto& reply) {

@@ -86,7 +86,7 @@ std::vector<std::string> draw_script(random_stream& random, const std::string& u
   if (choice < 4)
     return {"CONFIG", "SET", "synod-script-limit", std::to_string(random.between(1, 9) * 1'000'000)};
   if (choice < 12)
-    return {"EVALSHA", key_value::sha1_of(source), "0", unique};
+    return {"EVALSHA", redis::sha1_of(source), "0", unique};
   return {"EVAL", source, "0", unique};
 }
 

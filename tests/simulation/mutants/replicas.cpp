@@ -120,8 +120,8 @@ role_definition fails_here() {
   return role;
 }
 
-key_value::machine& store_of(state_machine& observed) {
-  return dynamic_cast<key_value::machine&>(dynamic_cast<simulation::observed_machine&>(observed).inner());
+redis::machine& store_of(state_machine& observed) {
+  return dynamic_cast<redis::machine&>(dynamic_cast<simulation::observed_machine&>(observed).inner());
 }
 
 /// Starts the log with the store-limit that the cluster file has now.
@@ -151,7 +151,7 @@ class forgets_scripts : public execution {
 public:
   forgets_scripts(replicated_state initial, const role_context&) : execution{std::move(initial)} {
     auto* observed = dynamic_cast<simulation::observed_machine*>(state().machine.get());
-    if (auto* store = observed ? dynamic_cast<key_value::machine*>(&observed->inner()) : nullptr) // Some runs wrap the store.
+    if (auto* store = observed ? dynamic_cast<redis::machine*>(&observed->inner()) : nullptr) // Some runs wrap the store.
       store->known_scripts().clear();
   }
 };

@@ -10,7 +10,7 @@
 namespace synod::test {
 
 inline replicated_state fresh(int64_t session_lifetime_ms = 1000) {
-  return {std::make_unique<key_value::machine>(key_value::machine::limits{}, 1),
+  return {std::make_unique<redis::machine>(redis::machine::limits{}, 1),
           session_table{session_lifetime_ms},
           0,
           1,

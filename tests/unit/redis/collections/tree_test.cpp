@@ -11,7 +11,7 @@ namespace synod::tree_test {
 
 namespace {
 
-using key_value::tree;
+using redis::tree;
 using pairs = std::vector<std::pair<std::string, std::string>>;
 
 pairs content_of(tree::iterator range) {
@@ -58,7 +58,7 @@ struct fixture {
   }
 
   std::minstd_rand random{7};
-  key_value::tree_garbage garbage;
+  redis::tree_garbage garbage;
   tree subject;
   pairs expected;
   std::array<std::pair<tree, pairs>, 3> copies;

@@ -368,7 +368,7 @@ TEST_CASE("patterns match as Redis's do") {
 }
 
 TEST_CASE("prefetching present or absent keys changes nothing") {
-  key_value::store subject;
+  redis::store subject;
   for (int i = 0; i < 1000; ++i)
     subject.put("k" + std::to_string(i), "v", 0);
   std::vector<std::string> names;
@@ -385,14 +385,14 @@ TEST_CASE("prefetching present or absent keys changes nothing") {
 }
 
 TEST_CASE("the sorted entries of a shard do not depend on the order of insertion") {
-  key_value::shard one, other;
+  redis::shard one, other;
   for (int i = 0; i < 100; ++i) {
-    one.insert(key_value::entry::make("k" + std::to_string(i), 0, false));
-    other.insert(key_value::entry::make("k" + std::to_string(99 - i), 0, false));
+    one.insert(redis::entry::make("k" + std::to_string(i), 0, false));
+    other.insert(redis::entry::make("k" + std::to_string(99 - i), 0, false));
   }
-  auto keys = [](const key_value::shard& shard) {
+  auto keys = [](const redis::shard& shard) {
     std::vector<std::string> found;
-    for (auto* each : key_value::store::sorted(shard))
+    for (auto* each : redis::store::sorted(shard))
       found.emplace_back(each->key());
     return found;
   };

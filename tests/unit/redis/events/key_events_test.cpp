@@ -15,10 +15,10 @@ struct fixture : test::collections_fixture, notification_sink {
 
   position emit(std::string_view content) override {
     CHECK(content.size() <= max_notification_bytes);
-    auto decoded = key_value::decode_wake_up(content);
+    auto decoded = redis::decode_wake_up(content);
     if (auto message = decoder.decode(content))
       received.push_back(std::string{message->channel} + ' ' + std::string{message->content});
-    if (auto* ready = std::get_if<key_value::key_ready>(&decoded))
+    if (auto* ready = std::get_if<redis::key_ready>(&decoded))
       received.push_back(std::string{"ready "} + name_of(ready->type));
     return {};
   }
@@ -29,7 +29,7 @@ struct fixture : test::collections_fixture, notification_sink {
     return std::exchange(received, {});
   }
 
-  key_value::message_decoder decoder;
+  redis::message_decoder decoder;
   texts received;
   uint64_t slot = 1;
 };
@@ -98,7 +98,7 @@ TEST_CASE_FIXTURE(fixture, "subscribers of all gateways count until their lease 
   subject.begin_batch(3000, 2);
   CHECK(r("gateway|subscribers 2 7 0 news 3") == ":2");
   CHECK(r("PUBLISH news x") == ":6");
-  CHECK(subject.next_deadline() == 1000 + key_value::subscriber_counts::lease_ms);
+  CHECK(subject.next_deadline() == 1000 + redis::subscriber_counts::lease_ms);
   subject.begin_batch(*subject.next_deadline(), 3);
   CHECK(r("PUBSUB NUMSUB news") == "*$news :3 ");
   CHECK(r("gateway|subscribers 2 7") == ":2");

@@ -56,7 +56,7 @@ struct test_services : gateway_services {
   }
   void disconnect_client(uint64_t id) override { ended.push_back(id); }
 
-  key_value::machine machine{{}, 1};
+  redis::machine machine{{}, 1};
   gateway_state state{.commands{local_commands(), machine.commands()},
                       .settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}},
                       .warnings = log_throttle{[this](const std::string& line) { warned += line + "\n"; }},

@@ -143,7 +143,7 @@ TEST_CASE_FIXTURE(fixture, "a subscription starts and ends with a read, and mess
   CHECK(submitted(0) == "read synod.at");
   CHECK(services_.state.listening.subscribed.client_count() == 0);
   give(0, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(position{9}))); });
-  subject.push({key_value::channel_kind::plain, "news", "x"}, std::nullopt);
+  subject.push({redis::channel_kind::plain, "news", "x"}, std::nullopt);
   subject.resume();
   CHECK(out().empty());
   subject.confirm(confirmations().at(0).number);

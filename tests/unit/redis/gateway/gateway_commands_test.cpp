@@ -88,8 +88,8 @@ TEST_CASE("the error for an unknown command quotes at most 128 bytes of its name
 }
 
 TEST_CASE("a command of the state machine that a local command hides is reported") {
-  struct echoing : key_value::machine {
-    using key_value::machine::machine;
+  struct echoing : redis::machine {
+    using redis::machine::machine;
     std::span<const command_spec> commands() const override { return all; }
     std::vector<command_spec> all{{"info", -1, command_spec::read}, {"echo", 2, command_spec::read}};
   };

@@ -26,7 +26,7 @@ struct gateway_fixture {
                              .idle_timeout = std::chrono::minutes{1},
                              .request_timeout = std::chrono::seconds{5},
                              .session_lifetime = std::chrono::hours{1},
-                             .machine = std::make_shared<key_value::machine>(key_value::machine::limits{}, 1),
+                             .machine = std::make_shared<redis::machine>(redis::machine::limits{}, 1),
                              .settings = {{"maxclients", "2"}, {"timeout", "60"}},
                              .address = {"10.0.0.1", 7},
                              .spans_hosts = true,

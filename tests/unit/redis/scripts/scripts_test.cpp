@@ -80,8 +80,8 @@ TEST_CASE_FIXTURE(scripts_fixture, "in a full store, a script may finish what it
 }
 
 TEST_CASE_FIXTURE(scripts_fixture, "the cache evicts unused scripts of EVAL, is bounded, and is part of a snapshot") {
-  using synod::key_value::script_cache;
-  using synod::key_value::sha1_of;
+  using synod::redis::script_cache;
+  using synod::redis::sha1_of;
   auto loaded = run({"SCRIPT", "LOAD", "return 'loaded'"}).substr(1), hot = sha1_of("return 'hot'");
   eval("return 'hot'");
   for (size_t i = 0; i < 2 * script_cache::max_evictable; ++i) {

@@ -9,7 +9,7 @@ namespace synod::collections_test {
 
 namespace {
 
-const auto over_limit = std::string{"-"} + key_value::work_budget::exceeded_error;
+const auto over_limit = std::string{"-"} + redis::work_budget::exceeded_error;
 
 struct fixture : test::collections_fixture {
   void fill_all_types(int count) {
@@ -143,7 +143,7 @@ TEST_CASE_FIXTURE(fixture, "a restored replica has the same size, cursors and ra
 
 TEST_CASE_FIXTURE(fixture, "databases have separate keys and versions") {
   auto& r = *this;
-  auto in_five = key_value::for_gateways::versioned_name(5, "k");
+  auto in_five = redis::for_gateways::versioned_name(5, "k");
   r("SET k zero");
   CHECK(subject.version(in_five) == 0);
   CHECK(r("COPY k k DB 5") == ":1");
@@ -151,7 +151,7 @@ TEST_CASE_FIXTURE(fixture, "databases have separate keys and versions") {
   CHECK(r("gateway|select 5 FLUSHDB") == "+OK");
   CHECK(subject.version("k") == zero);
   CHECK(subject.version(in_five) != five);
-  CHECK(key_value::for_gateways::versioned_name(0, in_five) != in_five);
+  CHECK(redis::for_gateways::versioned_name(0, in_five) != in_five);
   for (auto* line : {"gateway|select 16 GET k", "gateway|select -1 GET k", "gateway|select 1 GET",
                      "gateway|select 1 gateway|select 1 GET k", "XGROUP NOPE"})
     CHECK(r(line).starts_with("-ERR"));
@@ -166,7 +166,7 @@ TEST_CASE_FIXTURE(fixture, "the invariants notice a change that bypasses the sto
     stored.items().erase(0, 1, data.removed().trees);
   }
   SUBCASE("an empty collection") {
-    data.put("empty", key_value::value_type::set, {}, 0);
+    data.put("empty", redis::value_type::set, {}, 0);
   }
   SUBCASE("a future version") {
     stored.version(99);
@@ -224,10 +224,10 @@ TEST_CASE_FIXTURE(fixture, "a batch removes a bounded number of expired keys, an
   for (int i = 0; i < 2500; ++i)
     run({"SET", std::to_string(i), "v", "PX", "5"});
   at(2000);
-  CHECK(subject.data().size() == 2500 - key_value::machine::expiries_per_batch);
+  CHECK(subject.data().size() == 2500 - redis::machine::expiries_per_batch);
   CHECK((*this)("EXISTS 2499 999") == ":0");
   (*this)("SET new v PX 5");
-  CHECK(subject.data().size() == 2500 - key_value::machine::expiries_per_batch);
+  CHECK(subject.data().size() == 2500 - redis::machine::expiries_per_batch);
   CHECK(subject.next_deadline() == 1005);
 }
 

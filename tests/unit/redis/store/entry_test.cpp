@@ -7,7 +7,7 @@
 
 namespace synod::key_value_entry_test {
 
-using namespace synod::key_value;
+using namespace synod::redis;
 
 namespace {
 

@@ -11,8 +11,8 @@
 
 namespace synod::extended_float_test {
 
-using key_value::add_floats;
-using outcome = key_value::float_sum::outcome;
+using redis::add_floats;
+using outcome = redis::float_sum::outcome;
 
 TEST_CASE("sums have a mantissa of 64 bits on every processor") {
   CHECK(add_floats("10.5", "0.1").text == "10.6");

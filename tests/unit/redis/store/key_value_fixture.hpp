@@ -56,13 +56,13 @@ struct key_value_fixture {
 
   void at(int64_t time) { subject.begin_batch(time, 1); }
 
-  key_value::machine subject{{1000, 1 << 20}, 1};
+  redis::machine subject{{1000, 1 << 20}, 1};
 };
 
 /// The same with large limits.
 struct collections_fixture : key_value_fixture {
   collections_fixture() {
-    subject = key_value::machine{{}, 1};
+    subject = redis::machine{{}, 1};
     at(1000);
   }
 
@@ -73,7 +73,7 @@ struct collections_fixture : key_value_fixture {
     return run(command);
   }
 
-  static std::vector<std::string> chunks_of(const key_value::machine& machine) {
+  static std::vector<std::string> chunks_of(const redis::machine& machine) {
     std::vector<std::string> all;
     machine.snapshot([&](std::string_view chunk) { all.emplace_back(chunk); });
     return all;

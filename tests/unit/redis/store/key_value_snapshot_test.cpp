@@ -14,7 +14,7 @@ struct fixture : test::key_value_fixture {
 
   void set(int key, const std::string& value) { run({"SET", "key:" + std::to_string(key), value}); }
 
-  static std::string written(const key_value::machine& machine) {
+  static std::string written(const redis::machine& machine) {
     std::string all;
     machine.snapshot([&](std::string_view chunk) { all += chunk; });
     return all;
@@ -24,7 +24,7 @@ struct fixture : test::key_value_fixture {
   std::string restored(snapshot_source& source) {
     for (auto chunk = source.next(); !chunk.empty(); chunk = source.next())
       chunks.emplace_back(chunk);
-    key_value::machine other{{1000, 64 << 20}, 2};
+    redis::machine other{{1000, 64 << 20}, 2};
     size_t next = 0;
     auto problem = other.restore([&] { return next < chunks.size() ? chunks[next++] : std::string{}; });
     CHECK_FALSE(problem);
@@ -35,7 +35,7 @@ struct fixture : test::key_value_fixture {
 
   /// Adds enough data for a snapshot of many chunks.
   void fill() {
-    subject = key_value::machine{{1000, 64 << 20}, 1};
+    subject = redis::machine{{1000, 64 << 20}, 1};
     at(1000);
     for (int i = 0; i < 10'000; ++i)
       set(i, std::string(100, 'x'));
@@ -139,7 +139,7 @@ TEST_CASE_FIXTURE(fixture, "snapshot chunks are small") {
 TEST_CASE_FIXTURE(fixture, "random commands between chunks do not affect a snapshot") {
   for (unsigned seed = 1; seed <= 20; ++seed) {
     std::minstd_rand random{seed};
-    subject = key_value::machine{{1000, 64 << 20}, 1};
+    subject = redis::machine{{1000, 64 << 20}, 1};
     int64_t now = 1000;
     auto change = [&](int times) {
       for (int i = 0; i < times; ++i) {

@@ -95,7 +95,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot restores the same state") {
   run({"DEL", "gone"});
   std::vector<std::string> chunks;
   subject.snapshot([&](std::string_view chunk) { chunks.emplace_back(chunk); });
-  key_value::machine other{{1000, 1 << 20}, 2};
+  redis::machine other{{1000, 1 << 20}, 2};
   size_t next = 0;
   CHECK_FALSE(other.restore([&] { return next < chunks.size() ? chunks[next++] : std::string{}; }));
   CHECK(other.data().size() == subject.data().size());
@@ -124,11 +124,11 @@ TEST_CASE_FIXTURE(fixture, "a damaged or incomplete snapshot is refused and leav
   run({"DEL", "two"});
   std::string whole;
   subject.snapshot([&](std::string_view chunk) { whole += chunk; });
-  auto restore = [](key_value::machine& into, const std::string& chunk) {
+  auto restore = [](redis::machine& into, const std::string& chunk) {
     size_t next = 0;
     return into.restore([&] { return next++ ? std::string{} : chunk; });
   };
-  key_value::machine other{{1000, 1 << 20}, 2};
+  redis::machine other{{1000, 1 << 20}, 2};
   CHECK_FALSE(restore(other, whole));
   CHECK(other.data().size() == 1);
   auto head = whole.find("one") - 3; // A header with one removal. Without entries it is a valid snapshot.

@@ -12,7 +12,7 @@ TEST_CASE("the first waiter causes one position read, and tries again when the f
   listeners subject{1};
   CHECK_FALSE(subject.start_position_read(start));
   const std::string_view key = "jobs";
-  subject.waiting.add(7, 0, {{&key, 1}, key_value::value_type::list, 0ms});
+  subject.waiting.add(7, 0, {{&key, 1}, redis::value_type::list, 0ms});
   CHECK(subject.start_position_read(start));
   CHECK_FALSE(subject.start_position_read(start + 1min));
   subject.on_position(position{9}, start);

@@ -10,7 +10,7 @@ namespace synod::gateway_subscriptions_test {
 namespace {
 
 using namespace std::chrono_literals;
-using key_value::channel_kind;
+using redis::channel_kind;
 using texts = std::vector<std::string>;
 
 struct fixture {

@@ -8,7 +8,7 @@ namespace synod::waiters_test {
 namespace {
 
 using ids = std::vector<uint64_t>;
-using key_value::value_type;
+using redis::value_type;
 
 struct fixture {
   void add(uint64_t client, std::vector<std::string_view> keys, value_type type = value_type::list,
@@ -18,7 +18,7 @@ struct fixture {
     subject.end_attempt(client, waiters::outcome::found_nothing);
   }
   ids woken_by(std::string_view key, value_type type = value_type::list, size_t database = 0) {
-    subject.wake({key_value::waited_key(database, key), type});
+    subject.wake({redis::waited_key(database, key), type});
     return subject.take_ready();
   }
 

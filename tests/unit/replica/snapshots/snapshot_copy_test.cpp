@@ -101,7 +101,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot is fetched in chunks, and yields a file a
   CHECK(restore() == snapshot_copy::outcome::restored);
   auto [restored, info] = subject.take();
   CHECK(restored.slot_out == 100);
-  CHECK(dynamic_cast<key_value::machine&>(*restored.machine).data().find("k")->value() == value);
+  CHECK(dynamic_cast<redis::machine&>(*restored.machine).data().find("k")->value() == value);
   CHECK(info == *available.latest());
   CHECK(*check_snapshot(*files_here, snapshot_path("/h", 100), origin) == info);
   CHECK_FALSE(subject.wanted());

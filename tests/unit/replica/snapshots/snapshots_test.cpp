@@ -33,7 +33,7 @@ struct fixture {
   }
 
   std::string get(const std::string& key) {
-    auto* found = dynamic_cast<key_value::machine&>(*state->machine).data().find(key);
+    auto* found = dynamic_cast<redis::machine&>(*state->machine).data().find(key);
     return found ? std::string{found->value()} : "";
   }
 
@@ -255,8 +255,8 @@ TEST_CASE_FIXTURE(fixture, "a fetched snapshot is inserted in slot order") {
 
 TEST_CASE_FIXTURE(fixture, "the memory that is retained for a snapshot has a limit, which lets the next attempt succeed") {
   std::string large(1u << 20, 'x');
-  auto bounds = key_value::machine::limits{};
-  state->machine = std::make_unique<key_value::machine>(bounds, 1);
+  auto bounds = redis::machine::limits{};
+  state->machine = std::make_unique<redis::machine>(bounds, 1);
   for (int i = 0; i < 80; ++i)
     set(std::to_string(i), large);
   begin_at(9);

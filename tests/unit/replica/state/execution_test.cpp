@@ -294,7 +294,7 @@ TEST_CASE("a transaction with an unknown command performs nothing") {
 }
 
 /// A state machine whose APPEND changes the state and then throws. The appended value selects the exception.
-struct failing : key_value::machine {
+struct failing : redis::machine {
   failing() : machine{{}, 1} {}
   std::span<const command_spec> commands() const override { return all; }
   void apply(arguments command, reply result) override {
@@ -433,7 +433,7 @@ TEST_CASE("the size limit for kept results is the same whether or not a client w
 namespace {
 
 /// Checks that each command is prefetched before it is applied.
-class prefetching_machine : public key_value::machine {
+class prefetching_machine : public redis::machine {
 public:
   prefetching_machine() : machine{limits{}, 1} {}
   void prefetch(std::span<const arguments> commands) const override {
