@@ -1,7 +1,7 @@
 // Stable storage and disk space.
 #include "synod/actors/acceptor/acceptor.hpp"
 
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -9,7 +9,7 @@
 #include "synod/actors/node/process/terminal_progress.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
 #include "synod/messages/operations.hpp"
 #include "synod/messages/roles.hpp"

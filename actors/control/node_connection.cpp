@@ -2,7 +2,7 @@
 
 #include "synod/actors/control/status_request.hpp"
 
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/messages/roles.hpp"
 

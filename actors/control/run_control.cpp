@@ -17,7 +17,7 @@
 #include "synod/actors/node/process/terminal_progress.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/verify.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>

@@ -1,7 +1,7 @@
 #include "synod/actors/control/secrets.hpp"
 
 #include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/role/internal/digest.hpp"
+#include "synod/actors/role/digest.hpp"
 #include "synod/actors/role/user_table.hpp"
 
 #include <nlohmann/json.hpp>

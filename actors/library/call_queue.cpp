@@ -2,7 +2,7 @@
 
 #include "synod/actors/library/replies.hpp"
 #include "synod/actors/library/singleton_threads.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <map>
 

@@ -3,7 +3,7 @@
 #include "synod/actors/library/role_client.hpp"
 #include "synod/actors/library/singleton_host.hpp"
 #include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>

@@ -1,6 +1,6 @@
 #include "synod/actors/library/singleton_threads.hpp"
 
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/loop_activity.hpp"
 
 #include <system_error>

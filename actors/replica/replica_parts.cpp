@@ -1,6 +1,6 @@
 // Part of class replica: sends the messages, and runs the disk jobs and timers, that its parts ask for.
 #include "synod/actors/replica/replica.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -1,7 +1,7 @@
 #include "synod/actors/replica/replica_role.hpp"
 
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -2,10 +2,13 @@ synod_sources(synod
   check_invariant.cpp
   cluster.cpp
   command_table.cpp
+  digest.cpp
   disk.cpp
   error_handlers.cpp
+  error_text.cpp
   events.cpp
   log_throttle.cpp
+  lost_messages.cpp
   options.cpp
   progress.cpp
   state_machine.cpp

@@ -1,8 +1,8 @@
 #include "synod/actors/role/error_handlers.hpp"
 
-#include "synod/actors/role/internal/error_text.hpp"
-#include "synod/actors/role/internal/hosted_flag.hpp"
-#include "synod/actors/role/internal/lost_messages.hpp"
+#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/hosted_flag.hpp"
+#include "synod/actors/role/lost_messages.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -1,7 +1,7 @@
 // The low-priority send queue of a link.
 #pragma once
 
-#include "synod/actors/role/internal/lost_messages.hpp"
+#include "synod/actors/role/lost_messages.hpp"
 
 #include <absl/container/flat_hash_set.h>
 #include <caf/fwd.hpp>

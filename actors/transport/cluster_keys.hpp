@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/internal/digest.hpp"
+#include "synod/actors/role/digest.hpp"
 
 #include <mutex>
 #include <optional>

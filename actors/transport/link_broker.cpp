@@ -1,9 +1,9 @@
 #include "synod/actors/transport/link_broker.hpp"
 
-#include "synod/actors/role/internal/error_text.hpp"
-#include "synod/actors/role/internal/hosted_flag.hpp"
-#include "synod/actors/role/internal/lost_messages.hpp"
+#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/hosted_flag.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
+#include "synod/actors/role/lost_messages.hpp"
 #include "synod/actors/role/step_observer.hpp"
 #include "synod/actors/transport/bounded_reader.hpp"
 #include "synod/actors/transport/message_writer.hpp"

@@ -1,6 +1,6 @@
 #include "synod/actors/transport/link_middleman.hpp"
 
-#include "synod/actors/role/internal/digest.hpp"
+#include "synod/actors/role/digest.hpp"
 #include "synod/actors/transport/link_broker.hpp"
 #include "synod/actors/transport/loop_scheduler.hpp"
 

@@ -2,7 +2,7 @@
 
 #include "resp_connection.hpp"
 
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <netdb.h>
 #include <netinet/in.h>

@@ -6,7 +6,7 @@
 #include "synod/actors/redis/with_gateway.hpp"
 #include "synod/actors/redis/with_store.hpp"
 #include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/messages/status.hpp"
 
 #include <iostream>

@@ -1,6 +1,6 @@
 #include "synod/actors/acceptor/log/salvage.hpp"
 
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/record_window.hpp"
 
 #include <spdlog/fmt/fmt.h>

@@ -3,7 +3,7 @@
 #include "synod/actors/control/import/key_copier.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/config_files.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/certificates.hpp"
 
 #include <cstdio>

@@ -6,7 +6,7 @@
 #include "synod/actors/node/process/logging.hpp"
 #include "synod/actors/node/process/program_options.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <random>
 

@@ -3,7 +3,7 @@
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/actors/transport/remote_link.hpp"
 

@@ -5,7 +5,7 @@
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 #include "synod/actors/transport/bounded_reader.hpp"

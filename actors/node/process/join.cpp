@@ -1,7 +1,7 @@
 #include "synod/actors/node/process/join.hpp"
 
 #include "synod/actors/node/process/config_files.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/actors/transport/system_config.hpp"
 

@@ -4,8 +4,8 @@
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
 #include "synod/actors/role/peers.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 

@@ -1,6 +1,6 @@
 // The part of the node actor that connects to peers and decides whether to accept them.
 #include "synod/actors/node/process/node_manager.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <spdlog/spdlog.h>
 

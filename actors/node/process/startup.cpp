@@ -3,8 +3,8 @@
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/node/storage/stored_commands.hpp"
 #include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -2,8 +2,8 @@
 
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

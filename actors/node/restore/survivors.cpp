@@ -5,7 +5,7 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
 #include <spdlog/fmt/ranges.h>

@@ -1,6 +1,6 @@
 #include "synod/actors/node/storage/stored_commands.hpp"
 
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/record_window.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 

@@ -1,8 +1,5 @@
 synod_sources(synod
-  digest.cpp
   durable_message.cpp
-  error_text.cpp
-  lost_messages.cpp
   message_description.cpp
   message_types.cpp
   record.cpp

@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/hosts/simulated_host.hpp"
 
 #include "synod/actors/acceptor/log/log_recovery.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
 #include "synod/actors/simulation/hosts/simulated_transport.hpp"
 #include "synod/actors/simulation/world/client_endpoint.hpp"

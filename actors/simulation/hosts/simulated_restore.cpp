@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/hosts/simulated_restore.hpp"
 
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <algorithm>
 

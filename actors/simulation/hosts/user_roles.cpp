@@ -2,7 +2,7 @@
 
 #include "synod/actors/library/replies.hpp"
 #include "synod/actors/library/singleton_host.hpp"
-#include "synod/actors/role/internal/hosted_flag.hpp"
+#include "synod/actors/role/hosted_flag.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 
 namespace synod::simulation {

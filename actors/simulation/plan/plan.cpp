@@ -3,7 +3,7 @@
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/role/command_table.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 
 #include <spdlog/fmt/fmt.h>

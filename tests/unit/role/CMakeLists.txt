@@ -3,6 +3,7 @@ synod_sources(unit-tests
   check_invariant_test.cpp
   command_table_test.cpp
   error_handlers_test.cpp
+  error_text_test.cpp
   events_test.cpp
   flow_control_test.cpp
   log_throttle_test.cpp

@@ -2,7 +2,7 @@
 #include "temporary_directory.hpp"
 
 #include "synod/actors/node/process/cluster_file.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "with_redis.hpp"
 
 #include <doctest/doctest.h>

@@ -6,7 +6,7 @@
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 #include "with_redis.hpp"
 

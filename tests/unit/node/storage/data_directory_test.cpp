@@ -2,7 +2,7 @@
 #include "temporary_directory.hpp"
 
 #include "synod/actors/node/storage/data_directory.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 #include "synod/messages/log.capnp.h"
 

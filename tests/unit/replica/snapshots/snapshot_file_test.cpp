@@ -2,7 +2,7 @@
 #include "replica/fresh_state.hpp"
 
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>

@@ -1,6 +1,5 @@
 synod_sources(unit-tests
   durable_message_test.cpp
-  error_text_test.cpp
   recent_slots_test.cpp
   record_test.cpp
   slot_description_test.cpp

@@ -1,4 +1,4 @@
-#include "synod/actors/role/internal/digest.hpp"
+#include "synod/actors/role/digest.hpp"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>

@@ -1,4 +1,4 @@
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <caf/all.hpp>
 

@@ -1,6 +1,6 @@
-#include "synod/actors/role/internal/lost_messages.hpp"
+#include "synod/actors/role/lost_messages.hpp"
 
-#include "synod/actors/role/internal/error_text.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <caf/default_attachable.hpp>
 
