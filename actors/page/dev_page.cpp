@@ -51,7 +51,7 @@ std::string send_inline(const std::optional<endpoint>& to, const std::string& li
 } // namespace
 
 dev_page::dev_page(std::shared_ptr<const cluster> config, loop_scheduler& loop, cluster_controls controls)
-  : health_page{std::move(config), record_limits}, loop_{loop}, controls_{std::move(controls)} {}
+  : health_page{std::move(config), frame_limits}, loop_{loop}, controls_{std::move(controls)} {}
 
 void dev_page::start(std::function<void(const std::string&)> print) {
   loop_.post(loop_task{[self = shared_from_this(), print] {

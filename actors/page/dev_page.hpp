@@ -9,13 +9,13 @@
 namespace synod {
 
 /// Records the steps of all nodes, sends the viewer's commands, and stops and starts nodes. The results of these actions are
-/// records too, so every viewer sees them. Serve it only on loopback, because records have keys and values.
+/// frames too, so every viewer sees them. Serve it only on loopback, because frames have keys and values.
 ///
-/// Bounds: `record_limits`. Each command blocks a thread of its own. Stops and starts run one at a time, in order. With
+/// Bounds: `frame_limits`. Each command blocks a thread of its own. Stops and starts run one at a time, in order. With
 /// `max_actions` of either kind in flight, further ones get the status 429.
 class dev_page : public health_page, public node_observer, public std::enable_shared_from_this<dev_page> {
 public:
-  static constexpr records::limits record_limits{.records = 50'000, .slots = 512, .steps_per_second = 1000};
+  static constexpr steps::limits frame_limits{.frames = 50'000, .slots = 512, .steps_per_second = 1000};
   static constexpr size_t max_actions = 8;
 
   dev_page(std::shared_ptr<const cluster> config, loop_scheduler& loop, cluster_controls controls);

@@ -22,7 +22,7 @@ std::optional<uint64_t> number_parameter(const http::request& received, const ch
 
 } // namespace
 
-health_page::health_page(std::shared_ptr<const cluster> config, records::limits bounds)
+health_page::health_page(std::shared_ptr<const cluster> config, steps::limits bounds)
   : config_{std::move(config)}, recorder_{bounds} {
   recorder_.start({.now = [this] { return elapsed(); }}, false);
 }
@@ -35,7 +35,7 @@ std::string health_page::about() const {
 void health_page::serve(const context& port, const http::request& received, const responder& respond) {
   if (received.path == "/data/slot")
     return serve_history(port, number_parameter(received, "number"), respond);
-  if (received.path != "/data/records")
+  if (received.path != "/data/frames")
     return respond(http::plain_response(404, "not found"));
   viewed_until_ = elapsed() + idle_time;
   sample(port);

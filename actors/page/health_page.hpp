@@ -11,7 +11,7 @@
 
 namespace synod {
 
-/// Asks all members for their status, and keeps the samples as records. It also asks them for the history of a slot. The data
+/// Asks all members for their status, and keeps the samples as frames. It also asks them for the history of a slot. The data
 /// has no keys or values.
 ///
 /// Bounds: one sample in each `sample_interval`, and only while somebody has the page open; `max_samples` of them are kept. At
@@ -23,9 +23,9 @@ public:
   static constexpr std::chrono::milliseconds answer_timeout{2500}; ///< A node waits for its roles for two seconds.
   static constexpr size_t max_samples = 3600;
   static constexpr size_t max_histories = 4;
-  static constexpr size_t max_response_bytes = 512u << 10; ///< and one further record
+  static constexpr size_t max_response_bytes = 512u << 10; ///< and one further frame
 
-  explicit health_page(std::shared_ptr<const cluster> config, records::limits bounds = {.records = max_samples});
+  explicit health_page(std::shared_ptr<const cluster> config, steps::limits bounds = {.frames = max_samples});
 
   std::string about() const override;
   void serve(const context& port, const http::request& received, const responder& respond) override;
@@ -37,7 +37,7 @@ protected:
   void sample(const context& port);
 
   std::shared_ptr<const cluster> config_;
-  records::recorder recorder_;
+  steps::recorder recorder_;
 
 private:
   using reports_handler = std::function<void(const std::vector<node_report>&)>;

@@ -56,13 +56,13 @@ std::string self_contained_page(std::string_view recording) {
   for (auto [name, content] : page_files())
     if (name.ends_with(".js"))
       modules += fmt::format(R"({}"{}":"{}")", modules.empty() ? "" : ",", name, data_address(content));
-  std::string frame{page_files().at("index.html")};
-  frame.insert(frame.find("<title>"), "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; "
-                                      "script-src 'unsafe-inline' data:; style-src 'unsafe-inline'; img-src data:\">\n");
+  std::string html{page_files().at("index.html")};
+  html.insert(html.find("<title>"), "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; "
+                                    "script-src 'unsafe-inline' data:; style-src 'unsafe-inline'; img-src data:\">\n");
   return fmt::format("{}<style>\n{}</style>\n<script type=\"importmap\">{{\"imports\":{{{}}}}}</script>\n"
                      "<script type=\"application/json\" id=\"recording\">{}</script>\n"
                      "<script type=\"module\">import \"main.js\";</script>\n",
-                     frame, page_files().at("style.css"), modules, without_tags(recording));
+                     html, page_files().at("style.css"), modules, without_tags(recording));
 }
 
 } // namespace synod

@@ -119,7 +119,7 @@ int export_one(const run_options& options, const registry& known, const std::str
     std::perror(("error: cannot write " + path).c_str());
     return exit_status::bad_arguments;
   }
-  records::recorder recorder;
+  steps::recorder recorder;
   auto result = run(options, known, {.recorder = &recorder});
   file << self_contained_page(recorder.to_json(command_line(options)));
   file.close();

@@ -38,19 +38,19 @@ class Page:
             return refusal.code
 
     def wait_for_record(self, what, holds):
-        """Reads records, from where the last call has stopped."""
+        """Reads frames, from where the last call has stopped."""
         deadline = time.monotonic() + 60
         while True:
-            result = self.request("records", **{"from": self.position})
+            result = self.request("frames", **{"from": self.position})
             self.position = result["next"]
-            if any(map(holds, result["records"])):
+            if any(map(holds, result["frames"])):
                 return
-            assert time.monotonic() < deadline, "no record shows that " + what
+            assert time.monotonic() < deadline, "no frame shows that " + what
             time.sleep(0.05)
 
     def switch(self, action, node):
         assert self.request("act", "POST", action=action, node=node) == {}, "the action is accepted"
-        self.wait_for_record("node %s %ss" % (node, action), lambda record: (record["kind"], record.get("node")) == ("node %ss" % action, node))
+        self.wait_for_record("node %s %ss" % (node, action), lambda frame: (frame["kind"], frame.get("node")) == ("node %ss" % action, node))
 
 
 @pytest.fixture
@@ -88,9 +88,9 @@ def test_writes_survive_stops_and_starts(page):
     for action in 3 * ["stop", "start"]:  # They must run in order.
         page.request("act", "POST", action=action, node="c")
     starts = itertools.count(1)
-    page.wait_for_record("node c starts three times", lambda record: record["kind"] == "node starts" and next(starts) == 3)
+    page.wait_for_record("node c starts three times", lambda frame: frame["kind"] == "node starts" and next(starts) == 3)
     page.request("act", "POST", action="send", node="c", argument="PING")  # The command waits for the end of that start.
-    page.wait_for_record("the node has started", lambda record: record.get("text") == "client: PING returns PONG")
+    page.wait_for_record("the node has started", lambda frame: frame.get("text") == "client: PING returns PONG")
     for port in page.resp.values():
         assert 0 <= int(Client(port, 30)("GET", "n")) - counts["acknowledged"] <= counts["unknown"], "a write is lost: %s" % counts
 
@@ -100,11 +100,11 @@ def test_a_failed_start_is_reported(page):
     with socket.socket() as intruder:
         intruder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         page.request("act", "POST", action="send", node="b", argument="PING")
-        page.wait_for_record("the node has stopped", lambda record: "connection refused" in record.get("text", ""))
+        page.wait_for_record("the node has stopped", lambda frame: "connection refused" in frame.get("text", ""))
         intruder.bind(("127.0.0.1", page.resp["b"]))
         intruder.listen()
         page.request("act", "POST", action="start", node="b")
-        page.wait_for_record("the port is busy", lambda record: record["kind"] == "failure" and "cannot listen" in record["text"])
+        page.wait_for_record("the port is busy", lambda frame: frame["kind"] == "failure" and "cannot listen" in frame["text"])
     page.switch("start", "b")
 
 
@@ -122,7 +122,7 @@ def start_viewer_that_reads_nothing(page):
     viewer = socket.socket()
     viewer.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
     viewer.connect(("127.0.0.1", page.http))
-    viewer.sendall(90 * (b"GET /data/records HTTP/1.1\r\nHost: localhost\r\nSynod-Token: %s\r\n\r\n" % page.token.encode()))
+    viewer.sendall(90 * (b"GET /data/frames HTTP/1.1\r\nHost: localhost\r\nSynod-Token: %s\r\n\r\n" % page.token.encode()))
     return viewer
 
 
@@ -137,7 +137,7 @@ def is_disconnected(viewer):
 @pytest.mark.long
 def test_a_viewer_that_reads_nothing_blocks_nobody_and_is_disconnected(page):
     client = Client(page.resp["a"], 30)
-    for _ in range(300):  # The records must exceed the socket's buffers.
+    for _ in range(300):  # The frames must exceed the socket's buffers.
         client.retry("SET", "k", "v")
     idle = start_viewer_that_reads_nothing(page)
     page.switch("stop", "b")

@@ -47,9 +47,9 @@ test("a click stops the leader, the application fails over, and another click st
 test("under load, the page gets windows and says what it omits", (context) => withDev("dev-load", async (page, port) => {
   const load = await start("redis-benchmark", ["-p", port + 1, "-t", "set", "-n", "20000000", "-c", "20"], /SET/);
   try {
-    await page.locator('.pin:has-text("records omitted")').nth(2).waitFor();
-    await page.locator('.pin:has-text("records omitted")').first().dispatchEvent("pointerdown");
-    assert.match(await headline(page), /The records omit .*, in which \d+ slots were performed/);
+    await page.locator('.pin:has-text("frames omitted")').nth(2).waitFor();
+    await page.locator('.pin:has-text("frames omitted")').first().dispatchEvent("pointerdown");
+    assert.match(await headline(page), /The frames omit .*, in which \d+ slots were performed/);
     await pressUntil(page, "ArrowRight", /is chosen/);
     context.diagnostic(`a step takes ${await stepTime(page, { key: "ArrowRight" })} ms during redis-benchmark (median of 40)`);
     await page.screenshot({ path: "dev-load-protocol.png" });

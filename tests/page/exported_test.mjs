@@ -60,9 +60,9 @@ for (const [seed, nodes] of [[1, 1], [2, 3], [3, 7]])
   test(`steps of all kinds have a sentence, with ${nodes} acceptors`, (context) =>
     withExport(`nodes-${nodes}`, [`--seed=${seed}`, `--nodes=${nodes}`], async (page) => {
       const bad = await page.evaluate(async () => {
-        const { records, moveTo } = await import("recording.js"), { story } = await import("story.js"), { assessment } = await import("health.js");
+        const { frames, moveTo } = await import("recording.js"), { story } = await import("story.js"), { assessment } = await import("health.js");
         const textOf = ({ index, sample }) => moveTo(index) ?? (sample ? assessment() : story()).text;
-        return records.filter((record) => /undefined|null|NaN|\[object|<h1>\s*</.test(textOf(record))).slice(0, 3).map(textOf);
+        return frames.filter((frame) => /undefined|null|NaN|\[object|<h1>\s*</.test(textOf(frame))).slice(0, 3).map(textOf);
       });
       assert.deepEqual(bad, []);
       context.diagnostic(`a step to the next key event takes ${await stepTime(page, { key: "ArrowRight", shiftKey: true })} ms (median of 40)`);

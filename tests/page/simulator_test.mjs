@@ -53,7 +53,7 @@ test("dropping a message starts a branch, which has an address of its own", () =
   const time = await page.textContent("#position b");
   await act(page, "drop", /“p2a” .* is lost/);
   assert.equal(await page.textContent("#position b"), time);
-  await page.waitForURL(/record=.*do=/);
+  await page.waitForURL(/frame=.*do=/);
   await withPage("branch-shared", page.url(), async (other) => assert.equal(await headline(other), await headline(page)));
   await pressUntil(page, "ArrowRight", /returns OK/);
   await pressUntil(page, "Shift+ArrowLeft", /sends SET greeting/);

@@ -1,7 +1,7 @@
 // The space-time diagram. Each step gets one column: a write takes a millisecond and an election timeout 500, so a linear
 // time axis would show nothing but vertical lines. Pauses are folded into bands that name their length.
 import { cross, duration, gutter, html, lowerBound, narrow } from "./markup.js";
-import { children, hue, moments, nodeOf, nodesWith, periods, present, records, roleOf, usersRoles } from "./recording.js";
+import { children, hue, moments, nodeOf, nodesWith, periods, present, frames, roleOf, usersRoles } from "./recording.js";
 
 const column = 30, pauseWidth = 36, pauseUs = 5000, childRows = 2, childHeight = 17, laterArrows = 60;
 const lanesOf = (role) => nodesWith(role).map((node) => `${role} ${node}`);
@@ -23,18 +23,18 @@ export const minHeight = () => topMargin + bottomMargin + laneCount() * (laneCou
 
 let layout, scroll = 0;
 
-/** Gives each visible record a column, each hidden one a place between two columns, and each scout and commander a row. */
+/** Gives each visible frame a column, each hidden one a place between two columns, and each scout and commander a row. */
 function arrange(visible) {
-  const xs = new Float64Array(records.length), pauses = [], rows = new Map(), rowEnds = Array(childRows).fill(-Infinity);
+  const xs = new Float64Array(frames.length), pauses = [], rows = new Map(), rowEnds = Array(childRows).fill(-Infinity);
   let x = 0, next = 0;
-  for (const record of records) {
+  for (const frame of frames) {
     const previous = visible[next - 1];
-    if (previous && record.t - previous.t > pauseUs && pauses.at(-1)?.after !== previous) {
-      pauses.push({ x: x + column / 2, after: previous, waited: (visible[next] ?? record).t - previous.t });
+    if (previous && frame.t - previous.t > pauseUs && pauses.at(-1)?.after !== previous) {
+      pauses.push({ x: x + column / 2, after: previous, waited: (visible[next] ?? frame).t - previous.t });
       x += pauseWidth;
     }
-    if (record === visible[next]) [x, next] = [x + column, next + 1];
-    xs[record.index] = record === visible[next - 1] ? x : x + column / 2;
+    if (frame === visible[next]) [x, next] = [x + column, next + 1];
+    xs[frame.index] = frame === visible[next - 1] ? x : x + column / 2;
   }
   for (const child of children.values()) {
     const free = rowEnds.findIndex((end) => end + 26 < xs[child.start]);
@@ -55,17 +55,17 @@ function lanePositions(height) {
   return ys;
 }
 
-function arrow(record, from, to, label, style) {
-  const reach = record.lost ? 0.96 : 1, angle = Math.atan2(to.y - from.y, to.x - from.x), isDown = to.y > from.y;
+function arrow(frame, from, to, label, style) {
+  const reach = frame.lost ? 0.96 : 1, angle = Math.atan2(to.y - from.y, to.x - from.x), isDown = to.y > from.y;
   const x = from.x + (to.x - from.x) * reach, y = from.y + (to.y - from.y) * reach;
   const labelY = to.isChild ? y + 10 : y + (isDown ? 9 : -9);
-  return html`<g class="message ${style}" data-step="${record.index}">
+  return html`<g class="message ${style}" data-step="${frame.index}">
     <line x1="${from.x}" y1="${from.y}" x2="${x - 5 * Math.cos(angle)}" y2="${y - 5 * Math.sin(angle)}"/>
-    ${record.lost ? cross(x, y) : html`<path class="head" d="M-1 0l-7 -3v6z" transform="translate(${x} ${y}) rotate(${angle * 180 / Math.PI})"/>`}
-    ${!children.has(record.sender) && html`<circle cx="${from.x}" cy="${from.y}" r="1.8"/>`}
+    ${frame.lost ? cross(x, y) : html`<path class="head" d="M-1 0l-7 -3v6z" transform="translate(${x} ${y}) rotate(${angle * 180 / Math.PI})"/>`}
+    ${!children.has(frame.sender) && html`<circle cx="${from.x}" cy="${from.y}" r="1.8"/>`}
     ${label && html`<text class="${!to.isChild && "end"} halo" x="${x + 2}" y="${labelY}">${label}</text>`}
-    ${record.kind === "p1b" && record.slots && html`<g class="cell" transform="translate(${(from.x + x) / 2} ${(from.y + y) / 2})">
-      <rect x="-22" y="-8" width="44" height="16" rx="4"/><text>${record.slots.length > 1 || record.slots[0] > 99 ? "votes" : `slot ${record.slots[0]}`}</text></g>`}</g>`;
+    ${frame.kind === "p1b" && frame.slots && html`<g class="cell" transform="translate(${(from.x + x) / 2} ${(from.y + y) / 2})">
+      <rect x="-22" y="-8" width="44" height="16" rx="4"/><text>${frame.slots.length > 1 || frame.slots[0] > 99 ? "votes" : `slot ${frame.slots[0]}`}</text></g>`}</g>`;
 }
 
 export function diagram(visible, selected, width, height) {
@@ -73,7 +73,7 @@ export function diagram(visible, selected, width, height) {
   const { xs, pauses, rows } = layout, ys = lanePositions(height), room = width - gutter, step = present().index, now = xs[step];
   // The picture moves only when the present step nears an edge, so that the eye can follow a step.
   if (now < scroll + 2 * column || now > scroll + room - 2 * column) scroll = Math.max(0, now - 0.6 * room);
-  const xOf = (record) => xs[record?.index] ?? layout.end;
+  const xOf = (frame) => xs[frame?.index] ?? layout.end;
   const yOf = (actor) => ys.get(rows.has(actor) ? `row${rows.get(actor)}` : actor) ?? ys.get("clients");
   const inView = (from, to = from) => to > scroll - 60 && from < scroll + room + 60;
   const clipped = (x) => Math.min(Math.max(x, scroll - 20), scroll + room + 20);
@@ -92,28 +92,28 @@ export function diagram(visible, selected, width, height) {
       <rect class="down" x="${x1}" y="${y - 4.5}" width="${x2 - x1}" height="9"/>${state === "down" && cross(xOf(from), y)}`);
   };
 
-  const message = (record, i) => {
-    const { kind, index, sender } = record, isCurrent = index === step;
-    const style = `${hue(record.ballot)} ${record.lost ? "lost" : ""} ${record.layer ? "minor" : ""} ${isCurrent ? "current" : ""} ${dim(record.slots) || ""}`;
-    const to = { x: xOf(record), y: yOf(record.to), isChild: rows.has(record.to) && !record.lost };
-    const from = { x: record.cause ? xOf(record.cause) : to.x - 0.6 * column, y: yOf(sender) };
-    const repeats = near[i - 1]?.kind === kind && near[i - 1].to === record.to && !isCurrent;
-    const name = record.lost ? `${kind} lost` : Object.hasOwn(labels, kind) ? labels[kind] : kind;
+  const message = (frame, i) => {
+    const { kind, index, sender } = frame, isCurrent = index === step;
+    const style = `${hue(frame.ballot)} ${frame.lost ? "lost" : ""} ${frame.layer ? "minor" : ""} ${isCurrent ? "current" : ""} ${dim(frame.slots) || ""}`;
+    const to = { x: xOf(frame), y: yOf(frame.to), isChild: rows.has(frame.to) && !frame.lost };
+    const from = { x: frame.cause ? xOf(frame.cause) : to.x - 0.6 * column, y: yOf(sender) };
+    const repeats = near[i - 1]?.kind === kind && near[i - 1].to === frame.to && !isCurrent;
+    const name = frame.lost ? `${kind} lost` : Object.hasOwn(labels, kind) ? labels[kind] : kind;
     const label = !repeats && index <= step && name;
-    if (!inView(from.x, to.x) || !(record.to || ["chosen", "client"].includes(kind))) return "";
+    if (!inView(from.x, to.x) || !(frame.to || ["chosen", "client"].includes(kind))) return "";
     if (kind === "chosen") {
-      const voterYs = record.voters.map((node) => yOf(`acceptor ${node}`));
+      const voterYs = frame.voters.map((node) => yOf(`acceptor ${node}`));
       return html`<g class="message ${style}" data-step="${index}"><line x1="${to.x}" x2="${to.x}" y1="${Math.min(...voterYs)}" y2="${chosenY}"/>
         ${voterYs.map((y) => html`<circle cx="${to.x}" cy="${y}" r="3.6"/>`)}<g class="cell chosen ${isCurrent && "current"}">
-        <rect x="${to.x - 13}" y="${chosenY - 9}" width="26" height="18" rx="4"/><text x="${to.x}" y="${chosenY}">${record.slots[0] < 1000 ? record.slots[0] : `…${String(record.slots[0]).slice(-2)}`}</text></g></g>`;
+        <rect x="${to.x - 13}" y="${chosenY - 9}" width="26" height="18" rx="4"/><text x="${to.x}" y="${chosenY}">${frame.slots[0] < 1000 ? frame.slots[0] : `…${String(frame.slots[0]).slice(-2)}`}</text></g></g>`;
     }
     if (from.y === to.y || kind === "tick" || !(sender || ["request", "read"].includes(kind)))
       return html`<g class="message ${style}" data-step="${index}"><circle cx="${to.x}" cy="${to.y}" r="${to.isChild ? 2 : 3}"/>
         ${kind === "io completed" && html`<text class="middle halo" x="${to.x}" y="${to.y + 9}">${label}</text>`}</g>`;
     const towards = Math.sign(to.y - from.y) * childHeight / 2;
     if (rows.has(sender)) from.y += towards;
-    if (rows.has(record.to)) to.y -= towards;
-    return arrow(record, from, to, label, style);
+    if (rows.has(frame.to)) to.y -= towards;
+    return arrow(frame, from, to, label, style);
   };
 
   // Arrows pass over the bodies of scouts and commanders, but under their names.
@@ -126,12 +126,12 @@ export function diagram(visible, selected, width, height) {
   };
 
   // Labels that would overlap are left out, the plain ones first.
-  const nearMoments = moments.filter(({ record }) => inView(xOf(record))).sort((a, b) => !a.style - !b.style), taken = [];
-  const flag = ({ record, label, style }) => {
-    const x = xOf(record), half = 3.2 * label.length;
+  const nearMoments = moments.filter(({ frame }) => inView(xOf(frame))).sort((a, b) => !a.style - !b.style), taken = [];
+  const flag = ({ frame, label, style }) => {
+    const x = xOf(frame), half = 3.2 * label.length;
     const fits = x - half > scroll + 10 && x + half < scroll + room - 20 && taken.every((other) => Math.abs(other.x - x) > other.half + half);
     if (fits) taken.push({ x, half });
-    return html`<g class="${style} ${record.index > step && "aside"}" data-step="${record.index}">
+    return html`<g class="${style} ${frame.index > step && "aside"}" data-step="${frame.index}">
       ${fits && html`<text class="hue middle" x="${x}" y="17">${label}</text>`}<line class="flag" x1="${x}" x2="${x}" y1="26" y2="34"/></g>`;
   };
 
@@ -147,9 +147,9 @@ export function diagram(visible, selected, width, height) {
       <rect class="now" x="${now - column / 2}" y="${top}" width="${column}" height="${bottom - top}" rx="5"/>
       ${[...ys].filter(([lane]) => !/^(row\d|chosen)$/.test(lane)).map(([, y]) => html`<line class="lane" x1="${scroll}" x2="${scroll + room}" y1="${y}" y2="${y}"/>`)}
       ${periods.filter((x) => x.role !== "node").map(period)}${periods.filter((x) => x.role === "node").map(period)}
-      ${nearChildren.map(child("body"))}${near.map((record, i) => record.index > step && message(record, i))}
+      ${nearChildren.map(child("body"))}${near.map((frame, i) => frame.index > step && message(frame, i))}
       <rect class="veil" x="${now + column / 2}" width="${room}" height="${height}"/>
-      ${near.map((record, i) => record.index <= step && message(record, i))}${nearChildren.map(child("name"))}
+      ${near.map((frame, i) => frame.index <= step && message(frame, i))}${nearChildren.map(child("name"))}
       ${nearMoments.map(flag)}
       ${!nearPauses.some(({ x }) => Math.abs(x + pauseWidth / 2 - now) < 50) && html`<text class="strong middle" x="${now}" y="${bottom + 9}">now</text>`}
       </g><rect class="edge" width="18" height="${height}"/><rect class="edge" x="${-room}" width="36" height="${height}" transform="scale(-1 1)"/>

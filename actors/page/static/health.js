@@ -7,7 +7,7 @@ import { span, xAt } from "./timeline.js";
 const maxSampleGapUs = 5e6, barPitch = 6, maxChanges = 30;
 const sum = (numbers) => numbers.reduce((total, each) => total + each, 0);
 const highestSlot = (nodes) => Math.max(0, ...nodes.map((node) => node.slot_out ?? 0));
-const presentIndex = () => lowerBound(samples, (record) => record.index > present().index) - 1;
+const presentIndex = () => lowerBound(samples, (frame) => frame.index > present().index) - 1;
 
 /** Returns what has happened between a sample and the one before. A node that has restarted counts from 0 again, so it is skipped. */
 function figuresOf(i) {
@@ -59,7 +59,7 @@ function problemRow({ code, node, text }) {
 
 function nodeRow({ name, reached, no_reads: noReads, no_writes: noWrites, mode, promised, slot_out: slotOut, uptime_ms: uptime }, _, all) {
   const slotIn = ({ sample }) => sample.nodes.find((node) => node.name === name)?.slot_out;
-  const lastKnown = !reached && samples.findLast((record) => record.index < present().index && slotIn(record));
+  const lastKnown = !reached && samples.findLast((frame) => frame.index < present().index && slotIn(frame));
   if (!reached) return html`<tr><td>${name}<td class="fault">✕ unreachable<td class="quiet" colspan="5">${lastKnown && `last known: slot_out ${slotIn(lastKnown)}`}`;
   return html`<tr><td>${name}<td class="${noWrites && "fault"}" title="${noWrites}">${noReads ? "✕ not ready" : noWrites ? "✕ only reads" : "✓ ready"}
     <td>${mode ?? "–"}<td>${promised ? chip(promised) : "–"}<td>${slotOut ?? "–"}<td>${slotOut ? highestSlot(all) - slotOut : "–"}<td>${duration(1e3 * uptime)}`;
@@ -118,9 +118,9 @@ export function curves(width, height) {
 }
 
 export function recentChanges() {
-  const shown = moments.filter(({ record }) => record.index <= present().index && !["chosen", "client", "request", "read", "gap"].includes(record.kind));
-  return html`<h2>Recent changes</h2><div class="changes">${shown.slice(-maxChanges).reverse().map(({ record, label, style }) => html`
-    <button class="${style}" data-step="${record.index}"><time>${seconds(record.t)}</time><i></i>${capital(label)}</button>`)}</div>`;
+  const shown = moments.filter(({ frame }) => frame.index <= present().index && !["chosen", "client", "request", "read", "gap"].includes(frame.kind));
+  return html`<h2>Recent changes</h2><div class="changes">${shown.slice(-maxChanges).reverse().map(({ frame, label, style }) => html`
+    <button class="${style}" data-step="${frame.index}"><time>${seconds(frame.t)}</time><i></i>${capital(label)}</button>`)}</div>`;
 }
 
 /** Shows what the nodes remember of a slot, as synod-ctl explain does. */

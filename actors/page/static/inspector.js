@@ -1,6 +1,6 @@
 // The selected actor's variables as the paper names them, or the selected slot's history.
 import { capital, html, list, seconds } from "./markup.js";
-import { changesOf, children, chip, commandOf, hashOf, majority, nodeOf, present, records, roleOf, statusOf, table, voters } from "./recording.js";
+import { changesOf, children, chip, commandOf, hashOf, majority, nodeOf, present, frames, roleOf, statusOf, table, voters } from "./recording.js";
 
 const maxRows = 4;
 const row = (value, note, isChanged) => html`<p class="${isChanged && "changed"}"><span>${value}</span><small>${note}</small></p>`;
@@ -60,30 +60,30 @@ function role(actor) {
 
 function slotHistory(slot) {
   const entries = new Map();
-  const note = (record, key, text) => (entries.get(key) ?? entries.set(key, { record, text, nodes: new Set() }).get(key)).nodes.add(nodeOf(record.to));
+  const note = (frame, key, text) => (entries.get(key) ?? entries.set(key, { frame, text, nodes: new Set() }).get(key)).nodes.add(nodeOf(frame.to));
   const who = (noun, nodes, one, several) => `${noun}${nodes.size > 1 ? "s" : ""} ${list([...nodes].sort())} ${nodes.size > 1 ? several : one}`;
   let value;
   for (let i = 0; i <= present().index; i++) {
-    const record = records[i];
-    if (record.kind === "chosen" && record.slots[0] === slot) note(record, `chosen ${i}`, () => html`<b>Chosen under ${chip(record.ballot)}.</b>`);
-    if (record.kind === "p1b" && children.has(record.to) && record.slots?.includes(slot))
-      note(record, `found ${record.ballot}`, () => html`The scout of ${chip(record.ballot)} finds a vote.`);
-    for (const { table: name, key, is, was } of record.changes) {
+    const frame = frames[i];
+    if (frame.kind === "chosen" && frame.slots[0] === slot) note(frame, `chosen ${i}`, () => html`<b>Chosen under ${chip(frame.ballot)}.</b>`);
+    if (frame.kind === "p1b" && children.has(frame.to) && frame.slots?.includes(slot))
+      note(frame, `found ${frame.ballot}`, () => html`The scout of ${chip(frame.ballot)} finds a vote.`);
+    for (const { table: name, key, is, was } of frame.changes) {
       if (name === "children" && !was && is.slot === slot) {
         value = is.value;
-        note(record, key, () => html`Leader ${is.node} proposes <code>${hashOf(is.value)}</code> under ${chip(is.ballot)}.`);
+        note(frame, key, () => html`Leader ${is.node} proposes <code>${hashOf(is.value)}</code> under ${chip(is.ballot)}.`);
       } else if (key === "slot_out" && was && was <= slot && slot < is) {
-        note(record, "performed", (nodes) => `${who("Replica", nodes, "performs", "perform")} it.`);
+        note(frame, "performed", (nodes) => `${who("Replica", nodes, "performs", "perform")} it.`);
       } else if (is && Number(key) === slot && name.endsWith(" accepted")) {
-        note(record, `${is.durable} ${is.ballot}`, (nodes) => is.durable ? html`${who("Acceptor", nodes, "has", "have")} the vote under ${chip(is.ballot)} on disk.`
+        note(frame, `${is.durable} ${is.ballot}`, (nodes) => is.durable ? html`${who("Acceptor", nodes, "has", "have")} the vote under ${chip(is.ballot)} on disk.`
           : html`${who("Acceptor", nodes, "accepts", "accept")} under ${chip(is.ballot)}.`);
       }
     }
   }
   value = table("chosen").get(String(slot))?.value ?? value;
   return [value ? html`Value <code>${hashOf(value)}</code>: ${commandOf(value)}` : "No proposal for this slot is recorded up to this step.",
-    html`<dl class="history">${[...entries.values()].map(({ record, text, nodes }) => html`
-      <dt data-step="${record.index}">${seconds(record.t)}<dd data-step="${record.index}">${text(nodes)}`)}</dl>`];
+    html`<dl class="history">${[...entries.values()].map(({ frame, text, nodes }) => html`
+      <dt data-step="${frame.index}">${seconds(frame.t)}<dd data-step="${frame.index}">${text(nodes)}`)}</dl>`];
 }
 
 export function inspector(selected, isPinned) {

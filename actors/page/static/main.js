@@ -5,13 +5,13 @@ import { diagram, minHeight } from "./diagram.js";
 import { assessment, curves, recentChanges, rememberedSlot } from "./health.js";
 import { inspector } from "./inspector.js";
 import { capital, clock, element, html, lowerBound, seconds, show } from "./markup.js";
-import { add, failure, moments, moveTo, nodes, nodesWith, present, recordOf, recording, records, samples } from "./recording.js";
+import { add, failure, moments, moveTo, nodes, nodesWith, present, frameOf, recording, frames, samples } from "./recording.js";
 import { slots } from "./slots.js";
 import { Refusal, actOnCluster, connect, embeddedRecording, isLive, notify, poll, simulate, slotHistory, source } from "./sources.js";
 import { story } from "./story.js";
 import { span, timeAt, timeline } from "./timeline.js";
 
-const playIntervalMs = 700, maxRecords = 100_000, maxLag = { records: 2000, us: 15e6 };
+const playIntervalMs = 700, maxFrames = 100_000, maxLag = { frames: 2000, us: 15e6 };
 const boxes = [...document.querySelectorAll("[data-layer]")];
 /** `follows`: the page moves to what happens next in a running cluster. `run`: the simulated run, with the viewer's `actions`. */
 const view = { step: 0, select: "", layers: "", tab: "protocol", follows: true, run: { actions: [] } };
@@ -21,12 +21,12 @@ let visible, player, addressTimer, branches = [], wantedRun, remembered, seen = 
 
 const lastVisible = (isLater) => visible[Math.max(0, lowerBound(visible, isLater) - 1)].index;
 const isReply = ({ kind, text }) => kind === "client" && text.startsWith("client:");
-const isControlled = () => source.kind === "dev" || Boolean(view.run.scenario && records.length);
+const isControlled = () => source.kind === "dev" || Boolean(view.run.scenario && frames.length);
 
 function filter() {
   const isShown = ({ layer, kind }) => !layer || view.layers.includes(layer) || (view.layers.includes("details") && !["health sample", "branch"].includes(kind));
-  visible = view.tab === "health" ? [...samples] : records.filter(isShown);
-  if (visible.length === 0) visible = [...records];
+  visible = view.tab === "health" ? [...samples] : frames.filter(isShown);
+  if (visible.length === 0) visible = [...frames];
 }
 
 function actorOf({ kind, voters, lost, sender, to, node, text }) {
@@ -41,14 +41,14 @@ function drawHeader() {
   for (const part of document.querySelectorAll("[data-only]")) part.hidden = !part.dataset.only.split(" ").some((x) => offers.includes(x));
   for (const tab of document.querySelectorAll("[data-tab]")) tab.ariaPressed = String(tab.dataset.tab === view.tab);
   document.querySelector("header nav").hidden = source.kind === "node";
-  element("live").ariaPressed = String(view.follows && (Boolean(player) || !(moments.at(-1)?.record.index > view.step)));
+  element("live").ariaPressed = String(view.follows && (Boolean(player) || !(moments.at(-1)?.frame.index > view.step)));
   const title = isLive() ? `Cluster ${recording.title}` : scenario ? titleOf(scenario) + (actions.length ? ", your branch" : "") : html`<code>${recording.title}</code>`;
   show(element("source"), html`${title}${
-    recording.omitted > 0 && source.kind !== "node" && `; the first ${recording.omitted.toLocaleString("en")} records are omitted`}`);
+    recording.omitted > 0 && source.kind !== "node" && `; the first ${recording.omitted.toLocaleString("en")} frames are omitted`}`);
   element("source").title = element("source").textContent;
   show(element("mutant"), mutant ? html`<b class="fault">Bug: ${mutant}</b>` : "Try to break it");
   const name = failure?.text.split(":")[0];
-  show(element("verdict"), failure ? html`<b class="fault">✕ ${name === "scenario" ? "The scenario fails" : `${name} is broken`}</b>` : records.length > 0 && "✓ No invariant is broken");
+  show(element("verdict"), failure ? html`<b class="fault">✕ ${name === "scenario" ? "The scenario fails" : `${name} is broken`}</b>` : frames.length > 0 && "✓ No invariant is broken");
   if (!source.scenarios?.length) return;
   show(element("menu"), scenarioMenu(view.run));
   show(element("menu-mutants"), mutantMenu(view.run));
@@ -87,7 +87,7 @@ function change(changes) {
   if ("layers" in changes || "tab" in changes) filter();
   for (const box of boxes) box.checked = view.layers.includes(box.dataset.layer);
   draw();
-  const address = addressOf({ ...view.run, tab: view.tab === "health" && source.kind !== "node" && view.tab, record: !(isLive() && view.follows) && records[view.step]?.n,
+  const address = addressOf({ ...view.run, tab: view.tab === "health" && source.kind !== "node" && view.tab, frame: !(isLive() && view.follows) && frames[view.step]?.n,
     select: view.select, layers: view.layers });
   clearTimeout(addressTimer); // Browsers limit how often a page may change its address.
   const known = location.hash; // A link may change the address before the timer runs, and `hashchange` may come after it.
@@ -97,7 +97,7 @@ function change(changes) {
 // -- moving in time -----------------------------------------------------------------
 
 function targetOf(name) {
-  const candidates = name.endsWith("moment") ? moments.map(({ record }) => record) : visible;
+  const candidates = name.endsWith("moment") ? moments.map(({ frame }) => frame) : visible;
   if (/back|previous/.test(name)) return candidates[lowerBound(candidates, (x) => x.index >= view.step) - 1];
   return candidates[lowerBound(candidates, (x) => x.index > view.step)] ?? (name === "next-moment" ? visible.at(-1) : undefined);
 }
@@ -108,7 +108,7 @@ function move(target) {
   if (target) change({ step: target.index, follows: false });
 }
 
-/** Plays up to the last record, or up to one for which `isLast` holds. */
+/** Plays up to the last frame, or up to one for which `isLast` holds. */
 function play(isOn, isLast = () => false) {
   clearInterval(player);
   player = isOn && setInterval(() => {
@@ -126,16 +126,16 @@ function togglePlay() {
 
 function seek({ clientX, buttons }) {
   const { left, width } = element("timeline").getBoundingClientRect(), time = timeAt(clientX - left, width);
-  if (buttons === 1 && records.length && time >= span().begin) move(records[lastVisible((record) => record.t > time)]);
+  if (buttons === 1 && frames.length && time >= span().begin) move(frames[lastVisible((frame) => frame.t > time)]);
 }
 
 /** Returns a step that is worth seeing: the failure, the viewer's latest action, the start of a scenario, or the first election. */
 function opening() {
-  const marker = records.findLast(({ kind }) => kind === "branch");
+  const marker = frames.findLast(({ kind }) => kind === "branch");
   if (view.tab === "health") return visible.at(-1);
   if (failure) return failure;
   if (marker || view.run.scenario === "sandbox") return visible.find(({ index }) => index > marker?.index) ?? visible.at(-1);
-  return recording.script ?? (moments.find(({ label }) => label.endsWith("leads")) ?? moments.at(-1))?.record ?? visible.at(-1);
+  return recording.script ?? (moments.find(({ label }) => label.endsWith("leads")) ?? moments.at(-1))?.frame ?? visible.at(-1);
 }
 
 // -- sources ------------------------------------------------------------------------
@@ -152,7 +152,7 @@ async function reporting(work) {
 /** Loads a simulated run, unless the page has it. Returns whether the page then has it. */
 async function load(run) {
   const name = ({ actions, ...rest }) => `${addressOf(rest)}`, wanted = wantedRun = `${addressOf(run)}`;
-  if (records.length && wanted === `${addressOf(view.run)}`) return true;
+  if (frames.length && wanted === `${addressOf(view.run)}`) return true;
   const result = await reporting(() => simulate(run, () => wantedRun === wanted));
   if (!result) return false;
   if (name(run) !== name(view.run) || branches.length === 0) branches = [[]];
@@ -168,10 +168,10 @@ async function readAddress() {
   clearTimeout(addressTimer);
   play(false);
   if (source.kind === "simulator" && !await load(run)) {
-    if (records.length === 0) show(element("story"), html`<h1>This address names no run.</h1><p>Choose one under “Scenarios”.</p>`);
+    if (frames.length === 0) show(element("story"), html`<h1>This address names no run.</h1><p>Choose one under “Scenarios”.</p>`);
     return drawHeader();
   }
-  const select = address.get("select") ?? "", named = recordOf(Number(address.get("record")));
+  const select = address.get("select") ?? "", named = frameOf(Number(address.get("frame")));
   Object.assign(view, { layers: address.get("layers") ?? "", tab: source.kind === "node" || address.get("tab") === "health" ? "health" : "protocol" });
   filter();
   const isKnown = /^(slot [1-9]\d{0,14}|(scout|commander) \d+)$/.test(select) || nodes.includes(select.split(" ")[1]);
@@ -183,11 +183,11 @@ async function act(action, node, argument) {
   closePanel(element("actions"));
   play(false);
   if (source.kind === "dev") {
-    seen = records.length - 1;
+    seen = frames.length - 1;
     change({ follows: true });
     return reporting(() => actOnCluster(action, node, argument));
   }
-  const later = records.find(({ kind, index }) => kind === "branch" && index > view.step), last = records.findLast(({ kind }) => kind === "branch");
+  const later = frames.find(({ kind, index }) => kind === "branch" && index > view.step), last = frames.findLast(({ kind }) => kind === "branch");
   const ordinal = ({ text }) => Number(text.match(/\d+/)), kept = later ? ordinal(later) - 1 : last ? ordinal(last) : 0;
   const run = { ...view.run, actions: [...view.run.actions.slice(0, kept), [present().n, action, node, argument].join(":").replace(/:+$/, "")] };
   clearTimeout(addressTimer);
@@ -201,26 +201,26 @@ async function act(action, node, argument) {
 /** Plays from the next key event of a running cluster. A page that is still playing skips ahead only if it lags far. */
 function follow() {
   if (view.tab === "health") return change({ step: visible.at(-1).index });
-  const lagsFar = records.length - view.step > maxLag.records && records.at(-1).t - present().t > maxLag.us;
-  const next = (!player || lagsFar) && moments.find(({ record }) => record.index > Math.max(seen, view.step));
-  seen = records.length - 1;
+  const lagsFar = frames.length - view.step > maxLag.frames && frames.at(-1).t - present().t > maxLag.us;
+  const next = (!player || lagsFar) && moments.find(({ frame }) => frame.index > Math.max(seen, view.step));
+  seen = frames.length - 1;
   if (!next) return draw();
-  change({ step: next.record.index });
-  play(true, next.record.to ? ({ kind }) => kind.endsWith(" replies") : isReply);
+  change({ step: next.frame.index });
+  play(true, next.frame.to ? ({ kind }) => kind.endsWith(" replies") : isReply);
 }
 
 function goLive() {
   play(false);
-  seen = records.length - 1;
+  seen = frames.length - 1;
   change({ follows: true, step: visible.at(-1).index });
 }
 
-/** The page drops its records only while it follows. So a viewer who has paused keeps them, and gets no further ones at a limit. */
+/** The page drops its frames only while it follows. So a viewer who has paused keeps them, and gets no further ones at a limit. */
 function watch() {
   let isOpen = false, isNew = false, isOvertaken = false;
   const wants = () => {
-    const isFull = isOvertaken || records.length >= maxRecords;
-    notify("limit", isFull && !view.follows ? "The page gets no further records until you press Live." : "");
+    const isFull = isOvertaken || frames.length >= maxFrames;
+    notify("limit", isFull && !view.follows ? "The page gets no further frames until you press Live." : "");
     return !isFull ? "more" : view.follows ? "all" : "nothing";
   };
   poll(wants, (result, hasMore) => {
@@ -232,7 +232,7 @@ function watch() {
     if (result.before) view.step = 0;
     filter();
     if (hasMore || nodes.length === 0) return;
-    if (!isOpen) readAddress().then(() => seen = records.length - 1);
+    if (!isOpen) readAddress().then(() => seen = frames.length - 1);
     else if (isNew) goLive();
     else if (view.follows) follow();
     else draw();
@@ -255,13 +255,13 @@ function onClick({ target, detail }) {
   if (target.closest("[popover] a")) closePanel(target.closest("[popover]"));
   if (nodes.length === 0) return;
   if (data.move) move(targetOf(data.move));
-  else if (data.step) move(records[data.step]);
+  else if (data.step) move(frames[data.step]);
   else if (data.act) act(...data.act.split(":"));
   else if (data.tab) {
     play(false);
     change({ tab: data.tab });
     if (isLive() && data.tab === "health") goLive();
-    else if (data.tab === "protocol") change({ step: lastVisible((record) => record.index > view.step) });
+    else if (data.tab === "protocol") change({ step: lastVisible((frame) => frame.index > view.step) });
   } else if (data.select !== undefined) {
     remembered = undefined;
     change({ select: data.select === view.select ? "" : data.select });
@@ -273,7 +273,7 @@ function onKey(event) {
   if (event.key === "ArrowLeft") move(targetOf(event.shiftKey ? "previous-moment" : "back"));
   else if (event.key === "ArrowRight") move(targetOf(event.shiftKey ? "next-moment" : "forward"));
   else if (event.key === " " && !event.target.matches("button, input, summary")) togglePlay();
-  else if (event.key === "s" && view.tab === "protocol") change({ select: `slot ${records.findLast(({ index, slots }) => slots && index <= view.step)?.slots[0] ?? 1}` });
+  else if (event.key === "s" && view.tab === "protocol") change({ select: `slot ${frames.findLast(({ index, slots }) => slots && index <= view.step)?.slots[0] ?? 1}` });
   else if (/^Arrow(Up|Down)$/.test(event.key) && view.select.startsWith("slot "))
     change({ select: `slot ${Math.max(1, Number(view.select.slice(5)) + (event.key === "ArrowUp" ? 1 : -1))}` });
   else if (event.key === "Escape") change({ select: "" });
@@ -291,7 +291,7 @@ function onSubmit(id, use) {
 addEventListener("click", onClick);
 addEventListener("keydown", onKey);
 addEventListener("resize", draw);
-addEventListener("hashchange", () => (records.length || source.kind === "simulator") && readAddress());
+addEventListener("hashchange", () => (frames.length || source.kind === "simulator") && readAddress());
 onSubmit("command", ({ node, command }) => act("send", node.value, command.value.trim() || command.placeholder));
 onSubmit("lookup", async ({ slot }) => {
   remembered = await reporting(() => slotHistory(slot.value));
@@ -299,7 +299,7 @@ onSubmit("lookup", async ({ slot }) => {
 });
 element("timeline").addEventListener("pointermove", seek);
 element("timeline").addEventListener("pointerdown", (event) => {
-  if (event.target.dataset.step) return move(records[event.target.dataset.step]); // New records may replace the pin before a click ends.
+  if (event.target.dataset.step) return move(frames[event.target.dataset.step]); // New frames may replace the pin before a click ends.
   element("timeline").setPointerCapture(event.pointerId);
   seek(event);
 });
@@ -313,7 +313,7 @@ element("theme").addEventListener("click", () => {
 for (const box of boxes)
   box.addEventListener("change", () => {
     change({ layers: boxes.filter((each) => each.checked).map((each) => each.dataset.layer).join() });
-    if (nodes.length) change({ step: lastVisible((record) => record.index > view.step) });
+    if (nodes.length) change({ step: lastVisible((frame) => frame.index > view.step) });
   });
 
 await connect();

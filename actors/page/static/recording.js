@@ -1,17 +1,17 @@
-// The records, and the state after any of them. The state is the sum of the recorded changes, so no module imitates a role.
+// The frames, and the state after any of them. The state is the sum of the recorded changes, so no module imitates a role.
 import { html } from "./markup.js";
 
-/** The title, the number of `omitted` records, the `mutant`, the `script` record, and `showsRequests`: whether any client's request is a key event. */
+/** The title, the number of `omitted` frames, the `mutant`, the `script` frame, and `showsRequests`: whether any client's request is a key event. */
 export const recording = {};
-export const records = [];
-/** The records that have a sample of the health. */
+export const frames = [];
+/** The frames that have a sample of the health. */
 export const samples = [];
 /** These three describe the whole recording. */
 export let nodes = [], usersRoles = [], failure;
 export const roleOf = (actor) => actor?.split(" ")[0];
 export const nodeOf = (actor) => children.get(actor)?.node ?? actor?.split(" ")[1];
 
-/** Scouts and commanders by name, with the indices of their first and last record. */
+/** Scouts and commanders by name, with the indices of their first and last frame. */
 export const children = new Map();
 /** Times in which a node or a role was in one state. `to` is missing if the period lasts. */
 export const periods = [];
@@ -20,23 +20,23 @@ export const moments = [];
 
 // -- the state ----------------------------------------------------------------------
 
-// `tables` is the state after the present record, and `latest` after the last one. While records are loaded, both are the same.
+// `tables` is the state after the present frame, and `latest` after the last one. While frames are loaded, both are the same.
 let tables = new Map(), latest = new Map(), position = -1;
 
-/** Returns the entries of a table after the present record. README.md lists the tables. */
+/** Returns the entries of a table after the present frame. README.md lists the tables. */
 export const table = (name) => tables.get(name) ?? tables.set(name, new Map()).get(name);
 export const latestStatusOf = (node) => latest.get("nodes")?.get(node);
-export const present = () => records[position];
+export const present = () => frames[position];
 
 const put = (name, key, value) => value === null ? table(name).delete(key) : table(name).set(key, value);
 
-/** Applies or undoes changes until the state is that after this record. */
+/** Applies or undoes changes until the state is that after this frame. */
 export function moveTo(index) {
-  while (position < index) for (const change of records[++position].changes) put(change.table, change.key, change.is);
-  while (position > index) for (const change of records[position--].changes.toReversed()) put(change.table, change.key, change.was);
+  while (position < index) for (const change of frames[++position].changes) put(change.table, change.key, change.is);
+  while (position > index) for (const change of frames[position--].changes.toReversed()) put(change.table, change.key, change.was);
 }
 
-export const changesOf = (record, name, key) => record.changes.filter((x) => x.table === name && (key === undefined || x.key === key));
+export const changesOf = (frame, name, key) => frame.changes.filter((x) => x.table === name && (key === undefined || x.key === key));
 export const statusOf = (node) => table("nodes").get(node);
 export const nodesWith = (role) => nodes.filter((node) => latest.get("roles").get(node).includes(role));
 export const voters = () => table("cluster").get("acceptors")?.toSorted() ?? nodesWith("acceptor");
@@ -58,56 +58,56 @@ const layers = new Map(Object.entries({
   reads: "read, ask highest, highest, query replies",
   heartbeats: "ping, pong, leading, ask lease, lease, leased, connected, disconnected",
   details: `begin, branch, close, compare, credit, decided, down msg, durable, error, exit msg, explain, follow, health, health sample, io completed, later,
-    learn, learned, message, peer, peer view, perform, performed, probe, query, received, record, role status, send blocked, state digest, status, sync, tick, wake`,
+    learn, learned, message, peer, peer view, perform, performed, probe, query, received, frame, role status, send blocked, state digest, status, sync, tick, wake`,
 }).flatMap(([layer, kinds]) => kinds.split(/,\s+/).map((kind) => [kind, layer])));
 const receivers = { "p1a": "acceptor", "p2a": "acceptor", "learn": "acceptor", "p1b": "leader", "p2b": "leader", "propose": "leader" };
 const learningRoundUs = 2000;
 const minRequestGapUs = 200_000, maxRepetitionGapUs = 3e6;
 const byNumber = new Map(), openPeriods = new Map(), firstBallots = new Map(), proposedSlots = new Map(), repetitions = new Map();
-export const recordOf = (number) => byNumber.get(number);
+export const frameOf = (number) => byNumber.get(number);
 
-function enter(node, role, record, state, ballot) {
+function enter(node, role, frame, state, ballot) {
   const open = openPeriods.get(`${role} ${node}`);
-  if (open) open.to = record;
-  openPeriods.set(`${role} ${node}`, state && periods[periods.push({ node, role, state, ballot, from: record }) - 1]);
+  if (open) open.to = frame;
+  openPeriods.set(`${role} ${node}`, state && periods[periods.push({ node, role, state, ballot, from: frame }) - 1]);
 }
 
-/** Follows one change. Returns whether it is important enough to show its record by default. */
-function follow(record, { table: name, key, is, was }) {
+/** Follows one change. Returns whether it is important enough to show its frame by default. */
+function follow(frame, { table: name, key, is, was }) {
   const [role, node, set] = name.split(" ");
   if (name === "children" && is && !children.has(key)) {
-    children.set(key, { ...is, name: key, role: roleOf(key), start: record.index });
+    children.set(key, { ...is, name: key, role: roleOf(key), start: frame.index });
     if (is.slot && !firstBallots.has(`${is.slot} ${is.value}`)) firstBallots.set(`${is.slot} ${is.value}`, is.ballot);
   }
-  if (name === "children" && !is) children.get(key).end = record.index;
-  if (name === "nodes") enter(key, "node", record, is);
-  if (role === "leader") enter(node, role, record, table(name).get("mode") !== "passive" && table(name).get("mode"), table(name).get("ballot_num"));
-  if (role === "acceptor" && key === "ballot_num") enter(node, role, record, is && "held", is);
+  if (name === "children" && !is) children.get(key).end = frame.index;
+  if (name === "nodes") enter(key, "node", frame, is);
+  if (role === "leader") enter(node, role, frame, table(name).get("mode") !== "passive" && table(name).get("mode"), table(name).get("ballot_num"));
+  if (role === "acceptor" && key === "ballot_num") enter(node, role, frame, is && "held", is);
   return name === "children" ? !was : set === "accepted" ? is : ["mode", "ballot_num", "slot_out"].includes(key);
 }
 
 /** A leader only passes messages between the acceptors and its scouts and commanders. The views draw one arrow for both hops. */
-function shortenPath(record) {
-  const { cause } = record;
-  if (cause?.kind === "begin" && children.has(cause.to)) record.cause = records[children.get(cause.to).start];
-  if (record.kind === "p2a" && cause)
-    record.sender = changesOf(cause, "children").find((x) => x.is?.slot === record.slots[0])?.key ?? record.sender;
-  if (children.has(record.to) && ["p1b", "p2b"].includes(cause?.kind)) {
-    const { slot } = children.get(record.to);
-    Object.assign(record, { kind: cause.kind, sender: cause.sender, cause: cause.cause, ballot: cause.ballot, packet: cause.packet }, slot && { slots: [slot] });
+function shortenPath(frame) {
+  const { cause } = frame;
+  if (cause?.kind === "begin" && children.has(cause.to)) frame.cause = frames[children.get(cause.to).start];
+  if (frame.kind === "p2a" && cause)
+    frame.sender = changesOf(cause, "children").find((x) => x.is?.slot === frame.slots[0])?.key ?? frame.sender;
+  if (children.has(frame.to) && ["p1b", "p2b"].includes(cause?.kind)) {
+    const { slot } = children.get(frame.to);
+    Object.assign(frame, { kind: cause.kind, sender: cause.sender, cause: cause.cause, ballot: cause.ballot, packet: cause.packet }, slot && { slots: [slot] });
     if (!cause.isImportant) cause.layer = "details";
   }
 }
 
 /** A replica asks the acceptors again and again while it waits. Only the round that helps is shown by default. */
 function showLearning({ index, t, to }) {
-  for (let i = index; i >= 0 && t - records[i].t < learningRoundUs; i--)
-    if (records[i].kind.startsWith("learn") && !records[i].lost && [records[i].to, records[i].sender].includes(to)) records[i].layer = undefined;
+  for (let i = index; i >= 0 && t - frames[i].t < learningRoundUs; i--)
+    if (frames[i].kind.startsWith("learn") && !frames[i].lost && [frames[i].to, frames[i].sender].includes(to)) frames[i].layer = undefined;
 }
 
 /** A scout or commander that waits is shown each time that its age has doubled. */
 function hasWaitedLonger({ kind, to, t }) {
-  const child = kind === "tick" && children.get(to), age = child && t - records[child.start].t;
+  const child = kind === "tick" && children.get(to), age = child && t - frames[child.start].t;
   if (!child || age < 2 * child.shownAge) return false;
   child.shownAge = age;
   return true;
@@ -115,7 +115,7 @@ function hasWaitedLonger({ kind, to, t }) {
 
 /** Timers repeat a message until it helps. Only the first repetition is shown by default. */
 function repeats({ index, kind, to, slots, ballot, text, lost, events, changes, t }) {
-  if (changes.length || !(lost || events.length || ["p1a", "p2a"].includes(kind)) || records[index - 1]?.kind === "branch") return false;
+  if (changes.length || !(lost || events.length || ["p1a", "p2a"].includes(kind)) || frames[index - 1]?.kind === "branch") return false;
   const key = [kind, to, slots, ballot, text, lost, events[0]?.reason].join(), isRepeated = t - repetitions.get(key) < maxRepetitionGapUs;
   repetitions.set(key, t);
   return isRepeated;
@@ -128,73 +128,73 @@ function momentOfSample({ changes }) {
   return mode && [`node ${nodeOf(mode.table)} leads`, hue(table(mode.table).get("ballot_num"))];
 }
 
-function momentOf(record) {
-  const { kind, node, text } = record, [mode] = record.to ? changesOf(record, record.to, "mode") : [];
-  const [ballot] = record.to ? changesOf(record, record.to, "ballot_num") : [], leader = table(record.to).get("ballot_num");
-  if (mode?.is === "active") return [`node ${nodeOf(record.to)} leads`, hue(leader)];
-  if (table(record.to).get("mode") === "candidate" && (mode || ballot)) return [`election by ${nodeOf(record.to)}`, hue(leader)];
-  if (mode?.was && mode.is === "passive") return [`leader ${nodeOf(record.to)} gives up`, hue(leader)];
-  if (kind === "chosen" && record.firstBallot) return [`slot ${record.slots[0]} survives`, hue(record.ballot)];
-  if (record.chosenBallot) return [`slot ${record.slots[0]} stays chosen`, hue(record.ballot)];
-  if (kind === "node starts") return record.changes.some((x) => x.was === "down") && [`node ${node} restarts`, ""];
+function momentOf(frame) {
+  const { kind, node, text } = frame, [mode] = frame.to ? changesOf(frame, frame.to, "mode") : [];
+  const [ballot] = frame.to ? changesOf(frame, frame.to, "ballot_num") : [], leader = table(frame.to).get("ballot_num");
+  if (mode?.is === "active") return [`node ${nodeOf(frame.to)} leads`, hue(leader)];
+  if (table(frame.to).get("mode") === "candidate" && (mode || ballot)) return [`election by ${nodeOf(frame.to)}`, hue(leader)];
+  if (mode?.was && mode.is === "passive") return [`leader ${nodeOf(frame.to)} gives up`, hue(leader)];
+  if (kind === "chosen" && frame.firstBallot) return [`slot ${frame.slots[0]} survives`, hue(frame.ballot)];
+  if (frame.chosenBallot) return [`slot ${frame.slots[0]} stays chosen`, hue(frame.ballot)];
+  if (kind === "node starts") return frame.changes.some((x) => x.was === "down") && [`node ${node} restarts`, ""];
   if (kind === "node stops") return [`node ${node} ${text.split(":")[0]}`, "fault"];
   if (kind === "client" && text.startsWith("client ->")) return ["a command", ""];
-  if (kind === "health sample") return momentOfSample(record);
-  const isFirstRequest = ["request", "read"].includes(kind) && !record.sender && !/^(the .* of a session|a keep-alive)$/.test(text)
-    && !(record.t - moments.at(-1)?.record.t < minRequestGapUs);
+  if (kind === "health sample") return momentOfSample(frame);
+  const isFirstRequest = ["request", "read"].includes(kind) && !frame.sender && !/^(the .* of a session|a keep-alive)$/.test(text)
+    && !(frame.t - moments.at(-1)?.frame.t < minRequestGapUs);
   if (isFirstRequest && recording.showsRequests) return [kind === "read" ? "a read" : "a command", ""];
-  return !record.layer && {
+  return !frame.layer && {
     "node freezes": [`node ${node} freezes`, "fault"], "node resumes": [`node ${node} resumes`, ""], "cut": ["a link is cut", "fault"],
-    "gap": ["records omitted", ""], "disk slows": [`disk ${node} slows`, "fault"], "disk recovers": [`disk ${node} recovers`, ""],
+    "gap": ["frames omitted", ""], "disk slows": [`disk ${node} slows`, "fault"], "disk recovers": [`disk ${node} recovers`, ""],
     "failure": ["an action fails", "fault"], "repaired": ["a link works again", ""], "operator": ["synod-ctl", ""], "narration": ["a remark", ""], "broken": ["an invariant breaks", "fault"],
   }[kind];
 }
 
-function load(record, next) {
-  const { kind } = record, index = records.push(record) - 1;
-  byNumber.set(record.n, Object.assign(record, { index, cause: byNumber.get(record.cause), events: record.events ?? [] }));
-  record.changes = (record.changes ?? []).map(([name, key, is]) => {
+function load(frame, next) {
+  const { kind } = frame, index = frames.push(frame) - 1;
+  byNumber.set(frame.n, Object.assign(frame, { index, cause: byNumber.get(frame.cause), events: frame.events ?? [] }));
+  frame.changes = (frame.changes ?? []).map(([name, key, is]) => {
     const was = table(name).get(key) ?? null;
     put(name, key, is);
     return { table: name, key, is, was };
   });
-  record.isImportant = record.changes.filter((change) => follow(record, change)).length > 0 && !["begin", "health sample"].includes(kind);
-  const isProbe = kind === "read" ? record.text === "a read of versions" : layers.get(kind) === "reads" && (!record.cause || record.cause.isProbe);
-  const isRepeated = ["cut", "repaired"].includes(kind) && next?.kind === kind && next.t === record.t;
+  frame.isImportant = frame.changes.filter((change) => follow(frame, change)).length > 0 && !["begin", "health sample"].includes(kind);
+  const isProbe = kind === "read" ? frame.text === "a read of versions" : layers.get(kind) === "reads" && (!frame.cause || frame.cause.isProbe);
+  const isRepeated = ["cut", "repaired"].includes(kind) && next?.kind === kind && next.t === frame.t;
   const isOfClient = recording.showsRequests && ["read", "query replies"].includes(kind) && !isProbe;
-  record.isProbe = isProbe || kind === "probe";
-  record.layer = record.isImportant || isOfClient || hasWaitedLonger(record) ? undefined : isProbe || isRepeated || repeats(record) ? "details" : layers.get(kind);
-  if (record.lost && statusOf(nodeOf(record.to)) === "down" && kind !== "p2b") record.layer ??= "details";
-  if (kind === "learned" && record.isImportant) showLearning(record);
-  if (roleOf(record.to) === "node") record.to = `${receivers[kind] ?? "replica"} ${nodeOf(record.to)}`;
-  if (kind === "io completed" && record.isImportant) {
-    const synced = changesOf(record, `${record.to} accepted`).filter((x) => x.is);
-    if (synced.length) Object.assign(record, { slots: synced.map((x) => Number(x.key)), ballot: synced[0].is.ballot });
+  frame.isProbe = isProbe || kind === "probe";
+  frame.layer = frame.isImportant || isOfClient || hasWaitedLonger(frame) ? undefined : isProbe || isRepeated || repeats(frame) ? "details" : layers.get(kind);
+  if (frame.lost && statusOf(nodeOf(frame.to)) === "down" && kind !== "p2b") frame.layer ??= "details";
+  if (kind === "learned" && frame.isImportant) showLearning(frame);
+  if (roleOf(frame.to) === "node") frame.to = `${receivers[kind] ?? "replica"} ${nodeOf(frame.to)}`;
+  if (kind === "io completed" && frame.isImportant) {
+    const synced = changesOf(frame, `${frame.to} accepted`).filter((x) => x.is);
+    if (synced.length) Object.assign(frame, { slots: synced.map((x) => Number(x.key)), ballot: synced[0].is.ballot });
   }
-  const firstBallot = kind === "chosen" && firstBallots.get(`${record.slots[0]} ${record.text}`);
-  if (firstBallot && firstBallot !== record.ballot) record.firstBallot = firstBallot;
+  const firstBallot = kind === "chosen" && firstBallots.get(`${frame.slots[0]} ${frame.text}`);
+  if (firstBallot && firstBallot !== frame.ballot) frame.firstBallot = firstBallot;
   if (kind === "propose") {
-    const [key, [slot]] = [`${record.sender} ${commandOf(record.text)}`, record.slots], earlier = proposedSlots.get(key);
-    if (earlier?.wasIgnored && earlier.slot !== slot) record.lostSlot = earlier.slot;
-    proposedSlots.set(key, { slot, wasIgnored: !record.isImportant });
+    const [key, [slot]] = [`${frame.sender} ${commandOf(frame.text)}`, frame.slots], earlier = proposedSlots.get(key);
+    if (earlier?.wasIgnored && earlier.slot !== slot) frame.lostSlot = earlier.slot;
+    proposedSlots.set(key, { slot, wasIgnored: !frame.isImportant });
   }
-  if (kind === "health sample" && table("health").has("sample")) samples.push(Object.assign(record, { sample: table("health").get("sample") }));
-  if (kind === "broken") failure = record;
-  if (kind === "script") recording.script = record;
-  shortenPath(record);
-  const ending = children.get(record.to)?.end === index && children.get(record.to), chosen = ending && table("chosen").get(String(ending.slot));
-  if (record.kind === "p2b" && chosen && record.ballot === ending.ballot && chosen.ballot !== ending.ballot) record.chosenBallot = chosen.ballot;
-  hue(record.ballot);
-  const [label, style] = momentOf(record) || [];
-  if (label) moments.push({ record, label, style });
+  if (kind === "health sample" && table("health").has("sample")) samples.push(Object.assign(frame, { sample: table("health").get("sample") }));
+  if (kind === "broken") failure = frame;
+  if (kind === "script") recording.script = frame;
+  shortenPath(frame);
+  const ending = children.get(frame.to)?.end === index && children.get(frame.to), chosen = ending && table("chosen").get(String(ending.slot));
+  if (frame.kind === "p2b" && chosen && frame.ballot === ending.ballot && chosen.ballot !== ending.ballot) frame.chosenBallot = chosen.ballot;
+  hue(frame.ballot);
+  const [label, style] = momentOf(frame) || [];
+  if (label) moments.push({ frame, label, style });
 }
 
-/** Adds the records of a result of `recorder::to_json`. A result with the state `before` replaces all earlier records. */
-export function add({ title, omitted, before, records: added }) {
+/** Adds the frames of a result of `recorder::to_json`. A result with the state `before` replaces all earlier frames. */
+export function add({ title, omitted, before, frames: added }) {
   const initial = () => new Map(Object.entries(before).map(([name, entries]) => [name, new Map(Object.entries(entries))]));
   const shown = before ? initial() : tables;
   if (before) {
-    for (const array of [records, samples, periods, moments]) array.length = 0;
+    for (const array of [frames, samples, periods, moments]) array.length = 0;
     for (const map of [children, hues, byNumber, openPeriods, firstBallots, proposedSlots, repetitions]) map.clear();
     [latest, position, failure] = [initial(), -1, undefined];
     Object.assign(recording, { title, omitted, script: undefined });
@@ -203,7 +203,7 @@ export function add({ title, omitted, before, records: added }) {
   if (before && added.length)
     for (const [name, entries] of [...tables])
       for (const [key, is] of entries) follow(Object.assign(added[0], { index: 0 }), { table: name, key, is, was: null });
-  added.forEach((record, i) => load(record, added[i + 1]));
+  added.forEach((frame, i) => load(frame, added[i + 1]));
   nodes = [...table("roles").keys()].sort();
   usersRoles = [...new Set([...table("roles").values()].flat())].filter((x) => !["acceptor", "gateway", "leader", "replica"].includes(x));
   tables = shown;

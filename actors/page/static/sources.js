@@ -1,4 +1,4 @@
-// Where the records come from: the file itself, a running cluster, or the simulator. Requests are repeated until they succeed.
+// Where the frames come from: the file itself, a running cluster, or the simulator. Requests are repeated until they succeed.
 import { element } from "./markup.js";
 
 const retryMs = 1000, pollMs = 400, simulationPollMs = 40, requestTimeoutMs = 4000, runTimeoutMs = 20_000;
@@ -30,7 +30,7 @@ async function requestOnce(path, parameters = {}, method = "GET") {
   throw new ([400, 429, 431].includes(response.status) ? Refusal : Error)(await response.text());
 }
 
-/** Another token means another process. Its records do not continue those on the page. */
+/** Another token means another process. Its frames do not continue those on the page. */
 async function introduce() {
   const about = await requestOnce("about");
   if (token && token !== about.token && (about.source.kind !== "simulator" || source.kind !== "simulator")) {
@@ -73,8 +73,8 @@ export async function simulate({ actions, ...run }, isWanted) {
 }
 
 /** Turns a sample into the changes that steps would have made, so that the picture and the slider work without steps. */
-function addChangesOfSample(record, previous) {
-  const { nodes } = record.changes?.[0][2] ?? {}, entries = new Map(), set = (table, key, value) => entries.set(`${table}/${key}`, [table, key, value ?? null]);
+function addChangesOfSample(frame, previous) {
+  const { nodes } = frame.changes?.[0][2] ?? {}, entries = new Map(), set = (table, key, value) => entries.set(`${table}/${key}`, [table, key, value ?? null]);
   if (!nodes) return previous;
   for (const { name, roles, reached, mode, ballot, promised, slot_out: slotOut, connected = [] } of nodes) {
     set("roles", name, roles);
@@ -86,23 +86,23 @@ function addChangesOfSample(record, previous) {
     for (const other of connected) set("links", `${name} ${other}`, true);
   }
   set("cluster", "acceptors", nodes.filter(({ roles }) => roles.includes("acceptor")).map(({ name }) => name));
-  for (const [id, [table, key]] of previous) if (!entries.has(id)) record.changes.push([table, key, null]);
-  for (const [id, change] of entries) if (JSON.stringify(change) !== JSON.stringify(previous.get(id))) record.changes.push(change);
+  for (const [id, [table, key]] of previous) if (!entries.has(id)) frame.changes.push([table, key, null]);
+  for (const [id, change] of entries) if (JSON.stringify(change) !== JSON.stringify(previous.get(id))) frame.changes.push(change);
   return entries;
 }
 
 /**
- * Polls the records of a running cluster, and calls `use` with each result and with whether more is waiting. `wants` returns "more",
- * "nothing", or "all" for a new start from the oldest record of the server.
+ * Polls the frames of a running cluster, and calls `use` with each result and with whether more is waiting. `wants` returns "more",
+ * "nothing", or "all" for a new start from the oldest frame of the server.
  */
 export async function poll(wants, use) {
   for (let from, entries; ;) {
     const wanted = wants();
     if (wanted === "all") from = undefined;
-    const result = wanted !== "nothing" && await persistently(() => requestOnce("records", from === undefined ? {} : { from }));
-    if (result?.records?.length) {
+    const result = wanted !== "nothing" && await persistently(() => requestOnce("frames", from === undefined ? {} : { from }));
+    if (result?.frames?.length) {
       if (result.before) entries = new Map();
-      if (source.kind === "node") for (const record of result.records) entries = addChangesOfSample(record, entries);
+      if (source.kind === "node") for (const frame of result.frames) entries = addChangesOfSample(frame, entries);
       from = result.next;
       use(result, result.next < result.end);
     }

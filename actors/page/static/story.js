@@ -1,6 +1,6 @@
 // One sentence on what happens at the present step, and one or two on why.
 import { capital, count, duration, element, html, list, slotsText } from "./markup.js";
-import { changesOf, children, chip, commandOf, majority, nodeOf, owner, present, recording, records, roleOf, statusOf, table, voters } from "./recording.js";
+import { changesOf, children, chip, commandOf, majority, nodeOf, owner, present, recording, frames, roleOf, statusOf, table, voters } from "./recording.js";
 import { source } from "./sources.js";
 
 const longWaitUs = 50_000;
@@ -9,13 +9,13 @@ const nameOf = (actor) => !actor ? "a client" : children.has(actor) ? `the ${rol
 const isOrAre = (nodes) => `${list(nodes)} ${nodes.length > 1 ? "are" : "is"}`;
 const sentence = (text) => capital(text).replace(/[^.]$/, "$&.");
 const claim = () => recording.script?.text.match(/: (.+)/)?.slice(1).map(sentence)[0];
-const eventOf = (record, state) => record.events.find((x) => x.kind === "changed" && x.subject === state);
+const eventOf = (frame, state) => frame.events.find((x) => x.kind === "changed" && x.subject === state);
 const isCut = (a, b) => table("cuts").has(`${a} ${b}`) || table("cuts").has(`${b} ${a}`);
 
 /** Returns a sentence on the scout or commander that has waited longest, or nothing if none has waited long. */
 export function waiting() {
   const [name, child] = [...table("children")].sort(([a], [b]) => children.get(a).start - children.get(b).start)[0] ?? [];
-  if (!name || present().t - records[children.get(name).start].t < longWaitUs) return;
+  if (!name || present().t - frames[children.get(name).start].t < longWaitUs) return;
   const missing = (child.acceptors ?? voters()).filter((node) => !child.answered.includes(node));
   const causeOf = (node) => statusOf(node) === "frozen" ? "frozen" : statusOf(node) !== "up" ? "down" : isCut(node, child.node) ? "cut off" : "silent";
   const causes = [...Map.groupBy(missing, causeOf)].map(([cause, affected]) => cause === "cut off" ? `${child.node} is cut off from ${list(affected)}`
@@ -37,23 +37,23 @@ function lost({ kind, sender, to }) {
 }
 
 /** A change of a leader's mode or of a replica's progress matters more than the message that caused it. */
-function change(record) {
-  const { to } = record, [mode] = changesOf(record, to, "mode"), ballot = table(to).get("ballot_num");
-  if (table(to).get("mode") === "candidate" && (mode || changesOf(record, to, "ballot_num").length))
+function change(frame) {
+  const { to } = frame, [mode] = changesOf(frame, to, "mode"), ballot = table(to).get("ballot_num");
+  if (table(to).get("mode") === "candidate" && (mode || changesOf(frame, to, "ballot_num").length))
     return [html`${capital(to)} starts an election with ballot ${chip(ballot)}.`,
-      `The reason: ${eventOf(record, "candidate")?.fields.cause?.replace("is connected, but", "seems connected, but") ?? "unknown"}. A ballot is a round and a node. The leader spawns a scout, which asks the acceptors to promise this ballot.`];
+      `The reason: ${eventOf(frame, "candidate")?.fields.cause?.replace("is connected, but", "seems connected, but") ?? "unknown"}. A ballot is a round and a node. The leader spawns a scout, which asks the acceptors to promise this ballot.`];
   if (mode?.is === "active")
     return [html`${capital(to)} wins the election: a majority has promised ${chip(ballot)}.`,
-      record.slots ? html`The scout found a vote for ${slotsText(record.slots)}. Such a value may be chosen already, so the leader must propose it again. ${rule("C2")}`
+      frame.slots ? html`The scout found a vote for ${slotsText(frame.slots)}. Such a value may be chosen already, so the leader must propose it again. ${rule("C2")}`
         : recording.mutant === "ignores-adopted" ? "Because of its bug, the leader knows of no votes, and believes that it may propose any value."
         : "No acceptor reported a vote for an open slot, so the leader may propose any value."];
   if (mode?.was && mode.is === "passive")
-    return [record.kind === "preempted" ? html`${capital(to)} is preempted by ballot ${chip(record.ballot)}.` : `${capital(to)} becomes passive.`,
-      `The reason: ${eventOf(record, "passive")?.reason ?? "unknown"}. A passive leader watches the active one, instead of competing with a higher ballot.`];
-  const [out] = changesOf(record, to, "slot_out");
+    return [frame.kind === "preempted" ? html`${capital(to)} is preempted by ballot ${chip(frame.ballot)}.` : `${capital(to)} becomes passive.`,
+      `The reason: ${eventOf(frame, "passive")?.reason ?? "unknown"}. A passive leader watches the active one, instead of competing with a higher ballot.`];
+  const [out] = changesOf(frame, to, "slot_out");
   if (out?.was && out.is > out.was)
-    return [`${capital(to)} ${record.kind === "io completed" ? "advances past" : "performs"} ${out.is - out.was > 1 ? `slots ${out.was} to ${out.is - 1}` : `slot ${out.was}`}.`,
-      html`${record.kind === "learned" && "The reports of the acceptors prove which values are chosen. "}All replicas perform the same commands in the same order, so they reach the same state. ${rule("R3")}`];
+    return [`${capital(to)} ${frame.kind === "io completed" ? "advances past" : "performs"} ${out.is - out.was > 1 ? `slots ${out.was} to ${out.is - 1}` : `slot ${out.was}`}.`,
+      html`${frame.kind === "learned" && "The reports of the acceptors prove which values are chosen. "}All replicas perform the same commands in the same order, so they reach the same state. ${rule("R3")}`];
 }
 
 function decision({ to, events: [first] }) {
@@ -66,14 +66,14 @@ const refusal = ({ to, ballot }) => [html`${capital(to)} refuses ballot ${chip(b
   html`It has promised the higher ballot ${chip(table(to).get("ballot_num"))}, and says so. The sender's leader is then preempted. ${rule("A1")}`];
 
 const stories = {
-  "node starts": (record) => changesOf(record, "nodes")[0]?.was
-    ? [`Node ${record.node} restarts.`, "Its roles remember only what is on its disk. An acceptor must find its promise and its votes there."]
-    : [`Node ${record.node} starts.`, table("cluster").has("acceptors") && !voters().includes(record.node) && table("chosen").size > 0
+  "node starts": (frame) => changesOf(frame, "nodes")[0]?.was
+    ? [`Node ${frame.node} restarts.`, "Its roles remember only what is on its disk. An acceptor must find its promise and its votes there."]
+    : [`Node ${frame.node} starts.`, table("cluster").has("acceptors") && !voters().includes(frame.node) && table("chosen").size > 0
       ? "It is not a member, so it does not vote. It copies the state, and waits until the cluster decides to add it."
       : table("chosen").size > 0 ? "It connects to the other nodes, and learns the slots that are decided." : `Nothing can be decided until a majority, ${majority()} of ${voters().length} acceptors, is connected and has a leader.`],
-  "node stops": (record) => {
-    const open = changesOf(record, "children").flatMap((x) => x.was.slot ?? []), [mode] = changesOf(record, `leader ${record.node}`, "mode");
-    return [`Node ${record.node} ${record.text}${mode?.was === "active" ? " while it leads" : ""}.`,
+  "node stops": (frame) => {
+    const open = changesOf(frame, "children").flatMap((x) => x.was.slot ?? []), [mode] = changesOf(frame, `leader ${frame.node}`, "mode");
+    return [`Node ${frame.node} ${frame.text}${mode?.was === "active" ? " while it leads" : ""}.`,
       open.length ? `It leaves ${slotsText(open)} unfinished. Messages that it has sent may still arrive, and the next leader must find out what they achieved.`
         : "Only what it has synced to disk is sure to survive."];
   },
@@ -91,10 +91,10 @@ const stories = {
   "failure": ({ text }) => ["The action has failed.", sentence(text)],
   "gap": ({ length, changes }) => {
     const { was, is } = changes.find((x) => x.key === "slot_out" && x.was) ?? {};
-    return [`The records omit ${duration(length)}${is ? `, in which ${count(is - was, "slot")} ${is - was > 1 ? "were" : "was"} performed` : ""}.`,
+    return [`The frames omit ${duration(length)}${is ? `, in which ${count(is - was, "slot")} ${is - was > 1 ? "were" : "was"} performed` : ""}.`,
       "One write takes about 18 messages. Under load, the page gets windows of consecutive steps, so that the cluster keeps its speed."];
   },
-  "end": () => claim() && !records.some(({ kind }) => kind === "branch")
+  "end": () => claim() && !frames.some(({ kind }) => kind === "branch")
     ? ["The story is over.", `${claim()} ${source.kind === "file" ? "" : "Go back to any step, and change the story with “Commands and faults”."}`]
     : [waiting() ?? "The simulation has run up to here.", "Send a command or inject a fault with “Commands and faults”, here or at any earlier step. “Scenarios” has stories to watch."],
   "script": () => [claim() ?? "The cluster is ready.", "The cluster has a leader, and has chosen its first slots for sessions and one write at each node. Press space to play, or → for one step."],
@@ -113,9 +113,9 @@ const stories = {
     return [name === "scenario" ? "The scenario does not go as its script expects." : `The check “${name}” fails.`,
       `${definition ? `${name} says: ${definition} Here: ${plainer}.` : sentence(plainer)} Step back to see how it happened.`];
   },
-  "p1a": (record) => changesOf(record, record.to, "ballot_num").length
-    ? [html`${capital(record.to)} promises ballot ${chip(record.ballot)}.`, html`From now on it refuses all lower ballots, so an earlier leader can get no more votes from it. ${rule("A1")}`]
-    : record.events[0]?.kind === "refused" ? refusal(record) : decision(record) || [`The scout asks ${record.to} for its votes.`, html`The acceptor has promised ${chip(table(record.to).get("ballot_num"))}.`],
+  "p1a": (frame) => changesOf(frame, frame.to, "ballot_num").length
+    ? [html`${capital(frame.to)} promises ballot ${chip(frame.ballot)}.`, html`From now on it refuses all lower ballots, so an earlier leader can get no more votes from it. ${rule("A1")}`]
+    : frame.events[0]?.kind === "refused" ? refusal(frame) : decision(frame) || [`The scout asks ${frame.to} for its votes.`, html`The acceptor has promised ${chip(table(frame.to).get("ballot_num"))}.`],
   "p1b": ({ sender, to, ballot, slots }) => {
     if (!children.has(to)) return [`The answer of ${nameOf(sender)} arrives after the scout has ended.`, "The leader ignores it."];
     if (ballot !== children.get(to).ballot) return [html`The scout learns that ${nameOf(sender)} has promised ${chip(ballot)}.`, "One higher ballot is enough to end the election."];
@@ -125,12 +125,12 @@ const stories = {
     return [`${capital(nameOf(sender))} confirms its promise and reports its ${slots.length > 1 ? "votes" : "vote"} for ${slotsText(slots)}.`,
       "The scout cannot know whether a reported value is chosen. It keeps the value with the highest ballot for each slot."];
   },
-  "request": (record) => decision(record) || [`${capital(record.to)} receives ${record.text}.`, "The replica may perform a write only after the cluster has agreed on its slot."],
+  "request": (frame) => decision(frame) || [`${capital(frame.to)} receives ${frame.text}.`, "The replica may perform a write only after the cluster has agreed on its slot."],
   "forward": ({ sender, to }) => [`${capital(nameOf(sender))} forwards the request to ${to}.`, "Only the replica on the leader's node proposes, so that replicas do not compete for slots."],
-  "propose": (record) => {
-    const { sender, text, slots: [slot], lostSlot } = record, what = `${capital(nameOf(sender))} proposes ${commandOf(text)} for slot ${slot}`;
+  "propose": (frame) => {
+    const { sender, text, slots: [slot], lostSlot } = frame, what = `${capital(nameOf(sender))} proposes ${commandOf(text)} for slot ${slot}`;
     const rival = [...table("children").values()].find((child) => child.slot === slot) ?? table("chosen").get(String(slot));
-    if (changesOf(record, "children").length > 0)
+    if (changesOf(frame, "children").length > 0)
       return [`${what}.`, commandOf(text).startsWith("configuration") ? "A change of members is a value like any other. It applies WINDOW slots later, so all nodes agree on the acceptors of each slot."
         : lostSlot ? `Another command has won slot ${lostSlot}, so the replica tries again. All replicas will perform both commands in this order.`
         : "The leader spawns a commander, whose only task is to get this value accepted by a majority."];
@@ -138,15 +138,15 @@ const stories = {
     return rival && [`${what} too.`,
       html`The leader has ${commandOf(rival.value)} for this slot already, and ignores the second proposal. A slot gets only one value. ${rule("C1")}`];
   },
-  "p2a": (record) => {
-    const [vote] = changesOf(record, `${record.to} accepted`);
+  "p2a": (frame) => {
+    const [vote] = changesOf(frame, `${frame.to} accepted`);
     const chosen = table("chosen").get(vote?.key);
-    if (!vote?.is) return /higher ballot/.test(record.events[0]?.reason) ? refusal(record)
-      : decision(record) || [`${capital(record.to)} is asked again for its vote for slot ${record.slots[0]}.`, "It has voted already, and repeats its answer."];
-    return [html`${capital(record.to)} accepts slot ${vote.key} under ballot ${chip(record.ballot)}.`,
-      chosen && chosen.ballot !== record.ballot ? html`The slot was chosen under ${chip(chosen.ballot)}, but this leader cannot know that. So it must propose the same value again. ${rule("C2")}`
-        : statusOf(nodeOf(record.sender)) === "down" ? "The sender is dead, but its message was already in the network. Nobody will receive this vote."
-        : vote.was && vote.was.ballot !== record.ballot ? html`The vote replaces its vote under ${chip(vote.was.ballot)}. ${rule("A2")}`
+    if (!vote?.is) return /higher ballot/.test(frame.events[0]?.reason) ? refusal(frame)
+      : decision(frame) || [`${capital(frame.to)} is asked again for its vote for slot ${frame.slots[0]}.`, "It has voted already, and repeats its answer."];
+    return [html`${capital(frame.to)} accepts slot ${vote.key} under ballot ${chip(frame.ballot)}.`,
+      chosen && chosen.ballot !== frame.ballot ? html`The slot was chosen under ${chip(chosen.ballot)}, but this leader cannot know that. So it must propose the same value again. ${rule("C2")}`
+        : statusOf(nodeOf(frame.sender)) === "down" ? "The sender is dead, but its message was already in the network. Nobody will receive this vote."
+        : vote.was && vote.was.ballot !== frame.ballot ? html`The vote replaces its vote under ${chip(vote.was.ballot)}. ${rule("A2")}`
         : table("chosen").has(vote.key) ? "The slot is chosen already. The leader asks the fastest majority first, and the other acceptors up to 20 ms later."
         : html`It has promised no higher ballot. The vote is only in memory so far, and does not count yet. ${rule("A2")}`];
   },
@@ -155,20 +155,20 @@ const stories = {
     `Slot ${slot} is chosen: ${names.length > 1 ? `acceptors ${list(names)} have` : `acceptor ${names[0]} has`} its value on disk.`,
     firstBallot ? html`Leader ${owner(firstBallot)} proposed this value under ballot ${chip(firstBallot)} and did not finish. Leader ${owner(ballot)} has proposed the same value again under ${chip(ballot)}. ${rule("C2")}`
       : html`That is a majority under ballot ${chip(ballot)}, so no later ballot can choose another value. No actor knows this until the votes arrive. ${rule("A5")}`],
-  "p2b": (record) => {
-    const { sender, to, slots, ballot } = record, child = children.get(to);
+  "p2b": (frame) => {
+    const { sender, to, slots, ballot } = frame, child = children.get(to);
     if (!child) return slots && [`The vote of ${nameOf(sender)} for ${slotsText(slots)} arrives.`, "No commander waits for it, so it changes nothing."];
     if (ballot !== child.ballot) return [html`The commander learns that ${nameOf(sender)} has promised ${chip(ballot)}.`, "It tells its leader, and ends."];
-    if (record.chosenBallot)
-      return [`Slot ${child.slot} is decided, with the value that was chosen before.`, html`It was first chosen under ${chip(record.chosenBallot)}. Any two majorities share an acceptor, so the scout of ${chip(ballot)} had to find it. ${rule("C2")}`];
-    if (child.end === record.index && 2 * child.needed <= child.acceptors.length)
+    if (frame.chosenBallot)
+      return [`Slot ${child.slot} is decided, with the value that was chosen before.`, html`It was first chosen under ${chip(frame.chosenBallot)}. Any two majorities share an acceptor, so the scout of ${chip(ballot)} had to find it. ${rule("C2")}`];
+    if (child.end === frame.index && 2 * child.needed <= child.acceptors.length)
       return [`The commander decides slot ${child.slot} with ${child.needed} of ${child.acceptors.length} votes.`, "That is the bug. Without a majority, the next leader may never find this value."];
-    return child.end === record.index
+    return child.end === frame.index
       ? [`The vote of ${nameOf(sender)} completes a majority for slot ${child.slot}.`, "The commander sends the decision to all replicas, and ends."]
       : [`The vote of ${nameOf(sender)} for slot ${child.slot} arrives.`, `A decision needs ${child.needed} of ${child.acceptors.length} votes.`];
   },
-  "decision": (record) => changesOf(record, `${record.to} decisions`).length > 0 && [`${capital(record.to)} receives the decision for slot ${record.slots[0]}.`,
-    html`It must wait, because it lacks slot ${table(record.to).get("slot_out")}. ${rule("R2")}`],
+  "decision": (frame) => changesOf(frame, `${frame.to} decisions`).length > 0 && [`${capital(frame.to)} receives the decision for slot ${frame.slots[0]}.`,
+    html`It must wait, because it lacks slot ${table(frame.to).get("slot_out")}. ${rule("R2")}`],
   "tick": ({ to }) => children.has(to) && [waiting() ?? `The ${roleOf(to)} still waits for answers.`, `It needs answers from ${majority()} of the ${voters().length} acceptors, because the other nodes might decide differently. The request is repeated.`],
   "opened": ({ sender }) => [`${capital(nameOf(sender))} has opened a session.`, "A session lets the replicas perform each command at most once."],
   "command replies": ({ sender, to, text }) => [`${capital(nameOf(sender))} answers ${nameOf(to)}${text ? ` with ${text}` : ""}.`, "A replica confirms a write only after it is on a majority of the disks."],
@@ -191,8 +191,8 @@ function plain({ kind, sender, to, text, events: [first] }) {
 }
 
 export function story() {
-  const record = present();
-  const [what, why] = record.lost ? lost(record)
-    : (record.to && change(record)) || (Object.hasOwn(stories, record.kind) && stories[record.kind](record)) || decision(record) || plain(record);
+  const frame = present();
+  const [what, why] = frame.lost ? lost(frame)
+    : (frame.to && change(frame)) || (Object.hasOwn(stories, frame.kind) && stories[frame.kind](frame)) || decision(frame) || plain(frame);
   return html`<h1>${what}</h1><p>${why}</p>`;
 }

@@ -1,10 +1,10 @@
 // The whole recording on a linear time axis: who led, who was down, and where the key events are.
 import { gutter, html, narrow, seconds } from "./markup.js";
-import { hue, moments, nodes, periods, present, recording, records } from "./recording.js";
+import { hue, moments, nodes, periods, present, recording, frames } from "./recording.js";
 
 /** The axis of a scenario starts with its script, because the idle seconds before would fill it. */
 export function span() {
-  const last = records.at(-1).t, begin = recording.script?.t < last ? recording.script.t : records[0].t;
+  const last = frames.at(-1).t, begin = recording.script?.t < last ? recording.script.t : frames[0].t;
   return { begin, end: Math.max(last, begin + 1) };
 }
 export const timeAt = (x, width, { begin, end } = span()) => begin + (end - begin) * (x - gutter) / (width - gutter);
@@ -14,7 +14,7 @@ export function timeline(width) {
   const { begin, end } = span(), spacing = Math.min(12, 32 / Math.max(1, nodes.length - 1)), hasLabels = spacing >= 8;
   const tickUs = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 300, 1800, 7200].map((s) => s * 1e6).find((us) => (end - begin) / us <= 10) ?? end - begin;
   const x = (time) => xAt(time, width, { begin, end }), yOf = (node) => 27 + spacing * nodes.indexOf(node);
-  const next = moments.find(({ record }) => record.index > present().index), now = x(present().t);
+  const next = moments.find(({ frame }) => frame.index > present().index), now = x(present().t);
   const period = ({ node, role, state, ballot, from, to }) => {
     const [left, right, y] = [x(from.t), x(to?.t ?? end), yOf(node)];
     const label = (text) => right - left > 60 && html`<text class="hue middle halo" x="${(left + right) / 2}" y="${y}">${!hasLabels && `${node} `}${text}</text>`;
@@ -24,8 +24,8 @@ export function timeline(width) {
   };
   const pins = new Map(); // At most one in four pixels, and a fault if there is one.
   for (const moment of moments) {
-    const place = Math.round(x(moment.record.t) / 4);
-    if (moment.record.t >= begin && pins.get(place)?.style !== "fault") pins.set(place, moment);
+    const place = Math.round(x(moment.frame.t) / 4);
+    if (moment.frame.t >= begin && pins.get(place)?.style !== "fault") pins.set(place, moment);
   }
   const ticks = Array.from({ length: 11 }, (_, i) => (Math.ceil(begin / tickUs) + i) * tickUs).filter((time) => time <= end);
   return html`<svg class="${spacing < 12 && "tight"}" width="${width}" height="80">
@@ -33,7 +33,7 @@ export function timeline(width) {
     ${hasLabels && nodes.map((node) => html`<text class="middle lane-name" x="${gutter - 8}" y="${yOf(node)}">${narrow(node)}</text>`)}
     ${ticks.map((time) => html`<text class="middle" x="${x(time)}" y="71">${seconds(time, Math.max(0, 6 - Math.floor(Math.log10(tickUs))))}</text>`)}
     ${periods.filter((each) => each.state === "up").map(period)}${periods.filter((each) => each.state !== "up").map(period)}
-    ${[...pins.values()].map(({ record, label, style }) => html`<circle class="pin ${style}" data-step="${record.index}" cx="${x(record.t)}" cy="13" r="4"><title>${label}</title></circle>`)}
+    ${[...pins.values()].map(({ frame, label, style }) => html`<circle class="pin ${style}" data-step="${frame.index}" cx="${x(frame.t)}" cy="13" r="4"><title>${label}</title></circle>`)}
     <line class="cursor" x1="${now}" x2="${now}" y1="19" y2="64"/><rect class="handle" x="${now - 5}" y="61" width="10" height="14" rx="3"/>
   </svg>`;
 }

@@ -5,7 +5,7 @@
 
 #include <spdlog/fmt/ranges.h>
 
-namespace synod::records {
+namespace synod::steps {
 
 namespace {
 
@@ -30,56 +30,56 @@ message_facts all_facts_of(const caf::message& content) {
 
 } // namespace
 
-// -- records ----------------------------------------------------------------------
+// -- frames ----------------------------------------------------------------------
 
-nlohmann::json recorder::implementation::new_record(const std::string& kind) {
+nlohmann::json recorder::implementation::new_frame(const std::string& kind) {
   return {{"n", ++numbers}, {"t", around.now() / std::chrono::microseconds{1}}, {"kind", kind}};
 }
 
-nlohmann::json recorder::implementation::message_record(const caf::message& content, const origin_ptr& from,
-                                                        const std::string& to) {
+nlohmann::json recorder::implementation::message_frame(const caf::message& content, const origin_ptr& from,
+                                                       const std::string& to) {
   auto facts = all_facts_of(content);
-  auto record = new_record(facts.kind);
-  record["to"] = to;
+  auto frame = new_frame(facts.kind);
+  frame["to"] = to;
   if (from && from->step != 0)
-    record.update({{"cause", from->step}, {"sender", from->actor}});
+    frame.update({{"cause", from->step}, {"sender", from->actor}});
   if (from && from->packet != 0)
-    record["packet"] = from->packet;
+    frame["packet"] = from->packet;
   if (facts.under)
-    record["ballot"] = name_of(*facts.under);
+    frame["ballot"] = name_of(*facts.under);
   if (!facts.slots.empty())
-    record["slots"] = facts.slots;
+    frame["slots"] = facts.slots;
   if (!facts.text.empty())
-    record["text"] = facts.text;
-  return record;
+    frame["text"] = facts.text;
+  return frame;
 }
 
-/// Adds a change to the record, unless the entry has this value already. A null value removes the entry.
-void recorder::implementation::set(json& record, const std::string& table, const std::string& key, json value) {
+/// Adds a change to the frame, unless the entry has this value already. A null value removes the entry.
+void recorder::implementation::set(json& frame, const std::string& table, const std::string& key, json value) {
   auto& entries = state[table];
   auto found = entries.find(key);
   if (found == entries.end() ? value.is_null() : found->second == value)
     return;
-  record["changes"].push_back(json::array({table, key, value}));
+  frame["changes"].push_back(json::array({table, key, value}));
   if (value.is_null())
     entries.erase(found);
   else
     entries[key] = std::move(value);
 }
 
-void recorder::implementation::clear(json& record, const std::string& table, const std::function<bool(const json&)>& selects) {
+void recorder::implementation::clear(json& frame, const std::string& table, const std::function<bool(const json&)>& selects) {
   for (auto& [key, value] : std::map{state[table]})
     if (!selects || selects(value))
-      set(record, table, key, nullptr);
+      set(frame, table, key, nullptr);
 }
 
-void recorder::implementation::add(json record) {
+void recorder::implementation::add(json frame) {
   if (step)
-    return after_step.push_back(std::move(record));
-  if (bounds.records == 0)
+    return after_step.push_back(std::move(frame));
+  if (bounds.frames == 0)
     return;
-  ring_bytes += ring.emplace_back(json_text(record)).size();
-  while (ring.size() > bounds.records || ring_bytes > max_ring_bytes)
+  ring_bytes += ring.emplace_back(json_text(frame)).size();
+  while (ring.size() > bounds.frames || ring_bytes > max_ring_bytes)
     drop_oldest();
 }
 
@@ -95,8 +95,8 @@ void recorder::implementation::drop_oldest() {
   ++omitted;
 }
 
-void recorder::implementation::print_changes(const json& record) const {
-  if (auto changes = record.find("changes"); around.print && changes != record.end())
+void recorder::implementation::print_changes(const json& frame) const {
+  if (auto changes = frame.find("changes"); around.print && changes != frame.end())
     for (auto& change : *changes)
       around.print(
         fmt::format("  {}: {} = {}", change[0].get<std::string>(), change[1].get<std::string>(), json_text(change[2])));
@@ -127,10 +127,9 @@ void recorder::implementation::on_spawn(caf::scheduled_actor& spawned) {
 void recorder::implementation::note_effect() {
   if (std::exchange(step->has_effect, true) || !around.print)
     return;
-  auto& record = step->record;
-  auto sender =
-    record.contains("cause") ? fmt::format("{} (#{}) -> ", record.value("sender", ""), record.value("cause", 0ull)) : "";
-  around.print(fmt::format("#{} {}{}: {}", record.value("n", 0ull), sender, record.value("to", ""), step->description));
+  auto& frame = step->frame;
+  auto sender = frame.contains("cause") ? fmt::format("{} (#{}) -> ", frame.value("sender", ""), frame.value("cause", 0ull)) : "";
+  around.print(fmt::format("#{} {}{}: {}", frame.value("n", 0ull), sender, frame.value("to", ""), step->description));
 }
 
 origin_ptr recorder::implementation::present_origin() {
@@ -139,7 +138,7 @@ origin_ptr recorder::implementation::present_origin() {
   note_effect();
   if (!step->of_messages)
     step->of_messages =
-      std::make_shared<origin>(origin{step->record["n"].get<uint64_t>(), actors.at(step->actor).name, step->is_routine});
+      std::make_shared<origin>(origin{step->frame["n"].get<uint64_t>(), actors.at(step->actor).name, step->is_routine});
   return step->of_messages;
 }
 
@@ -163,15 +162,15 @@ void recorder::implementation::begin_step(caf::scheduled_actor& self, caf::mailb
 
 /// `content` is null for the first step.
 void recorder::implementation::start_step(caf::scheduled_actor& self, const caf::message* content, const origin_ptr& from) {
-  step = {self.id(), content ? message_record(*content, from, name_of(self)) : new_record("begin"), !content};
-  auto& record = step->record;
+  step = {self.id(), content ? message_frame(*content, from, name_of(self)) : new_frame("begin"), !content};
+  auto& frame = step->frame;
   if (!content)
-    record["to"] = name_of(self);
-  else if (is_hosted(self) && !record.contains("text") && content->size() > 1)
-    record["text"] = printable(caf::to_string(*content), max_text_characters / 4);
-  step->is_routine = has_windows() && (from ? from->is_routine : true) && !starts_work(record, self);
+    frame["to"] = name_of(self);
+  else if (is_hosted(self) && !frame.contains("text") && content->size() > 1)
+    frame["text"] = printable(caf::to_string(*content), max_text_characters / 4);
+  step->is_routine = has_windows() && (from ? from->is_routine : true) && !starts_work(frame, self);
   if (around.print)
-    step->description = content ? describe(*content) : record.value("kind", "");
+    step->description = content ? describe(*content) : frame.value("kind", "");
   if (from || (has_windows() && !step->is_routine && content))
     note_effect();
 }
@@ -184,20 +183,20 @@ void recorder::implementation::end_step(caf::scheduled_actor& self) {
     for (auto& child : step->spawned)
       read_state(static_cast<caf::scheduled_actor&>(*child->get()));
   }
-  if (step->record.contains("changes")) {
+  if (step->frame.contains("changes")) {
     note_effect();
     if (step->of_messages)
       step->of_messages->is_routine = false;
   }
-  print_changes(step->record);
+  print_changes(step->frame);
   if (self.getf(caf::abstract_actor::is_shutting_down_flag))
     actors.erase(self.id());
   auto ended = *std::exchange(step, std::nullopt);
   auto is_kept = keeps(ended);
   if (is_kept)
-    add(std::move(ended.record));
-  for (auto& record : std::exchange(after_step, {}))
-    add(std::move(record));
+    add(std::move(ended.frame));
+  for (auto& frame : std::exchange(after_step, {}))
+    add(std::move(frame));
   if (is_kept && has_windows())
     count_step();
 }
@@ -241,38 +240,38 @@ void recorder::on_arrival(const origin_ptr& from, const std::function<void()>& d
 void recorder::on_lost(const origin_ptr& from, const std::string& to, const caf::message& content) {
   if (!self_->is_on || !from)
     return;
-  auto record = self_->message_record(content, from, to);
-  record["lost"] = true;
-  self_->add(std::move(record));
+  auto frame = self_->message_frame(content, from, to);
+  frame["lost"] = true;
+  self_->add(std::move(frame));
 }
 
 void recorder::set_connected(const std::string& node, const std::string& other, bool is_connected) {
   if (!self_->is_on)
     return;
-  auto record = self_->new_record(is_connected ? "connected" : "disconnected");
-  record.update({{"node", node}, {"other", other}});
-  self_->set(record, "links", node + " " + other, is_connected ? nlohmann::json(true) : nullptr);
-  self_->add(std::move(record));
+  auto frame = self_->new_frame(is_connected ? "connected" : "disconnected");
+  frame.update({{"node", node}, {"other", other}});
+  self_->set(frame, "links", node + " " + other, is_connected ? nlohmann::json(true) : nullptr);
+  self_->add(std::move(frame));
 }
 
 void recorder::set_cut(const std::string& from, const std::string& to, bool is_cut) {
   if (!self_->is_on)
     return;
-  auto record = self_->new_record(is_cut ? "cut" : "repaired");
-  record.update({{"node", from}, {"other", to}});
-  self_->set(record, "cuts", from + " " + to, is_cut ? nlohmann::json(true) : nullptr);
-  self_->add(std::move(record));
+  auto frame = self_->new_frame(is_cut ? "cut" : "repaired");
+  frame.update({{"node", from}, {"other", to}});
+  self_->set(frame, "cuts", from + " " + to, is_cut ? nlohmann::json(true) : nullptr);
+  self_->add(std::move(frame));
 }
 
 void recorder::on_start(const std::string& node, const std::vector<std::string>& roles) {
   if (!self_->is_on)
     return;
   self_->show_routine();
-  auto record = self_->new_record("node starts");
-  record["node"] = node;
-  self_->set(record, "roles", node, roles);
-  self_->set(record, "nodes", node, "up");
-  self_->add(std::move(record));
+  auto frame = self_->new_frame("node starts");
+  frame["node"] = node;
+  self_->set(frame, "roles", node, roles);
+  self_->set(frame, "nodes", node, "up");
+  self_->add(std::move(frame));
 }
 
 /// The acceptor's tables stay, because they describe its disk. Its next start reads them again.
@@ -281,65 +280,65 @@ void recorder::on_stop(const std::string& node, const std::string& how) {
   if (!self_->is_on || !nodes.contains(node) || nodes.at(node) == "down")
     return;
   self_->show_routine();
-  auto record = self_->new_record("node stops");
-  record.update({{"node", node}, {"text", self_->text_of(how)}});
-  self_->set(record, "nodes", node, "down");
+  auto frame = self_->new_frame("node stops");
+  frame.update({{"node", node}, {"text", self_->text_of(how)}});
+  self_->set(frame, "nodes", node, "down");
   for (auto& table : {"leader " + node, "replica " + node, "replica " + node + " decisions"})
-    self_->clear(record, table);
-  self_->clear(record, "children", [&](auto& child) { return child["node"] == node; });
+    self_->clear(frame, table);
+  self_->clear(frame, "children", [&](auto& child) { return child["node"] == node; });
   std::erase_if(self_->actors, [&](auto& entry) {
     return entry.second.where.node == node && !(self_->step && self_->step->actor == entry.first);
   });
-  self_->add(std::move(record));
+  self_->add(std::move(frame));
 }
 
 void recorder::set_frozen(const std::string& node, bool is_frozen) {
   auto& nodes = self_->state["nodes"];
   if (!self_->is_on || !nodes.contains(node) || nodes.at(node) != (is_frozen ? "up" : "frozen"))
     return;
-  auto record = self_->new_record(is_frozen ? "node freezes" : "node resumes");
-  record["node"] = node;
-  self_->set(record, "nodes", node, is_frozen ? "frozen" : "up");
-  self_->add(std::move(record));
+  auto frame = self_->new_frame(is_frozen ? "node freezes" : "node resumes");
+  frame["node"] = node;
+  self_->set(frame, "nodes", node, is_frozen ? "frozen" : "up");
+  self_->add(std::move(frame));
 }
 
 void recorder::set_slow_disk(const std::string& node, bool is_slow) {
   if (!self_->is_on)
     return;
-  auto record = self_->new_record(is_slow ? "disk slows" : "disk recovers");
-  record["node"] = node;
-  self_->set(record, "slow disks", node, is_slow ? nlohmann::json(true) : nullptr);
-  self_->add(std::move(record));
+  auto frame = self_->new_frame(is_slow ? "disk slows" : "disk recovers");
+  frame["node"] = node;
+  self_->set(frame, "slow disks", node, is_slow ? nlohmann::json(true) : nullptr);
+  self_->add(std::move(frame));
 }
 
 void recorder::set_health(const std::string& sample) {
   if (!self_->is_on)
     return;
-  auto record = self_->new_record("health sample");
-  self_->set(record, "health", "sample", nlohmann::json::parse(sample));
-  self_->add(std::move(record));
+  auto frame = self_->new_frame("health sample");
+  self_->set(frame, "health", "sample", nlohmann::json::parse(sample));
+  self_->add(std::move(frame));
 }
 
 void recorder::on_event(const event& reported) {
-  if (!self_->is_on || !self_->step || self_->step->record["events"].size() >= max_events_of_step)
+  if (!self_->is_on || !self_->step || self_->step->frame["events"].size() >= max_events_of_step)
     return;
   constexpr const char* kinds[] = {"ignored", "refused", "delayed", "changed"};
   self_->note_effect();
   auto fields = nlohmann::json::object();
   for (auto& field : reported.fields)
     fields[field.name] = std::visit([this](auto value) { return self_->text_of(value); }, field.value);
-  self_->step->record["events"].push_back({{"kind", kinds[static_cast<int>(reported.kind)]},
-                                           {"subject", reported.subject},
-                                           {"reason", self_->text_of(reported.reason)},
-                                           {"fields", fields}});
+  self_->step->frame["events"].push_back({{"kind", kinds[static_cast<int>(reported.kind)]},
+                                          {"subject", reported.subject},
+                                          {"reason", self_->text_of(reported.reason)},
+                                          {"fields", fields}});
 }
 
 void recorder::note(const char* kind, const std::string& text) {
   if (!self_->is_on)
     return;
-  auto record = self_->new_record(kind);
-  record["text"] = self_->text_of(text);
-  self_->add(std::move(record));
+  auto frame = self_->new_frame(kind);
+  frame["text"] = self_->text_of(text);
+  self_->add(std::move(frame));
 }
 
 void recorder::fail(const std::string& text) {
@@ -357,11 +356,11 @@ std::string recorder::to_json(const std::string& title, std::optional<uint64_t> 
   auto end = self_->omitted + ring.size();
   auto continues = from && *from >= self_->omitted && *from <= end;
   auto next = continues ? *from : self_->omitted;
-  auto text = fmt::format(R"({{"title":{},"omitted":{},"before":{},"records":[)", json_text(title), self_->omitted,
+  auto text = fmt::format(R"({{"title":{},"omitted":{},"before":{},"frames":[)", json_text(title), self_->omitted,
                           continues ? "null" : json_text(self_->before_ring));
   for (auto* separator = ""; next < end && (*separator == 0 || text.size() < max_bytes); separator = ",\n")
     text.append(separator).append(ring[next++ - self_->omitted]);
   return text += fmt::format(R"(],"next":{},"end":{}}})", next, end);
 }
 
-} // namespace synod::records
+} // namespace synod::steps

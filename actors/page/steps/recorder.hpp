@@ -14,11 +14,11 @@
 #include <string>
 #include <vector>
 
-namespace synod::records {
+namespace synod::steps {
 
 /// Where a message comes from. A transport carries it next to the message.
 struct origin {
-  uint64_t step = 0;       ///< the number of the record; 0: outside of any step, such as in a socket's callback
+  uint64_t step = 0;       ///< the number of the frame; 0: outside of any step, such as in a socket's callback
   std::string actor;       ///< such as "leader a"; empty with step 0
   bool is_routine = false; ///< see `limits::steps_per_second`
   uint64_t packet = 0;     ///< set by a transport that can drop this message
@@ -26,14 +26,14 @@ struct origin {
 using origin_ptr = std::shared_ptr<const origin>;
 
 struct limits {
-  size_t records = 100'000; ///< the changes of older records become the state at the start
-  size_t slots = 4096;      ///< older votes and chosen values leave the tables
+  size_t frames = 100'000; ///< the changes of older frames become the state at the start
+  size_t slots = 4096;     ///< older votes and chosen values leave the tables
   /// 0: every step is recorded. Otherwise the recorder keeps windows of consecutive steps, and costs nothing between them. It
   /// also omits routine steps, such as heartbeats, except in the second after a change of leaders or nodes.
   size_t steps_per_second = 0;
 };
 
-/// Makes one record for each step of an `observed` actor that has an effect. A record names the message, the step that sent it,
+/// Makes one frame for each step of an `observed` actor that has an effect. A frame names the message, the step that sent it,
 /// and what has changed. The recorder reads these changes from the roles, so a viewer needs no rule of the protocol.
 ///
 /// All functions must be called in the thread of the actors. Most do nothing before `start` and after `stop`.
@@ -96,10 +96,10 @@ public:
 
   // -- for views ------------------------------------------------------------------
 
-  /// Returns the highest number that a record has got.
+  /// Returns the highest number that a frame has got.
   uint64_t latest_number() const;
   /// Returns the recording as JSON. `title` says where it comes from. `from` may be the field `next` of an earlier result; the
-  /// result then continues that one if it can. It ends with the first record that exceeds `max_bytes`.
+  /// result then continues that one if it can. It ends with the first frame that exceeds `max_bytes`.
   std::string to_json(const std::string& title, std::optional<uint64_t> from = {}, size_t max_bytes = SIZE_MAX) const;
 
 private:
@@ -107,4 +107,4 @@ private:
   std::unique_ptr<implementation> self_;
 };
 
-} // namespace synod::records
+} // namespace synod::steps

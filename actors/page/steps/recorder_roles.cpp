@@ -7,7 +7,7 @@
 #include "synod/actors/leader/scout.hpp"
 #include "synod/actors/replica/replica.hpp"
 
-namespace synod::records {
+namespace synod::steps {
 
 /// Returns the role and the node, such as "leader a". Scouts and commanders have their actor id instead of the node.
 const std::string& recorder::implementation::name_of(caf::scheduled_actor& actor) {
@@ -24,16 +24,16 @@ void recorder::implementation::read_state(caf::scheduled_actor& actor) {
     return;
   auto& name = name_of(actor);
   auto& known = actors.at(actor.id());
-  auto& record = step->record;
+  auto& frame = step->frame;
   if (auto* role = dynamic_cast<acceptor*>(&actor)) {
     read_acceptor(*role, known);
   } else if (auto* performer = dynamic_cast<replica*>(&actor)) {
     read_replica(*performer, known);
   } else if (auto* proposer = dynamic_cast<leader*>(&actor)) {
     auto mode = proposer->leads() ? "active" : proposer->is_candidate() ? "candidate" : "passive";
-    set(record, name, "mode", mode);
+    set(frame, name, "mode", mode);
     if (proposer->leads() || proposer->is_candidate())
-      set(record, name, "ballot_num", name_of(proposer->own_ballot()));
+      set(frame, name, "ballot_num", name_of(proposer->own_ballot()));
   } else if (auto* of_slot = dynamic_cast<commander*>(&actor)) {
     read_commander(*of_slot, known);
   } else if (auto* of_ballot = dynamic_cast<scout*>(&actor)) {
@@ -42,14 +42,14 @@ void recorder::implementation::read_state(caf::scheduled_actor& actor) {
       if (found.size() < message_facts::max_slots)
         found.push_back(
           {{"slot", slot}, {"ballot", name_of(ballot_of(pvalue->getBallot()))}, {"value", value_text(pvalue->getValue())}});
-    set(record, "children", name,
+    set(frame, "children", name,
         {{"node", known.where.node},
          {"ballot", name_of(of_ballot->work().candidate)},
          {"answered", names_of(of_ballot->complete())},
          {"pvalues", found}});
   }
   if (actor.getf(caf::abstract_actor::is_shutting_down_flag))
-    set(record, "children", name, nullptr);
+    set(frame, "children", name, nullptr);
 }
 
 void recorder::implementation::read_commander(const commander& child, const known_actor& known) {
@@ -59,7 +59,7 @@ void recorder::implementation::read_commander(const commander& child, const know
   auto value = value_text(child.pvalue()->getValue());
   auto needed = members.quorum(phase::accept).needed();
   proposals.try_emplace({slot, under}, proposal{value, members.acceptors()});
-  set(step->record, "children", known.name,
+  set(step->frame, "children", known.name,
       {{"node", known.where.node},
        {"ballot", name_of(under)},
        {"slot", slot},
@@ -71,14 +71,14 @@ void recorder::implementation::read_commander(const commander& child, const know
 
 /// Reads only the slots that the step can have changed, because an acceptor keeps thousands.
 void recorder::implementation::read_acceptor(const acceptor& role, known_actor& known) {
-  auto& record = step->record;
-  set(record, known.name, "ballot_num", role.promised() == ballot{} ? json{} : json(name_of(role.promised())));
-  set(record, known.name, "first_kept", role.accepted().first_kept());
+  auto& frame = step->frame;
+  set(frame, known.name, "ballot_num", role.promised() == ballot{} ? json{} : json(name_of(role.promised())));
+  set(frame, known.name, "first_kept", role.accepted().first_kept());
   auto slots = known.not_durable;
   auto has_accepted = std::exchange(known.accepts, role.accepts()) != role.accepts();
   auto has_truncated = std::exchange(known.first_kept, role.accepted().first_kept()) != role.accepted().first_kept();
-  if (has_accepted && record["kind"] == "p2a") {
-    slots.insert(record["slots"][0].get<slot_number>());
+  if (has_accepted && frame["kind"] == "p2a") {
+    slots.insert(frame["slots"][0].get<slot_number>());
   } else if (has_accepted || has_truncated || step->is_first) {
     slots.insert(votes[known.name].begin(), votes[known.name].end());
     auto& all = role.accepted().entries();
@@ -89,7 +89,7 @@ void recorder::implementation::read_acceptor(const acceptor& role, known_actor& 
   for (auto slot : slots)
     read_vote(role, known, slot);
   for (auto& kept = votes[known.name]; kept.size() > bounds.slots; kept.erase(kept.begin()))
-    set(record, known.name + " accepted", std::to_string(*kept.begin()), nullptr);
+    set(frame, known.name + " accepted", std::to_string(*kept.begin()), nullptr);
 }
 
 void recorder::implementation::read_vote(const acceptor& role, known_actor& known, slot_number slot) {
@@ -98,12 +98,12 @@ void recorder::implementation::read_vote(const acceptor& role, known_actor& know
   known.not_durable.erase(slot);
   if (!vote) {
     votes[known.name].erase(slot);
-    return set(step->record, table, std::to_string(slot), nullptr);
+    return set(step->frame, table, std::to_string(slot), nullptr);
   }
   votes[known.name].insert(slot);
   auto proposed = proposals.find({slot, vote->under});
   auto value = vote->pvalue ? value_text(vote->pvalue->getValue()) : proposed != proposals.end() ? proposed->second.value : "";
-  set(step->record, table, std::to_string(slot),
+  set(step->frame, table, std::to_string(slot),
       {{"ballot", name_of(vote->under)}, {"value", value}, {"durable", role.is_durable(*vote)}});
   if (!role.is_durable(*vote))
     known.not_durable.insert(slot);
@@ -121,34 +121,34 @@ void recorder::implementation::record_if_chosen(slot_number slot, ballot under) 
   auto is_known = earlier != state["chosen"].end() && earlier->second["value"] == proposed.value;
   if (is_known || !quorum{proposed.acceptors, proposed.acceptors.size() / 2 + 1}.satisfied_by(proposed.voters))
     return;
-  auto record = new_record("chosen");
-  record.update({{"cause", step->record["n"]},
-                 {"slots", json::array({slot})},
-                 {"ballot", name_of(under)},
-                 {"text", proposed.value},
-                 {"voters", names_of(proposed.voters)}});
-  set(record, "chosen", key, {{"ballot", name_of(under)}, {"value", proposed.value}});
+  auto frame = new_frame("chosen");
+  frame.update({{"cause", step->frame["n"]},
+                {"slots", json::array({slot})},
+                {"ballot", name_of(under)},
+                {"text", proposed.value},
+                {"voters", names_of(proposed.voters)}});
+  set(frame, "chosen", key, {{"ballot", name_of(under)}, {"value", proposed.value}});
   while (proposals.size() > bounds.slots)
-    set(record, "chosen", std::to_string(proposals.extract(proposals.begin()).key().first), nullptr);
-  add(std::move(record));
+    set(frame, "chosen", std::to_string(proposals.extract(proposals.begin()).key().first), nullptr);
+  add(std::move(frame));
 }
 
 void recorder::implementation::read_replica(const replica& role, const known_actor& known) {
-  auto& record = step->record;
-  set(record, known.name, "slot_in", role.parts().proposals.slot_in());
-  set(record, known.name, "slot_out", role.slot_out());
+  auto& frame = step->frame;
+  set(frame, known.name, "slot_in", role.parts().proposals.slot_in());
+  set(frame, known.name, "slot_out", role.slot_out());
   if (auto& known_members = role.performed().members();
       !known_members.empty() && known_members.latest().number() >= latest_configuration) {
     latest_configuration = known_members.latest().number();
-    set(record, "cluster", "acceptors", names_of(known_members.latest().acceptors()));
+    set(frame, "cluster", "acceptors", names_of(known_members.latest().acceptors()));
   }
   auto table = known.name + " decisions";
   auto& waiting = role.parts().decisions.all();
-  clear(record, table, [&](auto& decision) { return !waiting.contains(decision["slot"].template get<slot_number>()); });
+  clear(frame, table, [&](auto& decision) { return !waiting.contains(decision["slot"].template get<slot_number>()); });
   for (auto& [slot, pvalue] : waiting)
     if (auto key = std::to_string(slot); !state[table].contains(key))
-      set(record, table, key,
+      set(frame, table, key,
           {{"slot", slot}, {"ballot", name_of(ballot_of(pvalue->getBallot()))}, {"value", value_text(pvalue->getValue())}});
 }
 
-} // namespace synod::records
+} // namespace synod::steps

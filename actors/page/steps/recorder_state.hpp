@@ -18,7 +18,7 @@ class commander;
 class replica;
 } // namespace synod
 
-namespace synod::records {
+namespace synod::steps {
 
 class recorder::implementation final : public step_observer {
 public:
@@ -44,7 +44,7 @@ public:
   };
   struct running_step {
     caf::actor_id actor;
-    json record;
+    json frame;
     bool is_first;
     bool is_routine = false;
     bool has_effect = false;
@@ -65,13 +65,13 @@ public:
   void note_effect();
   bool is_recordable() const { return !around.where || around.where(); }
   origin_ptr present_origin();
-  json new_record(const std::string& kind);
-  json message_record(const caf::message& content, const origin_ptr& from, const std::string& to);
-  void set(json& record, const std::string& table, const std::string& key, json value);
-  void clear(json& record, const std::string& table, const std::function<bool(const json&)>& selects = {});
-  void add(json record);
+  json new_frame(const std::string& kind);
+  json message_frame(const caf::message& content, const origin_ptr& from, const std::string& to);
+  void set(json& frame, const std::string& table, const std::string& key, json value);
+  void clear(json& frame, const std::string& table, const std::function<bool(const json&)>& selects = {});
+  void add(json frame);
   void drop_oldest();
-  void print_changes(const json& record) const;
+  void print_changes(const json& frame) const;
   std::string name_of(ballot number);
   std::string text_of(std::integral auto number) const { return std::to_string(number); }
   std::string text_of(std::string_view text) const { return printable(text, max_text_characters); }
@@ -90,7 +90,7 @@ public:
 
   // recorder_windows.cpp
   bool has_windows() const { return bounds.steps_per_second > 0; }
-  static bool starts_work(const json& record, const caf::scheduled_actor& self);
+  static bool starts_work(const json& frame, const caf::scheduled_actor& self);
   bool keeps(const running_step& ended);
   void count_step();
   void resume();
@@ -111,7 +111,7 @@ public:
   std::unordered_map<const caf::mailbox_element*, origin_ptr> origins; // of the messages in mailboxes
   const origin_ptr* arriving = nullptr;
   std::optional<running_step> step;
-  std::vector<json> after_step; // records that were made during the step
+  std::vector<json> after_step; // frames that were made during the step
   std::map<std::string, ballot> ballots;
   std::map<std::pair<slot_number, ballot>, proposal> proposals;
   std::map<std::string, std::set<slot_number>> votes; // the keys of each acceptor's table
@@ -122,4 +122,4 @@ public:
   std::optional<std::chrono::nanoseconds> paused_at; // set between two windows
 };
 
-} // namespace synod::records
+} // namespace synod::steps

@@ -4,7 +4,7 @@
 #include "synod/actors/acceptor/acceptor.hpp"
 #include "synod/actors/role/hosted_flag.hpp"
 
-namespace synod::records {
+namespace synod::steps {
 
 namespace {
 
@@ -14,15 +14,15 @@ constexpr std::chrono::seconds routine_time{1};
 } // namespace
 
 /// Returns whether this step and the steps that it causes are worth recording even if they change nothing.
-bool recorder::implementation::starts_work(const json& record, const caf::scheduled_actor& self) {
+bool recorder::implementation::starts_work(const json& frame, const caf::scheduled_actor& self) {
   std::string_view name = self.name();
-  return record["kind"] == "request" || record["kind"] == "read" || name == "scout" || name == "commander" || is_hosted(self);
+  return frame["kind"] == "request" || frame["kind"] == "read" || name == "scout" || name == "commander" || is_hosted(self);
 }
 
 bool recorder::implementation::keeps(const running_step& ended) {
-  auto changes = ended.record.find("changes");
-  if (changes == ended.record.end())
-    return ended.has_effect && (!ended.is_routine || ended.record.contains("events") || around.now() < routine_until);
+  auto changes = ended.frame.find("changes");
+  if (changes == ended.frame.end())
+    return ended.has_effect && (!ended.is_routine || ended.frame.contains("events") || around.now() < routine_until);
   if (std::any_of(changes->begin(), changes->end(), [](auto& change) { return change[1] == "mode"; }))
     show_routine();
   return true;
@@ -44,18 +44,18 @@ void recorder::implementation::resume() {
   origins.clear();
   std::erase_if(actors, [](auto& entry) { return !entry.second.adopted; });
   auto omitted_time = around.now() - *std::exchange(paused_at, std::nullopt);
-  step = {0, new_record("gap"), false};
-  step->record["length"] = omitted_time / std::chrono::microseconds{1};
-  clear(step->record, "children");
+  step = {0, new_frame("gap"), false};
+  step->frame["length"] = omitted_time / std::chrono::microseconds{1};
+  clear(step->frame, "children");
   for (auto& [id, known] : actors)
     if (auto role = known.adopted.lock()) {
       if (auto* voter = dynamic_cast<acceptor*>(role->get()))
         known.accepts = voter->accepts(); // The votes between two windows are not read.
       read_state(static_cast<caf::scheduled_actor&>(*role->get()));
     }
-  add(std::move(std::exchange(step, std::nullopt)->record));
-  for (auto& record : std::exchange(after_step, {}))
-    add(std::move(record));
+  add(std::move(std::exchange(step, std::nullopt)->frame));
+  for (auto& frame : std::exchange(after_step, {}))
+    add(std::move(frame));
   step_observer::current = this;
 }
 
@@ -84,4 +84,4 @@ void recorder::open_window() {
   on_tick();
 }
 
-} // namespace synod::records
+} // namespace synod::steps

@@ -18,13 +18,13 @@ public:
   static constexpr size_t max_gateways = 1024;
   static constexpr size_t max_bytes = 64u << 20;
 
-  struct gateway_record {
+  struct gateway_counts {
     uint64_t start = 0;   ///< identifies one run of the gateway
     uint64_t created = 0; ///< the slot of the first report
     int64_t deadline = 0;
     tree counts{}; ///< from `channel_key` to a number of 8 bytes, which is never 0
   };
-  using records = std::map<uint64_t, gateway_record>; ///< by node
+  using by_gateway = std::map<uint64_t, gateway_counts>; ///< by node
 
   struct change {
     channel_kind kind;
@@ -32,7 +32,7 @@ public:
     uint64_t subscribers;
   };
 
-  /// Renews a gateway's lease and applies its changes. Returns `gateway_record::created`. If that differs from the result of its
+  /// Renews a gateway's lease and applies its changes. Returns `gateway_counts::created`. If that differs from the result of its
   /// previous report, the gateway must report all its numbers again.
   uint64_t report(uint64_t node, uint64_t start, std::span<const change> changes, uint64_t slot, int64_t now);
   void expire(int64_t now);
@@ -42,21 +42,21 @@ public:
   /// Calls `use` with each name and its number, once for each gateway that has it. Stops when `use` returns false.
   template <class Use>
   void for_each(channel_kind kind, Use use) const {
-    for (auto& [node, record] : records_)
-      for (auto each : names_of(record, kind))
+    for (auto& [node, gateway] : gateways_)
+      for (auto each : names_of(gateway, kind))
         if (!use(each.key.substr(1), number_in(each.value)))
           return;
   }
 
-  const records& all() const { return records_; }
-  void restore(records all) { records_ = std::move(all); }
+  const by_gateway& all() const { return gateways_; }
+  void restore(by_gateway all) { gateways_ = std::move(all); }
   tree_garbage& removed() { return garbage_; }
 
 private:
   static uint64_t number_in(std::string_view value);
-  static tree::iterator names_of(const gateway_record& record, channel_kind kind);
+  static tree::iterator names_of(const gateway_counts& gateway, channel_kind kind);
 
-  records records_;
+  by_gateway gateways_;
   tree_garbage garbage_;
 };
 

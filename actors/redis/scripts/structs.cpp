@@ -1,4 +1,4 @@
-// The library struct: converts between Lua values and binary records. Redisson stores its entries in that form.
+// The library struct: converts between Lua values and packed bytes. Redisson stores its entries in that form.
 #include "synod/actors/redis/scripts/lua.hpp"
 
 #include <algorithm>
@@ -103,26 +103,26 @@ double number_in(std::string_view field, const record_format& format) {
 }
 
 int pack_record(lua_State* lua) {
-  auto& record = running->text = "";
+  auto& packed = running->text = "";
   int argument = 2;
   for (record_format format{lua}; format.next();) {
-    record.append(format.padding_at(record.size()), 0);
+    packed.append(format.padding_at(packed.size()), 0);
     if (format.kind == 'c' || format.kind == 's') {
       auto text = text_argument(lua, argument++);
       luaL_argcheck(lua, text.size() >= format.bytes, argument, "string too short");
       text = text.substr(0, format.bytes > 0 ? format.bytes : text.size());
       charge(2 * text.size() * price::byte);
-      record.append(text).append(format.kind == 's', 0);
+      packed.append(text).append(format.kind == 's', 0);
       continue;
     }
     auto bits = format.kind == 'x' ? 0 : bits_of(luaL_checknumber(lua, argument++), format.kind);
-    auto start = record.size();
+    auto start = packed.size();
     charge(format.bytes * price::instruction);
-    record.append(format.bytes, 0);
+    packed.append(format.bytes, 0);
     for (size_t byte = 0; byte < format.bytes; ++byte, bits >>= 8)
-      record[start + format.position_of(byte)] = static_cast<char>(bits);
+      packed[start + format.position_of(byte)] = static_cast<char>(bits);
   }
-  push_text(lua, record);
+  push_text(lua, packed);
   return 1;
 }
 
@@ -138,12 +138,12 @@ size_t pop_field_size(lua_State* lua, int results) {
 /// Returns the values, and the position of the first unread byte.
 int unpack_record(lua_State* lua) {
   record_format format{lua};
-  auto record = text_argument(lua, 2);
+  auto packed = text_argument(lua, 2);
   auto offset = static_cast<size_t>(luaL_optinteger(lua, 3, 1));
   luaL_argcheck(lua, offset-- > 0, 3, "offset must be 1 or greater");
   auto given = lua_gettop(lua);
   auto require = [&](size_t bytes) { // CVE-2018-11219
-    luaL_argcheck(lua, bytes <= record.size() && offset <= record.size() - bytes, 2, "data string too short");
+    luaL_argcheck(lua, bytes <= packed.size() && offset <= packed.size() - bytes, 2, "data string too short");
   };
   while (format.next()) {
     offset += format.padding_at(offset);
@@ -153,15 +153,15 @@ int unpack_record(lua_State* lua) {
     if (format.kind == 'c' && bytes == 0)
       require(bytes = pop_field_size(lua, lua_gettop(lua) - given));
     if (format.kind == 's') {
-      bytes = std::min(record.find('\0', offset), record.size()) - offset;
+      bytes = std::min(packed.find('\0', offset), packed.size()) - offset;
       charge(bytes * price::byte);
-      if (offset + bytes == record.size())
+      if (offset + bytes == packed.size())
         luaL_error(lua, "unfinished string in data");
     }
     if (format.kind == 'c' || format.kind == 's')
-      push_text(lua, record.substr(offset, bytes));
+      push_text(lua, packed.substr(offset, bytes));
     else if (format.kind != 'x')
-      lua_pushnumber(lua, number_in(record.substr(offset, bytes), format));
+      lua_pushnumber(lua, number_in(packed.substr(offset, bytes), format));
     offset += bytes + (format.kind == 's');
   }
   lua_pushinteger(lua, static_cast<lua_Integer>(offset + 1));

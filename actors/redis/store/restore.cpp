@@ -115,7 +115,7 @@ private:
   tree_garbage garbage_;
   size_t feed_limit_bytes_ = 0;
   tree feed_;
-  subscriber_counts::records gateways_;
+  subscriber_counts::by_gateway gateways_;
 };
 
 } // namespace

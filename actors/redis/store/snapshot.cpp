@@ -176,8 +176,8 @@ public:
       databases_.emplace_back(index, of.database(index), may_change ? &of.budget() : nullptr);
     add_tree(snapshot_format::change_feed_space, 0, of.events().feed.items());
     add_tree(snapshot_format::scripts_space, 0, of.known_scripts().items());
-    for (auto& [node, record] : of.subscribers().all())
-      add_tree(snapshot_format::subscribers_space, node, record.counts);
+    for (auto& [node, gateway] : of.subscribers().all())
+      add_tree(snapshot_format::subscribers_space, node, gateway.counts);
   }
 
   std::string_view next() override {

@@ -48,7 +48,7 @@ inline std::string ballot_name(uint64_t round, const std::string& node) {
   return std::to_string(round) + (node.size() == 1 && node[0] > '9' ? "" : "/") + node;
 }
 
-/// Returns `text` with each ballot in the form of records: "<1,3.2>" becomes "1c". `names` is a cluster or a configuration.
+/// Returns `text` with each ballot in the form of the page: "<1,3.2>" becomes "1c". `names` is a cluster or a configuration.
 template <class Names>
 std::string with_short_ballots(const std::string& text, const Names* names) {
   std::string result;

@@ -56,14 +56,14 @@ simulated_cluster::~simulated_cluster() {
   set_violation_handler(std::move(previous_handler_));
 }
 
-std::optional<records::recorder::place> simulated_cluster::running_place() const {
+std::optional<steps::recorder::place> simulated_cluster::running_place() const {
   if (!time.current())
     return std::nullopt;
   for (auto* host : context.hosts)
     if (host->runs_on(*time.current()))
-      return host->alive() && host->recorder() ? std::optional{records::recorder::place{host->name(), host->spawning()}}
+      return host->alive() && host->recorder() ? std::optional{steps::recorder::place{host->name(), host->spawning()}}
                                                : std::nullopt;
-  return records::recorder::place{"client", ""};
+  return steps::recorder::place{"client", ""};
 }
 
 void simulated_cluster::connect(const std::vector<participant*>& clients) {

@@ -12,7 +12,7 @@ namespace synod::simulation {
 /// Holds what a random run and a scenario have in common. While it exists, a failed invariant check inside a role fails the run
 /// instead of aborting the process. The order of the members matters for their destruction.
 class simulated_cluster {
-  records::recorder trace_recorder_{{.records = 0}}; // makes the lines of the trace if the run has no other recorder
+  steps::recorder trace_recorder_{{.frames = 0}}; // makes the lines of the trace if the run has no other recorder
 
 public:
   simulated_cluster(plan drawn, const registry& known, tracing traced);
@@ -46,7 +46,7 @@ public:
 private:
   bool step(duration end);
   void sample_health();
-  std::optional<records::recorder::place> running_place() const;
+  std::optional<steps::recorder::place> running_place() const;
 
   violation_handler previous_handler_;
   duration next_sample_{0};

@@ -153,9 +153,7 @@ public:
   bool runs() const { return main_.process != 0; }
   bool runs_on(const strand& owner) const { return &owner == &main_; }
   /// Returns null if the run is not recorded. Clones never are, because they have the names and ids of real nodes.
-  records::recorder* recorder() const {
-    return index_ < context_.drawn.config->nodes.size() ? context_.tracer.recorder : nullptr;
-  }
+  steps::recorder* recorder() const { return index_ < context_.drawn.config->nodes.size() ? context_.tracer.recorder : nullptr; }
   /// Returns the role that the process is spawning, or an empty string.
   const std::string& spawning() const { return spawning_; }
   /// Returns the status of the built-in roles, without changing the run. A frozen process does not answer.

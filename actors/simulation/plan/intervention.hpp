@@ -6,14 +6,14 @@
 
 namespace synod::simulation {
 
-/// Takes effect when the recorder has made the record `after`. A drop ignores that, and takes effect when its message arrives.
+/// Takes effect when the recorder has made the frame `after`. A drop ignores that, and takes effect when its message arrives.
 struct intervention {
   enum class kind { send, kill, power, start, freeze, resume, cut, repair, slow, fast, drop, wait };
 
   uint64_t after = 0;
   kind what = kind::wait;
   uint32_t node = 0;     ///< the index of a host
-  uint64_t other = 0;    ///< the other end of a link, or the message to drop (`records::origin::packet`)
+  uint64_t other = 0;    ///< the other end of a link, or the message to drop (`steps::origin::packet`)
   std::string command{}; ///< to send
 };
 

@@ -45,7 +45,7 @@ public:
   duration now() const { return world_.time.now(); }
   duration longest_wait() const { return longest_wait_; }
   void check(bool holds, const std::string& claim);
-  /// Adds two sentences to the records, for a viewer: what happens, and why it matters.
+  /// Adds two sentences to the recording, for a viewer: what happens, and why it matters.
   void narrate(const char* what, const char* why) { world_.tracer.note("narration", now(), "{} | {}", what, why); }
   /// If set, gets each message that a node sends.
   std::function<void(node from, const caf::message& content)> on_message;

@@ -6,7 +6,7 @@ namespace synod::simulation {
 namespace {
 
 constexpr std::chrono::seconds time_after_intervention{5};
-constexpr std::chrono::seconds max_time_before_intervention{30}; // An address may name a record that never comes.
+constexpr std::chrono::seconds max_time_before_intervention{30}; // An address may name a frame that never comes.
 constexpr std::chrono::minutes max_time_with_interventions{10};
 constexpr std::chrono::milliseconds slow_disk_delay{200};
 

@@ -19,7 +19,7 @@ std::optional<uint64_t> whole_number(std::string_view text) {
   return end == text.data() + text.size() && failure == std::errc{} ? std::optional{number} : std::nullopt;
 }
 
-/// Reads "RECORD:ACTION:NODE:ARGUMENT". Returns `nullopt` if the text has another form.
+/// Reads "FRAME:ACTION:NODE:ARGUMENT". Returns `nullopt` if the text has another form.
 std::optional<intervention> parse_intervention(std::string_view text, const scenario_cluster& shape) {
   using kind = intervention::kind;
   auto next_part = [&] {
@@ -84,7 +84,7 @@ caf::expected<requested_run> parse_run(const std::map<std::string, std::string>&
   for (std::string key; parameters.contains(key = fmt::format("do{}", all.size() + 1));) {
     auto next = parse_intervention(parameters.at(key), wanted.options.story->cluster);
     if (!next)
-      return invalid_input(fmt::format("the action '{}' is wrong: expected RECORD:ACTION:NODE:ARGUMENT, "
+      return invalid_input(fmt::format("the action '{}' is wrong: expected FRAME:ACTION:NODE:ARGUMENT, "
                                        "and a command of one line and at most {} bytes",
                                        parameters.at(key), requested_run::max_command_bytes));
     if (all.size() == requested_run::max_interventions)
@@ -97,7 +97,7 @@ caf::expected<requested_run> parse_run(const std::map<std::string, std::string>&
 std::string record_run(const requested_run& wanted, registry known) {
   if (wanted.mutant)
     known.add(wanted.mutant->role());
-  records::recorder recorder;
+  steps::recorder recorder;
   run(wanted.options, known, {.recorder = &recorder});
   return recorder.to_json(wanted.options.story ? wanted.options.story->name : command_line(wanted.options));
 }

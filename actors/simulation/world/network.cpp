@@ -224,7 +224,7 @@ void network::establish(connection& conn) {
   trace_.record(timeline_.now(), "{} and {} are connected", all_[conn.ends[0]]->name(), all_[conn.ends[1]]->name());
   for (auto side : {0, 1}) {
     conn.up[side] = true;
-    record_link(&records::recorder::set_connected, conn.ends[side], conn.ends[1 - side], true);
+    record_link(&steps::recorder::set_connected, conn.ends[side], conn.ends[1 - side], true);
     conn.last_arrival[side] = timeline_.now();
   }
   if (!serves_client(conn))
@@ -304,7 +304,7 @@ void network::disconnect(connection& conn, int side) {
     return;
   auto& self = *all_[conn.ends[side]];
   auto& other = *all_[conn.ends[1 - side]];
-  record_link(&records::recorder::set_connected, conn.ends[side], conn.ends[1 - side], false);
+  record_link(&steps::recorder::set_connected, conn.ends[side], conn.ends[1 - side], false);
   if (self.alive())
     trace_.record(timeline_.now(), "{} has lost its connection with {}", self.name(), other.name());
   for (auto& proxy : std::exchange(conn.proxies[side], {}))
@@ -326,7 +326,7 @@ void network::cut(uint32_t from, uint32_t to, bool holds) {
   auto& link = between(from, to);
   if (link.cuts++ > 0)
     return;
-  record_link(&records::recorder::set_cut, from, to, true);
+  record_link(&steps::recorder::set_cut, from, to, true);
   link.holds = holds;
   auto cut_number = ++link.cut_number;
   // The receiver closes a silent connection. The sender notices if the opposite direction works.
@@ -346,14 +346,14 @@ void network::repair(uint32_t from, uint32_t to) {
   auto& link = between(from, to);
   if (link.cuts == 0 || --link.cuts > 0)
     return;
-  record_link(&records::recorder::set_cut, from, to, false);
+  record_link(&steps::recorder::set_cut, from, to, false);
   for (auto& send : std::exchange(link.held, {}))
     send();
 }
 
 /// Records only the links between different nodes.
-void network::record_link(void (records::recorder::*set)(const std::string&, const std::string&, bool), uint32_t from,
-                          uint32_t to, bool value) {
+void network::record_link(void (steps::recorder::*set)(const std::string&, const std::string&, bool), uint32_t from, uint32_t to,
+                          bool value) {
   if (trace_.recorder && from != to && from < nodes_ && to < nodes_)
     (trace_.recorder->*set)(all_[from]->name(), all_[to]->name(), value);
 }
@@ -394,7 +394,7 @@ void network::carry(packet packet) {
   if (!packet.in_order && packet.origin) {
     auto numbered = *packet.origin;
     numbered.packet = messages_;
-    packet.origin = std::make_shared<const records::origin>(std::move(numbered));
+    packet.origin = std::make_shared<const steps::origin>(std::move(numbered));
   }
   if (!packet.in_order && (direction.cuts > 0 ? !direction.holds : random_.chance(direction.drop_per_million))) {
     ++lost_;

@@ -120,7 +120,7 @@ public:
   /// Called for each message that a node actor sends to another host. Mutants change the message. May be empty.
   std::function<void(caf::message&)> tamper;
 
-  /// Decides at its arrival whether a message of a recorded run is lost (see `records::origin::packet`). May be empty.
+  /// Decides at its arrival whether a message of a recorded run is lost (see `steps::origin::packet`). May be empty.
   std::function<bool(uint64_t packet)> drops;
 
   /// Called if a real link could not carry a message.
@@ -150,7 +150,7 @@ private:
     caf::message content;
     bool in_order = false;
     std::shared_ptr<const wire_copy> bytes{}; // null: `content` is delivered as it is
-    records::origin_ptr origin{};
+    steps::origin_ptr origin{};
   };
 
   connection& of(uint32_t a, uint32_t b);
@@ -166,7 +166,7 @@ private:
   handle as_seen_by(uint32_t viewer, uint32_t holder, handle actor);
   void report_exit(connection& conn, int side, const handle& actor, const handle& substitute);
   void on_strand_of(uint32_t index, const std::function<void()>& action);
-  void record_link(void (records::recorder::*set)(const std::string&, const std::string&, bool), uint32_t from, uint32_t to,
+  void record_link(void (steps::recorder::*set)(const std::string&, const std::string&, bool), uint32_t from, uint32_t to,
                    bool value);
   void record_loss(const packet& lost);
   void carry(packet packet);

@@ -17,8 +17,8 @@ namespace synod::simulation {
 
 struct tracing {
   bool on = false;
-  std::FILE* file = nullptr;             ///< may be null: only the last lines are kept
-  records::recorder* recorder = nullptr; ///< may be null; must outlive the run
+  std::FILE* file = nullptr;           ///< may be null: only the last lines are kept
+  steps::recorder* recorder = nullptr; ///< may be null; must outlive the run
 };
 
 /// Writes the recorded steps, the log lines and the facts of the checks to a file, one in each line. Keeps the last `kept_lines`
@@ -41,7 +41,7 @@ public:
       write(now, fmt::format(text, std::forward<Ts>(values)...));
   }
 
-  /// Like `record`, for what a viewer of the records should see too. `kind` is "fault", "operator", "client", "script",
+  /// Like `record`, for what a viewer of the recording should see too. `kind` is "fault", "operator", "client", "script",
   /// "narration", "branch" or "end".
   template <class... Ts>
   void note(const char* kind, duration now, fmt::format_string<Ts...> text, Ts&&... values) {
@@ -53,7 +53,7 @@ public:
     record(now, "{}", line);
   }
 
-  records::recorder* recorder = nullptr; ///< null if the run is not recorded
+  steps::recorder* recorder = nullptr; ///< null if the run is not recorded
 
   const std::deque<std::string>& last() const { return last_; }
 

@@ -70,7 +70,7 @@ TEST_CASE_FIXTURE(fixture, "the page has a content security policy, and its data
 TEST_CASE("another host needs the right monitor for the page, also if the metrics are open") {
   fixture port{true, true};
   CHECK(port.response_to(port.send("/metrics", other_host)).starts_with("200 "));
-  for (auto* path : {"/", "/main.js", "/data/about", "/data/records"})
+  for (auto* path : {"/", "/main.js", "/data/about", "/data/frames"})
     CHECK(port.response_to(port.send(path, other_host, "Host: localhost\r\n")).starts_with("401 "));
   CHECK(port.response_to(port.send("/", other_host, "Host: node1\r\n" + as_scraper)).starts_with("200 "));
 }

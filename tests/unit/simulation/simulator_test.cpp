@@ -134,7 +134,7 @@ TEST_CASE("no actions of a viewer break an invariant") {
     for (uint64_t after = random.below(2000); options.interventions.size() < 30; after += random.below(100))
       options.interventions.push_back({after, static_cast<intervention::kind>(random.below(10)),
                                        static_cast<uint32_t>(random.below(4)), random.below(4), "INCR n"});
-    records::recorder recorder{{.records = 0}};
+    steps::recorder recorder{{.frames = 0}};
     auto result = run(options, test::with_redis(), {.recorder = &recorder});
     CHECK(result.broken.value_or(violation{}).text == "");
   }

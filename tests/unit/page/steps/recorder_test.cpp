@@ -19,7 +19,7 @@ struct idle_actor : caf::event_based_actor {
   }
 };
 
-void start(records::recorder& recorder) {
+void start(steps::recorder& recorder) {
   recorder.start({[] { return std::chrono::nanoseconds{0}; }, [] { return std::nullopt; }, nullptr});
 }
 
@@ -31,7 +31,7 @@ TEST_CASE("texts of clients are cut and printable") {
 }
 
 TEST_CASE("a text cannot end the script element of the page") {
-  records::recorder recorder;
+  steps::recorder recorder;
   start(recorder);
   recorder.note("client", "</script><!--<img id=injected>");
   auto page = self_contained_page(recorder.to_json("<img id=injected>"));
@@ -40,28 +40,28 @@ TEST_CASE("a text cannot end the script element of the page") {
 }
 
 TEST_CASE("a check that fails after the end of the recording is still recorded") {
-  records::recorder recorder;
+  steps::recorder recorder;
   start(recorder);
   recorder.stop();
   recorder.fail("restore: a write is lost");
   CHECK(recorder.to_json("t").find("a write is lost") != std::string::npos);
 }
 
-TEST_CASE("a viewer continues where it was, or gets the state at the start if those records are gone") {
-  records::recorder recorder{{.records = 3}};
+TEST_CASE("a viewer continues where it was, or gets the state at the start if those frames are gone") {
+  steps::recorder recorder{{.frames = 3}};
   start(recorder);
   for (auto* text : {"zero", "one", "two", "three"})
     recorder.note("fault", text);
   CHECK(recorder.to_json("t", 2, 1).ends_with(
-    R"("before":null,"records":[{"kind":"fault","n":3,"t":0,"text":"two"}],"next":3,"end":4})"));
-  CHECK(recorder.to_json("t", 4).ends_with(R"("before":null,"records":[],"next":4,"end":4})"));
+    R"("before":null,"frames":[{"kind":"fault","n":3,"t":0,"text":"two"}],"next":3,"end":4})"));
+  CHECK(recorder.to_json("t", 4).ends_with(R"("before":null,"frames":[],"next":4,"end":4})"));
   for (uint64_t lost : {0, 5})
-    CHECK(recorder.to_json("t", lost).find(R"("before":{},"records":[{"kind":"fault","n":2,)") != std::string::npos);
+    CHECK(recorder.to_json("t", lost).find(R"("before":{},"frames":[{"kind":"fault","n":2,)") != std::string::npos);
 }
 
 TEST_CASE("a recorder with windows pauses when its allowance is used, and records the gap") {
   std::chrono::milliseconds now{0};
-  records::recorder recorder{{.steps_per_second = 10}};
+  steps::recorder recorder{{.steps_per_second = 10}};
   test::actor_world in;
   recorder.start({.now = [&] { return now; }});
   auto subject = in.spawn<observed<idle_actor>>();
@@ -86,14 +86,14 @@ TEST_CASE("a recorder with windows pauses when its allowance is used, and record
   CHECK(recorder.to_json("t").find(R"("kind":"gap","length":1000000)") != std::string::npos);
 }
 
-TEST_CASE("texts name ballots as records do") {
+TEST_CASE("texts name ballots as frames do") {
   cluster names;
   names.nodes.push_back({"c", 3, {}, {}, {}});
   CHECK(with_short_ballots("<<12,3.2>,5> after <0,0.0>, not <1,3 or <", &names) == "<12c,5> after none, not <1,3 or <");
 }
 
-TEST_CASE("the changes of omitted records become the state at the start") {
-  records::recorder recorder{{.records = 1}};
+TEST_CASE("the changes of omitted frames become the state at the start") {
+  steps::recorder recorder{{.frames = 1}};
   start(recorder);
   recorder.set_cut("a", "b", true);
   recorder.set_cut("a", "c", true);
