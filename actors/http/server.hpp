@@ -41,7 +41,7 @@ inline response plain_response(unsigned status, const std::string& line, std::st
 /// within that time. A connection ends after `max_requests`, or when it has been idle for `idle_timeout`. Clients are strangers
 /// for the sockets, which limit their number, memory and processor time, until `trust` is called. At most `max_trusted` are
 /// trusted.
-class server : private socket_events {
+class server : private socket_handler {
 public:
   using time_point = std::chrono::steady_clock::time_point;
   /// Must lead to one call of `respond` for this client, during the call or later.

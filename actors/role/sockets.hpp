@@ -7,10 +7,10 @@
 
 namespace synod {
 
-/// Callbacks for socket events. They run in the actors' thread, never during an actor's message handler.
-class socket_events {
+/// Callbacks for sockets. They run in the actors' thread, never during an actor's message handler.
+class socket_handler {
 public:
-  virtual ~socket_events() = default;
+  virtual ~socket_handler() = default;
   /// A client connected. Return false to send `refusal` to the client and close the connection.
   virtual bool on_connect(uint64_t id, std::string remote, std::string local, std::string& refusal) = 0;
   /// `bytes` is valid only during the call.
@@ -20,7 +20,7 @@ public:
   /// A buffered write has completed, so `unsent_bytes` has decreased.
   virtual void on_sent(uint64_t id) = 0;
   virtual void on_close(uint64_t id) = 0;
-  /// All events of this event loop iteration have been delivered.
+  /// All callbacks of this turn of the loop have run.
   virtual void on_turn_end() = 0;
 };
 
@@ -33,7 +33,7 @@ public:
   /// Returns the listening port. This is useful if port 0 was requested.
   virtual uint16_t port() const = 0;
   /// Sets the callbacks, without taking ownership. Call it before `start`.
-  virtual void events(socket_events* events) = 0;
+  virtual void events(socket_handler* events) = 0;
   /// Starts accepting clients. Call it once, from any thread.
   virtual void start() = 0;
 

@@ -39,7 +39,7 @@ void print_numbers(const run_options& options, const run_statistics& statistics)
   print_to(stdout,
            "{} operations of clients ({} with an unknown outcome), {} slots, {} messages between roles, {} steps of actors\n",
            statistics.operations, statistics.unknown, statistics.slots, statistics.messages, statistics.steps);
-  print_to(stdout, "{} faults, {} starts of nodes, {} of which cut off an unfinished write\n", statistics.fault_events,
+  print_to(stdout, "{} faults, {} starts of nodes, {} of which cut off an unfinished write\n", statistics.faults_injected,
            statistics.starts, statistics.cuts);
   if (statistics.leased_rounds > 0)
     print_to(stdout, "{} read rounds were answered under a lease\n", statistics.leased_rounds);

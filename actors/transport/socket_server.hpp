@@ -76,7 +76,7 @@ public:
   caf::error listen(const std::string& host, uint16_t port);
   uint16_t port() const override { return bound().port; }
   const endpoint& bound() const { return listener_.bound(); }
-  void events(socket_events* events) override { events_ = events; }
+  void events(socket_handler* events) override { events_ = events; }
   void start() override;
   void stop() override;
   void send(uint64_t id, std::string& bytes) override;
@@ -159,7 +159,7 @@ private:
   int open_handles_ = 0;           // the timer and the client sockets
   bool stopping_ = false;
   bool turn_ends_soon_ = false;
-  socket_events* events_ = nullptr;
+  socket_handler* events_ = nullptr;
   std::unordered_map<uint64_t, accepted_socket*> accepted_;
   uint64_t next_id_ = 1;
   std::vector<char> buffer_;

@@ -16,7 +16,7 @@ class test_sockets : public sockets {
 public:
   uint16_t port() const override { return 7; }
   void start() override {}
-  void events(synod::socket_events* events) override { events_ = events; }
+  void events(synod::socket_handler* events) override { events_ = events; }
   void stop() override { stopped = true; }
   void send(uint64_t id, std::string& bytes) override { sent[id] += std::exchange(bytes, {}); }
   size_t unsent_bytes(uint64_t id) const override {
@@ -68,7 +68,7 @@ public:
   bool stopped = false;
 
 private:
-  synod::socket_events* events_ = nullptr;
+  synod::socket_handler* events_ = nullptr;
 };
 
 } // namespace synod::test

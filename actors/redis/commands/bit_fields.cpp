@@ -116,7 +116,7 @@ void bitfield(machine& m, arguments args, reply result) {
     has_changed |= next && next != old;
   }
   if (has_changed)
-    m.notify(event_class::string, "setbit", args[1]);
+    m.notify(change_class::string, "setbit", args[1]);
 }
 
 } // namespace

@@ -26,7 +26,7 @@ void setbit(machine& m, arguments args, reply result) {
   auto old = bit_at(before, offset);
   if (offset / 8 >= before.size() || old != (value == 1)) {
     set_bit(grow_string(m, args[1], offset / 8 + 1), offset, value == 1);
-    m.notify(event_class::string, "setbit", args[1]);
+    m.notify(change_class::string, "setbit", args[1]);
   }
   result.integer(old);
 }
@@ -106,9 +106,9 @@ void bitop(machine& m, arguments args, reply result) {
   }
   if (size > 0) {
     m.data().put(args[2], combined, 0);
-    m.notify(event_class::string, "set", args[2]);
+    m.notify(change_class::string, "set", args[2]);
   } else if (m.data().erase(args[2])) {
-    m.notify(event_class::generic, "del", args[2]);
+    m.notify(change_class::generic, "del", args[2]);
   }
   write_count(size, result);
 }

@@ -28,7 +28,7 @@ void publish(machine& m, arguments args, reply result) {
     refuse("ERR a channel may have at most 64 KiB");
   m.budget().count(m.subscribers().all().size() * cost::search + args[2].size() * cost::byte);
   auto count = m.subscribers().count(Kind, args[1]) + (Kind == channel_kind::plain ? count_pattern_subscribers(m, args[1]) : 0);
-  m.events().publish({Kind, args[1], args[2]});
+  m.changes().publish({Kind, args[1], args[2]});
   write_count(count, result);
 }
 

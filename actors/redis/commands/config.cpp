@@ -34,18 +34,18 @@ void set_max_memory(machine& m, std::string_view name, std::string_view value) {
   m.set_store_limit(memory_in(name, value));
 }
 
-void set_event_filter(machine& m, std::string_view name, std::string_view value) {
-  auto filter = event_filter::parse(value);
+void set_change_filter(machine& m, std::string_view name, std::string_view value) {
+  auto filter = change_filter::parse(value);
   if (!filter)
     refuse(errors::invalid_setting(name, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."));
-  m.events().filter = *filter;
+  m.changes().filter = *filter;
 }
 
 void set_feed_limit(machine& m, std::string_view name, std::string_view value) {
   if (memory_in(name, value) > m.bounds().store_bytes)
     refuse(errors::invalid_setting(name, "argument must not exceed maxmemory"));
-  m.events().feed.set_limit(memory_in(name, value));
-  m.events().wake(0, change_feed_key, value_type::stream); // Waiting readers may have to get an error.
+  m.changes().feed.set_limit(memory_in(name, value));
+  m.changes().wake(0, change_feed_key, value_type::stream); // Waiting readers may have to get an error.
 }
 
 void set_script_limit(machine& m, std::string_view name, std::string_view value) {
@@ -65,8 +65,8 @@ struct decided_setting {
 /// In the order of `decided_setting_names`.
 constexpr decided_setting decided_settings[] = {
   {[](const machine& m) { return std::to_string(m.bounds().store_bytes); }, set_max_memory},
-  {[](const machine& m) { return m.events().filter.text(); }, set_event_filter},
-  {[](const machine& m) { return std::to_string(m.events().feed.limit_bytes()); }, set_feed_limit},
+  {[](const machine& m) { return m.changes().filter.text(); }, set_change_filter},
+  {[](const machine& m) { return std::to_string(m.changes().feed.limit_bytes()); }, set_feed_limit},
   {[](const machine& m) { return std::to_string(m.script_limit()); }, set_script_limit},
 };
 static_assert(std::size(decided_settings) == std::size(decided_setting_names));

@@ -37,23 +37,23 @@ bool refuses_longer_name(const machine& m, arguments args, reply result) {
   return refuses;
 }
 
-/// Gives a key of a database the value and the deadline of an entry, and reports the events. An empty `removal_event` keeps that
-/// entry. A collection is not copied, because trees share their nodes.
-void transfer(machine& m, const entry& source, size_t database, std::string_view key, std::string_view removal_event,
-              std::string_view event) {
+/// Gives a key of a database the value and the deadline of an entry, and reports the changes. An empty `removal_action` keeps
+/// that entry. A collection is not copied, because trees share their nodes.
+void transfer(machine& m, const entry& source, size_t database, std::string_view key, std::string_view removal_action,
+              std::string_view action) {
   m.budget().spend(2 * source.value().size(), cost::byte);
   auto copied = source.copy(source.value().size(), false);
   auto expires = source.expires();
-  if (!removal_event.empty()) {
+  if (!removal_action.empty()) {
     m.data().erase(copied->key());
-    m.notify(event_class::generic, removal_event, copied->key());
+    m.notify(change_class::generic, removal_action, copied->key());
   }
   m.select(database);
   if (copied->is_string())
     m.data().put(key, copied->value(), expires);
   else
     m.data().put(key, copied->type(), std::move(copied->items()), expires);
-  m.notify(event_class::generic, event, key);
+  m.notify(change_class::generic, action, key);
 }
 
 void rename_to(machine& m, arguments args, const entry& source) {
@@ -188,7 +188,7 @@ void flush(machine& m, arguments args, reply result) {
     m.budget().spend(m.database(index).size() > 0 ? shard_count : 0, cost::step);
   for (auto index : indexes)
     m.database(index).clear();
-  m.events().flushed(IsForAll ? std::nullopt : std::optional{m.selected()});
+  m.changes().flushed(IsForAll ? std::nullopt : std::optional{m.selected()});
   result.status("OK");
 }
 
@@ -305,7 +305,7 @@ void pexpiretime(const machine& m, arguments args, reply result) {
 bool delete_key(machine& m, std::string_view key) {
   auto existed = m.data().erase(key);
   if (existed)
-    m.notify(event_class::generic, "del", key);
+    m.notify(change_class::generic, "del", key);
   return existed;
 }
 
@@ -314,7 +314,7 @@ void change_expiry(machine& m, const entry& stored, int64_t expires) {
     m.budget().spend(stored.value().size(), cost::byte);
   std::string key{stored.key()};
   m.data().set_expiry(key, expires);
-  m.notify(event_class::generic, expires != 0 ? "expire" : "persist", key);
+  m.notify(change_class::generic, expires != 0 ? "expire" : "persist", key);
 }
 
 std::span<const command> key_commands() {

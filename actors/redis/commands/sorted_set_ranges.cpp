@@ -207,11 +207,11 @@ void erase_ranks(machine& m, collection& stored, rank_range ranks) {
     stored.remove(key);
 }
 
-void store_sorted_set(machine& m, std::string_view key, const std::vector<scored_member>& members, std::string_view event,
+void store_sorted_set(machine& m, std::string_view key, const std::vector<scored_member>& members, std::string_view action,
                       reply result) {
   for (auto& each : members)
     m.budget().spend(1, 2 * cost::search + 2 * each.member.size() * cost::byte);
-  store_collection(m, key, sorted_type, sorted_set::build(members, m.data().removed().trees), event);
+  store_collection(m, key, sorted_type, sorted_set::build(members, m.data().removed().trees), action);
   write_count(members.size(), result);
 }
 

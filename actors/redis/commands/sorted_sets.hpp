@@ -19,7 +19,7 @@ void pay_for_erasing(const machine& m, sorted_set set, rank_range ranks);
 void erase_ranks(machine& m, collection& set, rank_range ranks);
 
 /// Pays for a new sorted set with these distinct members, stores it, and replies with its size.
-void store_sorted_set(machine& m, std::string_view key, const std::vector<scored_member>& members, std::string_view event,
+void store_sorted_set(machine& m, std::string_view key, const std::vector<scored_member>& members, std::string_view action,
                       reply result);
 
 } // namespace synod::redis

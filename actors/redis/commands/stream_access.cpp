@@ -58,7 +58,7 @@ stream_id range_end_in(std::string_view argument) {
 // -- reading ------------------------------------------------------------------
 
 stream readable_stream(const machine& m, std::string_view key) {
-  return stream{key == change_feed_key ? m.events().feed.items() : m.items(key, stream_type)};
+  return stream{key == change_feed_key ? m.changes().feed.items() : m.items(key, stream_type)};
 }
 
 void pay_for_entry(const machine& m, item entry) {
@@ -135,7 +135,7 @@ std::string_view name_in(std::string_view argument) {
 
 void consumer_group::note_seen(std::string_view consumer) {
   if (stored_.put({stream::consumer_key(name_, consumer), packer{}.number(machine_.now()).bytes}))
-    machine_.notify(event_class::stream, "xgroup-createconsumer", stored_.key());
+    machine_.notify(change_class::stream, "xgroup-createconsumer", stored_.key());
 }
 
 void consumer_group::assign(stream_id id, const stream::delivery& next) {

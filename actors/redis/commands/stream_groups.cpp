@@ -61,7 +61,7 @@ void xgroup_setid(machine& m, arguments args, reply result) {
                                                : stream_id_in(args[4]);
   stored.put({stream::group_key(args[3]), stream::pack(stream::group_state{id, options.entries_read})});
   stored.finish("xgroup-setid");
-  m.events().wake(m.selected(), args[2], stream_type); // The group may have new entries again.
+  m.changes().wake(m.selected(), args[2], stream_type); // The group may have new entries again.
   result.status("OK");
 }
 
@@ -74,7 +74,7 @@ void xgroup_destroy(machine& m, arguments args, reply result) {
     stored.erase(ranks.first, ranks.last);
   }
   stored.finish("xgroup-destroy");
-  m.events().wake(m.selected(), args[2], stream_type);
+  m.changes().wake(m.selected(), args[2], stream_type);
   result.integer(1);
 }
 

@@ -97,7 +97,7 @@ void xread(const machine& m, arguments args, reply result) {
     if (options.ids[i] == ">")
       refuse("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.");
     auto after = options.ids[i] == "$" ? source.read_header().last_id : stream_id_in(options.ids[i]);
-    if (auto* error = key == change_feed_key ? m.events().feed.check_start(after) : nullptr)
+    if (auto* error = key == change_feed_key ? m.changes().feed.check_start(after) : nullptr)
       refuse(error);
     if (auto ranks = entries_after(source, after); ranks.size() > 0)
       found.emplace_back(key, ranks);

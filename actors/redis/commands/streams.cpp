@@ -72,7 +72,7 @@ size_t trim_stream(machine& m, collection& stored, const trim_options& options) 
   count = options.limit > 0 ? std::min(count, *options.limit) : count;
   stored.erase(all.first, all.first + count);
   if (count > 0)
-    m.notify(event_class::stream, "xtrim", stored.key());
+    m.notify(change_class::stream, "xtrim", stored.key());
   return count;
 }
 
@@ -107,7 +107,7 @@ void xadd(machine& m, arguments args, reply result) {
   stored.insert(stored->size(), {stream::entry_key(header.last_id), stream::pack(options.rest.subspan(1))});
   stored.finish("xadd");
   trim_stream(m, stored, options);
-  m.events().wake(m.selected(), args[1], stream_type);
+  m.changes().wake(m.selected(), args[1], stream_type);
   if (result.wanted())
     result.bulk(header.last_id.text());
 }
@@ -187,7 +187,7 @@ void xrange(const machine& m, arguments args, reply result) {
   }
   auto source = readable_stream(m, args[1]);
   if (args[1] == change_feed_key && first != stream_id{} && first <= source.read_header().max_deleted_id)
-    if (auto* error = m.events().feed.check_start(*first.previous()))
+    if (auto* error = m.changes().feed.check_start(*first.previous()))
       refuse(error);
   if (count == 0 && !source.items().empty())
     return result.no_array();

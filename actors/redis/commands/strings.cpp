@@ -19,9 +19,9 @@ void write_value(const entry* stored, reply result) {
   stored && stored->is_string() ? result.bulk(stored->value()) : result.nil();
 }
 
-void put_string(machine& m, std::string_view key, std::string_view value, int64_t expires, std::string_view event = "set") {
+void put_string(machine& m, std::string_view key, std::string_view value, int64_t expires, std::string_view action = "set") {
   m.data().put(key, value, expires);
-  m.notify(event_class::string, event, key);
+  m.notify(change_class::string, action, key);
 }
 
 /// Returns whether `word` is EX, PX, EXAT or PXAT.
@@ -149,7 +149,7 @@ void set(machine& m, arguments args, reply result) {
   }
   put_string(m, args[1], args[2], options->keep_expiry && old ? old->expires() : expires);
   if (expires != 0)
-    m.notify(event_class::generic, "expire", args[1]);
+    m.notify(change_class::generic, "expire", args[1]);
   if (!options->get)
     result.status("OK");
 }
@@ -166,7 +166,7 @@ void set_with_expiry(machine& m, arguments args, std::string_view unit, reply re
   auto expires = parse_expiry(unit, args[2], m.now(), args[0]);
   check_size(m, args[3].size());
   put_string(m, args[1], args[3], expires);
-  m.notify(event_class::generic, "expire", args[1]);
+  m.notify(change_class::generic, "expire", args[1]);
   result.status("OK");
 }
 
@@ -242,7 +242,7 @@ void append(machine& m, arguments args, reply result) {
     std::copy(args[2].begin(), args[2].end(), m.data().grow(args[1], before + args[2].size()) + before);
   else
     m.data().put(args[1], args[2], 0);
-  m.notify(event_class::string, "append", args[1]);
+  m.notify(change_class::string, "append", args[1]);
   result.integer(static_cast<int64_t>(before + args[2].size()));
 }
 
@@ -254,7 +254,7 @@ void setrange(machine& m, arguments args, reply result) {
     return result.integer(static_cast<int64_t>(string_at(m, args[1]).size()));
   auto value = grow_string(m, args[1], static_cast<size_t>(offset) + args[3].size());
   std::copy(args[3].begin(), args[3].end(), value.begin() + offset);
-  m.notify(event_class::string, "setrange", args[1]);
+  m.notify(change_class::string, "setrange", args[1]);
   result.integer(static_cast<int64_t>(value.size()));
 }
 

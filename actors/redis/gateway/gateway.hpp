@@ -30,7 +30,7 @@ using redis_gateway_actor = gateway_actor::extend<caf::reacts_to<message<schema:
 /// `linger_time` to close their side (`sockets::finish`). Any other reason stops the gateway immediately.
 ///
 /// Bounds: while the session is full (`outstanding_limit_bytes`), commands wait. Each part states its own bounds.
-class gateway : public observed<redis_gateway_actor::base>, private gateway_services, private socket_events, private recipient {
+class gateway : public observed<redis_gateway_actor::base>, private gateway_services, private socket_handler, private recipient {
 public:
   /// gateway_role.cpp describes the limits and timeouts, and has their defaults.
   struct options {

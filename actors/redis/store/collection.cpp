@@ -46,23 +46,23 @@ void collection::assign(tree replacement) {
   change([&](tree& items, tree_garbage& garbage) { garbage.add(std::exchange(items, std::move(replacement))); });
 }
 
-void collection::finish(std::string_view event) {
+void collection::finish(std::string_view action) {
   if (!changed_)
     return;
-  machine_.notify(class_of(type_), event, key_);
+  machine_.notify(class_of(type_), action, key_);
   if (!changed_->items().empty())
     return;
   found_ = changed_ = nullptr;
   machine_.data().erase(key_);
-  machine_.notify(event_class::generic, "del", key_);
+  machine_.notify(change_class::generic, "del", key_);
 }
 
-void store_collection(machine& owner, std::string_view key, value_type type, tree items, std::string_view event) {
+void store_collection(machine& owner, std::string_view key, value_type type, tree items, std::string_view action) {
   if (!items.empty()) {
     owner.data().put(key, type, std::move(items), 0);
-    owner.notify(class_of(type), event, key);
+    owner.notify(class_of(type), action, key);
   } else if (owner.data().erase(key)) {
-    owner.notify(event_class::generic, "del", key);
+    owner.notify(change_class::generic, "del", key);
   }
 }
 

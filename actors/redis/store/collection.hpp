@@ -31,8 +31,8 @@ public:
   /// Replaces all items.
   void assign(tree items);
 
-  /// Call after the last change, if there may have been one. Reports the event, and deletes the key if it is empty.
-  void finish(std::string_view event);
+  /// Call after the last change, if there may have been one. Reports the change, and deletes the key if it is empty.
+  void finish(std::string_view action);
 
 private:
   template <class Change>
@@ -46,7 +46,7 @@ private:
   tree none_;
 };
 
-/// Replaces a key of any type by a collection, and reports the event. Deletes the key if `items` is empty.
-void store_collection(machine& owner, std::string_view key, value_type type, tree items, std::string_view event);
+/// Replaces a key of any type by a collection, and reports the change. Deletes the key if `items` is empty.
+void store_collection(machine& owner, std::string_view key, value_type type, tree items, std::string_view action);
 
 } // namespace synod::redis

@@ -52,7 +52,7 @@ void machine::begin_batch(int64_t now, uint64_t sequence) {
   now_ = now;
   slot_ = sequence;
   decided_seed_ = sequence * 48271;
-  events_.begin_batch(sequence);
+  changes_.begin_batch(sequence);
   subscribers_.expire(now);
   for (auto& created : std::span{databases_}.first(database_end_))
     if (created) {
@@ -85,7 +85,7 @@ std::optional<int64_t> machine::next_deadline() const {
 
 void machine::emit_to(notification_sink* sink) {
   state_machine::emit_to(sink);
-  events_.emit_to(sink);
+  changes_.emit_to(sink);
 }
 
 /// Prefetches each command's first argument, which is usually its only key. Prefetching another kind of argument is harmless.
@@ -278,29 +278,29 @@ bool machine::free_garbage(size_t allocations) {
     if (created)
       allocations = created->removed().free_some(allocations);
   allocations = known_scripts_.removed().free_some(allocations);
-  return subscribers_.removed().free_some(events_.feed.removed().free_some(allocations)) == 0;
+  return subscribers_.removed().free_some(changes_.feed.removed().free_some(allocations)) == 0;
 }
 
-// -- events -------------------------------------------------------------------
+// -- changes ------------------------------------------------------------------
 
-void machine::report(event_class kind, std::string_view event, std::string_view key) {
+void machine::report(change_class kind, std::string_view action, std::string_view key) {
   budget_.count(2 * cost::search + key.size() * cost::byte);
-  events_.changed(selected_, kind, event, key);
+  changes_.changed(selected_, kind, action, key);
 }
 
 /// A list or a sorted set is never empty, so its waiters need a notification only when it starts to exist.
 void machine::on_added(const entry& stored, bool is_new) {
   if (is_new)
-    notify(event_class::new_key, "new", stored.key());
+    notify(change_class::new_key, "new", stored.key());
   if (auto type = stored.type(); type == value_type::list || type == value_type::sorted_set || type == value_type::stream)
-    events_.wake(selected_, stored.key(), type);
+    changes_.wake(selected_, stored.key(), type);
 }
 
 void machine::on_removed(const entry& stored, bool has_expired) {
   if (has_expired)
-    notify(event_class::expired, "expired", stored.key());
+    notify(change_class::expired, "expired", stored.key());
   if (stored.type() == value_type::stream) // The readers of its groups get an error.
-    events_.wake(selected_, stored.key(), value_type::stream);
+    changes_.wake(selected_, stored.key(), value_type::stream);
 }
 
 // -- status -------------------------------------------------------------------
@@ -317,7 +317,7 @@ void machine::describe(status_entries& to) const {
     .gauge("expiring keys", expiring, "Stored keys with a time to live")
     .gauge("store bytes", in_bytes(bytes()), "Size of all keys and values, with their overhead")
     .gauge("store limit bytes", in_bytes(limits_.store_bytes), "Above this size, commands that add data fail (maxmemory)")
-    .gauge("change feed bytes", in_bytes(events_.feed.items().bytes()), "Size of the change feed")
+    .gauge("change feed bytes", in_bytes(changes_.feed.items().bytes()), "Size of the change feed")
     .gauge("scripts", known_scripts_.size(), "Scripts in the cache")
     .counter("expired keys", expired, "Keys that were removed because their time to live ended")
     .counter("keyspace hits", read_lookups_.hits, "Keys that the reads of this replica have found")

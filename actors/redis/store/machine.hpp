@@ -1,8 +1,8 @@
 // The key-value state machine: Redis's data types and commands.
 #pragma once
 
-#include "synod/actors/redis/events/key_events.hpp"
-#include "synod/actors/redis/events/subscriber_counts.hpp"
+#include "synod/actors/redis/changes/key_changes.hpp"
+#include "synod/actors/redis/changes/subscriber_counts.hpp"
 #include "synod/actors/redis/store/command.hpp"
 #include "synod/actors/redis/store/script_cache.hpp"
 #include "synod/actors/redis/store/store.hpp"
@@ -90,12 +90,12 @@ public:
   attempt_kind attempt() const { return attempt_; }
 
   /// Reports a change of a key in the selected database.
-  void notify(event_class kind, std::string_view event, std::string_view key) {
-    if (events_.is_observed())
-      report(kind, event, key);
+  void notify(change_class kind, std::string_view action, std::string_view key) {
+    if (changes_.is_observed())
+      report(kind, action, key);
   }
-  key_events& events() { return events_; }
-  const key_events& events() const { return events_; }
+  key_changes& changes() { return changes_; }
+  const key_changes& changes() const { return changes_; }
   subscriber_counts& subscribers() { return subscribers_; }
   const subscriber_counts& subscribers() const { return subscribers_; }
 
@@ -129,7 +129,7 @@ private:
   const command& resolve(arguments& args) const;
   void perform(const command& found, arguments args, reply result);
   void read(const command& found, arguments args, reply result) const;
-  void report(event_class kind, std::string_view event, std::string_view key);
+  void report(change_class kind, std::string_view action, std::string_view key);
   size_t remove_expired(size_t max_keys);
   bool free_garbage(size_t allocations);
   void on_added(const entry& stored, bool is_new) override;
@@ -139,7 +139,7 @@ private:
   mutable std::array<std::unique_ptr<store>, database_count> databases_;
   mutable size_t database_end_ = 0; // after the last database that exists
   limits limits_;
-  key_events events_;
+  key_changes changes_;
   subscriber_counts subscribers_;
   script_cache known_scripts_;
   uint64_t script_limit_ = default_script_limit;

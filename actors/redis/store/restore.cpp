@@ -20,7 +20,7 @@ public:
     into_.set_store_limit(number());
     into_.set_script_limit(number());
     auto now = static_cast<int64_t>(number());
-    into_.events().filter.bits = static_cast<uint16_t>(number());
+    into_.changes().filter.bits = static_cast<uint16_t>(number());
     feed_limit_bytes_ = number();
     for (auto left = number(); left > 0; --left) {
       auto& gateway = gateways_[number()];
@@ -36,7 +36,7 @@ public:
       read_entry();
     if (feed_.empty() != (feed_limit_bytes_ == 0))
       refuse("the snapshot's change feed does not match its limit");
-    into_.events().feed.restore(feed_limit_bytes_, std::move(feed_));
+    into_.changes().feed.restore(feed_limit_bytes_, std::move(feed_));
     into_.subscribers().restore(std::move(gateways_));
   }
 
@@ -123,7 +123,7 @@ private:
 std::optional<std::string> machine::restore(const std::function<std::string()>& read) {
   auto clear = [this] {
     databases_ = {};
-    events_ = {};
+    changes_ = {};
     subscribers_ = {};
     known_scripts_ = {};
     script_limit_ = default_script_limit;

@@ -31,7 +31,7 @@ packer head_of(const machine& source) {
   packer head;
   head.raw(snapshot_format::magic);
   write_numbers(head, source.bounds().store_bytes, source.script_limit(), source.now());
-  write_numbers(head, source.events().filter.bits, source.events().feed.limit_bytes(), source.subscribers().all().size());
+  write_numbers(head, source.changes().filter.bits, source.changes().feed.limit_bytes(), source.subscribers().all().size());
   for (auto& [node, gateway] : source.subscribers().all())
     write_numbers(head, node, gateway.start, gateway.created, gateway.deadline);
   write_numbers(head, source.used_databases().size());
@@ -174,7 +174,7 @@ public:
   copy_on_write_snapshot(const machine& of, bool may_change) : chunk_{head_of(of)}, digest_{hash_for_digest(chunk_.bytes)} {
     for (auto index : of.used_databases())
       databases_.emplace_back(index, of.database(index), may_change ? &of.budget() : nullptr);
-    add_tree(snapshot_format::change_feed_space, 0, of.events().feed.items());
+    add_tree(snapshot_format::change_feed_space, 0, of.changes().feed.items());
     add_tree(snapshot_format::scripts_space, 0, of.known_scripts().items());
     for (auto& [node, gateway] : of.subscribers().all())
       add_tree(snapshot_format::subscribers_space, node, gateway.counts);

@@ -132,7 +132,7 @@ void invariants::fail(std::string invariant, std::string what) {
   trace_.record(timeline_.now(), "BROKEN: {}: {}", invariant, what);
   if (trace_.recorder)
     trace_.recorder->fail(invariant + ": " + what);
-  trace_.stop(); // Later events are only consequences of the violation.
+  trace_.stop(); // Later steps are only consequences of the violation.
   broken_ = violation{std::move(invariant), std::move(what)};
 }
 

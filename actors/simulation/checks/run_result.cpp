@@ -10,7 +10,7 @@ void run_statistics::add(const run_statistics& other) {
   operations += other.operations;
   unknown += other.unknown;
   slots += other.slots;
-  fault_events += other.fault_events;
+  faults_injected += other.faults_injected;
   starts += other.starts;
   cuts += other.cuts;
   max_wait_ms = std::max(max_wait_ms, other.max_wait_ms);

@@ -24,7 +24,7 @@ struct run_statistics {
   uint64_t operations = 0;
   uint64_t unknown = 0; ///< operations with an unknown outcome
   uint64_t slots = 0;   ///< chosen
-  uint64_t fault_events = 0;
+  uint64_t faults_injected = 0;
   uint64_t starts = 0; ///< of nodes
   uint64_t cuts = 0;   ///< starts that cut an incomplete write off the log
   /// The longest response time of a spared replica during the faults (see `steady_client`).

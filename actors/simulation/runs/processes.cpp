@@ -46,7 +46,7 @@ void send_report(int pipe, const report_line& line) {
 }
 
 void print_failure(const run_options& options, const run_result& result) {
-  print_to(stdout, "seed {} breaks {}: {}\n\nThe last events:\n", options.seed, result.broken->invariant, result.broken->text);
+  print_to(stdout, "seed {} breaks {}: {}\n\nThe last steps:\n", options.seed, result.broken->invariant, result.broken->text);
   for (auto& line : result.last)
     print_to(stdout, "{}\n", line);
   std::fflush(stdout);

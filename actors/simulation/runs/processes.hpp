@@ -24,7 +24,7 @@ struct outcome {
   unsigned acceptors = 0;
 };
 
-/// Runs one seed in a child process. With `report`, prints a violation and the last events before it to standard output.
+/// Runs one seed in a child process. With `report`, prints a violation and the last steps before it to standard output.
 outcome run_in_child(const run_options& options, const registry& known, bool report = false);
 
 struct failure {

@@ -13,7 +13,7 @@ public:
 
   uint16_t port() const override { return 6379; }
   void start() override {}
-  void events(socket_events* events) override { events_ = events; }
+  void events(socket_handler* events) override { events_ = events; }
 
   void stop() override {
     events_ = nullptr;
@@ -67,8 +67,8 @@ public:
       events_->on_turn_end();
   }
 
-  /// Queues a socket event on the gateway's strand. `calls_` keeps the order, because the timeline picks jobs at random.
-  void push(std::function<void(socket_events&)> call) {
+  /// Queues a socket's callback on the gateway's strand. `calls_` keeps the order, because the timeline picks jobs at random.
+  void push(std::function<void(socket_handler&)> call) {
     calls_.push_back(std::move(call));
     tcp_.timeline_.push(strand_, [keep = tcp_.listeners_[node_]] {
       auto next = std::move(keep->calls_.front());
@@ -86,8 +86,8 @@ private:
   tcp& tcp_;
   uint32_t node_;
   strand& strand_;
-  socket_events* events_ = nullptr;
-  std::deque<std::function<void(socket_events&)>> calls_;
+  socket_handler* events_ = nullptr;
+  std::deque<std::function<void(socket_handler&)>> calls_;
   bool dead_ = false;
 };
 
@@ -133,7 +133,7 @@ void tcp::accept(uint64_t number) {
     return network_.carry_bytes(connection.node, connection.from, [this, number] { close_client(number); });
   auto server = listening->second;
   connection.server = server;
-  server->push([this, number](socket_events& events) {
+  server->push([this, number](socket_handler& events) {
     auto still = connections_.find(number);
     if (still == connections_.end())
       return;
@@ -174,7 +174,8 @@ void tcp::arrive(uint64_t number, std::string bytes) {
     found->second.held += bytes;
     return;
   }
-  found->second.server->push([number, received = std::move(bytes)](socket_events& events) { events.on_bytes(number, received); });
+  found->second.server->push(
+    [number, received = std::move(bytes)](socket_handler& events) { events.on_bytes(number, received); });
 }
 
 void tcp::close(uint64_t number) {
@@ -185,7 +186,7 @@ void tcp::close(uint64_t number) {
   network_.carry_bytes(found->second.from, found->second.node, [this, number] {
     auto closed = connections_.find(number);
     if (closed != connections_.end() && closed->second.server)
-      closed->second.server->push([number](socket_events& events) { events.on_close(number); });
+      closed->second.server->push([number](socket_handler& events) { events.on_close(number); });
     forget(number);
   });
 }
@@ -204,7 +205,7 @@ void tcp::arrive_end(uint64_t number) {
     return;
   found->second.ended = !found->second.reads_enabled;
   if (found->second.reads_enabled)
-    found->second.server->push([number](socket_events& events) { events.on_end(number); });
+    found->second.server->push([number](socket_handler& events) { events.on_end(number); });
 }
 
 void tcp::slow_down(uint64_t number, duration read_delay) {
@@ -234,7 +235,7 @@ void tcp::read_by_client(uint64_t number, const std::string& bytes) {
     auto was_full = sender->second.unread_bytes > socket_buffer_bytes_;
     sender->second.unread_bytes -= size;
     if (was_full && sender->second.unread_bytes <= socket_buffer_bytes_ && sender->second.server)
-      sender->second.server->push([number](socket_events& events) { events.on_sent(number); });
+      sender->second.server->push([number](socket_handler& events) { events.on_sent(number); });
   });
   if (connection.client)
     connection.client->on_bytes(number, bytes);

@@ -28,7 +28,7 @@ public:
   tcp(timeline& time, network& over, size_t socket_buffer_bytes)
     : timeline_{time}, network_{over}, socket_buffer_bytes_{socket_buffer_bytes} {}
 
-  /// Returns the sockets for the gateway of `node`. Their events run on the strand `on`.
+  /// Returns the sockets for the gateway of `node`. Their callbacks run on the strand `on`.
   std::shared_ptr<sockets> listen(uint32_t node, strand& on);
   /// Closes the connections of a stopped process. With `silently`, the clients are not notified.
   void on_stop(uint32_t node, bool silently);

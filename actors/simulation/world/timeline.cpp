@@ -27,8 +27,8 @@ timeline::~timeline() {
 }
 
 void timeline::at(duration when, std::function<void()> action) {
-  events_.push_back({std::max(when, now_), next_event_++, std::move(action)});
-  std::push_heap(events_.begin(), events_.end());
+  scheduled_.push_back({std::max(when, now_), next_action_++, std::move(action)});
+  std::push_heap(scheduled_.begin(), scheduled_.end());
 }
 
 void timeline::pin(const caf::actor& actor, strand& on) {
@@ -83,8 +83,8 @@ bool timeline::step(duration end) {
   if (ready_.empty()) {
     auto& timers = coordinator_.clock().schedule();
     auto next = end;
-    if (!events_.empty())
-      next = std::min(next, events_.front().when);
+    if (!scheduled_.empty())
+      next = std::min(next, scheduled_.front().when);
     if (!timers.empty())
       next = std::min(next, std::chrono::duration_cast<duration>(timers.begin()->first.time_since_epoch()));
     pass_time(next);
@@ -134,10 +134,10 @@ void timeline::pass_time(duration to) {
   auto lag = now_ - std::chrono::duration_cast<duration>(clock.now().time_since_epoch());
   clock.advance_time(std::max(lag, duration{0}));
   claim();
-  while (!events_.empty() && events_.front().when <= now_) {
-    std::pop_heap(events_.begin(), events_.end());
-    auto action = std::move(events_.back().action);
-    events_.pop_back();
+  while (!scheduled_.empty() && scheduled_.front().when <= now_) {
+    std::pop_heap(scheduled_.begin(), scheduled_.end());
+    auto action = std::move(scheduled_.back().action);
+    scheduled_.pop_back();
     action();
     claim();
   }

@@ -26,7 +26,7 @@ struct strand {
   duration free_at{0};   ///< no job runs before this time
   bool held = false;     ///< no job runs until `timeline::release`
   duration cost{0};      ///< virtual time per job
-  bool wake_set = false; // a wake-up event is scheduled
+  bool wake_set = false; // a wake-up is scheduled
   struct job {
     strand* on = nullptr;
     caf::resumable* actor = nullptr; // owns one reference; if null, `call` runs instead
@@ -36,7 +36,7 @@ struct strand {
 };
 
 /// Drives CAF's test coordinator. The seed determines which runnable actor is next, and time advances only when no actor is
-/// runnable. Actors' timers use the coordinator's virtual clock. Everything else in the simulation is an event scheduled here.
+/// runnable. Actors' timers use the coordinator's virtual clock. Everything else in the simulation is an action scheduled here.
 class timeline {
 public:
   timeline(uint64_t seed, const registry& known);
@@ -47,11 +47,11 @@ public:
   size_t running() const { return actors_->system.registry().running(); }
   duration now() const { return now_; }
 
-  /// Schedules `action` for the time `when`. Events with equal times run in the order of scheduling.
+  /// Schedules `action` for the time `when`. Actions with equal times run in the order of scheduling.
   void at(duration when, std::function<void()> action);
   void after(duration pause, std::function<void()> action) { at(now_ + pause, std::move(action)); }
 
-  /// Runs one job, or advances time to the next event. Returns false if time has reached `end`.
+  /// Runs one job, or advances time to the next action. Returns false if time has reached `end`.
   bool step(duration end);
 
   /// Sets a callback that runs after every job, with the job's strand.
@@ -67,7 +67,7 @@ public:
     current_ = before;
   }
 
-  /// Assigns an actor to a strand, so that timers and network events wake it there.
+  /// Assigns an actor to a strand, so that timers and the network wake it there.
   void pin(const caf::actor& actor, strand& on);
   /// Queues `call` as a job of the strand.
   void push(strand& on, std::function<void()> call) { schedule_job({&on, nullptr, std::move(call)}); }
@@ -96,11 +96,11 @@ private:
     caf::actor_system system{with};
   };
 
-  struct event {
+  struct timed_action {
     duration when;
     uint64_t number;
     std::function<void()> action;
-    bool operator<(const event& other) const {
+    bool operator<(const timed_action& other) const {
       return when != other.when ? when > other.when : number > other.number; // the earliest on top of the heap
     }
   };
@@ -119,8 +119,8 @@ private:
   caf::scheduler::test_coordinator& coordinator_;
   random_stream random_;
   duration now_{0};
-  std::vector<event> events_; // a heap
-  uint64_t next_event_ = 0;
+  std::vector<timed_action> scheduled_; // a heap
+  uint64_t next_action_ = 0;
   std::vector<job> ready_;
   std::unordered_map<caf::resumable*, strand*> strand_of_;
   strand* current_ = nullptr;

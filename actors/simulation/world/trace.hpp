@@ -1,4 +1,4 @@
-// The event trace of a run, in the paper's terms.
+// The trace of a run, in the paper's terms.
 #pragma once
 
 #include "synod/actors/page/steps/recorder.hpp"

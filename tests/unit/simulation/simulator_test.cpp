@@ -161,7 +161,7 @@ TEST_CASE("without faults, all outcomes are known and nodes restart only for the
   options.faults.reset();
   auto x = run(options, test::with_redis());
   CHECK(!x.broken);
-  CHECK(x.numbers.fault_events == 0);
+  CHECK(x.numbers.faults_injected == 0);
   CHECK(x.numbers.unknown == 0);
   CHECK(x.numbers.starts == 2 * draw(options, test::with_redis()).config->nodes.size());
 }

@@ -45,7 +45,7 @@ private:
 };
 
 /// Records which actors run before the server's turn ends.
-class order_of_turns : public socket_events {
+class order_of_turns : public socket_handler {
 public:
   bool on_connect(uint64_t, std::string, std::string, std::string&) override { return false; }
   void on_bytes(uint64_t, std::string_view) override {}
@@ -74,7 +74,7 @@ private:
 };
 
 /// Treats all clients as strangers, and reports the host of the first one that is closed.
-struct first_eviction : socket_events {
+struct first_eviction : socket_handler {
   bool on_connect(uint64_t id, std::string remote, std::string, std::string&) override {
     hosts[id] = remote.substr(0, remote.find(':'));
     server->set_stranger(id, true);

@@ -1,4 +1,4 @@
-#include "synod/actors/redis/events/subscriber_counts.hpp"
+#include "synod/actors/redis/changes/subscriber_counts.hpp"
 
 #include "synod/actors/redis/protocol/packing.hpp"
 

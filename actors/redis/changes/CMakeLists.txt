@@ -1,5 +1,5 @@
 synod_sources(synod_store
   change_feed.cpp
-  key_events.cpp
+  key_changes.cpp
   subscriber_counts.cpp
 )

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-namespace synod::key_events_test {
+namespace synod::key_changes_test {
 
 namespace {
 
@@ -70,8 +70,8 @@ TEST_CASE_FIXTURE(fixture, "keyspace events name the database, and include the e
 TEST_CASE_FIXTURE(fixture, "the change feed numbers changes by slot, and refuses ids that it no longer has") {
   auto& r = *this;
   auto read = [&](const std::string& id) { return r("XREAD COUNT 1 STREAMS __synod_changes__ " + id); };
-  auto entry = [](const std::string& id, const std::string& db, const std::string& key, const std::string& event) {
-    return "**$__synod_changes__ **$" + id + " *$db $" + db + " $key $" + key + " $event $" + event + "     ";
+  auto entry = [](const std::string& id, const std::string& db, const std::string& key, const std::string& action) {
+    return "**$__synod_changes__ **$" + id + " *$db $" + db + " $key $" + key + " $event $" + action + "     ";
   };
   CHECK(read("0").starts_with("-ERR the change feed is disabled"));
   notified("CONFIG|SET synod-change-feed 400");
@@ -107,4 +107,4 @@ TEST_CASE_FIXTURE(fixture, "subscribers of all gateways count until their lease 
   CHECK_FALSE(subject.next_deadline());
 }
 
-} // namespace synod::key_events_test
+} // namespace synod::key_changes_test

@@ -6,8 +6,8 @@
 
 namespace synod::redis {
 
-/// A stream with one entry for each change: its database, key and event. An id is the slot and the number of the change within
-/// that slot. The feed is replicated state, so a client can resume on any node.
+/// A stream with one entry for each change: its database, key and action (in the field "event"). An id is the slot and the number
+/// of the change within that slot. The feed is replicated state, so a client can resume on any node.
 ///
 /// Bound: the entries take at most `limit_bytes`, counted like `tree::bytes`. The oldest ones are dropped, but never the last.
 class change_feed {
@@ -19,7 +19,7 @@ public:
 
   void begin_batch(uint64_t slot) { next_ = {slot, 0}; }
   /// Does nothing while the feed is disabled.
-  void add(std::string_view database, std::string_view changed_key, std::string_view event);
+  void add(std::string_view database, std::string_view changed_key, std::string_view action);
 
   /// Returns the feed as a `stream`. Its `max_deleted_id` is the last id after which no change is missing.
   const tree& items() const { return items_; }

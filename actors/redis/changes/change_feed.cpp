@@ -1,4 +1,4 @@
-#include "synod/actors/redis/events/change_feed.hpp"
+#include "synod/actors/redis/changes/change_feed.hpp"
 
 #include <algorithm>
 
@@ -16,10 +16,10 @@ void change_feed::set_limit(size_t bytes) {
   ++next_.sequence;
 }
 
-void change_feed::add(std::string_view database, std::string_view changed_key, std::string_view event) {
+void change_feed::add(std::string_view database, std::string_view changed_key, std::string_view action) {
   if (!is_enabled())
     return;
-  const std::string_view fields[] = {"db", database, "key", changed_key, "event", event};
+  const std::string_view fields[] = {"db", database, "key", changed_key, "event", action};
   items_.push_back({stream::entry_key(next_), stream::pack(fields)}, garbage_);
   auto header = stream{items_}.read_header();
   header.last_id = next_;

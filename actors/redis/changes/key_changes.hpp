@@ -1,13 +1,13 @@
 // Reports changes of keys to subscribers, to the change feed and to blocking commands.
 #pragma once
 
-#include "synod/actors/redis/events/change_feed.hpp"
+#include "synod/actors/redis/changes/change_feed.hpp"
 #include "synod/actors/redis/protocol/notification.hpp"
 
 namespace synod::redis {
 
-/// The classes of keyspace events, as the letters of notify-keyspace-events.
-enum class event_class : char {
+/// The classes of changes, as the letters of notify-keyspace-events.
+enum class change_class : char {
   generic = 'g',
   string = '$',
   list = 'l',
@@ -18,22 +18,23 @@ enum class event_class : char {
   stream = 't',
   new_key = 'n',
 };
-event_class class_of(value_type type);
+change_class class_of(value_type type);
 
 /// The value of notify-keyspace-events.
-struct event_filter {
+struct change_filter {
   uint16_t bits = 0;
 
   /// Returns `nullopt` if a letter is unknown.
-  static std::optional<event_filter> parse(std::string_view letters);
+  static std::optional<change_filter> parse(std::string_view letters);
   std::string text() const;
   bool has(char letter) const;
 };
 
-/// Turns the events of commands into notifications and into entries of the change feed. `filter` and `feed` are replicated state.
-class key_events {
+/// Turns the changes of commands into notifications and into entries of the change feed. `filter` and `feed` are replicated
+/// state.
+class key_changes {
 public:
-  event_filter filter;
+  change_filter filter;
   change_feed feed;
 
   /// Sets the destination of notifications, or null.
@@ -42,7 +43,7 @@ public:
 
   /// Returns whether `changed` has any effect.
   bool is_observed() const { return filter.bits != 0 || feed.is_enabled(); }
-  void changed(size_t database, event_class kind, std::string_view event, std::string_view key);
+  void changed(size_t database, change_class kind, std::string_view action, std::string_view key);
   /// Reports FLUSHDB, or FLUSHALL if `database` is `nullopt`.
   void flushed(std::optional<size_t> database);
   /// Wakes the blocking commands that wait for a key of this type.

@@ -1,0 +1,1 @@
+synod_sources(unit-tests key_changes_test.cpp)

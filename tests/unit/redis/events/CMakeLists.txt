@@ -1,1 +1,0 @@
-synod_sources(unit-tests key_events_test.cpp)
