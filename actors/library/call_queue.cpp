@@ -230,8 +230,8 @@ void call_queue::stop_singletons(std::chrono::nanoseconds limit) {
   std::unique_lock guard{mutex_};
   auto all = singletons_;
   guard.unlock();
-  for (auto& each : all)
-    if (auto running = each.lock())
+  for (auto& weak : all)
+    if (auto running = weak.lock())
       running->stop(limit);
 }
 

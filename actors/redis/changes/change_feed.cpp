@@ -11,7 +11,7 @@ void change_feed::set_limit(size_t bytes) {
     return garbage_.add(std::exchange(items_, {}));
   if (was_enabled)
     return trim(stream{items_}.read_header());
-  // The start has an id of its own. All ids of an earlier period are lower, so their readers get an error.
+  // Changes were missed while the feed was disabled. Mark an unused id as deleted, so that readers with older ids get an error.
   items_.push_back({stream::header_key, stream::pack(stream::header{next_, next_, 0})}, garbage_);
   ++next_.sequence;
 }

@@ -43,8 +43,8 @@ public:
   template <class Use>
   void for_each(channel_kind kind, Use use) const {
     for (auto& [node, gateway] : gateways_)
-      for (auto each : names_of(gateway, kind))
-        if (!use(each.key.substr(1), number_in(each.value)))
+      for (auto channel : names_of(gateway, kind))
+        if (!use(channel.key.substr(1), number_in(channel.value)))
           return;
   }
 

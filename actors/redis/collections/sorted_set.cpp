@@ -69,16 +69,16 @@ size_t sorted_set::count_below(std::string_view member, bool or_equal) const {
 tree sorted_set::build(const std::vector<scored_member>& members, tree_garbage& garbage) {
   tree built;
   std::vector<std::pair<std::string, double>> keys(members.size());
-  std::transform(members.begin(), members.end(), keys.begin(), [](auto& each) {
-    return std::pair{hashed_key(each.member), each.score};
+  std::transform(members.begin(), members.end(), keys.begin(), [](auto& scored) {
+    return std::pair{hashed_key(scored.member), scored.score};
   });
   std::sort(keys.begin(), keys.end());
   for (auto& [key, score] : keys)
     built.push_back({key, packed_score(score)}, garbage);
   auto by_score = members;
   std::sort(by_score.begin(), by_score.end());
-  for (auto& each : by_score)
-    built.push_back({order_key(each), {}}, garbage);
+  for (auto& scored : by_score)
+    built.push_back({order_key(scored), {}}, garbage);
   return built;
 }
 

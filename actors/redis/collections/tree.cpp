@@ -146,8 +146,8 @@ size_t tree_garbage::free_some(size_t nodes) {
     auto last = std::move(trees_.back());
     trees_.pop_back();
     auto& parent = as_branch(last.root_);
-    for (auto& each : parent.children())
-      add(each.to);
+    for (auto& subtree : parent.children())
+      add(subtree.to);
     nodes -= std::min<size_t>(nodes, parent.count + 1);
     parent.count = 0;
   }

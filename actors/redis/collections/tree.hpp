@@ -62,7 +62,7 @@ public:
   };
   search_result find(std::string_view key) const;
 
-  /// Visits the items of a range, as in `for (auto each : items.range(0, 10))`. The tree must not change meanwhile.
+  /// Visits the items of a range, as in `for (auto visited : items.range(0, 10))`. The tree must not change meanwhile.
   class iterator {
   public:
     struct sentinel {};

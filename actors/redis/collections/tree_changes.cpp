@@ -50,8 +50,8 @@ branch& own_branch(node* at, tree_garbage& garbage) {
   mark_rare<"tree: copies a shared branch">();
   auto* made = new branch{as_branch(at)};
   made->references = 1;
-  for (auto& each : made->children())
-    ++each.to->references;
+  for (auto& subtree : made->children())
+    ++subtree.to->references;
   --at->references;
   garbage.count_shared(sizeof(branch));
   return *made;

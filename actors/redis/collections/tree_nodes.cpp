@@ -107,10 +107,10 @@ void branch::replace(size_t first, size_t last, std::span<const child> added) {
   else if (added.size() > last - first)
     std::copy_backward(rest, end, end + (added.size() - (last - first)));
   count = static_cast<uint16_t>(count - (last - first) + added.size());
-  for (auto& each : added) {
-    slots[first++] = each;
-    items += each.items;
-    bytes += each.bytes;
+  for (auto& subtree : added) {
+    slots[first++] = subtree;
+    items += subtree.items;
+    bytes += subtree.bytes;
   }
 }
 
@@ -129,8 +129,8 @@ void release(node* any) {
     return;
   if (any->is_leaf)
     return std::free(any);
-  for (auto& each : as_branch(any).children())
-    release(each.to);
+  for (auto& subtree : as_branch(any).children())
+    release(subtree.to);
   delete &as_branch(any);
 }
 

@@ -53,14 +53,14 @@ void write_hash(const machine& m, arguments args, reply result) {
   if (HasValues)
     pay_for_items(m, hash, {0, hash.size()}, per_item);
   else // Large values must not make HKEYS fail.
-    for (auto each : hash.all())
-      m.budget().spend_on_reply(1, each.key.size());
+    for (auto pair : hash.all())
+      m.budget().spend_on_reply(1, pair.key.size());
   array_writer out{result, hash.size() * per_item, per_item == 2 ? shape::MAP : shape::PLAIN};
-  for (auto each : hash.all()) {
+  for (auto pair : hash.all()) {
     if (HasFields)
-      out.next().bulk(member_in(each.key));
+      out.next().bulk(member_in(pair.key));
     if (HasValues)
-      out.next().bulk(each.value);
+      out.next().bulk(pair.value);
   }
 }
 

@@ -15,8 +15,8 @@ constexpr auto list_type = value_type::list;
 void write_elements(const machine& m, const tree& list, rank_range ranks, bool is_reversed, reply result) {
   pay_for_items(m, list, ranks);
   array_writer out{result, ranks.size()};
-  for (auto each : list.range(ranks.first, result.wanted() ? ranks.last : ranks.first, is_reversed))
-    out.next().bulk(each.value);
+  for (auto visited : list.range(ranks.first, result.wanted() ? ranks.last : ranks.first, is_reversed))
+    out.next().bulk(visited.value);
 }
 
 /// Returns the rank for an index, which counts from the end if it is negative. Returns `nullopt` if there is no such element.
@@ -78,9 +78,9 @@ std::vector<size_t> find_elements(const machine& m, const tree& list, std::strin
                                   size_t skipped = 0, size_t max_compared = 0) {
   std::vector<size_t> ranks;
   size_t compared = 0;
-  for (auto each : list.range(0, list.size(), from_end)) {
+  for (auto visited : list.range(0, list.size(), from_end)) {
     ++compared;
-    if (has_element(m, each, wanted) && (skipped == 0 || skipped-- == 0))
+    if (has_element(m, visited, wanted) && (skipped == 0 || skipped-- == 0))
       ranks.push_back(from_end ? list.size() - compared : compared - 1);
     if ((count != 0 && ranks.size() == count) || compared == max_compared)
       break;

@@ -36,8 +36,8 @@ void write_texts(const machine& m, std::span<const std::string_view> texts, repl
 void write_help(const machine& m, arguments args, reply result) {
   auto prefix = lower_case(args[0]) + '|';
   std::vector<const char*> names;
-  for (auto& each : all_commands()) {
-    auto& spec = each.spec;
+  for (auto& known : all_commands()) {
+    auto& spec = known.spec;
     if (std::string_view{spec.name}.starts_with(prefix) && spec.since <= m.version_in_use())
       names.push_back(spec.name + prefix.size());
   }

@@ -55,8 +55,8 @@ void scan_members(const machine& m, arguments args, value_type type, reply resul
   std::deque<std::string> scores;
   uint32_t next_cursor = 0, last_hash = 0;
   size_t visited = 0;
-  for (auto each : items.range(first, end)) {
-    auto key = each.key.substr(is_sorted);
+  for (auto scanned : items.range(first, end)) {
+    auto key = scanned.key.substr(is_sorted);
     if (auto hash = cursor_in(key); std::exchange(last_hash, hash) != hash && visited >= options.count && end > whole_up_to) {
       next_cursor = hash;
       break;
@@ -67,7 +67,7 @@ void scan_members(const machine& m, arguments args, value_type type, reply resul
       continue;
     found.push_back(member_in(key));
     if (type != value_type::set)
-      found.push_back(is_sorted ? scores.emplace_back(score_text(sorted_set::hashed(each).score)) : each.value);
+      found.push_back(is_sorted ? scores.emplace_back(score_text(sorted_set::hashed(scanned).score)) : scanned.value);
   }
   array_writer out{result, 2};
   out.next().bulk(std::to_string(next_cursor));

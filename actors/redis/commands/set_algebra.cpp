@@ -25,14 +25,14 @@ set_list sets_at(const machine& m, arguments keys) {
 /// Returns the keys of the first set that are in all other sets, or in none of them. Stops at `limit`, unless that is 0.
 key_list filter_first_set(const machine& m, const set_list& sets, bool is_in_others, size_t limit = 0) {
   key_list kept;
-  for (auto each : sets[0]->all()) {
+  for (auto element : sets[0]->all()) {
     m.budget().spend(1, cost::step);
     auto passes = [&](const tree* other) {
-      m.budget().spend(1, cost::search + each.key.size() * cost::byte);
-      return other->find(each.key).value.has_value() == is_in_others;
+      m.budget().spend(1, cost::search + element.key.size() * cost::byte);
+      return other->find(element.key).value.has_value() == is_in_others;
     };
     if (std::all_of(sets.begin() + 1, sets.end(), passes))
-      kept.push_back(each.key);
+      kept.push_back(element.key);
     if (limit != 0 && kept.size() == limit)
       break;
   }
@@ -59,8 +59,8 @@ key_list unite_sets(const machine& m, arguments keys) {
     m.budget().spend(set->size() * cost::search / 2 + set->bytes() * cost::byte, 1);
   key_list all;
   for (auto* set : sets)
-    for (auto each : set->all())
-      all.push_back(each.key);
+    for (auto element : set->all())
+      all.push_back(element.key);
   std::stable_sort(all.begin(), all.end()); // Merging is fast, because each set is in order.
   all.erase(std::unique(all.begin(), all.end()), all.end());
   return all;

@@ -19,8 +19,8 @@ bool has_member(const tree& set, std::string_view member) {
 void write_members(const machine& m, const tree& set, reply result) {
   pay_for_items(m, set, {0, set.size()});
   array_writer out{result, set.size(), shape::SET};
-  for (auto each : set.all())
-    out.next().bulk(member_in(each.key));
+  for (auto element : set.all())
+    out.next().bulk(member_in(element.key));
 }
 
 /// Without `as_array`, writes the only member, or nil.

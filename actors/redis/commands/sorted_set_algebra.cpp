@@ -27,8 +27,8 @@ struct weighted_set {
   /// Calls `use` with each member, until it returns false.
   void for_each(auto use) const {
     if (stored)
-      for (auto each : stored->items().range(0, size()))
-        if (!use(is_sorted() ? sorted_set::hashed(each) : scored_member{member_in(each.key), 1}))
+      for (auto scored : stored->items().range(0, size()))
+        if (!use(is_sorted() ? sorted_set::hashed(scored) : scored_member{member_in(scored.key), 1}))
           return;
   }
 
@@ -101,18 +101,18 @@ private:
 
   std::vector<scored_member> filter_first() const {
     std::vector<scored_member> kept;
-    sets_[0].for_each([&](scored_member each) {
-      machine_.budget().spend(1, cost::step + each.member.size() * cost::byte); // The result will be sorted.
-      each.score = zero_if_nan(sets_[0].weighted(each.score));
+    sets_[0].for_each([&](scored_member scored) {
+      machine_.budget().spend(1, cost::step + scored.member.size() * cost::byte); // The result will be sorted.
+      scored.score = zero_if_nan(sets_[0].weighted(scored.score));
       for (auto& other : std::span{sets_}.subspan(1)) {
-        machine_.budget().spend(1, cost::search + each.member.size() * cost::byte);
-        auto score = other.score(each.member);
+        machine_.budget().spend(1, cost::search + scored.member.size() * cost::byte);
+        auto score = other.score(scored.member);
         if (score.has_value() == (what_ == set_operation::difference))
           return true;
         if (score)
-          each.score = aggregate(each.score, other.weighted(*score));
+          scored.score = aggregate(scored.score, other.weighted(*score));
       }
-      kept.push_back(each);
+      kept.push_back(scored);
       return kept.size() != limit_;
     });
     return kept;
@@ -123,16 +123,16 @@ private:
       machine_.budget().spend(set.size() * cost::search + (set.stored ? set.stored->items().bytes() * cost::byte : 0), 1);
     std::vector<scored_member> all, united;
     for (auto& set : sets_)
-      set.for_each([&](scored_member each) {
-        all.push_back({each.member, zero_if_nan(set.weighted(each.score))});
+      set.for_each([&](scored_member scored) {
+        all.push_back({scored.member, zero_if_nan(set.weighted(scored.score))});
         return true;
       });
     std::stable_sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.member < b.member; });
-    for (auto& each : all)
-      if (!united.empty() && united.back().member == each.member)
-        united.back().score = aggregate(united.back().score, each.score);
+    for (auto& scored : all)
+      if (!united.empty() && united.back().member == scored.member)
+        united.back().score = aggregate(united.back().score, scored.score);
       else
-        united.push_back(each);
+        united.push_back(scored);
     return united;
   }
 

@@ -163,20 +163,20 @@ std::vector<scored_member> members_of(const machine& m, sorted_set set, rank_ran
   m.budget().spend(ranks.size(), cost::step + price);
   std::vector<scored_member> members;
   members.reserve(ranks.size());
-  for (auto each : set.range(ranks.first, ranks.last, is_reversed))
-    members.push_back(sorted_set::ordered(each));
+  for (auto scored : set.range(ranks.first, ranks.last, is_reversed))
+    members.push_back(sorted_set::ordered(scored));
   return members;
 }
 
 void write_scored(const machine& m, const std::vector<scored_member>& members, bool has_scores, reply result) {
   constexpr size_t max_score_bytes = 24;
-  for (auto& each : members)
-    m.budget().spend_on_reply(1 + has_scores, each.member.size() + has_scores * max_score_bytes);
+  for (auto& scored : members)
+    m.budget().spend_on_reply(1 + has_scores, scored.member.size() + has_scores * max_score_bytes);
   array_writer out{result, members.size() * (1 + has_scores), has_scores ? shape::PAIRS : shape::PLAIN};
-  for (auto& each : members) {
-    out.next().bulk(each.member);
+  for (auto& scored : members) {
+    out.next().bulk(scored.member);
     if (has_scores)
-      write_score(each.score, out.next());
+      write_score(scored.score, out.next());
   }
 }
 
@@ -194,13 +194,13 @@ void erase_ranks(machine& m, collection& stored, rank_range ranks) {
   if (rebuilds(set, ranks)) {
     std::vector<scored_member> kept;
     for (auto part : {set.range(0, ranks.first), set.range(ranks.last, size)})
-      for (auto each : part)
-        kept.push_back(sorted_set::ordered(each));
+      for (auto scored : part)
+        kept.push_back(sorted_set::ordered(scored));
     return stored.assign(sorted_set::build(kept, m.data().removed().trees));
   }
   std::vector<std::string> keys;
-  for (auto each : set.range(ranks.first, ranks.last))
-    keys.push_back(sorted_set::hashed_key(sorted_set::ordered(each).member));
+  for (auto scored : set.range(ranks.first, ranks.last))
+    keys.push_back(sorted_set::hashed_key(sorted_set::ordered(scored).member));
   stored.erase(size + ranks.first, size + ranks.last);
   std::sort(keys.begin(), keys.end()); // Neighbouring keys share their path.
   for (auto& key : keys)
@@ -209,8 +209,8 @@ void erase_ranks(machine& m, collection& stored, rank_range ranks) {
 
 void store_sorted_set(machine& m, std::string_view key, const std::vector<scored_member>& members, std::string_view action,
                       reply result) {
-  for (auto& each : members)
-    m.budget().spend(1, 2 * cost::search + 2 * each.member.size() * cost::byte);
+  for (auto& scored : members)
+    m.budget().spend(1, 2 * cost::search + 2 * scored.member.size() * cost::byte);
   store_collection(m, key, sorted_type, sorted_set::build(members, m.data().removed().trees), action);
   write_count(members.size(), result);
 }

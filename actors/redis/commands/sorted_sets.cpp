@@ -172,11 +172,11 @@ void zmpop(machine& m, arguments args, reply result) {
   if (!key)
     return result.no_array();
   pop_members(m, *key, options.is_first_side, options.count, [&](const auto& members) {
-    for (auto& each : members)
-      m.budget().spend_on_reply(3, each.member.size());
+    for (auto& scored : members)
+      m.budget().spend_on_reply(3, scored.member.size());
     array_writer out{array_writer{result, 2}.field(*key), members.size()};
-    for (auto& each : members)
-      write_score(each.score, array_writer{out.next(), 2}.field(each.member));
+    for (auto& scored : members)
+      write_score(scored.score, array_writer{out.next(), 2}.field(scored.member));
   });
 }
 

@@ -78,11 +78,11 @@ void write_entries(const machine& m, stream source, rank_range ranks, size_t cou
   count = std::min(count, ranks.size());
   auto first = is_reversed ? ranks.last - count : ranks.first;
   auto entries = source.items().range(first, first + count, is_reversed);
-  for (auto each : entries)
-    pay_for_entry(m, each);
+  for (auto visited : entries)
+    pay_for_entry(m, visited);
   array_writer out{result, count};
-  for (auto each : entries)
-    write_entry(each, out.next());
+  for (auto visited : entries)
+    write_entry(visited, out.next());
 }
 
 void write_entries(stream source, const std::vector<stream_id>& ids, reply result) {

@@ -144,8 +144,8 @@ void xautoclaim(machine& m, arguments args, reply result) {
   std::vector<stream_id> ids;
   stream_id next;
   size_t visits = 0;
-  for (auto each : stored->range(pending.first, pending.last)) {
-    auto id = stream::id_in(each.key);
+  for (auto visited : stored->range(pending.first, pending.last)) {
+    auto id = stream::id_in(visited.key);
     if (ids.size() == count || visits++ == count * visits_per_entry) {
       next = id;
       break;

@@ -14,8 +14,8 @@ void for_each_consumer(const machine& m, stream source, std::string_view group, 
   auto prefix_bytes = stream::consumer_key(group, "").size();
   m.budget().spend(ranks.size(), 2 * cost::search);
   pay_for_items(m, source.items(), ranks, 9);
-  for (auto each : source.items().range(ranks.first, ranks.last))
-    use(each.key.substr(prefix_bytes), unpacker{each.value}.number<int64_t>());
+  for (auto visited : source.items().range(ranks.first, ranks.last))
+    use(visited.key.substr(prefix_bytes), unpacker{visited.value}.number<int64_t>());
 }
 
 // -- XPENDING -----------------------------------------------------------------
@@ -44,12 +44,12 @@ using pending_list = std::vector<std::pair<stream_id, stream::delivery>>;
 pending_list pending_entries(const machine& m, stream source, std::string_view group, rank_range ranks, size_t count,
                              int64_t min_idle_ms = 0) {
   pending_list found;
-  for (auto each : source.items().range(ranks.first, ranks.last)) {
+  for (auto visited : source.items().range(ranks.first, ranks.last)) {
     if (found.size() == count)
       break;
-    auto id = stream::id_in(each.key);
-    m.budget().spend(1, each.size() * cost::byte + (each.value.empty() ? cost::search : cost::step));
-    auto delivery = each.value.empty() ? *source.pending(group, id) : stream::unpack_delivery(each.value);
+    auto id = stream::id_in(visited.key);
+    m.budget().spend(1, visited.size() * cost::byte + (visited.value.empty() ? cost::search : cost::step));
+    auto delivery = visited.value.empty() ? *source.pending(group, id) : stream::unpack_delivery(visited.value);
     if (m.now() - delivery.time < min_idle_ms)
       continue;
     m.budget().spend_on_reply(6, delivery.consumer.size());
@@ -119,10 +119,10 @@ void write_groups(const machine& m, stream source, size_t fields, reply result, 
   m.budget().spend(ranks.size(), 8 * cost::search);
   pay_for_items(m, source.items(), ranks, 2 * fields + 4);
   array_writer list{result, ranks.size()};
-  for (auto each : source.items().range(ranks.first, ranks.last)) {
+  for (auto visited : source.items().range(ranks.first, ranks.last)) {
     array_writer out{list.next(), 2 * fields, shape::MAP};
-    out.field("name").bulk(each.key.substr(1));
-    write(each.key.substr(1), stream::unpack_group(each.value), out);
+    out.field("name").bulk(visited.key.substr(1));
+    write(visited.key.substr(1), stream::unpack_group(visited.value), out);
   }
 }
 

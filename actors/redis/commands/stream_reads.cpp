@@ -139,8 +139,8 @@ public:
     machine_.budget().spend(1, price);
     auto ranks = selected(source);
     machine_.budget().spend(ranks.size(), price);
-    for (auto each : source.items().range(ranks.first, ranks.last))
-      if (auto entry = pending_after_ ? source.entry(stream::id_in(each.key)) : each)
+    for (auto visited : source.items().range(ranks.first, ranks.last))
+      if (auto entry = pending_after_ ? source.entry(stream::id_in(visited.key)) : visited)
         pay_for_entry(machine_, *entry);
   }
 
@@ -152,8 +152,8 @@ public:
     if (ranks.size() == 0 && !pending_after_)
       return std::nullopt;
     std::vector<stream_id> ids;
-    for (auto each : source.items().range(ranks.first, ranks.last))
-      ids.push_back(stream::id_in(each.key));
+    for (auto visited : source.items().range(ranks.first, ranks.last))
+      ids.push_back(stream::id_in(visited.key));
     consumer_group group{machine_, stored, *options_.group};
     group.note_seen(options_.consumer);
     if (!pending_after_)

@@ -174,8 +174,8 @@ struct value_reader {
 
   uint64_t number(size_t bytes) {
     uint64_t value = 0;
-    for (auto each : take(bytes))
-      value = value << 8 | static_cast<uint8_t>(each);
+    for (auto digit : take(bytes))
+      value = value << 8 | static_cast<uint8_t>(digit);
     return value;
   }
 

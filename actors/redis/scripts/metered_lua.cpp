@@ -84,7 +84,7 @@ void charge_lookup(const layout::table& table, const layout::value& key) {
   constexpr uint8_t small_table_bits = 3;
   uint64_t collisions = 0;
   if (table.node_bits > small_table_bits)
-    for (auto* each = table.nodes[first_node_of(table, key)].next; each; each = each->next)
+    for (auto* chained = table.nodes[first_node_of(table, key)].next; chained; chained = chained->next)
       ++collisions;
   auto misses = table.node_bits > 14 ? price::cache_miss : table.array_size > 1 << 16 ? price::cache_miss / 3 : 0;
   charge(price::lookup + misses + collisions * price::collision);
@@ -123,7 +123,7 @@ void charge_call(lua_State* lua) {
 uint64_t compilation_work(std::string_view source) {
   constexpr uint64_t max_variables = 200; // of one function
   uint64_t words = 0, jumps = 0, functions = 1, variables = static_cast<uint64_t>(std::count(source.begin(), source.end(), ','));
-  auto is_letter = [](char each) { return std::isalpha(static_cast<unsigned char>(each)) != 0; };
+  auto is_letter = [](char chained) { return std::isalpha(static_cast<unsigned char>(chained)) != 0; };
   for (auto end = source.begin(); (end = std::find_if(end, source.end(), is_letter)) != source.end(); ++words) {
     auto start = std::exchange(end, std::find_if_not(end, source.end(), is_letter));
     std::string_view word{start, end};
@@ -253,7 +253,7 @@ const layout::string* synod_metered_luaS_newlstr(lua_State* lua, const char* byt
   auto* text = luaS_newlstr(lua, bytes, size);
   auto& all = *reinterpret_cast<const layout::state*>(lua)->strings;
   uint64_t collisions = 0;
-  for (auto* each = all.buckets[text->hash & (all.bucket_count - 1)]; each; each = each->next_in_bucket)
+  for (auto* chained = all.buckets[text->hash & (all.bucket_count - 1)]; chained; chained = chained->next_in_bucket)
     ++collisions;
   charge(collisions * price::collision);
   return text;

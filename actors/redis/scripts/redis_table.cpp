@@ -56,7 +56,7 @@ bool is_for_clients_only(std::string_view name) {
                                         "discard",   "exec",         "hello",       "multi",    "psubscribe", "punsubscribe",
                                         "quit",      "reset",        "role",        "sentinel", "slowlog",    "ssubscribe",
                                         "subscribe", "sunsubscribe", "unsubscribe", "unwatch",  "watch"};
-  return std::ranges::any_of(names, [&](auto each) { return is(name, each); });
+  return std::ranges::any_of(names, [&](auto known) { return is(name, known); });
 }
 
 /// Returns why the script may not perform this command, or `nullopt`.

@@ -70,8 +70,8 @@ public:
       auto& items = stored_.items();
       auto end = items.rank_after(items.bytes(0, written_) + snapshot_format::part_bytes);
       to.varint(end - written_);
-      for (auto each : items.range(std::exchange(written_, end), end))
-        to.text(each.key).text(each.value);
+      for (auto visited : items.range(std::exchange(written_, end), end))
+        to.text(visited.key).text(visited.value);
     }
     hash_ = hash_for_digest(std::string_view{to.bytes}.substr(start), hash_);
   }
@@ -213,13 +213,13 @@ private:
       return true;
     }
     if (!writer_)
-      current_ = std::find_if(databases_.begin(), databases_.end(), [](auto& each) { return each.has_saved(); });
+      current_ = std::find_if(databases_.begin(), databases_.end(), [](auto& database) { return database.has_saved(); });
     if (current_ != databases_.end()) {
       if (write_part(current_->first_saved(), current_->space))
         current_->drop_first_saved();
       return true;
     }
-    auto next = std::find_if(databases_.begin(), databases_.end(), [](auto& each) { return each.has_shards(); });
+    auto next = std::find_if(databases_.begin(), databases_.end(), [](auto& database) { return database.has_shards(); });
     while (next != databases_.end() && next->has_shards() && !next->has_saved() && chunk_.bytes.size() < full_chunk_bytes)
       next->take_shard([&](const entry& stored) { write_or_save(stored, *next); });
     return next != databases_.end();

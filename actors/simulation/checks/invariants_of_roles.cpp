@@ -256,9 +256,9 @@ void invariants::on_notifications(uint32_t from, schema::Notifications::Reader s
     return;
   auto& all = reference_.notifications();
   std::string expected;
-  for (auto each = std::partition_point(all.begin(), all.end(), [&](auto& entry) { return entry.first <= after; });
-       each != all.end() && each->first <= next; ++each)
-    packed_notification{each->first, each->second}.append_to(expected);
+  for (auto emitted = std::partition_point(all.begin(), all.end(), [&](auto& entry) { return entry.first <= after; });
+       emitted != all.end() && emitted->first <= next; ++emitted)
+    packed_notification{emitted->first, emitted->second}.append_to(expected);
   if (next < after || next > position{reference_.slot_out()} || expected != view(sent.getPacked()))
     report("with other notifications than those up to " + to_string(next));
 }

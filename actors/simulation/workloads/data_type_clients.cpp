@@ -213,21 +213,22 @@ void data_type_clients::feed(resp_caller& listener, command sent, std::function<
 
 std::string data_type_clients::describe_pending() const {
   for (auto* callers : {&users_, &workers_})
-    for (auto& each : *callers)
-      if (each.is_calling())
-        return each.name();
-  for (auto& each : subscribers_)
-    if (each.caller.is_open() && (each.caller.is_calling() || (each.awaited >= each.latest && each.caller.has_live_peer())))
-      return each.caller.name();
+    for (auto& client : *callers)
+      if (client.is_calling())
+        return client.name();
+  for (auto& client : subscribers_)
+    if (client.caller.is_open()
+        && (client.caller.is_calling() || (client.awaited >= client.latest && client.caller.has_live_peer())))
+      return client.caller.name();
   return "";
 }
 
 void data_type_clients::stop() {
   for (auto* callers : {&users_, &workers_})
-    for (auto& each : *callers)
-      each.close();
-  for (auto& each : subscribers_)
-    each.caller.close();
+    for (auto& client : *callers)
+      client.close();
+  for (auto& client : subscribers_)
+    client.caller.close();
 }
 
 } // namespace synod::simulation

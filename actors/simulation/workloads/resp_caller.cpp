@@ -13,9 +13,9 @@ void resp_caller::call(uint32_t node, const std::vector<command>& commands, std:
     out_ = encode_command({"SELECT", std::to_string(database_)});
     connection_ = context_.connections->connect(participant_, node_ = node, *this);
   }
-  for (auto& each : commands) {
-    context_.tracer.record(context_.time.now(), "{} sends to node {}: {}", name_, node_, fmt::join(each, " "));
-    out_ += encode_command(each);
+  for (auto& words : commands) {
+    context_.tracer.record(context_.time.now(), "{} sends to node {}: {}", name_, node_, fmt::join(words, " "));
+    out_ += encode_command(words);
   }
   if (is_connected_)
     context_.connections->write(connection_, std::exchange(out_, {}));

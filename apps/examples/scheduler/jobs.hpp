@@ -62,10 +62,10 @@ struct job_table {
 
   std::vector<job> apply(const claim_due& claim, synod::step& step) {
     std::vector<job> claimed;
-    for (auto& [id, each] : waiting)
-      if (each.due <= step.now && each.token != claim.token && claimed.size() < max_claimed) {
-        each.token = claim.token;
-        report("claimed", claimed.emplace_back(each), step);
+    for (auto& [id, candidate] : waiting)
+      if (candidate.due <= step.now && candidate.token != claim.token && claimed.size() < max_claimed) {
+        candidate.token = claim.token;
+        report("claimed", claimed.emplace_back(candidate), step);
       }
     return claimed;
   }

@@ -35,8 +35,8 @@ public:
 private:
   void claim() {
     auto on_claimed = [this](const std::vector<job>& due) {
-      for (auto& each : due)
-        run(each);
+      for (auto& due_job : due)
+        run(due_job);
       delayed_send(this, interval_, synod::tick_atom_v);
     };
     client_.call(claim_due{token_}, synod::no_timeout).then(on_claimed, [this](auto& why) { give_up(why); });

@@ -28,9 +28,9 @@ std::optional<std::string> check_end(const synod::state_machine& state, std::spa
   auto [changes, waiting] = synod::simulation::query(machine, state, summarize{});
   if (waiting > 0)
     return std::to_string(waiting) + " jobs have not run";
-  for (auto& each : roles)
-    if (auto problem = each.role == "change-log" ? check_log(each, changes) : std::nullopt)
-      return "node " + each.node + ": " + *problem;
+  for (auto& checked : roles)
+    if (auto problem = checked.role == "change-log" ? check_log(checked, changes) : std::nullopt)
+      return "node " + checked.node + ": " + *problem;
   return std::nullopt;
 }
 

@@ -107,12 +107,12 @@ TEST_CASE("an address with a wrong run is refused") {
     CHECK_FALSE(is_valid(name, value));
 }
 
-TEST_CASE("a branch has the records of its origin up to the viewer's action") {
-  auto records_of = [](const char* action) {
+TEST_CASE("a branch has the frames of its origin up to the viewer's action") {
+  auto frames_of = [](const char* action) {
     auto wanted = parse_run({{"scenario", "first-write"}, {*action ? "do1" : "unused", action}}, {});
     return record_run(wanted.value(), test::with_redis());
   };
-  auto origin = records_of(""), branch = records_of("300:kill:b");
+  auto origin = frames_of(""), branch = frames_of("300:kill:b");
   auto common = branch.rfind('\n', branch.find(R"("kind":"branch")"));
   CHECK(branch.find(R"("kind":"branch","n":30)") != std::string::npos);
   CHECK(origin.substr(0, common) == branch.substr(0, common));
