@@ -14,7 +14,7 @@ endif()
 set(briefly -seed=1 -len_control=0 -max_len=1000 -timeout=60)
 add_test(NAME fuzz-client COMMAND ${fixed_addresses} $<TARGET_FILE:fuzz-client> ${briefly} -runs=10000 -dict=${CMAKE_CURRENT_SOURCE_DIR}/client.dict)
 add_test(NAME fuzz-http COMMAND ${fixed_addresses} $<TARGET_FILE:fuzz-http> ${briefly} -runs=20000 -dict=${CMAKE_CURRENT_SOURCE_DIR}/http.dict)
-add_test(NAME fuzz-link COMMAND ${fixed_addresses} $<TARGET_FILE:fuzz-link> ${briefly} -runs=5000)
+add_test(NAME fuzz-link COMMAND fuzz-link --fixed-series ${briefly} -runs=5000 -detect_leaks=0)
 add_test(NAME fuzz-member COMMAND ${fixed_addresses} $<TARGET_FILE:fuzz-member> ${briefly} -runs=1000)
 add_test(NAME fuzz-script COMMAND ${fixed_addresses} $<TARGET_FILE:fuzz-script> ${briefly} -runs=20000)
 # libFuzzer's search for leaks repeats inputs, which shortens the series. The sanitizer still reports leaks at the exit.

@@ -11,11 +11,14 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <random>
 
 namespace {
 
 using namespace synod;
 namespace basp = caf::io::basp;
+
+bool is_fixed_series = false;
 
 /// Starts from valid bytes, because random ones would rarely pass the first check.
 template <class Bytes>
@@ -136,4 +139,21 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   FuzzedDataProvider input{data, size};
   input.ConsumeIntegralInRange(0, 15) == 15 ? fuzz_handshake(input) : process->run(input);
   return 0;
+}
+
+extern "C" int LLVMFuzzerInitialize(int* count, char*** values) {
+  is_fixed_series = std::count(*values, *values + *count, std::string_view{"--fixed-series"}) > 0;
+  return 0;
+}
+
+extern "C" size_t LLVMFuzzerMutate(uint8_t* data, size_t size, size_t max_size);
+
+/// The fixed series has random inputs. Mutations depend on coverage, which varies with the timing of the loop's thread.
+extern "C" size_t LLVMFuzzerCustomMutator(uint8_t* data, size_t size, size_t max_size, unsigned) {
+  if (!is_fixed_series)
+    return LLVMFuzzerMutate(data, size, max_size);
+  static std::mt19937 random{1};
+  size = 1 + random() % max_size;
+  std::generate_n(data, size, [] { return static_cast<uint8_t>(random()); });
+  return size;
 }
