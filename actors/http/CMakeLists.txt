@@ -1,6 +1,6 @@
 synod_sources(synod
   metrics_text.cpp
-  monitor.cpp
+  monitor_actor.cpp
   monitor_page.cpp
   server.cpp
 )

@@ -1,5 +1,5 @@
 // The part of the HTTP port that decides who may use the page.
-#include "synod/actors/http/monitor.hpp"
+#include "synod/actors/http/monitor_actor.hpp"
 
 #include "synod/actors/role/cluster.hpp"
 

@@ -1,6 +1,6 @@
 #include "synod/actors/node/process/http_port.hpp"
 
-#include "synod/actors/http/monitor.hpp"
+#include "synod/actors/http/monitor_actor.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/socket_server.hpp"
 

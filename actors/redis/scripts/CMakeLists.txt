@@ -1,7 +1,7 @@
 include(lua.cmake)
 synod_sources(synod_store
   conversions.cpp
-  heap.cpp
+  lua_heap.cpp
   interpreter.cpp
   message_pack.cpp
   metered_lua.cpp

@@ -1,7 +1,7 @@
 // Runs Lua scripts with equal results on all replicas.
 #pragma once
 
-#include "synod/actors/redis/scripts/heap.hpp"
+#include "synod/actors/redis/scripts/lua_heap.hpp"
 #include "synod/actors/role/state_machine.hpp"
 
 #include <map>

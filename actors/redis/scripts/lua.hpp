@@ -4,8 +4,8 @@
 // or `charge` must therefore have no local object with a destructor. Such objects belong to `script_run`.
 #pragma once
 
-#include "synod/actors/redis/scripts/heap.hpp"
 #include "synod/actors/redis/scripts/interpreter.hpp"
+#include "synod/actors/redis/scripts/lua_heap.hpp"
 #include "synod/actors/redis/scripts/lua_names.hpp"
 #include "synod/actors/redis/store/work_budget.hpp"
 

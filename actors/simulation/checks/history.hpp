@@ -1,7 +1,7 @@
 // The record of the clients' requests and replies.
 #pragma once
 
-#include "synod/actors/simulation/plan/random.hpp"
+#include "synod/actors/simulation/plan/random_stream.hpp"
 #include "synod/messages/client.capnp.h"
 
 #include <algorithm>

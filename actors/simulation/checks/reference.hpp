@@ -5,7 +5,7 @@
 #include "synod/actors/replica/state/session_table.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/state_machine.hpp"
-#include "synod/actors/simulation/plan/random.hpp"
+#include "synod/actors/simulation/plan/random_stream.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <functional>

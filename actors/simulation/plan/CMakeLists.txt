@@ -1,7 +1,7 @@
 synod_sources(synod_simulation
   orders.cpp
   plan.cpp
-  random.cpp
+  random_stream.cpp
   small_limits.cpp
 )
-synod_headers(synod_simulation random.hpp workload.hpp)
+synod_headers(synod_simulation random_stream.hpp workload.hpp)

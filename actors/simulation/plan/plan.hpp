@@ -4,7 +4,7 @@
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/simulation/plan/intervention.hpp"
 #include "synod/actors/simulation/plan/orders.hpp"
-#include "synod/actors/simulation/plan/random.hpp"
+#include "synod/actors/simulation/plan/random_stream.hpp"
 #include "synod/actors/simulation/plan/small_limits.hpp"
 
 #include <algorithm>

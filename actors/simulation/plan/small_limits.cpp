@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/plan/small_limits.hpp"
 
-#include "synod/actors/simulation/plan/random.hpp"
+#include "synod/actors/simulation/plan/random_stream.hpp"
 
 #include <algorithm>
 #include <string_view>

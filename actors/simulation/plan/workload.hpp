@@ -5,7 +5,7 @@
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/disk.hpp"
 #include "synod/actors/role/state_machine.hpp"
-#include "synod/actors/simulation/plan/random.hpp"
+#include "synod/actors/simulation/plan/random_stream.hpp"
 
 #include <functional>
 #include <map>

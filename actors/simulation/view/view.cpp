@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/view/view.hpp"
 
-#include "synod/actors/http/monitor.hpp"
+#include "synod/actors/http/monitor_actor.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/logging.hpp"
 #include "synod/actors/page/page_json.hpp"

@@ -1,7 +1,7 @@
 // The random commands of `data_type_clients`.
 #pragma once
 
-#include "synod/actors/simulation/plan/random.hpp"
+#include "synod/actors/simulation/plan/random_stream.hpp"
 
 #include <string>
 #include <vector>

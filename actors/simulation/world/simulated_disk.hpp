@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/disk.hpp"
-#include "synod/actors/simulation/plan/random.hpp"
+#include "synod/actors/simulation/plan/random_stream.hpp"
 
 #include <functional>
 #include <map>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/loop_activity.hpp"
-#include "synod/actors/simulation/plan/random.hpp"
+#include "synod/actors/simulation/plan/random_stream.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <caf/all.hpp>

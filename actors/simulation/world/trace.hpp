@@ -3,7 +3,7 @@
 
 #include "synod/actors/page/steps/recorder.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
-#include "synod/actors/simulation/plan/random.hpp"
+#include "synod/actors/simulation/plan/random_stream.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -4,7 +4,7 @@
 #include "harness.hpp"
 #include "test_sockets.hpp"
 
-#include "synod/actors/http/monitor.hpp"
+#include "synod/actors/http/monitor_actor.hpp"
 #include "synod/actors/page/static_page.hpp"
 #include "synod/messages/status.hpp"
 

@@ -1,4 +1,4 @@
-#include "synod/actors/simulation/plan/random.hpp"
+#include "synod/actors/simulation/plan/random_stream.hpp"
 
 #include <xxhash.h>
 

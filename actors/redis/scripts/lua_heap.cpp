@@ -1,4 +1,4 @@
-#include "synod/actors/redis/scripts/heap.hpp"
+#include "synod/actors/redis/scripts/lua_heap.hpp"
 
 #include <sys/mman.h>
 

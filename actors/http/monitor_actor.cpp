@@ -1,4 +1,4 @@
-#include "synod/actors/http/monitor.hpp"
+#include "synod/actors/http/monitor_actor.hpp"
 
 #include "synod/actors/http/metrics_text.hpp"
 #include "synod/actors/role/cluster.hpp"
