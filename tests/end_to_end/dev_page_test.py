@@ -135,7 +135,7 @@ def is_disconnected(viewer):
 
 
 @pytest.mark.long
-def test_a_viewer_that_reads_nothing_blocks_nobody_and_is_disconnected(page):
+def test_a_viewer_that_reads_nothing_blocks_no_other_viewer_and_is_disconnected(page):
     client = Client(page.resp["a"], 30)
     for _ in range(300):  # The frames must exceed the socket's buffers.
         client.retry("SET", "k", "v")
