@@ -125,7 +125,7 @@ std::chrono::milliseconds link_table::back_off(node_id other, time_point now) {
 }
 
 connector_actor link_table::set_up(schema::Hello::Reader hello, caf::strong_actor_ptr sender) {
-  check_invariant(hello.getId() != self_.id, "no peer has this node's id", "peer={}", hello.getNode().cStr());
+  check_invariant(hello.getId() != self_.id, "own node", "node {} has the id of this node", hello.getNode().cStr());
   auto& link = links_.at(hello.getId());
   auto* as_member = members_.all().latest().find(hello.getId());
   peer_link::up established{std::move(sender), hello.getToken(), start_of(hello), address_of(hello), cluster_version::of(hello)};

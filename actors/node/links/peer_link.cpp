@@ -23,7 +23,7 @@ void peer_link::end_attempt() {
 }
 
 void peer_link::set_up(up established) {
-  check_invariant(!connection(), "a peer has at most one connection", "peer={}", name);
+  check_invariant(!connection(), "links", "node {} has a second connection", name);
   established.has_attempt = has_attempt();
   trusted_start = established.start;
   state_ = std::move(established);
@@ -33,7 +33,7 @@ void peer_link::set_up(up established) {
 }
 
 peer_link::up peer_link::set_down(time_point now) {
-  check_invariant(connection() != nullptr, "a connection ends only once", "peer={}", name);
+  check_invariant(connection() != nullptr, "links", "the connection to node {} is closed twice", name);
   auto ended = std::move(*connection());
   if (ended.has_attempt)
     state_ = connecting{};

@@ -84,7 +84,7 @@ caf::message pending_change::advance(const change_context& node) {
     await_effect(node);
   else if (proposed_)
     propose(node);
-  check_invariant(outcome_ != outcome::REFUSED || to_send_.empty(), "a refused change is not proposed", "{}", text_);
+  check_invariant(outcome_ != outcome::REFUSED || to_send_.empty(), "change", "a refused change is proposed: {}", text_);
   return std::exchange(to_send_, {});
 }
 
@@ -157,8 +157,8 @@ void pending_change::check_and_choose(const change_context& node, configuration 
   if (auto why = lagging_replica(node, next))
     return wait(*why);
   proposed_ = std::move(next);
-  check_invariant(proposed_->number() == node.members.number() + 1, "a proposed configuration follows the latest one",
-                  "proposed={} latest={}", proposed_->number(), node.members.number());
+  check_invariant(proposed_->number() == node.members.number() + 1, "change", "configuration {} is proposed after {}",
+                  proposed_->number(), node.members.number());
   text_ = fmt::format("configuration {} is proposed", proposed_->number());
   node.log.info("proposing configuration {} at the request of synod-ctl", proposed_->number());
 }

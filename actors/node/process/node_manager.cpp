@@ -113,7 +113,7 @@ void node_manager::on_tick() {
 void node_manager::send_to_peers(const auto&... content) {
   for (auto& [other, link] : links_.all())
     if (link.connection()) {
-      check_invariant(!is_voting_copy_, "an older copy has no connected peers", "peer={}", link.name);
+      check_invariant(!is_voting_copy_, "links", "an older copy is connected to node {}", link.name);
       send(caf::actor_cast<node_actor>(link.connection()->actor), content...);
     }
 }
@@ -175,7 +175,7 @@ bool node_manager::learn(const configurations& reported) {
     names.push_back(peer_node.name);
   options_.log->info("configuration {}: {}", reported.latest().number(), fmt::join(names, ", "));
   config_ = std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self));
-  check_invariant(config_->find(options_.self) != nullptr, "a node knows itself in every configuration", "configuration={}",
+  check_invariant(config_->find(options_.self) != nullptr, "own node", "this node has no description in configuration {}",
                   options_.members.number());
   hello_ = hello_exchange{config_, options_.self, options_.token, options_.known, options_.own_release};
   if (auto* own = reported.latest().find(options_.self); own && own->token != 0 && own->token != options_.token) {
