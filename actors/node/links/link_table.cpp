@@ -116,6 +116,22 @@ std::optional<endpoint> link_table::next_address(node_id other, const cluster& f
   return link.uses_file_address ? addresses.front() : addresses.back();
 }
 
+const node_description* link_table::next_to_ask(const cluster& file, time_point now) {
+  if (members_.is_member(self_.id) || has_moved(members_.all(), self_.id, self_.address)) // A moved node may be a clone.
+    return nullptr;
+  std::set<std::string> skipped{self_.name};
+  for (auto& [other, link] : links_) {
+    if (members_.is_member(other) && (link.connection() || now - link.absent_since < absence_warning_delay))
+      return nullptr;
+    if (link.connection() || (link.connector && link.found_instead == 0)) // A second connection would close the link's own.
+      skipped.insert(link.name);
+  }
+  for (size_t tried = 0; tried < file.nodes.size(); ++tried)
+    if (auto& node = file.nodes[file_position_++ % file.nodes.size()]; !skipped.contains(node.name))
+      return &node;
+  return nullptr;
+}
+
 std::chrono::milliseconds link_table::back_off(node_id other, time_point now) {
   auto& link = links_.at(other);
   link.end_attempt();

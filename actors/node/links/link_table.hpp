@@ -64,6 +64,9 @@ public:
   /// Returns the address for the next attempt, or `nullopt` if there is none now. Alternates between the cluster file's address
   /// and the stored one, because either may be out of date.
   std::optional<endpoint> next_address(node_id other, const cluster& file);
+  /// Returns the next node of the file to ask for later configurations, or null. Only a joiner asks, after all members that it
+  /// knows have been absent for `absence_warning_delay`. Skips the nodes that a link already connects to.
+  const node_description* next_to_ask(const cluster& file, time_point now);
   /// Ends the attempt to connect, and returns the pause before the next one.
   std::chrono::milliseconds back_off(node_id other, time_point now);
   /// Marks the sender's link as up. Returns a connector that the caller must stop, or null.
@@ -88,6 +91,7 @@ private:
   spdlog::logger& log_;
   std::map<node_id, peer_link> links_;
   std::set<std::string> strangers_;
+  size_t file_position_ = 0; // of `next_to_ask`
 };
 
 } // namespace synod

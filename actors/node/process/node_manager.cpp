@@ -105,6 +105,7 @@ void node_manager::on_tick() {
     store_members();
   for (auto other : links_.report_absent(clock().now()))
     connect_instead(other);
+  search_members();
   leave_if_not_needed();
   send_record();
   store_records();

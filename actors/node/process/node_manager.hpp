@@ -131,6 +131,10 @@ private:
   bool link_up(const handle& actor, schema::Hello::Reader hello, const handles& roles);
   void link_down(node_id other, const std::string& why);
 
+  // searching for members (node_manager_links.cpp)
+  void search_members();
+  void on_search_reply(schema::Hello::Reader hello);
+
   // sending hellos (node_manager_links.cpp)
   void start_hello(node_id other, const handle& to);
   void exchange_roles(node_id other, const handle& to);
@@ -165,6 +169,7 @@ private:
   link_table links_;
   std::set<node_id> in_process_;    // the other nodes that run in this process
   bool has_met_member_ = false;     // a member has been connected since this start
+  bool is_searching_ = false;       // a request of `search_members` is in flight
   bool is_voting_copy_ = false;     // this node has taken part with an older copy, so it notifies its peers and exits
   bool is_storing_records_ = false; // the durable records of other nodes are being written
   uint64_t submitted_revision_ = 0; // of the identities in the latest disk job of `store_identities`

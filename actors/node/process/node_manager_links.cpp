@@ -102,6 +102,51 @@ void node_manager::link_down(node_id other, const std::string& why) {
     connect_later(other);
 }
 
+// -- searching for members ----------------------------------------------------
+
+/// Fetches the hello of one node of the cluster file, without becoming its peer. All members that a joiner knows may have been
+/// replaced, and their successors never connect to a joiner.
+void node_manager::search_members() {
+  auto* asked = is_searching_ ? nullptr : links_.next_to_ask(*options_.file, clock().now());
+  if (!asked)
+    return;
+  is_searching_ = true;
+  auto on_error = [this, name = asked->name](const caf::error& why) {
+    is_searching_ = false;
+    events_.delayed("search for members", "a node of the cluster file does not answer",
+                    {{"peer", name}, {"error", text_of(why)}});
+  };
+  auto fetch_hello = [this, on_error](const handle& actor) {
+    request(caf::actor_cast<node_actor>(actor), hello_timeout, caf::get_atom::value)
+      .then(
+        [this, actor](const message<schema::Hello>& hello) {
+          options_.links.close_of(actor);
+          on_search_reply(*hello);
+        },
+        [this, actor, on_error](const caf::error& why) {
+          options_.links.close_of(actor);
+          on_error(why);
+        });
+  };
+  auto connector = options_.links.make_connector(asked->name);
+  request(connector, caf::infinite, caf::connect_atom::value, asked->address.host, asked->address.port)
+    .then(fetch_hello, on_error);
+  send_exit(connector, caf::exit_reason::user_shutdown); // The connector answers the request first.
+}
+
+/// Learns only the configurations. The links to the new members then exchange hellos as usual.
+void node_manager::on_search_reply(schema::Hello::Reader hello) {
+  is_searching_ = false;
+  auto reported = configurations_of(hello.getConfigurations());
+  auto why = check(hello);
+  if (!why && has_moved(reported, hello.getId(), address_of(hello)))
+    why = "the peer does not run at its stored address, so it may be a clone";
+  if (why)
+    events_.refused("configurations", *why, {{"peer", hello.getNode().cStr()}});
+  else
+    learn(reported);
+}
+
 // -- sending hellos -----------------------------------------------------------
 
 /// Step 1 of the hello. Nodes that are already connected skip step 2.

@@ -235,11 +235,16 @@ private:
     return nodes;
   }
 
-  /// Returns whether the host is no member and knows no current member. No node connects to such a host.
+  /// Returns whether the host is no member and cannot find a current member. No node connects to such a host. A node searches its
+  /// cluster file only if it knows that it is no member.
   bool is_forgotten(const simulated_host& host) const {
     auto& members = latest().latest();
-    auto is_known = [&](auto& member) { return host.members().is_member(member.id); };
-    return host.alive() && !members.find(host.id()) && std::none_of(members.nodes().begin(), members.nodes().end(), is_known);
+    auto can_find = [&](auto& member) {
+      auto* listed = member.name == host.node_name() ? nullptr : host.file()->find(member.name);
+      auto is_listed = listed && listed->address.host == member.host && listed->address.port == member.port;
+      return host.members().is_member(member.id) || (is_listed && !host.members().is_member(host.id()));
+    };
+    return host.alive() && !members.find(host.id()) && std::none_of(members.nodes().begin(), members.nodes().end(), can_find);
   }
 
   /// Waits until all replicas have caught up and all removed nodes have left, then checks the final state.

@@ -203,6 +203,47 @@ void node_misses_first_change(scripted_cluster& cluster) {
   cluster.expect(b, "SET key value", "OK", 1s);
 }
 
+/// Returns a stopped joiner that knows only node a, which b has replaced.
+scripted_cluster::node joiner_with_outdated_members(scripted_cluster& cluster) {
+  cluster.join();
+  auto joiner = cluster.join();
+  cluster.expect(joiner, "GET started", "yes");
+  cluster.kill(joiner);
+  cluster.ctl("replace-node a b");
+  cluster.host(a).destroy();
+  return joiner;
+}
+
+void joiner_misses_replacement(scripted_cluster& cluster) {
+  auto joiner = joiner_with_outdated_members(cluster);
+  cluster.start(joiner);
+  cluster.wait_until("the joiner finds b", 7s, [&] { return cluster.host(joiner).members().number() == 1; });
+  cluster.expect(joiner, "SET key value", "OK", 3s);
+  cluster.ctl("add-node c");
+}
+
+void joiner_finds_namesake(scripted_cluster& cluster) {
+  auto joiner = joiner_with_outdated_members(cluster);
+  cluster.join_as(a, true);
+  cluster.ctl("replace-node b a");
+  cluster.host(b).destroy();
+  cluster.start(joiner);
+  cluster.wait_until("the joiner finds the new node a", 8s, [&] { return cluster.host(joiner).members().number() == 2; });
+  cluster.ctl("add-node c");
+  cluster.expect(joiner, "SET key value", "OK", 3s);
+}
+
+void joiner_ignores_clone(scripted_cluster& cluster) {
+  auto joiner = joiner_with_outdated_members(cluster);
+  auto staging = cluster.clone(b, clone_file::staging);
+  auto file = *cluster.host(joiner).file();
+  file.nodes[b].address = cluster.host(staging).description().address;
+  cluster.host(joiner).assign(std::make_shared<const synod::cluster>(file), "c");
+  cluster.start(joiner);
+  cluster.wait(15s);
+  cluster.check(cluster.host(joiner).members().number() == 0, "the joiner learns nothing from the clone");
+}
+
 constexpr scenario all[] = {
   {"staging-clone", "a cluster on copies of the data directories never meets the real one", staging_clone},
   {"clone-of-running-node", "a second process with a member's directory and address does not replace the first",
@@ -223,6 +264,18 @@ constexpr scenario all[] = {
    {.full_nodes = 1, .options = "[replica]\nsnapshot-rate = \"64KiB\""}},
   {"node-misses-first-change", "a node that was down during the first change starts with the updated cluster file",
    node_misses_first_change},
+  {"joiner-misses-replacement",
+   "a joiner whose known members were all replaced finds the new ones through its cluster file",
+   joiner_misses_replacement,
+   {.full_nodes = 1}},
+  {"joiner-finds-namesake",
+   "a joiner finds a new member that has the name and the address of the only one that it knows",
+   joiner_finds_namesake,
+   {.full_nodes = 1}},
+  {"joiner-ignores-clone",
+   "a joiner that searches for members does not believe a clone in its cluster file",
+   joiner_ignores_clone,
+   {.full_nodes = 1}},
 };
 
 } // namespace member_stories
