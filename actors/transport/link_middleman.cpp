@@ -20,7 +20,33 @@ caf::error no_port() {
                          "Synod opens no port for CAF: nodes are connected already; send a handle, or use synod::remote_actors");
 }
 
+/// Runs brokers in the loop, and refuses all sockets.
+class loop_multiplexer : public caf::io::network::multiplexer {
+public:
+  using multiplexer::multiplexer;
+  using native_socket = caf::io::network::native_socket;
+  using servant_ptr = caf::io::datagram_servant_ptr;
+
+  void exec_later(caf::resumable* job) override { loop_scheduler::of(system()).enqueue(job); }
+  supervisor_ptr make_supervisor() override { return nullptr; } // No thread.
+  bool try_run_once() override { return false; }
+  void run_once() override {}
+  void run() override {}
+
+  caf::io::scribe_ptr new_scribe(native_socket) override { return nullptr; }
+  caf::io::doorman_ptr new_doorman(native_socket) override { return nullptr; }
+  servant_ptr new_datagram_servant(native_socket) override { return nullptr; }
+  servant_ptr new_datagram_servant_for_endpoint(native_socket, const caf::io::network::ip_endpoint&) override { return nullptr; }
+  caf::expected<caf::io::scribe_ptr> new_tcp_scribe(const std::string&, uint16_t) override { return no_port(); }
+  caf::expected<caf::io::doorman_ptr> new_tcp_doorman(uint16_t, const char*, bool) override { return no_port(); }
+  caf::expected<servant_ptr> new_remote_udp_endpoint(const std::string&, uint16_t) override { return no_port(); }
+  caf::expected<servant_ptr> new_local_udp_endpoint(uint16_t, const char*, bool) override { return no_port(); }
+};
+
 } // namespace
+
+link_middleman::link_middleman(caf::actor_system& system)
+  : middleman{system}, backend_{std::make_unique<loop_multiplexer>(&system)} {}
 
 void link_middleman::init(caf::actor_system_config& config) {
   middleman::init(config);
@@ -48,46 +74,8 @@ void link_middleman::stop() {
     ended.set_value();
   }});
   ended.get_future().wait();
-  backend_.thread_id(std::this_thread::get_id());
+  backend_->thread_id(std::this_thread::get_id());
   middleman::stop();
-}
-
-void link_middleman::multiplexer::exec_later(caf::resumable* job) {
-  loop_scheduler::of(system()).enqueue(job);
-}
-
-caf::io::scribe_ptr link_middleman::multiplexer::new_scribe(caf::io::network::native_socket) {
-  return nullptr;
-}
-
-caf::expected<caf::io::scribe_ptr> link_middleman::multiplexer::new_tcp_scribe(const std::string&, uint16_t) {
-  return no_port();
-}
-
-caf::io::doorman_ptr link_middleman::multiplexer::new_doorman(caf::io::network::native_socket) {
-  return nullptr;
-}
-
-caf::expected<caf::io::doorman_ptr> link_middleman::multiplexer::new_tcp_doorman(uint16_t, const char*, bool) {
-  return no_port();
-}
-
-caf::io::datagram_servant_ptr link_middleman::multiplexer::new_datagram_servant(caf::io::network::native_socket) {
-  return nullptr;
-}
-
-caf::io::datagram_servant_ptr
-link_middleman::multiplexer::new_datagram_servant_for_endpoint(caf::io::network::native_socket,
-                                                               const caf::io::network::ip_endpoint&) {
-  return nullptr;
-}
-
-caf::expected<caf::io::datagram_servant_ptr> link_middleman::multiplexer::new_remote_udp_endpoint(const std::string&, uint16_t) {
-  return no_port();
-}
-
-caf::expected<caf::io::datagram_servant_ptr> link_middleman::multiplexer::new_local_udp_endpoint(uint16_t, const char*, bool) {
-  return no_port();
 }
 
 } // namespace synod
