@@ -265,7 +265,7 @@ caf::error hosted_node::start_role(const std::string& name, const spawn_function
   try {
     spawned = spawn();
   } catch (...) {
-    return caf::make_error(caf::sec::runtime_error, text_of(std::current_exception()));
+    return runtime_failure(text_of(std::current_exception()));
   }
   if (!spawned)
     return spawned.error();
@@ -280,7 +280,7 @@ caf::error hosted_node::start_role(const std::string& name, const spawn_function
   if (problem == caf::sec::request_receiver_down)
     asker->receive([&](caf::down_msg& down) { problem = std::move(down.reason); });
   if (problem)
-    problem = caf::make_error(caf::sec::runtime_error, "the actor stopped or does not respond: " + text_of(problem));
+    problem = runtime_failure("the actor stopped or does not respond: " + text_of(problem));
   return problem;
 }
 

@@ -36,8 +36,7 @@ caf::expected<message<schema::Hello>>
 wait_for_hello(const cluster& file, const std::string& self,
                const std::function<void(const node_description&, const std::string&)>& on_failure) {
   if (file.nodes.size() < 2)
-    return caf::make_error(caf::sec::invalid_argument,
-                           "the cluster file names no other node: --join needs the address of a running member");
+    return invalid_input("the cluster file names no other node: --join needs the address of a running member");
   system_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor asker{system};

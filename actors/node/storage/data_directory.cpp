@@ -1,5 +1,6 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 
+#include "synod/actors/node/storage/local_file.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/node/storage/peer_identities.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
@@ -16,17 +17,12 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 
 namespace synod {
 
 namespace fs = std::filesystem;
 
 namespace {
-
-caf::error unusable(const fs::path& path, const std::string& what) {
-  return runtime_failure(path.string() + ": " + what);
-}
 
 bool has(const std::vector<std::string>& names, const std::string& name) {
   return std::find(names.begin(), names.end(), name) != names.end();
@@ -259,12 +255,12 @@ directory_lock::~directory_lock() {
 caf::error directory_lock::acquire(const fs::path& directory) {
   directory_ = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (directory_ < 0)
-    return unusable(directory, std::string{"cannot open: "} + std::strerror(errno));
+    return file_problem(directory, "cannot open");
   if (::flock(directory_, LOCK_EX | LOCK_NB) != 0)
-    return unusable(directory, errno == EWOULDBLOCK ? "another process uses this data directory"
-                                                    : std::string{"cannot lock: "} + std::strerror(errno));
+    return errno == EWOULDBLOCK ? runtime_failure(directory.string() + ": another process uses this data directory")
+                                : file_problem(directory, "cannot lock");
   if (!is_at(directory_, directory))
-    return unusable(directory, "was replaced by another directory while it was being locked");
+    return runtime_failure(directory.string() + ": was replaced by another directory while it was being locked");
   return caf::none;
 }
 

@@ -1,9 +1,8 @@
 #include "synod/actors/node/storage/local_disk.hpp"
 
 #include "synod/actors/node/storage/local_file.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/messages/roles.hpp"
-
-#include <caf/sec.hpp>
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -32,8 +31,7 @@ caf::expected<std::vector<std::string>> local_disk::list(const fs::path& directo
 caf::error local_disk::make_directory(const fs::path& directory) {
   struct stat info {};
   if (::stat(directory.c_str(), &info) == 0)
-    return S_ISDIR(info.st_mode) ? sync_directory(directory)
-                                 : caf::make_error(caf::sec::runtime_error, directory.string() + ": is not a directory");
+    return S_ISDIR(info.st_mode) ? sync_directory(directory) : runtime_failure(directory.string() + ": is not a directory");
   auto parent = directory.parent_path();
   if (parent.empty())
     parent = ".";

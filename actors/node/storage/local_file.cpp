@@ -1,6 +1,6 @@
 #include "synod/actors/node/storage/local_file.hpp"
 
-#include <caf/sec.hpp>
+#include "synod/actors/role/error_text.hpp"
 
 #include <fcntl.h>
 #include <sys/uio.h>
@@ -40,8 +40,7 @@ std::span<std::byte> pad_to_block(std::span<std::byte> staged) {
 
 caf::error file_problem(const fs::path& path, const std::string& doing, int why) {
   auto text = path.string() + ": " + doing + ": " + std::generic_category().message(why);
-  return why == ENOSPC || why == EDQUOT ? disk_full_error(std::move(text))
-                                        : caf::make_error(caf::sec::runtime_error, std::move(text));
+  return why == ENOSPC || why == EDQUOT ? disk_full_error(std::move(text)) : runtime_failure(std::move(text));
 }
 
 local_file::~local_file() {
@@ -192,7 +191,7 @@ caf::error local_file::read(size_t offset, std::span<std::byte> into) const {
     if (count < 0)
       return file_problem(path_, "cannot read at offset " + std::to_string(offset));
     if (count == 0)
-      return caf::make_error(caf::sec::runtime_error, path_.string() + ": ends at offset " + std::to_string(offset));
+      return runtime_failure(path_.string() + ": ends at offset " + std::to_string(offset));
     offset += static_cast<size_t>(count);
     into = into.subspan(static_cast<size_t>(count));
   }

@@ -1,5 +1,6 @@
 #include "synod/actors/node/storage/membership.hpp"
 
+#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -15,20 +16,6 @@ node_description description_of(const member& node, const cluster& file) {
   if (auto* known = file.find(node.name))
     found.resp = known->resp;
   return found;
-}
-
-/// Returns one line for each node with a Paxos role. Other roles may differ between cluster files.
-std::string paxos_member_lines(const configuration& members) {
-  std::string text;
-  for (auto& node : members.nodes()) {
-    std::string roles;
-    for (auto* role : {"acceptor", "leader", "replica"})
-      if (node.has(role))
-        roles.append(" ").append(role);
-    if (!roles.empty())
-      text += fmt::format("{} {}{}\n", node.id, node.name, roles);
-  }
-  return text;
 }
 
 /// Returns the number of the latest configuration in the list that changes the node's address, or 0 if none does.
@@ -126,7 +113,7 @@ bool follows(const configurations& later, const configurations& earlier) {
   auto from = earlier.latest_from();
   if (later.first_slot() > from)
     return true; // `later` no longer contains that configuration, so there is nothing to compare.
-  return paxos_member_lines(later.for_slot(from)) == paxos_member_lines(earlier.latest());
+  return member_lines(later.for_slot(from)) == member_lines(earlier.latest());
 }
 
 cluster membership::now(const cluster& file, node_id self) const {

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <charconv>
 #include <iomanip>
-#include <set>
 #include <sstream>
 #include <string_view>
 
@@ -21,15 +20,6 @@ constexpr std::string_view origin_line_begin = "restored from ";
 
 std::string option_line_start(const std::string& name) {
   return fmt::format("{}{} ", option_line_begin, name);
-}
-
-/// Returns the node's Paxos roles. Other roles may differ between cluster files.
-std::string paxos_roles_of(const member& node) {
-  std::string roles;
-  for (auto* role : {"acceptor", "leader", "replica"})
-    if (node.has(role))
-      roles.append(" ").append(role);
-  return roles;
 }
 
 std::set<std::string> lines_of(const std::string& text) {
@@ -67,10 +57,7 @@ std::set<std::string> all_lines(const cluster& config) {
     lines.insert(option_line_start(name) + value);
   if (!config.origin.empty())
     lines.insert(std::string{origin_line_begin} + config.origin);
-  auto members = config.members();
-  for (auto& node : members.latest().nodes())
-    if (auto roles = paxos_roles_of(node); !roles.empty())
-      lines.insert(fmt::format("node {} is '{}' with{}", node.id, node.name, roles));
+  lines.merge(member_lines(config.members().latest()));
   return lines;
 }
 
@@ -93,6 +80,19 @@ std::string joined(const std::set<std::string>& lines) {
 }
 
 } // namespace
+
+std::set<std::string> member_lines(const configuration& members) {
+  std::set<std::string> lines;
+  for (auto& node : members.nodes()) {
+    std::string roles;
+    for (auto* role : {"acceptor", "leader", "replica"})
+      if (node.has(role))
+        roles.append(" ").append(role);
+    if (!roles.empty())
+      lines.insert(fmt::format("node {} is '{}' with{}", node.id, node.name, roles));
+  }
+  return lines;
+}
 
 std::string shared_settings_of(const cluster& config) {
   return joined(all_lines(config));

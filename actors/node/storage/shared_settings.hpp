@@ -4,6 +4,7 @@
 #include "synod/actors/role/cluster.hpp"
 
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -15,6 +16,9 @@ namespace synod {
 /// The settings are: cluster name, current members (ids, names, Paxos roles), WINDOW, session lifetime, lease (if enabled), state
 /// machine with its options, and origin. Addresses may differ, because a node may have different addresses in different networks.
 std::string shared_settings_of(const cluster& config);
+
+/// Returns the settings' line for each node with a Paxos role. Other roles may differ between cluster files.
+std::set<std::string> member_lines(const configuration& members);
 
 /// Returns the settings without the members, which change by decided configurations. The others are fixed for a data directory:
 /// - Each start performs decided commands again. Other state machine options or session lifetimes would give other results.

@@ -65,28 +65,25 @@ bool verify_data_directory(const registry& known, disk& files, const fs::path& d
     good &= !finding.is_problem;
     on_finding(finding);
   };
-  std::error_code missing;
-  if (!fs::is_directory(directory, missing)) {
-    record_finding({"identity", directory.string() + ": is not a directory", true});
-    return good;
-  }
+  auto cannot_verify = [&](const std::string& why) {
+    on_finding({"identity", why, true});
+    return false;
+  };
+  std::error_code ignored;
+  if (!fs::is_directory(directory, ignored))
+    return cannot_verify(directory.string() + ": is not a directory");
   directory_lock lock;
-  if (auto wrong = lock.acquire(directory)) {
-    record_finding({"identity", text_of(wrong) + "; nothing was verified", true});
-    return good;
-  }
+  if (auto wrong = lock.acquire(directory))
+    return cannot_verify(text_of(wrong) + "; nothing was verified");
   auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);
-  if (!identity) {
-    record_finding({"identity", text_of(identity.error()), true});
-    return good;
-  }
+  if (!identity)
+    return cannot_verify(text_of(identity.error()));
   if (!verify_identity(files, directory, *identity, record_finding))
     return good;
   verify_rest(files, directory, record_finding);
   std::string cluster = (*identity)->getCluster().cStr(), node = (*identity)->getNode().cStr();
-  std::error_code none;
   for (auto& [name, role] : known.roles())
-    if (role.verify && fs::is_directory(directory / name, none))
+    if (role.verify && fs::is_directory(directory / name, ignored))
       role.verify({files, directory, cluster, node, record_finding, make_progress});
   return good;
 }
