@@ -84,7 +84,7 @@ process::options embedding::library_options() {
   made.spawn_client = [this](const role_context& context) {
     return queue_of(context.self.self().name)->attach(context.environment, *context.self.config, context.self.node);
   };
-  made.leave = [this] { note_end(std::nullopt); };
+  made.service.leave = [this] { note_end(std::nullopt); };
   return made;
 }
 

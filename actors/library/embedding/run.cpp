@@ -325,9 +325,9 @@ int run_node(const registry& known, int argc, char** argv) try {
   process* running = nullptr;
   std::chrono::milliseconds drain_time{0};
   auto hooks = hooks_for(options);
-  hooks.process_options.report_status = [](const std::string& text) { notify_service_manager("STATUS=" + text); };
-  hooks.process_options.leave = [] { ::kill(::getpid(), SIGTERM); };
-  hooks.process_options.report_alive = feed_watchdog;
+  hooks.process_options.service.report_status = [](const std::string& text) { notify_service_manager("STATUS=" + text); };
+  hooks.process_options.service.leave = [] { ::kill(::getpid(), SIGTERM); };
+  hooks.process_options.service.report_alive = feed_watchdog;
   hooks.adjust = [&](cluster& config) {
     auto& self = *config.find(name);
     drain_time = config.drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0});

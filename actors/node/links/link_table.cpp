@@ -33,6 +33,14 @@ node_set link_table::reachable(time_point active_since, time_point now) const {
   return found;
 }
 
+std::vector<caf::strong_actor_ptr> link_table::connected_members() const {
+  std::vector<caf::strong_actor_ptr> found;
+  for (auto& [other, link] : links_)
+    if (link.connection() && members_.is_member(other))
+      found.push_back(link.connection()->actor);
+  return found;
+}
+
 std::vector<member> link_table::joiners_named(const std::string& name) const {
   std::vector<member> found;
   for (auto& [other, link] : links_)

@@ -49,6 +49,8 @@ public:
   /// Returns this node and the connected peers that have sent something since `active_since`. A frozen process stays connected
   /// for a while, so a connection alone proves little.
   node_set reachable(time_point active_since, time_point now) const;
+  /// Returns the node actors of the connected members.
+  std::vector<caf::strong_actor_ptr> connected_members() const;
   /// Returns the connected joiners of that name, with the descriptions under which they can become members.
   std::vector<member> joiners_named(const std::string& name) const;
   /// Returns whether another process is connected under the sender's id.

@@ -4,7 +4,6 @@
 #include "synod/actors/node/process/boot_clock.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
@@ -111,17 +110,6 @@ class hosted_node::local_environment : public environment {
 public:
   local_environment(startup prepared, const options& opts) : start{std::move(prepared)}, options_{opts} {}
 
-  caf::error claim() {
-    if (auto problem = start.check(files_))
-      return problem;
-    if (auto problem = lock_->acquire(start.path()))
-      return problem;
-    // Check the ports before changing the directory, because another process may still be running as this node.
-    if (auto problem = check_ports(self_))
-      return problem;
-    return options_.open_http();
-  }
-
   caf::actor_system& system() override { return options_.system; }
 
   int64_t wall_clock_us() const override {
@@ -178,7 +166,7 @@ public:
   /// Waits for pending disk jobs, and releases the directory. Call it after the roles have stopped.
   void finish() {
     files_.finish();
-    lock_.reset();
+    lock.reset();
   }
 
   bool wants_events() override { return options_.observer || environment::wants_events(); }
@@ -193,6 +181,7 @@ public:
   void fatal(const std::string& why) override { options_.exit(why, exit_status::failed); }
 
   startup start;
+  std::optional<directory_lock> lock{std::in_place};
   std::optional<endpoint> clients_at;
 
 private:
@@ -203,22 +192,14 @@ private:
   std::string last_loss_;
   std::mutex random_mutex_;
   std::mt19937_64 random_{(uint64_t{std::random_device{}()} << 32) | std::random_device{}()};
-  std::optional<directory_lock> lock_{std::in_place};
   local_disk files_{&loop_scheduler::of(options_.system)};
 };
 
 hosted_node::hosted_node(startup prepared, options opts)
   : options_{std::move(opts)}, environment_{std::make_shared<local_environment>(std::move(prepared), options_)} {}
 
-hosted_node::~hosted_node() = default;
-
 const node_description& hosted_node::self() const {
   return environment_->start.self();
-}
-
-caf::actor hosted_node::role(const std::string& name) const {
-  auto found = std::find_if(roles_.begin(), roles_.end(), [&](auto& role) { return role.name == name; });
-  return found == roles_.end() ? nullptr : found->handle;
 }
 
 std::optional<endpoint> hosted_node::clients_at() const {
@@ -249,7 +230,14 @@ caf::error hosted_node::start() {
 }
 
 caf::error hosted_node::claim() {
-  return environment_->claim();
+  if (auto problem = environment_->start.check(environment_->files()))
+    return problem;
+  if (auto problem = environment_->lock->acquire(environment_->start.path()))
+    return problem;
+  // Check the ports before changing the directory, because another process may still be running as this node.
+  if (auto problem = check_ports(self()))
+    return problem;
+  return options_.open_http();
 }
 
 remote_actors hosted_node::start_actor_directory() {
@@ -287,28 +275,26 @@ caf::error hosted_node::start_role(const std::string& name, const spawn_function
 caf::expected<uint64_t> hosted_node::last_record() {
   caf::expected<uint64_t> last{uint64_t{0}};
   caf::scoped_actor asker{options_.system};
-  asker->request(role("acceptor"), caf::infinite, record_atom_v)
+  asker->request(find_role(roles_, "acceptor"), caf::infinite, record_atom_v)
     .receive([&](uint64_t number) { last = number; },
              [&](const caf::error& why) { last = runtime_failure("the acceptor has stopped: " + text_of(why)); });
   return last;
 }
 
-void hosted_node::add_role(node_manager::local_role role) {
+void hosted_node::add_role(local_role role) {
   options_.on_spawned(role.handle);
   roles_.push_back(std::move(role));
 }
 
 void hosted_node::spawn_node() {
   auto options = environment_->start.node_options(*environment_);
-  options.leave = options_.leave;
-  options.report_status = options_.report_status;
+  options.service = options_.service;
   options.roles = roles_;
   options.connects = options_.connects;
   options.links.make_connector = [&system = options_.system, &secrets = options_.secrets, name = self().name](auto& peer) {
     return spawn_connector(system, secrets.keys(), name, peer);
   };
   options.log = options_.log;
-  options.report_alive = options_.report_alive;
   options.describe_process = [&loop = loop_scheduler::of(options_.system), &secrets = options_.secrets](auto status,
                                                                                                         auto& entries) {
     auto used = usage_of_process();
@@ -381,7 +367,7 @@ void hosted_node::update_peer(const hosted_node& other) {
   auto names = other.self().roles;
   names.insert(names.begin(), actor_directory_name);
   for (auto& name : names)
-    caf::anon_send(actor_, peer{other.self().id, name, caf::actor_cast<caf::strong_actor_ptr>(other.role(name))});
+    caf::anon_send(actor_, peer{other.self().id, name, caf::actor_cast<caf::strong_actor_ptr>(find_role(other.roles_, name))});
 }
 
 // -- stopping -------------------------------------------------------------------
@@ -392,8 +378,8 @@ void hosted_node::announce_stop() {
 
 void hosted_node::hand_over() {
   auto warn = [this](const caf::error&) { log().warn("no other leader has taken over in time; stopping anyway"); };
-  if (caf::scoped_actor asker{options_.system}; role("leader"))
-    asker->request(caf::actor_cast<leader_actor>(role("leader")), leader::max_handover_time, caf::close_atom::value)
+  if (caf::scoped_actor asker{options_.system}; find_role(roles_, "leader"))
+    asker->request(caf::actor_cast<leader_actor>(find_role(roles_, "leader")), leader::max_handover_time, caf::close_atom::value)
       .receive([](caf::ok_atom) {}, warn);
 }
 

@@ -29,15 +29,12 @@ public:
     node_observer* observer;                                      ///< may be null
     std::function<caf::error()> open_http;                        ///< called when the node has locked its directory
     std::function<void(const std::string& why, int status)> exit; ///< after a fatal error
-    std::function<void(const std::string& text)> report_status;   ///< for these three functions, see `node_manager::options`
-    std::function<void()> leave;
-    std::function<void()> report_alive;
+    service_hooks service;
     std::function<caf::actor(const role_context&)> spawn_client; ///< may be empty; the actor gets `peer` messages and drains
     std::function<void(const caf::actor&)> on_spawned;           ///< called for each role and for the node actor
   };
 
   hosted_node(startup prepared, options opts);
-  ~hosted_node() override;
 
   /// Opens the data directory, and starts the roles and the node actor. After an error, only `stop` may be called.
   caf::error start();
@@ -67,8 +64,6 @@ public:
   spdlog::logger& log() const { return *options_.log; }
   /// Returns the node actor, or null if the node does not run.
   const caf::actor& actor() const { return actor_; }
-  /// Returns the actor of a role, or null.
-  caf::actor role(const std::string& name) const;
   /// Returns the address of the gateway with the port actually bound, or `nullopt` if no gateway runs.
   std::optional<endpoint> clients_at() const;
 
@@ -79,12 +74,12 @@ private:
   remote_actors start_actor_directory() override;
   caf::error start_role(const std::string& name, const spawn_function& spawn) override;
   caf::expected<uint64_t> last_record() override;
-  void add_role(node_manager::local_role role);
+  void add_role(local_role role);
   void spawn_node();
 
   options options_;
   std::shared_ptr<local_environment> environment_;
-  std::vector<node_manager::local_role> roles_;
+  std::vector<local_role> roles_;
   caf::actor actor_;
   std::unique_ptr<listener> peer_listener_; // null if the node has no peer port
 };

@@ -74,7 +74,7 @@ node_manager::behavior_type node_manager::make_behavior() {
       return caf::ok_atom_v;
     },
     [this](health_atom) { return health(); },
-    [this](peers_atom) { return connected_members(); },
+    [this](peers_atom) { return links_.connected_members(); },
   };
 }
 
@@ -98,8 +98,7 @@ void node_manager::on_down(const caf::down_msg& down) {
 
 void node_manager::on_tick() {
   delayed_send(this, node_tick_interval, tick_atom_v);
-  if (options_.report_alive)
-    options_.report_alive();
+  options_.service.report_alive();
   forget_links();
   if (std::exchange(retry_store_, false))
     store_members();
@@ -133,14 +132,14 @@ disk::completion node_manager::when_stored(std::function<void()> then, std::func
 
 // -- local roles --------------------------------------------------------------
 
-caf::actor node_manager::role(const std::string& name) const {
-  auto found = std::find_if(options_.roles.begin(), options_.roles.end(), [&](auto& role) { return role.name == name; });
-  return found == options_.roles.end() ? caf::actor{} : found->handle;
+caf::actor find_role(const std::vector<local_role>& roles, std::string_view name) {
+  auto found = std::find_if(roles.begin(), roles.end(), [&](auto& role) { return role.name == name; });
+  return found == roles.end() ? caf::actor{} : found->handle;
 }
 
 /// Keeps the original sender, so that the replica replies directly.
 void node_manager::forward_to_replica(caf::message content) {
-  if (auto to = role("replica"))
+  if (auto to = find_role(options_.roles, "replica"))
     caf::actor_cast<caf::strong_actor_ptr>(to)->enqueue(current_sender(), caf::make_message_id(), std::move(content), context());
   else
     events_.ignored("message for a replica", "this node has no replica");
@@ -196,7 +195,7 @@ void node_manager::store_members() {
                          when_stored(
                            [this] {
                              if (options_.members.has_left())
-                               options_.leave();
+                               options_.service.leave();
                              repeat_hellos();
                            },
                            [this] {
@@ -229,7 +228,7 @@ message<schema::ChangeState> node_manager::on_change(const message<schema::Chang
   auto step = changes_.on_poll(requested, {*config_, self(), options_.members, links_, *options_.log, clock().now(), last_report_,
                                            probes_.last_read(), options_.own_release.newest()});
   if (!step.to_send.empty())
-    caf::anon_send(role(step.role), std::move(step.to_send));
+    caf::anon_send(find_role(options_.roles, step.role), std::move(step.to_send));
   if (step.reply->getOutcome() == pending_change::outcome::REFUSED)
     events_.refused("change", step.reply->getText().cStr());
   else if (step.reply->getOutcome() == pending_change::outcome::WAITS)
@@ -289,7 +288,7 @@ void node_manager::leave_if_not_needed() {
 /// Sends the last durable record of the acceptor's log to the other nodes. They store it to detect an older copy of this
 /// directory.
 void node_manager::send_record() {
-  auto acceptor = role("acceptor");
+  auto acceptor = find_role(options_.roles, "acceptor");
   if (!acceptor)
     return;
   request(acceptor, node_tick_interval, record_atom_v)
@@ -351,7 +350,7 @@ void node_manager::on_probe_read(const message<schema::QueryReplies>& replies) {
 /// Passes the health to the gateway, and logs when the majority is lost or back.
 void node_manager::report_health() {
   auto judged = health();
-  if (auto gateway = role("gateway"))
+  if (auto gateway = find_role(options_.roles, "gateway"))
     caf::anon_send(gateway, judged);
   if (history_.note(*judged, clock().now()) && options_.connects)
     log_majority(*judged);
@@ -364,8 +363,8 @@ void node_manager::log_majority(schema::Health::Reader judged) {
   events_.changed(has_quorum ? "connected to a majority" : "without a majority",
                   has_quorum ? "enough acceptors answer" : "too few acceptors answer",
                   {{"answering", answering}, {"acceptors", members.acceptors().size()}});
-  if (options_.report_status)
-    options_.report_status(has_quorum ? "a majority is reachable" : "no majority is reachable: commands cannot be performed");
+  options_.service.report_status(has_quorum ? "a majority is reachable"
+                                            : "no majority is reachable: commands cannot be performed");
   if (has_quorum)
     options_.log->info("a majority is reachable");
   else
@@ -471,14 +470,6 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
   of_process.write("process", own[1]);
   collect_problems(*built);
   return built.finish();
-}
-
-node_manager::handles node_manager::connected_members() const {
-  handles all;
-  for (auto& [other, link] : links_.all())
-    if (link.connection() && options_.members.is_member(other))
-      all.push_back(link.connection()->actor);
-  return all;
 }
 
 } // namespace synod

@@ -11,6 +11,22 @@
 
 namespace synod {
 
+/// The calls from a node actor to the program that runs it.
+struct service_hooks {
+  std::function<void()> leave{}; ///< shuts the process down after the node was removed
+  std::function<void(const std::string& text)> report_status = [](auto&) {}; ///< for the service manager
+  std::function<void()> report_alive = [] {}; ///< for a watchdog; called every second, unless all nodes are in this process
+};
+
+struct local_role {
+  std::string name;
+  caf::actor handle;
+  bool explains = false; ///< whether the role answers explain_atom
+};
+
+/// Returns the actor of the role with that name, or null.
+caf::actor find_role(const std::vector<local_role>& roles, std::string_view name);
+
 /// Maintains the links to other nodes, and sends each local role a `peer` message when a role becomes reachable or unreachable.
 /// Roles therefore never deal with addresses or connections.
 ///
@@ -28,12 +44,6 @@ namespace synod {
 /// - A second process never replaces a connected one that answers within a second.
 class node_manager : public node_actor::base {
 public:
-  struct local_role {
-    std::string name;
-    caf::actor handle;
-    bool explains = false; ///< whether the role answers explain_atom
-  };
-
   struct role_replies {
     std::vector<message<schema::RoleStatus>> received;
     std::vector<std::string> silent_roles{};
@@ -56,12 +66,10 @@ public:
     std::shared_ptr<spdlog::logger> log;
     std::function<void(const std::string& why)> fatal;            ///< exits the process, e.g. after a role or the disk failed
     std::function<void(const std::string& why)> refuse_directory; ///< exits the process because its directory is an older copy
-    std::function<void(const std::string& text)> report_status;   ///< for the service manager; may be empty
-    std::function<void()> leave;                                  ///< shuts the process down after the node was removed
+    service_hooks service;
     /// Adds memory, credentials and the entries of the process to a status. May be empty.
     std::function<void(schema::NodeStatus::Builder, status_entries&)> describe_process;
-    int64_t last_backup_ms = 0;         ///< as stored in `last_backup_file`
-    std::function<void()> report_alive; ///< called every second, for a watchdog; may be empty
+    int64_t last_backup_ms = 0; ///< as stored in `last_backup_file`
   };
 
   static constexpr const char* last_backup_file = "last-backup";
@@ -92,7 +100,6 @@ private:
   disk::completion when_stored(std::function<void()> then, std::function<void()> when_full = {});
 
   // local roles
-  caf::actor role(const std::string& name) const;
   void forward_to_replica(caf::message content);
   void on_peer_in_process(const peer& change);
   void notify_roles(const peer& change);
@@ -121,7 +128,6 @@ private:
 
   // status
   status_promise ask_roles(std::optional<slot_number> explained);
-  handles connected_members() const;
 
   // connecting (node_manager_links.cpp)
   void connect(node_id other);

@@ -33,8 +33,6 @@ process::process(const registry& known, std::shared_ptr<const cluster> config, o
     }});
 }
 
-process::~process() = default;
-
 /// Exits without cleanup, so that nothing is sent or written after the failure.
 void process::fail(spdlog::logger& log, const std::string& why, int status) {
   if (!options_.on_fatal) {
@@ -153,8 +151,7 @@ std::unique_ptr<hosted_node> process::make_node(startup prepared, bool connects)
     std::move(prepared),
     hosted_node::options{known_, system_, *credentials_, log, connects, open_files_of_node(connects), observer_.get(),
                          open_own_http, [this, log](const std::string& why, int status) { fail(*log, why, status); },
-                         options_.report_status, options_.leave, options_.report_alive, options_.spawn_client,
-                         [this](auto& spawned) { note_spawned(spawned); }});
+                         options_.service, options_.spawn_client, [this](auto& spawned) { note_spawned(spawned); }});
 }
 
 caf::error process::start(startup prepared, bool connects) {
@@ -221,12 +218,11 @@ std::optional<endpoint> process::clients_at(const std::string& node) const {
 message<schema::ChangeState> process::ask(const std::string& name, const message<schema::Change>& change) {
   std::lock_guard guard{mutex_};
   message<schema::ChangeState> reply;
+  caf::scoped_actor asker{system_};
   for (auto& node : nodes_)
     if (node->self().name == name && node->actor())
-      caf::scoped_actor {
-        system_
-        } -> request(caf::actor_cast<node_actor>(node->actor()), std::chrono::seconds{5}, change)
-          .receive([&](const message<schema::ChangeState>& state) { reply = state; }, [](const caf::error&) {});
+      asker->request(caf::actor_cast<node_actor>(node->actor()), std::chrono::seconds{5}, change)
+        .receive([&](const message<schema::ChangeState>& state) { reply = state; }, [](const caf::error&) {});
   return reply;
 }
 

@@ -29,13 +29,10 @@ public:
     /// If set, a fatal error stops all roles and calls this function once, in the loop. The process then does not exit.
     std::function<void(const std::string& why)> on_fatal{};
     std::function<caf::actor(const role_context&)> spawn_client{}; ///< see `hosted_node::options`
-    std::function<void(const std::string& text)> report_status{};  ///< for the service manager
-    std::function<void()> leave{};        ///< called when a removed node may leave; should shut the process down
-    std::function<void()> report_alive{}; ///< called from the loop every second, unless all nodes are in this process
+    service_hooks service{};
   };
 
   process(const registry& known, std::shared_ptr<const cluster> config, options opts);
-  ~process();
 
   /// Opens the data directory and starts the node's roles. `connects` is false if all nodes are in this process. The first
   /// node's cluster replaces the constructor's `config`, and further nodes must have the same one.

@@ -237,7 +237,7 @@ void simulated_host::spawn_node() {
       context_.checks->fail("identities", fmt::format("node {} exited although its directory is the latest: {}", name(), why));
     exit(why);
   };
-  options.leave = [this] { leave(); };
+  options.service.leave = [this] { leave(); };
   context_.time.as(main_, [&] {
     auto actor = caf::actor_cast<caf::actor>(context_.time.system().spawn<node_manager>(std::move(options)));
     context_.time.pin(actor, main_);
