@@ -42,10 +42,9 @@ private:
 class outside_client {
 public:
   outside_client(const cluster& config, const connect_options& options) : log_{logger_or_none(options.logger)} {
-    auto& log = log_;
-    loop_scheduler::of(system_).on_warning([log](const std::string& what) { log->warn("{}", what); });
-    queue = std::make_shared<call_queue>(options.client, log);
-    caller_ = queue->attach(std::make_shared<outside_environment>(system_, log), config, 0);
+    loop_scheduler::of(system_).on_warning([log = log_](const std::string& what) { log->warn("{}", what); });
+    queue = std::make_shared<call_queue>(options.client, log_);
+    caller_ = queue->attach(std::make_shared<outside_environment>(system_, log_), config, 0);
   }
 
   ~outside_client() {
@@ -62,10 +61,9 @@ public:
     };
     finder_ = spawn_replica_finder(system_, {config, machine, caller_, log_, bounded(timeout), give_up});
     caf::error problem;
-    caf::scoped_actor {
-      system_
-      } -> request(finder_, caf::infinite, caf::connect_atom::value)
-        .receive([](caf::ok_atom) {}, [&](caf::error& why) { problem = std::move(why); });
+    caf::scoped_actor asker{system_};
+    asker->request(finder_, caf::infinite, caf::connect_atom::value)
+      .receive([](caf::ok_atom) {}, [&](caf::error& why) { problem = std::move(why); });
     return problem;
   }
 

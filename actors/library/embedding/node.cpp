@@ -115,15 +115,13 @@ basic_node::~basic_node() {
 }
 
 void basic_node::wait() const {
-  std::shared_ptr {
-    process_
-    } -> wait(); // Another thread may destroy the node as soon as it has stopped.
+  auto kept = process_; // Another thread may destroy the node as soon as it has stopped.
+  kept->wait();
 }
 
 void basic_node::stop() {
-  std::shared_ptr {
-    process_
-    } -> stop();
+  auto kept = process_;
+  kept->stop();
 }
 
 } // namespace synod

@@ -9,7 +9,6 @@
 #include "synod/actors/node/process/process.hpp"
 #include "synod/actors/node/process/program_options.hpp"
 #include "synod/actors/node/process/service_manager.hpp"
-#include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/role/error_text.hpp"
@@ -27,10 +26,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
-#include <condition_variable>
 #include <exception>
 #include <filesystem>
 #include <iostream>
+#include <latch>
 #include <mutex>
 #include <thread>
 
@@ -194,10 +193,7 @@ public:
     running_ = &running;
   }
 
-  void wait() {
-    std::unique_lock guard{mutex_};
-    changed_.wait(guard, [this] { return was_received_; });
-  }
+  void wait() { has_drained_.wait(); }
 
 private:
   [[noreturn]] void run() {
@@ -207,11 +203,7 @@ private:
     if (std::lock_guard guard{mutex_}; !running_)
       abandon_start();
     drain();
-    {
-      std::lock_guard guard{mutex_};
-      was_received_ = true;
-      changed_.notify_one();
-    }
+    has_drained_.count_down();
     std::this_thread::sleep_for(max_shutdown_time);
     exit_now(exit_status::failed);
   }
@@ -232,9 +224,8 @@ private:
   on_hangup hangup_;
   std::chrono::milliseconds drain_time_{0};
   std::mutex mutex_;
-  std::condition_variable changed_;
   process* running_ = nullptr; // null during the start
-  bool was_received_ = false;
+  std::latch has_drained_{1};
 };
 
 void print_dev_banner(const registry& known, const process& running, const cluster& config, const std::string& where,
