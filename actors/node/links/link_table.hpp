@@ -19,7 +19,7 @@ constexpr std::chrono::seconds absence_warning_delay{5};
 /// Decides which node connects, where and when, and reports absent and refused peers. Sends nothing.
 ///
 /// Of two members, the one that was added later connects; on a tie, the one whose name sorts first. A joiner (a joining or
-/// removed node) connects to all members. A lost connection is retried with backoff.
+/// removed node) connects to all members, and no member connects to a joining node. A lost connection is retried with backoff.
 ///
 /// Bounds: one link for each member plus `max_joiners`; `max_strangers` names of refused non-members.
 class link_table {

@@ -14,7 +14,7 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::seconds join_reply_timeout{5};
-constexpr std::chrono::milliseconds pause{500};
+constexpr std::chrono::milliseconds join_retry_pause{500};
 
 } // namespace
 
@@ -40,22 +40,22 @@ wait_for_hello(const cluster& file, const std::string& self,
   system_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor asker{system};
-  auto present = file;
+  auto with_latest_secrets = file;
   // Only nodes with a Paxos role are sure to have the cluster's first values of options.
   auto is_reliable = [&](auto& node) { return node.name != self && node.has_paxos_role(); };
   auto has_reliable = std::any_of(file.nodes.begin(), file.nodes.end(), is_reliable);
   for (;;) {
     if (auto secrets = read_secrets(file.secret_file)) // The operator may correct the file while this node waits.
-      present.secrets = std::move(*secrets);
+      with_latest_secrets.secrets = std::move(*secrets);
     for (auto& node : file.nodes) {
       if (node.name == self || (has_reliable && !is_reliable(node)))
         continue;
-      auto hello = request_hello(asker, present, node.address);
+      auto hello = request_hello(asker, with_latest_secrets, node.address);
       if (hello)
         return hello;
       on_failure(node, text_of(hello.error()));
     }
-    asker->receive([] {}, caf::after(pause) >> [] {});
+    asker->receive([] {}, caf::after(join_retry_pause) >> [] {});
   }
 }
 

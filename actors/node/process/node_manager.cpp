@@ -252,12 +252,12 @@ void node_manager::on_performed(const message<schema::Performed>& reported) {
   }
   last_report_ = reported;
   learn(configurations_of(reported->getConfigurations()));
-  if (!options_.members.is_member(options_.self))
+  if (!options_.members.is_member(options_.self)) // add-node waits until a joiner has caught up.
     send_to_peers(reported);
 }
 
-// Durable has three uses. A peer reports the last durable record of its log. The local replica reports a snapshot, which is
-// forwarded to the peers. From these reports, every node knows whether the data of removed nodes is still needed.
+// Durable comes from a peer with the last durable record of its log, or from a replica with its latest snapshot. The local
+// replica's report is forwarded to the peers, so that every node knows whether the data of removed nodes is still needed.
 void node_manager::on_durable(const message<schema::Durable>& reported) {
   auto& members = options_.members;
   if (reported->getRecord() > 0) {

@@ -158,7 +158,7 @@ void node_manager::start_hello(node_id other, const handle& to) {
 
 /// Step 2 of the hello: exchanges the role handles.
 void node_manager::exchange_roles(node_id other, const handle& to) {
-  if (auto* link = links_.find(other); !link || !link->has_attempt())
+  if (auto* link = links_.find(other); !link || !link->has_attempt()) // A repeated hello ends after step 1.
     return;
   send_hello(other, to, accepting(), role_handles(),
              [this, other, to](const message<schema::Hello>& hello, const handles& roles) {

@@ -38,7 +38,8 @@ public:
 
   bool must_join() const { return members_.empty(); }
 
-  /// Adopts the members and the origin from a member's hello. The node gets the first unused id from `random_id` on.
+  /// Adopts the members and the origin from a running node's hello. This node gets the first unused id from `random_id` on. It is
+  /// then a joiner: only synod-ctl add-node or replace-node makes it a member.
   caf::error join(schema::Hello::Reader hello, node_id random_id);
 
   /// Checks the directory without writing to it, so the caller needs no lock.
