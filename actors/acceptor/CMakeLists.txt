@@ -2,10 +2,8 @@ synod_sources(synod
   accepted_pvalues.cpp
   acceptor.cpp
   acceptor_disk.cpp
-  acceptor_lease.cpp
   acceptor_obstacles.cpp
   acceptor_replicas.cpp
-  acceptor_replies.cpp
   acceptor_role.cpp
   acceptor_status.cpp
   pending_replies.cpp

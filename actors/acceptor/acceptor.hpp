@@ -119,7 +119,7 @@ private:
   void withhold_promise(const message<schema::P1a>& request, const caf::strong_actor_ptr& from, obstacle reason);
   void withhold_vote(const vote_request& p2a, obstacle reason);
 
-  // -- leases (acceptor_lease.cpp)
+  // -- leases (acceptor_obstacles.cpp)
 
   /// A ballot that waits for another leader's lease to end.
   struct blocked_ballot {
@@ -173,7 +173,7 @@ private:
   void report_disk_state();
   void on_tick();
 
-  // -- replies (acceptor_replies.cpp)
+  // -- replies (acceptor_disk.cpp)
 
   void reply_when_durable(pending_replies::chunk_reply outgoing, record_number record);
   void send_due_replies();

@@ -1,5 +1,6 @@
-// Retransmitted p2a's, and ballots that are high enough but get no promise or vote now.
+// Retransmitted p2a's, and ballots that are high enough but get no promise or vote now, because of a lease or a full disk.
 #include "synod/actors/acceptor/acceptor.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod {
@@ -73,6 +74,103 @@ void acceptor::withhold_vote(const vote_request& p2a, obstacle reason) {
       refuse(p2a, "slots start at 1");
       break;
   }
+}
+
+// -- leases -------------------------------------------------------------------
+
+namespace {
+
+// The timer's clock may run faster than the lease's clock. A minimum delay prevents a busy loop.
+constexpr granted_lease::time min_lease_timer_delay = std::chrono::milliseconds{1};
+
+} // namespace
+
+void acceptor::on_ask_lease(const message<schema::AskLease>& request) {
+  report_lease_expiry();
+  auto by = ballot_of(request->getBallot());
+  if (request->getReleases())
+    return release_lease(by);
+  retry_blocked_ballot();
+  if (!lease_.enabled())
+    return events_.ignored("lease request", "leases are disabled", {{"ballot", by}});
+  // This acceptor missed the leader's p1a. Without writes, no p2a would raise its ballot, and it would never grant a lease.
+  if (by > ballot_ && by.round <= max_round && !cannot_promise_now(by)) {
+    promise(by);
+    sync_soon();
+  }
+  if (by != ballot_)
+    return events_.ignored("lease request", by < ballot_ ? "a higher ballot was promised" : "the ballot cannot be promised now",
+                           {{"ballot", by}, {"promised", ballot_}});
+  if (by != replies_.durable_ballot()) // After a restart, only the durable ballot identifies the lease holder.
+    return events_.ignored("lease request", "the promise is not durable", {{"ballot", by}});
+  leader_ = current_sender();
+  if (blocked_) { // Renewals would block the other leader forever.
+    events_.refused("lease request", "a higher ballot is waiting for the lease to end",
+                    {{"ballot", by}, {"waiting", blocked_->requested}});
+    return send_lease(leader_, request->getRequestedAt(), blocked_->requested);
+  }
+  auto now = environment_->boot_clock();
+  check_invariant(!lease_.forbids(by, now), "lease", "ballot {} is granted a lease while ballot {} holds one", to_string(by),
+                  to_string(lease_.holder()));
+  if (lease_.holder() != by || lease_.left(now).count() == 0)
+    events_.changed("bound by a lease", "the leader requested one", {{"leader", node_ref{by.leader}}, {"ballot", by}});
+  lease_.grant(by, now);
+  send_lease(leader_, request->getRequestedAt(), {});
+}
+
+void acceptor::release_lease(ballot by) {
+  if (lease_.release(by))
+    events_.changed("free of the lease", "the holder released it", {{"ballot", by}});
+  else
+    events_.ignored("lease release", "this ballot does not hold the lease", {{"ballot", by}, {"lease", lease_.holder()}});
+  retry_blocked_ballot();
+}
+
+void acceptor::report_lease_expiry() {
+  if (events_.enabled() && lease_.enabled() && lease_.take_expiry(environment_->boot_clock()))
+    events_.changed("free of the lease", "the lease expired", {{"ballot", lease_.holder()}});
+}
+
+void acceptor::send_lease(const caf::strong_actor_ptr& to, int64_t requested_at, ballot waiting_ballot) {
+  builder<schema::Lease> reply;
+  reply->setAcceptor(options_.node);
+  write(ballot_, reply->initBallot());
+  reply->setRequestedAt(requested_at);
+  write(waiting_ballot, reply->initWaitingBallot());
+  send(caf::actor_cast<leader_actor>(to), reply.finish());
+}
+
+bool acceptor::lease_forbids(ballot requested) const {
+  return lease_.enabled() && lease_.forbids(requested, environment_->boot_clock());
+}
+
+/// Keeps the highest waiting ballot, and notifies the lease holder so that it can release the lease early.
+bool acceptor::wait_for_lease(blocked_ballot candidate) {
+  if (blocked_ && blocked_->requested > candidate.requested)
+    return false;
+  if (leader_)
+    send_lease(leader_, 0, candidate.requested);
+  if (blocked_ && blocked_->request && blocked_->requested < candidate.requested)
+    events_.ignored("p1a", "a higher ballot replaced it while it waited for the lease to end",
+                    {{"ballot", blocked_->requested}, {"waiting", candidate.requested}});
+  if (!blocked_ || blocked_->requested < candidate.requested || candidate.request)
+    blocked_ = std::move(candidate);
+  retry_blocked_ballot();
+  return true;
+}
+
+/// Handles the waiting p1a if the lease has ended or the acceptor's ballot has overtaken it. Otherwise sets a timer.
+void acceptor::retry_blocked_ballot() {
+  if (!blocked_)
+    return;
+  if (blocked_->requested > ballot_ && lease_forbids(blocked_->requested)) {
+    if (!std::exchange(lease_timer_pending_, true))
+      delayed_send(this, std::max(lease_.left(environment_->boot_clock()), min_lease_timer_delay), lease_atom_v);
+    return;
+  }
+  auto next = *std::exchange(blocked_, std::nullopt);
+  if (next.request)
+    on_p1a(next.request, next.from);
 }
 
 } // namespace synod

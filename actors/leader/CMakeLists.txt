@@ -4,7 +4,6 @@ synod_sources(synod
   elections.cpp
   failure_detector.cpp
   leader.cpp
-  leader_acceptors.cpp
   leader_peers.cpp
   leader_role.cpp
   leader_status.cpp

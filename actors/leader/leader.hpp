@@ -190,7 +190,7 @@ private:
   void on_ping(const message<schema::Ping>& ping);
   void on_pong(const message<schema::Pong>& pong);
 
-  // -- unresponsive, full and slow acceptors (leader_acceptors.cpp) -----------
+  // -- unresponsive, full and slow acceptors (leader_peers.cpp) -----------
 
   /// Returns whether a quorum of acceptors is connected and the leader is not stalled.
   bool has_majority(const active& leading) const;
@@ -202,7 +202,7 @@ private:
   void defer_p2a(active& leading, const message<schema::Pvalue>& pvalue);
   void send_deferred();
 
-  // -- lease (leader_acceptors.cpp) -------------------------------------------
+  // -- lease (leader_peers.cpp) -------------------------------------------
 
   void on_lease(const message<schema::Lease>& lease);
   void publish_lease(active& leading);
