@@ -403,7 +403,7 @@ void replica::on_leading(const message<schema::Leading>& leading) {
 void replica::on_ballot(ballot active, slot_number free_slot) {
   if (!leader_.on_ballot(active))
     return; // The usual case: the leader has not changed.
-  stamps_.versions().forget_raise();
+  stamps_.forget_raise();
   proposer_.restart(std::max(slot_out(), free_slot));
   events_.changed(proposes() ? "proposing" : "forwarding", "a new leader is active",
                   {{"leader", node_ref{active.leader}}, {"ballot", active}, {"slot_in", proposer_.slot_in()}});

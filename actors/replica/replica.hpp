@@ -201,7 +201,7 @@ private:
   request_service requests_{*execution_, leader_, comparison_.digests(), outbox_, options_.waiting_limit_bytes, events_};
   proposer proposer_{options_, requests_.table()};
   decisions decisions_{options_.decision_limits()};
-  batch_stamps stamps_{execution_->state(), comparison_.schedule(), events_};
+  batch_stamps stamps_{execution_->state(), comparison_.schedule(), execution_->state().newest_version(), events_};
   read_service reads_{*environment_, *execution_, comparison_.digests(), outbox_, options_.node, options_.waiting_limit_bytes};
   catch_up catch_up_{execution_->members(), options_.window, options_.node, events_};
   snapshot_service snapshots_;

@@ -244,7 +244,7 @@ void replica::report_digest() {
 
 void replica::on_peer(const peer& change) {
   if (change.role == "replica")
-    stamps_.versions().on_peer(change.node, change.newest);
+    stamps_.on_peer(change.node, change.newest);
   if (change.role == "leader") {
     leaders_.renew(change);
     progress_.repeat(progress_reports::news::configuration);

@@ -1,7 +1,7 @@
 // A replica's messages to its clients and followers.
 #pragma once
 
-#include "synod/actors/replica/clients/followers.hpp"
+#include "synod/actors/replica/clients/clients.hpp"
 #include "synod/actors/role/events.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -12,11 +12,18 @@ namespace synod {
 /// Counts messages for flow control, and collects them in order until the replica sends them. The replica monitors each actor
 /// that is a follower or has unacknowledged bytes.
 ///
-/// Bounds: those of `clients` and `followers`. The replica empties the outbox before its handler returns.
+/// A *follower* receives each decision when the replica performs it. Each follower chooses a window of unacknowledged bytes,
+/// which also covers the replies to its own requests. Decisions that do not fit are skipped, and the follower sees a gap in the
+/// slots. Acks are cumulative, so a lost ack is harmless.
+///
+/// Bounds: those of `clients`, which also caps the windows, and `max_followers`; further followers receive nothing. The replica
+/// empties the outbox before its handler returns.
 class client_outbox {
 public:
   using client = clients::client;
   using time_point = clients::time_point;
+
+  static constexpr size_t max_followers = 64;
 
   struct decision {
     message<schema::Pvalue> pvalue;
@@ -31,7 +38,6 @@ public:
   /// A reply may follow a long command. The client's time to acknowledge it starts only then, so `add` reads `clock` itself.
   client_outbox(const caf::actor_clock& clock, uint64_t limit_bytes, event_reporter events = {})
     : clock_{clock}, flow_{limit_bytes}, events_{events} {}
-  client_outbox(const client_outbox&) = delete;
 
   clients& flow() { return flow_; }
   const clients& flow() const { return flow_; }
@@ -44,31 +50,41 @@ public:
   void add(const client& to, builder<Schema>& replies) {
     auto [ack_offset, fresh] = flow_.sent(to, replies.sizeInWords() * sizeof(capnp::word), clock_.now());
     replies->setAckOffset(ack_offset);
-    entries_.push_back({to, replies.finish(), fresh && !followers_.has(to)});
+    entries_.push_back({to, replies.finish(), fresh && !find_follower(to)});
   }
   void add_for_followers(const message<schema::Pvalue>& decided, time_point now) {
-    auto skipped = followers_.next(decided.size_bytes(), now, [&](auto& follower, uint64_t ack_offset) {
-      entries_.push_back({follower, decision{decided, ack_offset}});
-    });
+    size_t skipped = 0;
+    for (auto& [handle, window_bytes] : followers_)
+      if (flow_.fits_window(handle, decided.size_bytes(), window_bytes, now))
+        entries_.push_back({handle, decision{decided, flow_.sent(handle, decided.size_bytes(), now).ack_offset}});
+      else
+        ++skipped;
     if (skipped > 0)
       events_.ignored("decision for followers", "their windows are full", {{"slot", decided->getSlot()}, {"followers", skipped}});
   }
 
   /// Adds a follower, or updates its window. Returns true if the replica must start to monitor it.
   bool follow(const client& from, uint64_t window_bytes) {
-    auto is_new = from && followers_.follow(from, window_bytes);
-    if (!followers_.has(from))
+    if (auto* known = find_follower(from)) {
+      known->window_bytes = window_bytes;
+      return false;
+    }
+    if (!from || followers_.size() == max_followers) {
       events_.ignored("follow", from ? "there are too many followers" : "it has no sender", {{"followers", followers_.size()}});
-    return is_new && !flow_.knows(from);
+      return false;
+    }
+    followers_.push_back({from, window_bytes});
+    return !flow_.knows(from);
   }
+  size_t follower_count() const { return followers_.size(); }
   /// Returns the clients that need no monitor from now on. Call periodically.
   std::vector<client> forget_idle() {
     auto idle = flow_.forget_idle();
-    std::erase_if(idle, [this](auto& handle) { return followers_.has(handle); });
+    std::erase_if(idle, [this](auto& handle) { return find_follower(handle) != nullptr; });
     return idle;
   }
   void forget(const caf::actor_addr& ended) {
-    followers_.forget(ended);
+    std::erase_if(followers_, [&](auto& known) { return known.handle->address() == ended; });
     flow_.forget(ended);
   }
   void clear() {
@@ -78,9 +94,19 @@ public:
   }
 
 private:
+  struct follower {
+    client handle;
+    uint64_t window_bytes;
+  };
+
+  follower* find_follower(const client& handle) {
+    auto found = std::find_if(followers_.begin(), followers_.end(), [&](auto& known) { return known.handle == handle; });
+    return found == followers_.end() ? nullptr : &*found;
+  }
+
   const caf::actor_clock& clock_;
   clients flow_;
-  followers followers_{flow_};
+  std::vector<follower> followers_;
   event_reporter events_;
   std::vector<entry> entries_;
 };

@@ -14,7 +14,6 @@ synod_sources(unit-tests
   replica_test.cpp
   request_service_test.cpp
   request_table_test.cpp
-  version_choice_test.cpp
 )
 add_subdirectory(catch_up)
 add_subdirectory(clients)

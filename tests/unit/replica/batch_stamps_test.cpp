@@ -12,11 +12,25 @@ using namespace std::chrono_literals;
 
 namespace {
 
+constexpr cluster_version none{}, first{1, 1}, second{1, 2}, third{2, 3};
+
 struct fixture : actor_world {
+  batch_stamps::stamp stamp_under(cluster_version in_use) {
+    state.version = in_use;
+    subject.clock().on_cluster_time(5000, 5000, start);
+    return subject.next(0, false, start).value();
+  }
+  bool raise_to(cluster_version version) {
+    builder<schema::Raise> request;
+    version.write(*request);
+    request->setConfiguration(state.members.latest().number());
+    return subject.on_request(request->asReader());
+  }
+
   caf::actor_clock::time_point start{1h};
   replicated_state state = fresh();
   comparison_schedule schedule{0ms, start};
-  batch_stamps subject{state, schedule};
+  batch_stamps subject{state, schedule, third};
 };
 
 } // namespace
@@ -30,6 +44,26 @@ TEST_CASE_FIXTURE(fixture, "a requested comparison needs one batch, which waits 
   CHECK(stamp.needs_batch);
   subject.on_proposed(stamp, start);
   CHECK_FALSE(subject.next(0, false, start)->needs_batch);
+}
+
+TEST_CASE_FIXTURE(fixture, "a new cluster starts at the newest version that the connected replicas support") {
+  CHECK(stamp_under(none).version == third);
+  subject.on_peer(7, second);
+  CHECK(stamp_under(none).version == second);
+  subject.on_peer(7, none);
+  CHECK(stamp_under(none).version == third);
+}
+
+TEST_CASE_FIXTURE(fixture, "the version of an existing cluster rises only on request, and never falls") {
+  subject.on_peer(7, third);
+  CHECK(stamp_under(first).version == first);
+  CHECK_FALSE(raise_to({2, 4}));
+  CHECK_FALSE(stamp_under(first).needs_batch);
+  CHECK(raise_to(second));
+  CHECK(stamp_under(first).version == second);
+  CHECK(stamp_under(third).version == third);
+  subject.forget_raise();
+  CHECK(stamp_under(first).version == first);
 }
 
 } // namespace synod::batch_stamps_test

@@ -1,6 +1,6 @@
 #include "harness.hpp"
 
-#include "synod/actors/replica/clients/followers.hpp"
+#include "synod/actors/replica/clients/client_outbox.hpp"
 
 #include <doctest/doctest.h>
 
@@ -11,23 +11,26 @@ using namespace synod::test;
 namespace {
 
 struct fixture : actor_world {
-  /// Offers `decisions` decisions of 100 bytes each. Returns how many are sent to `to`.
+  /// Offers `decisions` decisions of `unit` bytes each. Returns how many are sent to `to`.
   uint64_t sent(const probe& to, uint64_t decisions) {
     uint64_t count = 0;
     for (; decisions > 0; --decisions)
-      subject.next(100, now, [&](const caf::strong_actor_ptr& handle, uint64_t ack_offset) {
-        count += handle == to.ptr();
-        if (handle == to.ptr())
-          last_ack_offset = ack_offset;
-      });
+      subject.add_for_followers(decided, now);
+    for (auto& entry : std::exchange(subject.entries(), {}))
+      if (entry.to == to.ptr()) {
+        ++count;
+        last_ack_offset = std::get<client_outbox::decision>(entry.content).ack_offset;
+      }
     return count;
   }
 
   void received(const probe& from, uint64_t ack_offset) { counted.received(from.ptr(), ack_offset, now); }
 
-  clients counted{2000};
-  followers subject{counted};
-  followers::time_point now{std::chrono::hours{1}};
+  message<schema::Pvalue> decided = builder<schema::Pvalue>{}.finish();
+  uint64_t unit = decided.size_bytes();
+  client_outbox subject{system.clock(), 20 * unit};
+  clients& counted = subject.flow();
+  client_outbox::time_point now{std::chrono::hours{1}};
   uint64_t last_ack_offset = 0;
 };
 
@@ -35,13 +38,13 @@ struct fixture : actor_world {
 
 TEST_CASE_FIXTURE(fixture, "each follower has its own window") {
   probe first{*this}, second{*this};
-  CHECK(subject.follow(first.ptr(), 200));
-  CHECK(subject.follow(second.ptr(), 500));
+  CHECK(subject.follow(first.ptr(), 2 * unit));
+  CHECK(subject.follow(second.ptr(), 5 * unit));
   CHECK(sent(second, 10) == 5);
-  received(first, 200);
+  received(first, 2 * unit);
   CHECK(sent(first, 10) == 2);
   CHECK(sent(second, 10) == 0);
-  received(second, 500);
+  received(second, 5 * unit);
   CHECK(sent(second, 10) == 5);
 }
 
@@ -53,9 +56,9 @@ TEST_CASE_FIXTURE(fixture, "a follower's window is capped at half of the limit f
 
 TEST_CASE_FIXTURE(fixture, "acks are cumulative, and a probe recovers from the loss of all acks") {
   probe one{*this};
-  subject.follow(one.ptr(), 300);
+  subject.follow(one.ptr(), 3 * unit);
   CHECK(sent(one, 5) == 3);
-  received(one, 300); // The first two acks were lost.
+  received(one, 3 * unit); // The first two acks were lost.
   CHECK(sent(one, 5) == 3);
   now += std::chrono::seconds{2};
   CHECK(sent(one, 5) == 1);
@@ -65,35 +68,35 @@ TEST_CASE_FIXTURE(fixture, "acks are cumulative, and a probe recovers from the l
 
 TEST_CASE_FIXTURE(fixture, "replies to a follower's own requests count against its window") {
   probe one{*this};
-  subject.follow(one.ptr(), 300);
-  counted.sent(one.ptr(), 250, now);
+  subject.follow(one.ptr(), 3 * unit);
+  counted.sent(one.ptr(), 5 * unit / 2, now);
   CHECK(sent(one, 5) == 0);
-  received(one, 250);
+  received(one, 5 * unit / 2);
   CHECK(sent(one, 5) == 3);
   CHECK(counted.can_send_query_replies(one.ptr(), now));
 }
 
 TEST_CASE_FIXTURE(fixture, "following again updates the window") {
   probe one{*this};
-  CHECK(subject.follow(one.ptr(), 300));
+  CHECK(subject.follow(one.ptr(), 3 * unit));
   CHECK(sent(one, 5) == 3);
-  CHECK_FALSE(subject.follow(one.ptr(), 500));
+  CHECK_FALSE(subject.follow(one.ptr(), 5 * unit));
   CHECK(sent(one, 5) == 2);
-  CHECK(subject.size() == 1);
+  CHECK(subject.follower_count() == 1);
 }
 
 TEST_CASE_FIXTURE(fixture, "the number of followers is limited, and a terminated follower frees its entry") {
   std::vector<std::unique_ptr<probe>> all;
-  for (size_t i = 0; i <= followers::max_followers; ++i)
+  for (size_t i = 0; i <= client_outbox::max_followers; ++i)
     all.push_back(std::make_unique<probe>(*this));
-  for (size_t i = 0; i < followers::max_followers; ++i)
-    CHECK(subject.follow(all[i]->ptr(), 100));
+  for (size_t i = 0; i < client_outbox::max_followers; ++i)
+    CHECK(subject.follow(all[i]->ptr(), unit));
   auto& late = *all.back();
-  CHECK_FALSE(subject.follow(late.ptr(), 100));
-  CHECK(subject.size() == followers::max_followers);
+  CHECK_FALSE(subject.follow(late.ptr(), unit));
+  CHECK(subject.follower_count() == client_outbox::max_followers);
   CHECK(sent(late, 1) == 0);
   subject.forget(all[3]->ptr()->address());
-  CHECK(subject.follow(late.ptr(), 100));
+  CHECK(subject.follow(late.ptr(), unit));
   CHECK(sent(late, 1) == 1);
 }
 
