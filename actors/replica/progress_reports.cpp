@@ -42,8 +42,8 @@ bool progress_reports::take_configuration() {
   return true;
 }
 
-void progress_reports::log_version(cluster_version before, slot_number slot) const {
-  if (state_.version != before && before.is_set())
+void progress_reports::log_version(slot_number slot) {
+  if (auto before = std::exchange(version_, state_.version); version_ != before && before.is_set())
     host_.log().info("replica: version {} is in use from slot {}", to_string(state_.version), slot);
 }
 

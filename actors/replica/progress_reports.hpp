@@ -31,8 +31,10 @@ public:
   bool take_configuration();
   /// Returns the number of that configuration.
   uint64_t configuration() const { return configuration_.value_or(0); }
-  /// Logs if `slot` has raised the version from `before`.
-  void log_version(cluster_version before, slot_number slot) const;
+  /// Logs if `slot` has raised the version.
+  void log_version(slot_number slot);
+  /// Call after installing a snapshot, whose version was raised in an unknown slot.
+  void on_installed() { version_ = state_.version; }
 
 private:
   void log_changed_options();
@@ -40,6 +42,7 @@ private:
   environment& host_;
   event_reporter events_{host_, "replica"};
   const replicated_state& state_;
+  cluster_version version_ = state_.version;
   uint64_t window_;
   option_values file_options_;
   option_values logged_options_ = file_options_;

@@ -1,6 +1,7 @@
 // Forms batches of requests and assigns them to slots.
 #pragma once
 
+#include "synod/actors/replica/catch_up/catch_up.hpp"
 #include "synod/actors/replica/request_table.hpp"
 #include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/backoff.hpp"
@@ -72,6 +73,10 @@ public:
   /// Drops all proposals and continues at a new leader's first free slot. That leader has adopted all values that may be decided.
   /// The caller must queue the requests again.
   void restart(slot_number free_slot);
+
+  /// Returns false while slots are missing here or other replicas have proposals in flight. Those slots may contain a session's
+  /// next commands.
+  bool next_cids_known(slot_gap gap) const { return gap.slot_out >= gap.target && slot_in_ <= gap.slot_out + in_flight(); }
 
   slot_number slot_in() const { return slot_in_; }
   size_t in_flight() const { return proposals_.size(); }

@@ -121,8 +121,8 @@ void replica::on_request(const request& request) {
   auto now = clock().now();
   auto is_lagging =
     !replicas_.empty() && (snapshots_.copy().wanted() || snapshots_.copy().catching_up() || catch_up_.is_lagging(now));
-  auto added = requests_.add(request, current_sender(), {is_lagging, next_cids_known()}, now);
-  if (added == admission::finished)
+  auto added = requests_.add(request, current_sender(), {is_lagging, proposer_.next_cids_known(gap())}, now);
+  if (added == admission::finished) // refused, or a repetition
     return send_replies();
   send_requests(); // Calls propose(), or forwards to the replica that proposes.
   if (events_.enabled())
@@ -135,24 +135,15 @@ void replica::propose() {
   if (!proposes() || !leader_.route(leaders_))
     return; // The requests stay queued.
   auto now = clock().now();
-  auto snapshot_is_near =
-    snapshots_.local().is_near(requests_.table().bytes()) && !replicas_.empty() && !comparison_.is_quarantined();
-  while (auto stamp = stamps_.next(proposer_.in_flight(), snapshot_is_near, now)) {
-    auto pvalue = proposer_.propose({*leader_.adopted(), catch_up_.decided_below(), decisions_.all(), *execution_, stamp->time,
-                                     now, options_.node, stamp->version, stamp->comparison},
-                                    stamp->needs_batch);
-    if (!pvalue)
-      break;
-    stamps_.on_proposed(*stamp, now);
-    send_proposals({pvalue});
-  }
-  if (auto next = proposer_.next_proposal_time())
+  while (auto proposal = next_proposal(now))
+    send_proposals({proposal});
+  if (auto next = proposer_.next_proposal_time()) // Some requests wait for a larger batch.
     wake_at(*next);
 }
 
 // decision: add it to `decisions`, then perform all slots that are ready. A decision is valid under any ballot.
 void replica::on_decision(const message<schema::Pvalue>& pvalue) {
-  on_ballot(ballot_of(pvalue->getBallot()), 0);
+  on_ballot(ballot_of(pvalue->getBallot()), 0); // A decision may arrive before the first heartbeat of a new leader.
   if (pvalue->getSlot() >= slot_out())
     history_.received(pvalue->getSlot(), environment_->wall_clock_ms());
   store_decision(pvalue);
@@ -181,15 +172,11 @@ void replica::perform_decided() {
 }
 
 // perform(): apply the commands that were not performed before, send their responses, and increment slot_out.
+// `execution` applies and increments. A long batch takes several calls, so that other actors run in between.
 void replica::perform(const message<schema::Pvalue>& decided, time_point now) {
-  auto version_before = execution_->state().version;
-  auto outcomes = requests_.perform(decided);
-  requests_.on_performed(outcomes, decided->getSlot(), clock().now());
+  requests_.perform(decided, clock());
   send_replies();
-  perform_times_.add(clock().now() - now);
-  progress_.log_version(version_before, decided->getSlot());
-  if (!execution_->is_in_batch()) // Otherwise the next turn continues.
-    finish_slot(decided, now);
+  note_performed(decided, now);
 }
 
 // -- proposing and forwarding -------------------------------------------------
@@ -208,6 +195,21 @@ void replica::send_requests() {
     return propose();
   for (auto* next = requests_.table().next(); next && forward(*next); next = requests_.table().next())
     requests_.table().take(0, clock().now());
+}
+
+/// Moves a batch from `requests` to `proposals`, and increments slot_in. Returns the proposal, or null if none is due.
+message<schema::Pvalue> replica::next_proposal(time_point now) {
+  auto snapshot_is_near =
+    snapshots_.local().is_near(requests_.table().bytes()) && !replicas_.empty() && !comparison_.is_quarantined();
+  auto stamp = stamps_.next(proposer_.in_flight(), snapshot_is_near, now);
+  if (!stamp)
+    return {};
+  auto proposal = proposer_.propose({*leader_.adopted(), catch_up_.decided_below(), decisions_.all(), *execution_, stamp->time,
+                                     now, options_.node, stamp->version, stamp->comparison},
+                                    stamp->needs_batch);
+  if (proposal)
+    stamps_.on_proposed(*stamp, now);
+  return proposal;
 }
 
 /// Sends proposals in slot order while flow control allows. `on_received` and `on_tick` send the rest.
@@ -246,10 +248,11 @@ void replica::on_forward(const request& request) {
     return ignore("it was already performed");
   if (request->isConfiguration() && leader_.refuses_writes(clock().now())) { // Blocked proposals may occupy the whole window.
     proposer_.restart(slot_out());
-    requests_.requeue(next_cids_known());
+    requests_.requeue(proposer_.next_cids_known(gap()));
     send_replies();
   }
-  if (auto added = requests_.table().add(request, nullptr, true, next_cids_known()); added != request_table::outcome::taken)
+  if (auto added = requests_.table().add(request, nullptr, true, proposer_.next_cids_known(gap()));
+      added != request_table::outcome::taken)
     ignore(added == request_table::outcome::repeated ? "it is already in progress" : requests_.table().refusal_reason());
   propose();
 }
@@ -277,12 +280,6 @@ void replica::on_operator_request(const char* subject, const message<Schema>& co
   } else {
     events_.ignored(subject, "this replica does not propose, and cannot forward it");
   }
-}
-
-/// Returns false while slots are missing here or other replicas have proposals in flight. Those slots may contain a session's
-/// next commands.
-bool replica::next_cids_known() const {
-  return slot_out() >= gap().target && proposer_.slot_in() <= slot_out() + proposer_.in_flight();
 }
 
 /// Returns why `send_requests` has left requests in the queue, or `nullopt` if there are none or they only wait for the next
@@ -335,8 +332,12 @@ std::optional<std::string_view> replica::cannot_perform_now(time_point now) cons
   return std::nullopt;
 }
 
-/// Passes a performed slot to the parts that the paper does not have.
-void replica::finish_slot(const message<schema::Pvalue>& decided, time_point now) {
+/// Passes the result of `perform`, which started at `now`, to the parts that the paper does not have.
+void replica::note_performed(const message<schema::Pvalue>& decided, time_point now) {
+  perform_times_.add(clock().now() - now);
+  progress_.log_version(decided->getSlot());
+  if (execution_->is_in_batch())
+    return; // The next turn continues with this slot.
   decisions_.next(decided->getSlot());
   history_.performed(decided, environment_->wall_clock_ms());
   announce_configuration();
@@ -407,7 +408,7 @@ void replica::on_ballot(ballot active, slot_number free_slot) {
   proposer_.restart(std::max(slot_out(), free_slot));
   events_.changed(proposes() ? "proposing" : "forwarding", "a new leader is active",
                   {{"leader", node_ref{active.leader}}, {"ballot", active}, {"slot_in", proposer_.slot_in()}});
-  requests_.requeue(next_cids_known());
+  requests_.requeue(proposer_.next_cids_known(gap()));
   send_requests();
 }
 

@@ -111,20 +111,20 @@ private:
 
   bool proposes() const;
   void send_requests();
+  message<schema::Pvalue> next_proposal(time_point now);
   void send_proposals(const std::vector<message<schema::Pvalue>>& pvalues);
   bool forward(const request& request);
   void on_forward(const request& request);
   void on_configuration(const request& request);
   template <class Schema>
   void on_operator_request(const char* subject, const message<Schema>& content);
-  bool next_cids_known() const;
   std::optional<std::string_view> cannot_send_requests_now();
 
   // -- decisions
 
   void store_decision(const message<schema::Pvalue>& pvalue);
   std::optional<std::string_view> cannot_perform_now(time_point now) const;
-  void finish_slot(const message<schema::Pvalue>& decided, time_point now);
+  void note_performed(const message<schema::Pvalue>& decided, time_point now);
   void after_performing();
   void announce_configuration();
 

@@ -202,11 +202,12 @@ void replica::install_snapshot() {
     comparison_.set_digest({});
     report_digest();
   }
+  progress_.on_installed();
   decisions_.skip_to(slot_out());
   proposer_.jump_to(slot_out());
   stamps_.clock().on_log_time(execution_->state().log_time, now);
   announce_configuration();
-  requests_.requeue(next_cids_known());
+  requests_.requeue(proposer_.next_cids_known(gap()));
   send_requests();
   perform_decided();
   serve_reads();
@@ -266,7 +267,7 @@ void replica::on_peer(const peer& change) {
     comparison_.on_peer(change.node);
     report_digest();
     if (change.handle && change.node == leader_.node()) { // Requests on the old connection may be lost.
-      requests_.requeue(next_cids_known());
+      requests_.requeue(proposer_.next_cids_known(gap()));
       send_requests();
     }
   }
@@ -330,10 +331,10 @@ message<schema::Performed> replica::progress_report() const {
   performed->setNode(options_.node);
   performed->setBelow(slot_out());
   performed->setMissing(gap().missing());
-  performed->setIsBehind(catch_up_.is_behind(gap(), clock().now()));
+  performed->setIsBehind(catch_up_.is_behind(gap(), now));
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());
-  performed->setHasLeader(leader_.is_alive(clock().now()));
+  performed->setHasLeader(leader_.is_alive(now));
   performed->setLeader(leader_.node().value_or(0));
   performed->setQuarantined(comparison_.is_quarantined());
   performed->setDisksAreFull(leader_.refuses_writes(now));
@@ -355,7 +356,7 @@ void replica::on_tick() {
   reads_.answer_all_held();
   send_replies();
   serve_subscribers();
-  requests_.table().send_again(proposes(), next_cids_known(), now);
+  requests_.table().send_again(proposes(), proposer_.next_cids_known(gap()), now);
   if (proposes())
     send_proposals(proposer_.due(now));
   send_requests();

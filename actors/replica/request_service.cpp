@@ -88,13 +88,12 @@ bool request_service::is_too_large(const request& request) {
          || (request->isCommands() && request->getCommands().getOperations().getCount() > max_operations);
 }
 
-std::vector<execution::outcome> request_service::perform(const message<schema::Pvalue>& decided) {
-  command_sink sink{*this};
-  return execution_.perform(decided, sink);
-}
-
-void request_service::on_performed(const std::vector<execution::outcome>& outcomes, slot_number slot, time_point now) {
+void request_service::perform(const message<schema::Pvalue>& decided, const caf::actor_clock& clock) {
   using kind = execution::outcome::kind;
+  command_sink sink{*this};
+  auto outcomes = execution_.perform(decided, sink);
+  auto slot = decided->getSlot();
+  auto now = clock.now();
   for (auto& [what, session, number] : outcomes)
     switch (what) {
       case kind::opened:

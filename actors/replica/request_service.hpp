@@ -38,9 +38,8 @@ public:
 
   admission add(const request& request, const caf::strong_actor_ptr& client, conditions replica, time_point now);
   /// Performs the batch of slot_out, or as much of it as the turn allows, and answers its commands.
-  std::vector<execution::outcome> perform(const message<schema::Pvalue>& decided);
-  /// Updates the table with the result of `perform`, and reports opened and ended sessions to their clients.
-  void on_performed(const std::vector<execution::outcome>& outcomes, slot_number slot, time_point now);
+  /// Then updates the table, and reports opened and ended sessions. Reads `clock` after the commands, which may take long.
+  void perform(const message<schema::Pvalue>& decided, const caf::actor_clock& clock);
   /// Queues all requests of this replica's clients again, and answers those that a snapshot has shown to be performed.
   void requeue(bool next_cids_known);
 

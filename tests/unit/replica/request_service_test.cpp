@@ -29,7 +29,7 @@ TEST_CASE_FIXTURE(fixture, "a repeated request is ignored while it is in progres
   CHECK(subject.add(request, client.ptr(), {}, start) == request_service::admission::queued);
   CHECK(subject.add(request, client.ptr(), {}, start) == request_service::admission::finished);
   CHECK(outbox.entries().empty());
-  subject.on_performed(subject.perform(pvalue_of({1, 0, 1}, 1, {request})), 1, start);
+  subject.perform(pvalue_of({1, 0, 1}, 1, {request}), system.clock());
   CHECK(outbox.entries().size() == 1);
   CHECK(subject.add(request, client.ptr(), {}, start) == request_service::admission::finished);
   CHECK(outbox.entries().size() == 2);
