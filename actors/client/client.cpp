@@ -294,10 +294,10 @@ void client::request_health() {
 }
 
 void client::on_health(node_id from, const message<schema::Health>& health) {
+  // A client outside the cluster has its own node ids, so it cannot use the lists in `health`.
   if (from == options_.local_node)
     replicas_.on_health(health);
-  else if (health
-             ->getIsStopping()) // The lists in `health` are useless, because a client outside the cluster has its own node ids.
+  else if (health->getIsStopping())
     replicas_.note_stopping(from);
   if (replicas_.can_return_to_local() && health->getNoWrites().size() == 0 && session_.idle())
     use_chosen_replica(replicas_.choose());

@@ -238,6 +238,7 @@ bool connection::dispatch(arguments args) {
                 + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
     return end_command();
   }
+  // In a transaction, BRPOP never waits. During unconfirmed changes of subscriptions, `plan_command` defers it.
   if (command.waits && !transaction_.open() && !replies_.has_unconfirmed())
     if (auto blocked = blocking_command::parse(command, args, client_, shared_.now)) {
       client_.is_blocked = true;
@@ -292,7 +293,7 @@ bool connection::follow_plan(const gateway_command& command, arguments args) {
   return end_command();
 }
 
-/// blocking_command.hpp describes the whole way of such a command.
+/// Takes the next step of a command such as BRPOP. blocking_command.hpp describes its whole way.
 bool connection::continue_blocking(blocking_command& blocked) {
   using step = blocking_command::step;
   auto& command = blocked.command();

@@ -20,6 +20,9 @@ using redis_gateway_actor = gateway_actor::extend<caf::reacts_to<message<schema:
 /// with one replica. Socket events arrive between messages, in the actor's thread. Commands from one turn of the event loop go to
 /// the replica together.
 ///
+/// The gateway is the paper's client. A write passes `on_bytes`, `connection::dispatch`, `submit` and `flush`, which sends the
+/// request to `replica::on_request`. The response passes `on_command_replies`, `connection::deliver` and `on_turn_end`.
+///
 /// A switch of the replica costs the session, and with it the outcome of the commands in flight. The gateway therefore waits for
 /// their replies before it follows the advice of the `replica_selector`. It switches at once if the replica is unusable or
 /// lagging, or answers nothing for `request_timeout`. After leaving the local replica it avoids that replica for twice
