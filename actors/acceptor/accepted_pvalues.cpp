@@ -2,8 +2,6 @@
 
 #include "synod/actors/role/check_invariant.hpp"
 
-#include <algorithm>
-
 namespace synod {
 
 void accepted_pvalues::accept(const message<schema::Pvalue>& pvalue, record_number record, const record_position& where) {

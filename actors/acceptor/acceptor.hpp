@@ -16,9 +16,7 @@
 #include "synod/messages/status.hpp"
 
 #include <limits>
-#include <map>
 #include <memory>
-#include <vector>
 
 namespace synod {
 

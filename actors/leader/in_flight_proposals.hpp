@@ -5,7 +5,6 @@
 #include "synod/messages/roles.hpp"
 
 #include <map>
-#include <optional>
 
 namespace synod {
 

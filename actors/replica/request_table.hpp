@@ -4,7 +4,6 @@
 #include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/backoff.hpp"
 
-#include <deque>
 #include <map>
 #include <utility>
 #include <vector>

@@ -1,7 +1,6 @@
 #include "synod/actors/acceptor/log/write_ahead_log.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <utility>

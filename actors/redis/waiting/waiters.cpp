@@ -1,6 +1,5 @@
 #include "synod/actors/redis/waiting/waiters.hpp"
 
-#include "synod/actors/redis/protocol/store_contract.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod {

@@ -4,7 +4,6 @@
 #include "synod/messages/roles.hpp"
 
 #include <map>
-#include <optional>
 #include <vector>
 
 namespace synod {

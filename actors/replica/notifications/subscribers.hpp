@@ -6,7 +6,6 @@
 #include <caf/all.hpp>
 
 #include <chrono>
-#include <optional>
 #include <vector>
 
 namespace synod {

@@ -4,7 +4,6 @@
 #include "synod/actors/role/internal/record_window.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
-#include <algorithm>
 #include <array>
 #include <utility>
 

@@ -1,7 +1,6 @@
 #include "synod/actors/replica/snapshots/snapshots.hpp"
 
 #include "synod/actors/role/error_text.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <utility>

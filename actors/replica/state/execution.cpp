@@ -1,7 +1,6 @@
 #include "synod/actors/replica/state/execution.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,7 +1,5 @@
 #include "synod/actors/replica/state/session_table.hpp"
 
-#include "synod/actors/role/simulator_hooks.hpp"
-
 #include <algorithm>
 
 namespace synod {
