@@ -98,11 +98,13 @@ void connection::receive(std::string_view bytes, time_point now) {
   client_.used = now;
   if (closing())
     return report_refused("the connection is closing");
-  if (has_waiting_command()) { // Its arguments point into the parser's buffer, which `feed` may move.
+  // The arguments of a waiting command point into the parser's buffer, which `feed` may move. The backlog may outlast the wait.
+  if (has_waiting_command() || !backlog_.empty())
     backlog_.append(bytes);
+  else
+    parser_.feed(bytes);
+  if (has_waiting_command())
     return;
-  }
-  parser_.feed(bytes);
   mode_ = parsing{};
   process();
 }

@@ -54,6 +54,17 @@ struct fixture : test::connection_fixture {
 
 } // namespace
 
+TEST_CASE_FIXTURE(fixture, "new input does not overtake the input that arrived during a wait") {
+  say("BLPOP q 0");
+  say("ECHO a");
+  subject.pause(true);
+  answer(0, "element");
+  CHECK(say("ECHO b") == "+element\r\n");
+  subject.pause(false);
+  subject.resume();
+  CHECK(out() == "$1\r\na\r\n$1\r\nb\r\n");
+}
+
 TEST_CASE_FIXTURE(fixture, "a waiter has one attempt in flight, and does not time out during it") {
   retry_pop();
   wake();
