@@ -22,10 +22,8 @@ void subscription_changes::on_barrier(uint64_t number, schema::Reply::Reader ans
   answered.drain_deadline = now + max_drain_time;
   if (auto present = notification_feed::position_in(answer))
     answered.barrier = *present;
-  else if (answer.isError() && !answer.getError().startsWith("ERR"))
-    answered.barrier = error{answer.getError().cStr()};
   else
-    answered.barrier = error{"ERR the version in use has no subscriptions; they need synod-ctl raise-version"};
+    answered.barrier = error{answer.isError() ? answer.getError().cStr() : "ERR the replica has reported no position"};
 }
 
 std::optional<subscription_changes::reply> subscription_changes::apply_first(client_state& client, listeners& all,
