@@ -30,8 +30,6 @@ node_set voters_of(const node_status& status) {
 std::optional<std::string> weakness_of(const node_status* status) {
   if (!status)
     return "does not answer";
-  if (!(*status)->hasHealth())
-    return "runs a release that does not report its health";
   if (auto reason = (*status)->getHealth().getNoReads(); reason.size() > 0)
     return fmt::format("is not ready ({})", reason.cStr());
   if (runs_role(*status, "acceptor") && !voters_of(*status).contains((*status)->getId()))
@@ -44,10 +42,10 @@ std::optional<std::string> weakness_of(const node_status* status) {
 std::optional<std::string> why_not_stop(const std::string& name, const std::vector<node_status>& reached) {
   configuration members;
   for (auto& status : reached)
-    if (status->hasMembers() && (members.nodes().empty() || status->getMembers().getNumber() > members.number()))
+    if (members.nodes().empty() || status->getMembers().getNumber() > members.number())
       members = configuration_of(status->getMembers());
   if (members.nodes().empty())
-    return "no node answers, or their release does not report its health";
+    return "no node answers";
   std::vector<node_status> remaining;
   std::string causes;
   for (auto& node : members.nodes()) {
@@ -76,8 +74,7 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
       return fmt::format("no other ready {} reaches a majority of the remaining acceptors{}", role, causes);
   auto* stopping = members.find(name);
   auto takes_clients = [&](auto& status) {
-    return status->getNode() != name.c_str() && runs_role(status, "gateway") && status->hasHealth()
-           && status->getHealth().getNoReads().size() == 0;
+    return status->getNode() != name.c_str() && runs_role(status, "gateway") && status->getHealth().getNoReads().size() == 0;
   };
   if (stopping && stopping->has("gateway") && std::none_of(reached.begin(), reached.end(), takes_clients))
     return "no other gateway is ready for clients" + causes;
