@@ -1,5 +1,5 @@
 # Schemas are compiled into build/.../generated/synod/messages.
-set(schemas configuration paxos replica client leadership node log snapshot)
+set(schemas configuration paxos replica client leadership facts node log snapshot)
 set(generated_root ${PROJECT_BINARY_DIR}/generated)
 set(out ${generated_root}/synod/messages)
 file(MAKE_DIRECTORY ${out})
@@ -42,6 +42,7 @@ synod_headers(synod_messages
   ballot.hpp
   batch.hpp
   configuration.hpp
+  facts.hpp
   message.hpp
   operations.hpp
   position.hpp

@@ -3,6 +3,7 @@
 
 using Configuration = import "configuration.capnp".Configuration;
 using Configurations = import "configuration.capnp".Configurations;
+using Facts = import "facts.capnp";
 using Log = import "log.capnp";
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("synod::schema");
@@ -70,26 +71,17 @@ struct ChangeState {
 }
 
 struct Entry {
-  # A figure of a role (status.hpp).
+  # A figure of a role, for people and metrics (status.hpp). Code lists entries, and never looks one up by its name.
   name @0 :Text;
   union {
     number @1 :Int64;
     text @2 :Text;
+    flag @3 :Bool;
+    histogram @4 :Facts.Histogram;
   }
-  histogram :group {         # outside the union, because earlier builds of synod-ctl expect a number or a text
-    counts @3 :List(UInt64); # for each bucket of latency_histogram; not cumulative
-    sumNs @4 :UInt64;
-  }
-  kind @5 :Kind;
+  isCounter @5 :Bool;        # `number` never falls while the process runs
   unit @6 :Unit;             # of `number`
   help @7 :Text;
-  enum Kind {
-    gauge @0;
-    counter @1;              # never falls while the process runs
-    flag @2;                 # a gauge whose text is "yes" or "no"
-    text @3;
-    histogram @4;
-  }
   enum Unit {
     none @0;
     bytes @1;
@@ -110,6 +102,12 @@ struct RoleStatus {
   entries @1 :List(Entry);
   problems @2 :List(Problem); # all that the role can detect, including absent ones
   machine @3 :RoleStatus;    # only from a replica: the entries of its state machine
+  # At most one of the following is set. They form no union, so that each can be read whatever a peer has sent.
+  leader @4 :Facts.LeaderFacts;
+  acceptor @5 :Facts.AcceptorFacts;
+  replica @6 :Facts.ReplicaFacts;
+  gateway @7 :Facts.GatewayFacts;
+  slot @8 :Facts.SlotFacts;
 }
 
 struct Health {

@@ -6,27 +6,20 @@ namespace synod {
 
 namespace {
 
-using entry_kind = schema::Entry::Kind;
-constexpr auto no_unit = schema::Entry::Unit::NONE;
-
 void write_entry(const status_entry& entry, schema::Entry::Builder to) {
   to.setName(entry.name);
-  to.setKind(entry.kind);
+  to.setIsCounter(entry.is_counter);
   to.setUnit(entry.unit);
   if (!entry.help.empty())
     to.setHelp(entry.help);
-  if (auto* number = std::get_if<int64_t>(&entry.value)) {
+  if (auto* number = std::get_if<int64_t>(&entry.value))
     to.setNumber(*number);
-  } else if (auto* text = std::get_if<std::string>(&entry.value)) {
+  else if (auto* text = std::get_if<std::string>(&entry.value))
     to.setText(*text);
-    to.setKind(entry.kind == entry_kind::FLAG ? entry_kind::FLAG : entry_kind::TEXT);
-  } else {
-    auto& times = std::get<latency_histogram>(entry.value);
-    auto histogram = to.initHistogram();
-    histogram.setCounts(kj::arrayPtr(times.counts().data(), times.counts().size()));
-    histogram.setSumNs(static_cast<uint64_t>(times.sum().count()));
-    to.setKind(entry_kind::HISTOGRAM);
-  }
+  else if (auto* flag = std::get_if<bool>(&entry.value))
+    to.setFlag(*flag);
+  else
+    std::get<latency_histogram>(entry.value).write(to.initHistogram());
 }
 
 void write_entries(const char* role, std::span<const status_entry> entries, schema::RoleStatus::Builder to) {
@@ -38,29 +31,34 @@ void write_entries(const char* role, std::span<const status_entry> entries, sche
 
 } // namespace
 
+void latency_histogram::write(schema::Histogram::Builder to) const {
+  to.setCounts(kj::arrayPtr(counts_.data(), counts_.size()));
+  to.setSumNs(static_cast<uint64_t>(sum_.count()));
+}
+
 status_entries& status_entries::add(status_entry entry) {
   entries_.push_back(std::move(entry));
   return *this;
 }
 
 status_entries& status_entries::counter(std::string name, quantity value, std::string help) {
-  return add({std::move(name), value.number, entry_kind::COUNTER, value.unit, std::move(help)});
+  return add({.name = std::move(name), .value = value.number, .is_counter = true, .unit = value.unit, .help = std::move(help)});
 }
 
 status_entries& status_entries::gauge(std::string name, quantity value, std::string help) {
-  return add({std::move(name), value.number, entry_kind::GAUGE, value.unit, std::move(help)});
+  return add({.name = std::move(name), .value = value.number, .unit = value.unit, .help = std::move(help)});
 }
 
 status_entries& status_entries::flag(std::string name, bool value, std::string help) {
-  return add({std::move(name), std::string{value ? "yes" : "no"}, entry_kind::FLAG, no_unit, std::move(help)});
+  return add({.name = std::move(name), .value = value, .help = std::move(help)});
 }
 
 status_entries& status_entries::text(std::string name, std::string value, std::string help) {
-  return add({std::move(name), std::move(value), entry_kind::TEXT, no_unit, std::move(help)});
+  return add({.name = std::move(name), .value = std::move(value), .help = std::move(help)});
 }
 
 status_entries& status_entries::histogram(std::string name, const latency_histogram& value, std::string help) {
-  return add({std::move(name), value, entry_kind::HISTOGRAM, no_unit, std::move(help)});
+  return add({.name = std::move(name), .value = value, .help = std::move(help)});
 }
 
 status_entries& status_entries::problem(std::string code, bool is_present, std::string text) {
@@ -78,7 +76,7 @@ void status_entries::write(const char* role, schema::RoleStatus::Builder to) con
 }
 
 message<schema::RoleStatus> role_status(const char* role, const status_entries& entries) {
-  builder<schema::RoleStatus> status{256 + 192 * entries.all().size()};
+  builder<schema::RoleStatus> status{status_bytes};
   entries.write(role, *status);
   return status.finish();
 }
@@ -117,26 +115,14 @@ std::string snake_case(std::string_view words) {
 }
 
 std::string value_text(schema::Entry::Reader entry) {
-  if (!entry.getHistogram().hasCounts())
+  if (entry.isFlag())
+    return entry.getFlag() ? "yes" : "no";
+  if (!entry.isHistogram())
     return entry.isText() ? entry.getText().cStr() : entry.isNumber() ? std::to_string(entry.getNumber()) : "";
   uint64_t count = 0;
   for (auto in_bucket : entry.getHistogram().getCounts())
     count += in_bucket;
   return fmt::format("count={},mean_us={}", count, entry.getHistogram().getSumNs() / std::max<uint64_t>(1, count) / 1000);
-}
-
-int64_t number_in(schema::RoleStatus::Reader status, const std::string& name) {
-  for (auto entry : status.getEntries())
-    if (entry.isNumber() && entry.getName() == name.c_str())
-      return entry.getNumber();
-  return 0;
-}
-
-std::string text_in(schema::RoleStatus::Reader status, const std::string& name) {
-  for (auto entry : status.getEntries())
-    if (entry.isText() && entry.getName() == name.c_str())
-      return entry.getText().cStr();
-  return {};
 }
 
 } // namespace synod

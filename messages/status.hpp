@@ -30,8 +30,7 @@ public:
     sum_ += std::max(took, took.zero());
   }
 
-  const std::array<uint64_t, bounds_us.size() + 1>& counts() const { return counts_; }
-  std::chrono::nanoseconds sum() const { return sum_; }
+  void write(schema::Histogram::Builder to) const;
 
 private:
   std::array<uint64_t, bounds_us.size() + 1> counts_{};
@@ -58,8 +57,8 @@ inline quantity in_bytes(std::integral auto size) {
 /// A named figure. Only `name` and `value` are required, as in the description of a slot.
 struct status_entry {
   std::string name;
-  std::variant<int64_t, std::string, latency_histogram> value;
-  schema::Entry::Kind kind = schema::Entry::Kind::GAUGE;
+  std::variant<int64_t, std::string, bool, latency_histogram> value;
+  bool is_counter = false;
   schema::Entry::Unit unit = schema::Entry::Unit::NONE;
   std::string help{};
 };
@@ -83,7 +82,6 @@ public:
   /// `synod_problem{code}` exists. `text` says what is wrong and what to do; the node replaces "this node" by its name.
   status_entries& problem(std::string code, bool is_present, std::string text);
 
-  const std::vector<status_entry>& all() const { return entries_; }
   void write(const char* role, schema::RoleStatus::Builder to) const;
 
 private:
@@ -92,6 +90,9 @@ private:
   std::vector<status_entry> entries_;
   std::vector<std::pair<std::string, std::string>> problems_; // code and text
 };
+
+/// The expected size of a role's status, for its builder.
+constexpr size_t status_bytes = 8u << 10;
 
 /// Returns a role's reply to `status_atom` or `explain_atom`.
 message<schema::RoleStatus> role_status(const char* role, const status_entries& entries);
@@ -108,10 +109,5 @@ std::string snake_case(std::string_view words);
 
 /// Returns the value as text. A histogram is reduced to "count=N,mean_us=M".
 std::string value_text(schema::Entry::Reader entry);
-
-/// Returns the number of the entry with that name, or 0 if there is none.
-int64_t number_in(schema::RoleStatus::Reader status, const std::string& name);
-/// Returns the text of the entry with that name, or an empty string if there is none.
-std::string text_in(schema::RoleStatus::Reader status, const std::string& name);
 
 } // namespace synod

@@ -4,8 +4,6 @@
 #include "synod/actors/role/internal/recent_slots.hpp"
 #include "synod/actors/role/internal/slot_description.hpp"
 
-#include <vector>
-
 namespace synod {
 
 /// Records when recent slots were accepted and became durable, in wall clock milliseconds since 1970. The history is bounded by
@@ -24,16 +22,12 @@ public:
       times->durable_ms = now_ms;
   }
 
-  std::vector<status_entry> entries(slot_number slot) const {
-    auto* times = slots_.find(slot);
-    if (!times)
-      return {};
-    std::vector<status_entry> all;
-    add(all, "last ballot", to_string(times->under));
-    add(all, "accepted at ms", times->accepted_ms);
-    if (times->durable_ms != 0)
-      add(all, "durable at ms", times->durable_ms);
-    return all;
+  void describe(slot_number slot, schema::SlotFacts::Acceptor::Builder to) const {
+    if (auto* times = slots_.find(slot)) {
+      write(times->under, to.initLastBallot());
+      to.setAcceptedAt(times->accepted_ms);
+      to.setDurableAt(times->durable_ms);
+    }
   }
 
 private:

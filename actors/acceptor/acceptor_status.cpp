@@ -11,38 +11,51 @@ namespace synod {
 // Describes a slot for `synod-ctl explain`. Reads the value from the log if necessary.
 acceptor::explanation acceptor::on_explain(slot_number slot) {
   auto to = make_response_promise<message<schema::RoleStatus>>();
-  auto known = history_.entries(slot);
-  add(known, "first kept slot", static_cast<int64_t>(accepted_.first_kept()));
-  auto* entry = slot < accepted_.first_kept() ? nullptr : accepted_.find(slot);
-  auto truncated = slot < accepted_.first_kept();
-  add(known, "state",
-      truncated            ? "truncated"
-      : !entry             ? "nothing accepted"
-      : is_durable(*entry) ? "accepted"
-                           : "accepted, not durable yet");
+  auto is_truncated = slot < accepted_.first_kept();
+  auto* entry = is_truncated ? nullptr : accepted_.find(slot);
+  auto known = std::make_shared<builder<schema::SlotFacts>>();
+  auto facts = **known;
+  history_.describe(slot, facts.getAcceptor());
+  facts.getAcceptor().setFirstKept(accepted_.first_kept());
+  using vote_state = schema::SlotFacts::Vote;
+  facts.getAcceptor().setVote(is_truncated         ? vote_state::TRUNCATED
+                              : !entry             ? vote_state::NONE
+                              : is_durable(*entry) ? vote_state::DURABLE
+                                                   : vote_state::NOT_DURABLE);
   if (entry)
-    add(known, "ballot", to_string(entry->under));
+    synod::write(entry->under, facts.initBallot());
   if (entry && entry->pvalue)
-    add_value(known, entry->pvalue);
+    describe_value(entry->pvalue, facts);
   if (!entry || entry->pvalue || explaining_ >= max_explaining) {
-    to.deliver(role_status("acceptor", known));
+    to.deliver(slot_status("acceptor", facts));
     return to;
   }
   ++explaining_;
   auto value = std::make_shared<std::vector<block_ptr>>();
-  submit(log_->read({entry->where}, value), [this, to, known = std::move(known), value]() mutable {
+  submit(log_->read({entry->where}, value), [this, to, known, value]() mutable {
     --explaining_;
     if (!value->empty())
-      add_value(known, message<schema::Pvalue>{value->front()});
-    to.deliver(role_status("acceptor", known));
+      describe_value(message<schema::Pvalue>{value->front()}, **known);
+    to.deliver(slot_status("acceptor", **known));
   });
   return to;
 }
 
 message<schema::RoleStatus> acceptor::status() const {
+  builder<schema::RoleStatus> built{status_bytes};
+  auto facts = built->initAcceptor();
+  synod::write(ballot_, facts.initBallot());
+  facts.setHighestSlot(accepted_.highest_durable());
+  facts.setDecidedBelow(accepted_.decided_below());
+  facts.setFirstKept(accepted_.first_kept());
+  facts.setLogBytes(log_->kept_bytes());
+  auto replicas = truncation_.awaited_replicas(clock().now());
+  auto listed = facts.initAwaitedReplicas(static_cast<unsigned>(replicas.size()));
   std::string awaited;
-  for (auto replica : truncation_.awaited_replicas(clock().now()))
+  for (unsigned i = 0; auto replica : replicas) {
+    listed.set(i++, replica);
     awaited += (awaited.empty() ? "" : ", ") + name_or_id(replica, &truncation_.members());
+  }
   auto pending = pending_write_time();
   status_entries all;
   all.text("ballot", to_string(ballot_), "The highest promised ballot")
@@ -75,7 +88,8 @@ message<schema::RoleStatus> acceptor::status() const {
                + "; start that node, give it disk space, or replace it")
     .problem("disk-full", disk_space_.full(),
              "the disk of this node is full, so its acceptor refuses new values; free disk space or enlarge the disk");
-  return role_status("acceptor", all);
+  all.write("acceptor", *built);
+  return built.finish();
 }
 
 } // namespace synod

@@ -66,10 +66,10 @@ public:
     shown_.show("node " + node_.name + ": reading the latest slot");
     if (!read_barrier())
       return {"no linearizable read succeeded, because the node cannot reach a majority or does not answer"};
-    auto slot_out = number_of({{}, from_.status(), {}}, "replica", "slot_out");
-    if (!slot_out)
+    auto slot_out = node_report{node_, from_.status(), {}}.replica().getSlotOut();
+    if (slot_out == 0)
       return {from_.problem() ? synod::text_of(from_.problem()) : "the replica did not report its status"};
-    return fetch(download{node_.id, static_cast<slot_number>(*slot_out)});
+    return fetch(download{node_.id, slot_out});
   }
 
 private:
@@ -172,16 +172,15 @@ private:
 
 /// Returns the reachable nodes that have a replica which is not quarantined. The active leader's node is last.
 std::vector<node_report> sources(std::vector<node_report> found) {
-  std::erase_if(found,
-                [](auto& report) { return !role_of(report, "replica") || text_of(report, "replica", "quarantined") == "yes"; });
-  std::stable_partition(found.begin(), found.end(), [](auto& report) { return text_of(report, "leader", "state") != "active"; });
+  std::erase_if(found, [](auto& report) { return !report.answers("replica") || report.is_quarantined(); });
+  std::stable_partition(found.begin(), found.end(), [](auto& report) { return !report.leads(); });
   return found;
 }
 
 /// A node that misses this report keeps an earlier time, which is harmless: alerts use the latest time of any node.
 void report_backup(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
   for (auto& report : reports)
-    if (report.status && report.status->hasHealth())
+    if (report.status)
       if (node_connection node{self, file, report.node.address}; !node.problem())
         node.report_backup();
 }

@@ -44,7 +44,7 @@ int print_outcome(schema::ChangeState::Outcome outcome, const std::string& text,
 /// Returns whether the node's leader is active and a majority answers it.
 bool leads_with_majority(node_connection& node) {
   node_report reported{{}, node.status(), {}};
-  return text_of(reported, "leader", "state") == "active" && text_of(reported, "leader", "majority") != "does not answer";
+  return reported.leads() && !reported.leader().getLacksMajority();
 }
 
 volatile std::sig_atomic_t interrupted = 0;
@@ -85,7 +85,7 @@ std::optional<endpoint> find_proposer(caf::scoped_actor& self, const cluster& fi
     if (!node || !node->has("replica"))
       continue;
     // A quarantined replica may lag for good, and would never see the change.
-    if (text_of({{}, node_connection{self, file, described.address}.status(), {}}, "replica", "quarantined") == "yes")
+    if (node_report{described, node_connection{self, file, described.address}.status(), {}}.is_quarantined())
       continue;
     last = described.address;
     if (node->name != leaving)

@@ -4,8 +4,10 @@
 #include "synod/actors/control/status_request.hpp"
 #include "synod/actors/control/table.hpp"
 
+#include "synod/actors/node/health/cluster_status.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/transport/system_config.hpp"
+#include "synod/messages/facts.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <nlohmann/json.hpp>
@@ -33,23 +35,16 @@ replica_reports ask_replicas(const cluster& file) {
   return reports;
 }
 
-int64_t replica_number(const node_report& from, const char* entry) {
-  return number_of(from, "replica", entry).value_or(0);
-}
-
-int64_t highest_of(const replica_reports& reports, const char* entry) {
-  int64_t highest = 0;
-  for (auto& report : reports)
-    highest = std::max(highest, replica_number(report, entry));
-  return highest;
+schema::ReplicaFacts::Comparison::Reader comparison_of(const node_report& report) {
+  return report.replica().getComparison();
 }
 
 bool takes_part(const node_report& report) {
-  return text_of(report, "replica", "quarantined") == "no";
+  return report.answers("replica") && !report.is_quarantined();
 }
 
 /// Asks for a comparison above `start`, and waits until each running replica has its digest or none makes progress.
-replica_reports await_digests(const cluster& file, replica_reports reports, int64_t start) {
+replica_reports await_digests(const cluster& file, replica_reports reports, slot_number start) {
   using steady = std::chrono::steady_clock;
   system_config settings;
   caf::actor_system system{settings};
@@ -62,24 +57,24 @@ replica_reports await_digests(const cluster& file, replica_reports reports, int6
   auto comparisons = 1;
   auto next_note = steady::now() + comparison_note_interval;
   for (auto active_at = steady::now(); steady::now() - active_at < comparison_idle_limit; reports = ask_replicas(file)) {
-    auto slot = highest_of(reports, "comparison slot");
-    if (all([&](auto& report) { return slot > start && replica_number(report, "digest slot") == slot; }))
+    auto slot = highest(reports, [](auto& report) { return comparison_of(report).getSlot(); });
+    if (all([&](auto& report) { return slot > start && comparison_of(report).getDigestSlot() == slot; }))
       break;
-    if (!all([](auto& report) { return text_of(report, "replica", "comparing") == "no"; })) {
+    if (!all([](auto& report) { return !comparison_of(report).getIsRunning(); })) {
       active_at = steady::now();
       if (active_at >= next_note) {
         next_note = active_at + comparison_note_interval;
         for (auto& report : reports)
-          if (text_of(report, "replica", "comparing") == "yes")
+          if (comparison_of(report).getIsRunning())
             std::cerr << "waiting for node " << report.node.name << " to write its snapshot" << std::endl;
       }
-    } else if (slot > above && all([&](auto& report) { return replica_number(report, "slot_out") >= slot; })) {
+    } else if (slot > above && all([&](auto& report) { return report.replica().getSlotOut() >= slot; })) {
       if (++comparisons > max_comparisons)
         break;
       above = slot;
     }
     builder<schema::Compare> request;
-    request->setAbove(static_cast<uint64_t>(above));
+    request->setAbove(above);
     auto built = request.finish();
     for (auto& report : reports)
       if (takes_part(report) && slot <= above)
@@ -94,9 +89,9 @@ replica_reports await_digests(const cluster& file, replica_reports reports, int6
 
 int compare_states(const cluster& file, bool json) {
   auto reports = ask_replicas(file);
-  auto start = highest_of(reports, "slot_out");
+  auto start = highest_slot_out(reports);
   reports = await_digests(file, reports, start);
-  auto slot = highest_of(reports, "digest slot");
+  auto slot = highest(reports, [](auto& report) { return comparison_of(report).getDigestSlot(); });
 
   table rows{{{"replica", false}, {"digest", false}, {"format", false}}};
   auto listed = nlohmann::json::array();
@@ -104,14 +99,14 @@ int compare_states(const cluster& file, bool json) {
   std::map<std::string, std::set<std::string>> digests; // by format
   for (auto& report : reports) {
     auto& name = report.node.name;
-    auto has_digest = slot > start && replica_number(report, "digest slot") == slot;
+    auto has_digest = slot > start && comparison_of(report).getDigestSlot() == slot;
     if (has_digest) {
-      auto digest = cell(text_of(report, "replica", "digest")), format = cell(text_of(report, "replica", "digest format"));
+      auto digest = digest_text(comparison_of(report)), format = digest_format_text(comparison_of(report));
       digests[format].insert(digest);
       rows.add({name, digest, format});
       listed.push_back({{"node", name}, {"digest", digest}, {"format", format}});
     }
-    if (!role_of(report, "replica"))
+    if (!report.answers("replica"))
       problems.push_back(fmt::format("the replica of node {} does not answer, so it was not compared", name));
     else if (!takes_part(report))
       problems.push_back(fmt::format("the replica of node {} is quarantined, because it differs from a majority", name));

@@ -2,25 +2,32 @@
 
 #include "synod/actors/control/table.hpp"
 #include "synod/actors/node/health/slot_history.hpp"
+#include "synod/messages/status.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
 
 namespace synod::ctl {
 
+namespace {
+
+std::string full_ballot(ballot value) {
+  return synod::to_string(value);
+}
+
+} // namespace
+
 nlohmann::json explain_json(uint64_t slot, const std::vector<node_report>& reports) {
   auto chosen = chosen_in(reports);
   nlohmann::json result{{"slot", slot}, {"chosen", nullptr}, {"nodes", nlohmann::json::array()}};
-  if (!chosen.ballot.empty()) {
-    auto& to = result["chosen"] = {{"ballot", chosen.ballot}};
-    if (chosen.proposer != 0)
-      to["proposer"] = proposer_name(chosen.proposer, reports);
-    if (chosen.requests)
-      to["requests"] = *chosen.requests;
-    if (chosen.bytes)
-      to["bytes"] = *chosen.bytes;
-    if (chosen.commands)
-      to["commands"] = *chosen.commands;
+  if (chosen) {
+    auto& to = result["chosen"] = {{"ballot", full_ballot(chosen->under)}};
+    if (chosen->proposer != 0)
+      to["proposer"] = proposer_name(chosen->proposer, reports);
+    if (chosen->value)
+      to.update({{"requests", chosen->value->getRequests()}, {"bytes", chosen->value->getBytes()}});
+    if (chosen->has_commands())
+      to["commands"] = chosen->value->getCommands().cStr();
   }
   for (auto& report : reports) {
     nlohmann::json node{{"node", report.node.name}, {"reached", static_cast<bool>(report.status)}};
@@ -33,34 +40,34 @@ nlohmann::json explain_json(uint64_t slot, const std::vector<node_report>& repor
           if (entry.isNumber())
             to[entry.getName().cStr()] = entry.getNumber();
           else
-            to[entry.getName().cStr()] = entry.getText().cStr();
+            to[entry.getName().cStr()] = value_text(entry);
       }
     result["nodes"].push_back(std::move(node));
   }
-  result["not known"] = unknown_in(slot, reports, chosen);
+  result["not known"] = unknown_in(slot, reports, full_ballot);
   return result;
 }
 
 std::string explain_text(uint64_t slot, const std::vector<node_report>& reports) {
   auto chosen = chosen_in(reports);
   std::string all;
-  if (chosen.ballot.empty()) {
+  if (!chosen) {
     all = fmt::format("Slot {}: no queried node has a record of a decision.\n", slot);
   } else {
-    all = fmt::format("Slot {}: chosen under ballot {}, proposed by node {}.\n", slot, chosen.ballot,
-                      proposer_name(chosen.proposer, reports));
-    if (chosen.requests && chosen.bytes)
-      all += fmt::format("{} request{}, {} bytes{}\n", *chosen.requests, *chosen.requests == 1 ? "" : "s", *chosen.bytes,
-                         !chosen.commands           ? ""
-                         : chosen.commands->empty() ? ": nothing to perform (a no-op)"
-                                                    : ": " + *chosen.commands);
+    all = fmt::format("Slot {}: chosen under ballot {}, proposed by node {}.\n", slot, full_ballot(chosen->under),
+                      proposer_name(chosen->proposer, reports));
+    if (auto& value = chosen->value) {
+      std::string commands = value->getCommands().size() == 0 ? "nothing to perform (a no-op)" : value->getCommands().cStr();
+      all += fmt::format("{} request{}, {} bytes{}\n", value->getRequests(), value->getRequests() == 1 ? "" : "s",
+                         value->getBytes(), chosen->has_commands() ? ": " + commands : "");
+    }
   }
   table rows{{{"when (UTC, each host's own clock)", false}, {"node", false}, {"role", false}, {"event", false}}};
-  for (auto& event : events_of(reports))
+  for (auto& event : events_of(reports, full_ballot))
     rows.add({time_text(event.ms), event.node, event.role, event.text});
   if (!rows.empty())
     all += "\n" + rows.text();
-  if (auto unknown = unknown_in(slot, reports, chosen); !unknown.empty()) {
+  if (auto unknown = unknown_in(slot, reports, full_ballot); !unknown.empty()) {
     all += "\n";
     for (auto& sentence : unknown)
       all += sentence + "\n";

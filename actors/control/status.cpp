@@ -4,6 +4,7 @@
 
 #include "synod/actors/control/table.hpp"
 
+#include "synod/messages/facts.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <nlohmann/json.hpp>
@@ -17,7 +18,7 @@ namespace synod::ctl {
 namespace {
 
 nlohmann::json json_of(schema::Entry::Reader entry) {
-  if (!entry.getHistogram().hasCounts())
+  if (!entry.isHistogram())
     return entry.isNumber() ? nlohmann::json(entry.getNumber()) : nlohmann::json(value_text(entry));
   auto buckets = nlohmann::json::array();
   auto counts = entry.getHistogram().getCounts();
@@ -55,10 +56,8 @@ nlohmann::json json_of(const node_report& got) {
     if (role.hasMachine())
       result["state machine"] = json_of(role.getMachine());
   }
-  if (status->hasHealth()) {
-    result["ready"] = status->getHealth().getNoReads().size() == 0;
-    result["failures tolerated"] = status->getHealth().getFailuresTolerated();
-  }
+  result["ready"] = status->getHealth().getNoReads().size() == 0;
+  result["failures tolerated"] = status->getHealth().getFailuresTolerated();
   for (auto& role : silent_roles(got))
     result["silent"].push_back(role);
   for (auto link : status->getConnections())
@@ -96,10 +95,9 @@ std::string leaders_table(reports_ref reports) {
   table rows{
     {{"leader", false}, {"state", false}, {"ballot", false}, {"decided below"}, {"proposals"}, {"watched ballot", false}}};
   for (auto& report : reports)
-    if (role_of(report, "leader"))
-      rows.add({report.node.name, cell(text_of(report, "leader", "state")), cell(text_of(report, "leader", "ballot")),
-                cell(number_of(report, "leader", "decided below")), cell(number_of(report, "leader", "proposals")),
-                cell(text_of(report, "leader", "watched ballot"))});
+    if (auto facts = report.leader(); report.answers("leader"))
+      rows.add({report.node.name, state_text(facts), to_string(ballot_of(facts.getBallot())), cell(facts.getDecidedBelow()),
+                cell(facts.getProposals()), watched_text(facts)});
   return rows.empty() ? "" : "\n" + rows.text();
 }
 
@@ -110,7 +108,7 @@ std::string versions_text(reports_ref reports) {
     return "";
   std::string later;
   for (auto& report : reports)
-    if (auto newest = version_of(report, "newest "); !in_use.includes(newest))
+    if (auto newest = cluster_version::of(report.replica().getNewestVersion()); !in_use.includes(newest))
       later += fmt::format("{}node {} supports {}", later.empty() ? "" : ", ", report.node.name, to_string(newest));
   auto text = fmt::format("\nVersion {} of the state machine is in use", to_string(in_use));
   if (later.empty())
@@ -122,38 +120,32 @@ std::string versions_text(reports_ref reports) {
 
 std::string replicas_table(reports_ref reports) {
   table rows{{{"replica", false}, {"slot_out"}, {"lag"}, {"durable below"}, {"snapshots MiB"}, {"commands"}, {"sessions"}}};
-  auto max_value = highest(reports, "replica", "slot_out");
+  auto max_slot = highest_slot_out(reports);
   for (auto& report : reports)
-    if (role_of(report, "replica")) {
-      auto slot_out = number_of(report, "replica", "slot_out");
-      rows.add({report.node.name, cell(slot_out), cell(lag_of(max_value, slot_out)),
-                cell(number_of(report, "replica", "durable below")), mib(number_of(report, "replica", "snapshot bytes")),
-                cell(number_of(report, "replica", "commands performed")), cell(number_of(report, "replica", "sessions"))});
-    }
+    if (auto facts = report.replica(); report.answers("replica"))
+      rows.add({report.node.name, cell(facts.getSlotOut()), cell(max_slot - facts.getSlotOut()), cell(facts.getDurableBelow()),
+                mib(facts.getSnapshotBytes()), cell(facts.getCommandsPerformed()), cell(facts.getSessions())});
   return rows.empty() ? "" : "\n" + rows.text();
 }
 
 std::string acceptors_table(reports_ref reports) {
   table rows{
     {{"acceptor", false}, {"ballot", false}, {"highest slot"}, {"lag"}, {"decided below"}, {"first kept slot"}, {"log MiB"}}};
-  auto max_value = highest(reports, "acceptor", "highest slot");
+  auto max_slot = highest(reports, [](auto& report) { return report.acceptor().getHighestSlot(); });
   for (auto& report : reports)
-    if (role_of(report, "acceptor")) {
-      auto slot = number_of(report, "acceptor", "highest slot");
-      rows.add({report.node.name, cell(text_of(report, "acceptor", "ballot")), cell(slot), cell(lag_of(max_value, slot)),
-                cell(number_of(report, "acceptor", "decided below")), cell(number_of(report, "acceptor", "first kept slot")),
-                mib(number_of(report, "acceptor", "log bytes"))});
-    }
+    if (auto facts = report.acceptor(); report.answers("acceptor"))
+      rows.add({report.node.name, to_string(ballot_of(facts.getBallot())), cell(facts.getHighestSlot()),
+                cell(max_slot - facts.getHighestSlot()), cell(facts.getDecidedBelow()), cell(facts.getFirstKept()),
+                mib(facts.getLogBytes())});
   return rows.empty() ? "" : "\n" + rows.text();
 }
 
 std::string gateways_table(reports_ref reports) {
   table rows{{{"gateway", false}, {"port"}, {"clients"}, {"commands"}, {"timed out"}, {"waiting"}}};
   for (auto& report : reports)
-    if (role_of(report, "gateway"))
-      rows.add({report.node.name, cell(number_of(report, "gateway", "port")), cell(number_of(report, "gateway", "clients")),
-                cell(number_of(report, "gateway", "commands")), cell(number_of(report, "gateway", "commands timed out")),
-                cell(number_of(report, "gateway", "commands waiting"))});
+    if (auto facts = report.gateway(); report.answers("gateway"))
+      rows.add({report.node.name, cell(facts.getListeningPort()), cell(facts.getClients()), cell(facts.getCommands()),
+                cell(facts.getCommandsTimedOut()), cell(facts.getCommandsWaiting())});
   return rows.empty() ? "" : "\n" + rows.text();
 }
 
@@ -200,11 +192,9 @@ constexpr const char* legend =
 std::string active_leaders_text(reports_ref reports) {
   std::string all;
   for (auto& report : reports)
-    if (leads(report)) {
-      auto lease = text_of(report, "leader", "lease").value_or("off");
-      all += fmt::format("Node {} leads: state active, ballot {}{}.\n", report.node.name,
-                         cell(text_of(report, "leader", "ballot")), lease == "off" ? "" : ", lease " + lease);
-    }
+    if (auto facts = report.leader(); report.leads())
+      all += fmt::format("Node {} leads: state active, ballot {}{}.\n", report.node.name, to_string(ballot_of(facts.getBallot())),
+                         facts.getLease() == lease_state::OFF ? "" : ", lease " + lease_text(facts));
   return all;
 }
 

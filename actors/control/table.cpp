@@ -38,8 +38,8 @@ std::string table::text() const {
   return all;
 }
 
-std::string cell(std::optional<int64_t> number) {
-  return number ? std::to_string(*number) : std::string{};
+std::string cell(uint64_t number) {
+  return std::to_string(number);
 }
 
 std::string cell(const std::optional<std::string>& text) {

@@ -29,7 +29,7 @@ private:
 };
 
 /// Returns the value as text, or an empty string for `nullopt`.
-std::string cell(std::optional<int64_t> number);
+std::string cell(uint64_t number);
 std::string cell(const std::optional<std::string>& text);
 /// Formats bytes as MiB with one decimal place. Returns an empty string for `nullopt`.
 std::string mib(std::optional<int64_t> bytes);

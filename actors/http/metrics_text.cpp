@@ -9,7 +9,6 @@ namespace synod::http {
 
 namespace {
 
-using kind = schema::Entry::Kind;
 using unit = schema::Entry::Unit;
 
 constexpr std::array histogram_suffixes{"_bucket", "_sum", "_count"};
@@ -52,9 +51,9 @@ std::string metric_name(std::string_view role, schema::Entry::Reader entry) {
     move_to_end("bytes", "bytes_");
   else if (entry.getUnit() == unit::MILLISECONDS)
     move_to_end(words.ends_with("_seconds_") ? "seconds" : "ms", "seconds_");
-  else if (entry.getUnit() == unit::MICROSECONDS || entry.getHistogram().hasCounts())
+  else if (entry.getUnit() == unit::MICROSECONDS || entry.isHistogram())
     move_to_end(words.ends_with("_seconds_") ? "seconds" : "us", "seconds_");
-  if (entry.getKind() == kind::COUNTER)
+  if (entry.getIsCounter())
     move_to_end("total", "total_");
   return snake_case(fmt::format("synod {}{}", role, words));
 }
@@ -98,18 +97,18 @@ void metrics_text::add_line(family& to, std::string_view name, std::string_view 
 
 void metrics_text::add_entries(schema::RoleStatus::Reader part) {
   for (auto entry : part.getEntries()) {
-    if (entry.isText() && entry.getKind() != kind::FLAG)
+    if (!entry.isNumber() && !entry.isFlag() && !entry.isHistogram())
       continue;
     auto name = metric_name(part.getRole().cStr(), entry);
-    if (entry.getHistogram().hasCounts()) {
+    if (entry.isHistogram()) {
       add_histogram(name, entry);
       continue;
     }
     auto help = entry.hasHelp() ? entry.getHelp() : entry.getName();
-    auto* to = claim(name, entry.getKind() == kind::COUNTER ? "counter" : "gauge", help.cStr(), 1);
+    auto* to = claim(name, entry.getIsCounter() ? "counter" : "gauge", help.cStr(), 1);
     auto decimals = entry.getUnit() == unit::MILLISECONDS ? 3u : entry.getUnit() == unit::MICROSECONDS ? 6u : 0u;
     if (to)
-      add_line(*to, name, "", decimal(entry.isText() ? entry.getText() == "yes" : entry.getNumber(), decimals));
+      add_line(*to, name, "", decimal(entry.isFlag() ? entry.getFlag() : entry.getNumber(), decimals));
   }
 }
 

@@ -44,7 +44,7 @@ leader::behavior_type leader::make_behavior() {
   return {
     [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
-    [this](explain_atom, uint64_t slot) { return role_status("leader", history_.entries(slot)); },
+    [this](explain_atom, uint64_t slot) { return history_.explain(slot); },
     [this](propose_atom, const message<schema::Pvalue>& proposal, uint64_t ack_offset) {
       if (ack_offset != 0 && current_sender())
         acks_.note(current_sender(), ack_offset);

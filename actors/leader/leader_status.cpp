@@ -1,6 +1,7 @@
 // Part of class leader: its status.
 #include "synod/actors/leader/leader.hpp"
 
+#include "synod/messages/facts.hpp"
 #include "synod/messages/status.hpp"
 
 #include <algorithm>
@@ -8,13 +9,22 @@
 namespace synod {
 
 message<schema::RoleStatus> leader::status() const {
-  constexpr const char* names[] = {"passive", "candidate", "active"};
   auto* leading = std::get_if<active>(&state_);
   auto& watched = elections_.detector().watched();
   auto has_lease = leading && leading->lease.is_held({peers_->members, leading->decided.below()});
   auto lacks_majority = leading && !has_majority(*leading);
+  builder<schema::RoleStatus> built{status_bytes};
+  auto facts = built->initLeader();
+  facts.setState(leading ? leader_state::ACTIVE : is_candidate() ? leader_state::CANDIDATE : leader_state::PASSIVE);
+  write(ballot_, facts.initBallot());
+  if (watched && !leading)
+    write(*watched, facts.initWatched());
+  facts.setLacksMajority(lacks_majority);
+  facts.setLease(options_.leasing.length.count() == 0 ? lease_state::OFF : has_lease ? lease_state::HELD : lease_state::NOT_HELD);
+  facts.setDecidedBelow(leading ? leading->decided.below() : elections_.decided_below());
+  facts.setProposals(proposals());
   status_entries all;
-  all.text("state", names[state_.index()], "Passive, candidate or active")
+  all.text("state", state_text(facts), "Passive, candidate or active")
     .flag("active", leading != nullptr, "Whether the ballot of this leader is adopted")
     .text("ballot", to_string(ballot_), "The latest ballot of this leader")
     .gauge("ballot round", ballot_.round, "Round of the latest ballot of this leader")
@@ -24,15 +34,10 @@ message<schema::RoleStatus> leader::status() const {
                            : "answers",
           "Whether the active leader gets votes")
     .gauge("configuration", peers_->members.latest().number(), "Number of the latest known configuration")
-    .text("lease",
-          options_.leasing.length.count() == 0 ? "off"
-          : has_lease                          ? "held"
-                                               : "not held",
-          "State of the lease")
+    .text("lease", lease_text(facts), "State of the lease")
     .flag("lease held", has_lease, "Whether this leader holds a lease")
-    .text("watched ballot", watched && !leading ? to_string(*watched) : "-", "The ballot of the leader that seems to be active")
-    .gauge("decided below", leading ? leading->decided.below() : elections_.decided_below(),
-           "All lower slots are known to be decided")
+    .text("watched ballot", watched_text(facts), "The ballot of the leader that seems to be active")
+    .gauge("decided below", facts.getDecidedBelow(), "All lower slots are known to be decided")
     .gauge("proposals", proposals(), "Slots with a running commander")
     .gauge("proposals limit", options_.max_proposals(), "Limit for the slots with a running commander")
     .counter("decisions", decisions_, "Slots that the commanders of this leader have decided")
@@ -45,7 +50,8 @@ message<schema::RoleStatus> leader::status() const {
     .problem("no-majority", lacks_majority,
              "no majority of acceptors answers the leader of this node, so it cannot decide commands; start or reconnect the "
              "missing acceptors");
-  return role_status("leader", all);
+  all.write("leader", *built);
+  return built.finish();
 }
 
 uint64_t leader::max_unacknowledged_bytes() const {

@@ -4,8 +4,6 @@
 #include "synod/actors/role/internal/recent_slots.hpp"
 #include "synod/actors/role/internal/slot_description.hpp"
 
-#include <vector>
-
 namespace synod {
 
 /// Remembers when recent slots were proposed and decided, by the local wall clock in milliseconds since 1970. The history is in
@@ -22,17 +20,15 @@ public:
       slots_.at(slot)->decided_ms = now_ms;
   }
 
-  std::vector<status_entry> entries(slot_number slot) const {
-    auto* times = slots_.find(slot);
-    if (!times)
-      return {};
-    std::vector<status_entry> all;
-    add(all, "ballot", to_string(times->under));
-    add(all, "proposer", int64_t{times->proposer});
-    add(all, "proposed at ms", times->proposed_ms);
-    if (times->decided_ms != 0)
-      add(all, "decided at ms", times->decided_ms);
-    return all;
+  message<schema::RoleStatus> explain(slot_number slot) const {
+    builder<schema::SlotFacts> facts;
+    if (auto* times = slots_.find(slot)) {
+      write(times->under, facts->initBallot());
+      facts->setProposer(times->proposer);
+      facts->getLeader().setProposedAt(times->proposed_ms);
+      facts->getLeader().setDecidedAt(times->decided_ms);
+    }
+    return slot_status("leader", *facts);
   }
 
 private:

@@ -2,6 +2,7 @@
 
 #include "synod/actors/node/health/slot_history.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
+#include "synod/messages/facts.hpp"
 #include "synod/messages/status.hpp"
 
 #include <nlohmann/json.hpp>
@@ -23,8 +24,12 @@ cluster names_in(reports_ref reports) {
   return names;
 }
 
+std::string short_ballot(ballot value, const cluster& names) {
+  return value.leader == 0 ? "none" : ballot_name(value.round, name_or_id(value.leader, &names));
+}
+
 /// Returns the number of writes, their total time, and the counts of the buckets up to the last one in use.
-json writes_of(schema::Entry::Histogram::Reader times) {
+json writes_of(schema::Histogram::Reader times) {
   std::vector<uint64_t> counts;
   for (auto count : times.getCounts())
     counts.push_back(count);
@@ -45,15 +50,15 @@ json node_json(const node_report& from, const cluster& names) {
   for (auto link : from.status->getConnections())
     if (link.getUp())
       node["connected"].push_back(link.getNode().cStr());
-  for (auto [key, role, entry] :
-       {std::tuple{"mode", "leader", "state"}, {"ballot", "leader", "ballot"}, {"promised", "acceptor", "ballot"}})
-    if (auto text = with_short_ballots(text_of(from, role, entry).value_or("none"), &names); text != "none")
-      node[key] = text;
-  for (auto [key, entry] : {std::pair{"slot_out", "slot_out"}, {"performed", "commands performed"}})
-    if (auto number = number_of(from, "replica", entry))
-      node[key] = *number;
-  if (auto times = entry_of(from, "gateway", "write duration"))
-    node["writes"] = writes_of(times->getHistogram());
+  if (from.answers("leader"))
+    node["mode"] = state_text(from.leader());
+  for (auto [key, value] : {std::pair{"ballot", from.leader().getBallot()}, {"promised", from.acceptor().getBallot()}})
+    if (value.getLeader() != 0)
+      node[key] = short_ballot(ballot_of(value), names);
+  if (from.answers("replica"))
+    node.update({{"slot_out", from.replica().getSlotOut()}, {"performed", from.replica().getCommandsPerformed()}});
+  if (from.answers("gateway"))
+    node["writes"] = writes_of(from.gateway().getWriteDurations());
   return node;
 }
 
@@ -72,15 +77,12 @@ std::string health_json(reports_ref reports, const cluster& config) {
 }
 
 std::string slot_json(uint64_t slot, reports_ref reports) {
-  auto names = names_in(reports);
-  auto chosen = chosen_in(reports);
-  json history{{"slot", slot}, {"events", json::array()}, {"unknown", json::array()}};
-  if (!chosen.ballot.empty())
-    history.update({{"ballot", with_short_ballots(chosen.ballot, &names)}, {"commands", chosen.commands.value_or("")}});
-  for (auto& [ms, node, role, text] : events_of(reports))
-    history["events"].push_back({{"ms", ms}, {"actor", role + " " + node}, {"text", with_short_ballots(text, &names)}});
-  for (auto& sentence : unknown_in(slot, reports, chosen))
-    history["unknown"].push_back(with_short_ballots(sentence, &names));
+  auto format = [names = names_in(reports)](ballot value) { return short_ballot(value, names); };
+  json history{{"slot", slot}, {"events", json::array()}, {"unknown", unknown_in(slot, reports, format)}};
+  if (auto chosen = chosen_in(reports))
+    history.update({{"ballot", format(chosen->under)}, {"commands", chosen->value ? chosen->value->getCommands().cStr() : ""}});
+  for (auto& [ms, node, role, text] : events_of(reports, format))
+    history["events"].push_back({{"ms", ms}, {"actor", role + " " + node}, {"text", text}});
   return dumped(history);
 }
 

@@ -4,8 +4,6 @@
 #include "synod/actors/role/internal/recent_slots.hpp"
 #include "synod/actors/role/internal/slot_description.hpp"
 
-#include <vector>
-
 namespace synod {
 
 /// Covers the most recent slots since the start (recent_slots.hpp), except those that a snapshot skipped. Times are milliseconds
@@ -29,29 +27,21 @@ public:
   }
 
   message<schema::RoleStatus> explain(slot_number slot, slot_number slot_out) const {
-    auto known = entries(slot);
-    add(known, "slot_out", static_cast<int64_t>(slot_out));
-    return role_status("replica", known);
+    builder<schema::SlotFacts> facts;
+    auto times = slots_.find(slot) ? *slots_.find(slot) : entry{};
+    facts->getReplica().setSlotOut(slot_out);
+    facts->getReplica().setReceivedAt(times.received_ms);
+    facts->getReplica().setPerformedAt(times.performed_ms);
+    if (times.performed_ms != 0) {
+      write(times.under, facts->initBallot());
+      facts->setProposer(times.proposer);
+      facts->getValue().setRequests(times.requests);
+      facts->getValue().setBytes(times.bytes);
+    }
+    return slot_status("replica", *facts);
   }
 
 private:
-  std::vector<status_entry> entries(slot_number slot) const {
-    auto* times = slots_.find(slot);
-    if (!times)
-      return {};
-    std::vector<status_entry> all;
-    if (times->received_ms != 0)
-      add(all, "decision received at ms", times->received_ms);
-    if (times->performed_ms == 0)
-      return all;
-    add(all, "performed at ms", times->performed_ms);
-    add(all, "ballot", to_string(times->under));
-    add(all, "proposer", int64_t{times->proposer});
-    add(all, "requests", int64_t{times->requests});
-    add(all, "bytes", static_cast<int64_t>(times->bytes));
-    return all;
-  }
-
   struct entry {
     ballot under; // of the decision
     node_id proposer = 0;

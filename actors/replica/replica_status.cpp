@@ -80,8 +80,16 @@ message<schema::RoleStatus> replica::status() const {
     .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one peer (peer-limit)");
   reads_.describe(all);
   snapshots_.describe(all);
-  comparison_.describe(all, snapshots_.local().slot_in_progress());
-  builder<schema::RoleStatus> built{16u << 10};
+  builder<schema::RoleStatus> built{2 * status_bytes};
+  auto facts = built->initReplica();
+  facts.setSlotOut(slot_out());
+  facts.setDurableBelow(snapshots_.local().durable_below());
+  facts.setSnapshotBytes(snapshots_.local().bytes());
+  facts.setCommandsPerformed(performed);
+  facts.setSessions(execution_->sessions().size());
+  in_use.write(facts.initVersion());
+  newest.write(facts.initNewestVersion());
+  comparison_.describe(all, facts.getComparison(), snapshots_.local().slot_in_progress());
   all.write("replica", *built);
   entries_of(*execution_->state().machine).write("state machine", built->initMachine());
   return built.finish();

@@ -137,9 +137,7 @@ void require_progress(test::actor_world& world, const caf::actor& replica) {
     world.run();
     if (observer->has<message<schema::RoleStatus>>()) {
       auto [status] = observer->take<message<schema::RoleStatus>>();
-      for (auto entry : status->getEntries())
-        if (entry.getName() == "slot_out")
-          return entry.getNumber();
+      return static_cast<int64_t>(status->getReplica().getSlotOut());
     }
     return int64_t{0};
   };

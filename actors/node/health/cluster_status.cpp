@@ -14,30 +14,14 @@ std::vector<std::string> silent_roles(const node_report& from) {
   return silent;
 }
 
-std::optional<int64_t> highest(reports_ref reports, const std::string& role, const std::string& entry) {
-  std::optional<int64_t> max_value;
-  for (auto& report : reports)
-    max_value = std::max(max_value, number_of(report, role, entry));
-  return max_value;
-}
-
-std::optional<int64_t> lag_of(std::optional<int64_t> max_value, std::optional<int64_t> own) {
-  return max_value && own ? std::optional{*max_value - *own} : std::nullopt;
-}
-
-bool leads(const node_report& report) {
-  return text_of(report, "leader", "state") == "active";
-}
-
-cluster_version version_of(const node_report& from, const std::string& prefix) {
-  auto part = [&](const char* entry) { return static_cast<uint16_t>(number_of(from, "replica", prefix + entry).value_or(0)); };
-  return {part("rules version"), part("state machine version")};
+slot_number highest_slot_out(reports_ref reports) {
+  return highest(reports, [](auto& report) { return report.replica().getSlotOut(); });
 }
 
 cluster_version version_in_use(reports_ref reports) {
   cluster_version in_use;
   for (auto& report : reports)
-    in_use = cluster_version::higher(in_use, version_of(report));
+    in_use = cluster_version::higher(in_use, cluster_version::of(report.replica().getVersion()));
   return in_use;
 }
 
@@ -104,7 +88,8 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
     return std::any_of(reports.begin(), reports.end(),
                        [&](auto& report) { return report.node.name == node && (!report.status || has_just_started(report)); });
   };
-  auto max_value = highest(reports, "replica", "slot_out");
+  auto slot_out = highest_slot_out(reports);
+  auto knows_progress = covers_all_nodes && slot_out != 0;
   for (auto& node_status : reports) {
     auto& name = node_status.node.name;
     auto report = [&](const char* code, std::string text) { all.push_back({code, name, std::move(text)}); };
@@ -125,17 +110,18 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
       else if (!link.getUp() && !has_just_started(node_status) && !may_lack_connection(link.getNode().cStr()))
         report("not-connected", fmt::format("node {} is not connected to node {}; check the network and firewalls between them",
                                             name, link.getNode().cStr()));
-    if (auto decided = number_of(node_status, "leader", "decided below");
-        covers_all_nodes && leads(node_status) && max_value && decided && *decided - *max_value >= static_cast<int64_t>(window))
+    if (auto decided = node_status.leader().getDecidedBelow();
+        knows_progress && node_status.leads() && decided >= slot_out + window)
       report("not-performed",
              fmt::format("slots below {} are decided, but no replica has performed slot {}; check the logs of the replicas",
-                         *decided, *max_value));
-    if (auto lag = lag_of(max_value, number_of(node_status, "replica", "slot_out")); lag && *lag >= static_cast<int64_t>(window))
+                         decided, slot_out));
+    if (auto lag = slot_out - node_status.replica().getSlotOut(); node_status.answers("replica") && lag >= window)
       report("replica-behind",
              fmt::format(
                "the replica of node {} lags by {} slots; wait for it to catch up, and check its log if the lag does not shrink",
-               name, *lag));
-    if (auto newest = version_of(node_status, "newest "); newest.is_set() && !newest.includes(version_in_use(reports)))
+               name, lag));
+    if (auto newest = cluster_version::of(node_status.replica().getNewestVersion());
+        newest.is_set() && !newest.includes(version_in_use(reports)))
       report("release-too-old", fmt::format("node {} supports up to version {}, but version {} is in use; upgrade that node",
                                             name, to_string(newest), to_string(version_in_use(reports))));
     add_own_problems(all, node_status, covers_all_nodes);
@@ -150,15 +136,15 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
                    fmt::format("nodes {} and {} belong to different clusters, because their data comes from different restores; "
                                "keep one cluster, and let the other nodes join it with empty data directories",
                                reached->node.name, other->node.name)});
-  if (auto kept = highest(reports, "acceptor", "first kept slot"); covers_all_nodes && max_value && kept > max_value)
+  if (auto kept = highest(reports, [](auto& report) { return report.acceptor().getFirstKept(); });
+      knows_progress && kept > slot_out)
     all.push_back(
       {"state-lost", "",
        fmt::format("the slots below {} were truncated, but no reachable replica has performed slot {}; start a replica "
                    "that has its data directory, or restore a backup",
-                   *kept, *max_value)});
-  auto has_leader =
-    std::any_of(reports.begin(), reports.end(), [](auto& report) { return role_of(report, "leader").has_value(); });
-  if (covers_all_nodes && has_leader && std::none_of(reports.begin(), reports.end(), leads))
+                   kept, slot_out)});
+  auto has_leader = std::any_of(reports.begin(), reports.end(), [](auto& report) { return report.answers("leader"); });
+  if (covers_all_nodes && has_leader && std::ranges::none_of(reports, &node_report::leads))
     all.push_back(
       {"no-leader", "", "no reachable leader is active; check that a majority of acceptors is running and connected"});
   return all;

@@ -25,16 +25,21 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
 /// others do not, so the lowest number counts.
 std::optional<uint32_t> failures_tolerated(reports_ref reports);
 
-/// Returns the highest value of an entry on any node, or `nullopt` if no node reports it.
-std::optional<int64_t> highest(reports_ref reports, const std::string& role, const std::string& entry);
-std::optional<int64_t> lag_of(std::optional<int64_t> max_value, std::optional<int64_t> own);
-bool leads(const node_report& report);
+/// Returns the highest slot that `slot_of` finds in any report, or 0 without reports.
+slot_number highest(reports_ref reports, auto slot_of) {
+  slot_number slot = 0;
+  for (auto& report : reports)
+    slot = std::max(slot, slot_of(report));
+  return slot;
+}
+
+/// Returns 0 if no replica answers.
+slot_number highest_slot_out(reports_ref reports);
 
 /// Returns the configured roles of a reachable node that reported no status.
 std::vector<std::string> silent_roles(const node_report& from);
 
-/// Returns the version that a replica uses, or with the prefix "newest " the newest one that it supports.
-cluster_version version_of(const node_report& from, const std::string& prefix = "");
+/// Returns the highest version that any replica uses.
 cluster_version version_in_use(reports_ref reports);
 
 /// Both functions return what a node uses for an option such as "users-file", or `nullopt` if it does not report that.

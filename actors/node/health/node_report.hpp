@@ -15,15 +15,20 @@ struct node_report {
   message<schema::NodeStatus> status; ///< null if the node is unreachable
   std::string problem;                ///< why `status` is null
   std::string origin{};               ///< see `cluster::origin`
+
+  /// Returns whether the node has this role and the role has answered.
+  bool answers(const char* role) const { return status_of(role).hasRole(); }
+  /// Returns the status of a role. All its fields are zero or empty unless the role `answers`.
+  schema::RoleStatus::Reader status_of(const char* role) const;
+
+  schema::LeaderFacts::Reader leader() const { return status_of("leader").getLeader(); }
+  schema::AcceptorFacts::Reader acceptor() const { return status_of("acceptor").getAcceptor(); }
+  schema::ReplicaFacts::Reader replica() const { return status_of("replica").getReplica(); }
+  schema::GatewayFacts::Reader gateway() const { return status_of("gateway").getGateway(); }
+
+  bool leads() const { return leader().getState() == schema::LeaderFacts::State::ACTIVE; }
+  bool is_quarantined() const { return replica().getComparison().getIsQuarantined(); }
 };
-
-/// Returns the status of a role, or `nullopt` if the node lacks the role or the role did not answer.
-std::optional<schema::RoleStatus::Reader> role_of(const node_report& from, const std::string& role);
-
-/// These three functions return a status entry of a role or its value, or `nullopt` if the node did not report it.
-std::optional<schema::Entry::Reader> entry_of(const node_report& from, const std::string& role, const std::string& name);
-std::optional<int64_t> number_of(const node_report& from, const std::string& role, const std::string& entry);
-std::optional<std::string> text_of(const node_report& from, const std::string& role, const std::string& entry);
 
 /// Completes a status with the list of the present problems of all its parts.
 void collect_problems(schema::NodeStatus::Builder status);

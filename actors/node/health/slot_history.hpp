@@ -3,17 +3,18 @@
 
 #include "synod/actors/node/health/node_report.hpp"
 
+#include <functional>
 #include <vector>
 
 namespace synod {
 
 /// The known facts about the decided value of a slot.
 struct chosen_value {
-  std::string ballot; // empty if no node reports a decision
-  int64_t proposer = 0;
-  std::optional<int64_t> requests;
-  std::optional<int64_t> bytes;
-  std::optional<std::string> commands;
+  ballot under;
+  node_id proposer = 0;                                    ///< 0 if unknown
+  std::optional<schema::SlotFacts::Value::Reader> value{}; ///< points into the reports
+
+  bool has_commands() const { return value && value->hasCommands(); }
 };
 
 struct slot_event {
@@ -23,15 +24,19 @@ struct slot_event {
   std::string text;
 };
 
-chosen_value chosen_in(const std::vector<node_report>& reports);
+/// Formats the ballots in a sentence.
+using ballot_format = std::function<std::string(ballot)>;
+
+/// Returns the decided value, or `nullopt` if no node reports a decision.
+std::optional<chosen_value> chosen_in(const std::vector<node_report>& reports);
 
 /// Returns the events in the order of their times.
-std::vector<slot_event> events_of(const std::vector<node_report>& reports);
+std::vector<slot_event> events_of(const std::vector<node_report>& reports, const ballot_format& format);
 
 /// Returns one sentence for each reason why the history is incomplete.
-std::vector<std::string> unknown_in(uint64_t slot, const std::vector<node_report>& reports, const chosen_value& chosen);
+std::vector<std::string> unknown_in(uint64_t slot, const std::vector<node_report>& reports, const ballot_format& format);
 
 /// Returns the name of the node with this id, or a placeholder if that node was not asked.
-std::string proposer_name(int64_t id, const std::vector<node_report>& reports);
+std::string proposer_name(node_id id, const std::vector<node_report>& reports);
 
 } // namespace synod

@@ -449,10 +449,11 @@ void gateway::on_gateway_status(const message<schema::RoleStatus>& status) {
     gateways_, [this](auto& entry) { return caf::actor_cast<caf::strong_actor_ptr>(entry.second) == current_sender(); });
   if (sender == gateways_.end())
     return events_.ignored("status", "the sender is not a connected gateway");
-  auto address = parse_endpoint(text_in(*status, "address"));
-  if (!address || (is_loopback(address->host) && options_.spans_hosts))
+  auto other = status->getGateway();
+  endpoint address{other.getHost().cStr(), other.getPort()};
+  if (address.host.empty() || (is_loopback(address.host) && options_.spans_hosts))
     return; // The gateway serves only the clients on its own host.
-  shared_.node.masters.on_report({sender->first, *address, static_cast<uint64_t>(number_in(*status, "sentinel rank"))});
+  shared_.node.masters.on_report({sender->first, address, other.getSentinelRank()});
   announce_master();
 }
 

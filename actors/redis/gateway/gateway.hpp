@@ -72,7 +72,7 @@ public:
   size_t outstanding_bytes() const { return session_.outstanding_bytes(); }
   size_t read_bytes() const { return session_.read_bytes(); }
   size_t unread_bytes() const { return clients_.unread_bytes(); }
-  message<schema::RoleStatus> status() const { return role_status("gateway", entries()); }
+  message<schema::RoleStatus> status() const;
 
 private:
   using time_point = connection::time_point;
@@ -142,7 +142,6 @@ private:
   // gateway_status.cpp
   void request_status();
   void on_node_status(const message<schema::NodeStatus>& status);
-  status_entries entries() const;
 
   environment_ptr environment_;
   event_reporter events_{*environment_, "gateway"};

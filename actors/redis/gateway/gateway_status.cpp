@@ -15,7 +15,7 @@ namespace {
 /// Builds the text of INFO.
 class info_text {
 public:
-  info_text(arguments sections, status_entries own) : sections_{sections}, own_{std::move(own)} {}
+  explicit info_text(arguments sections) : sections_{sections} {}
 
   /// Starts a section and returns true, if the client has asked for it.
   bool begin(std::string_view title, decltype(&redis::wants_section) wants = redis::wants_section) {
@@ -32,18 +32,10 @@ public:
     text_.append(added).append("\r\n");
   }
 
-  /// Adds a number of the gateway's status under its name in Redis.
-  void entry(std::string_view name, std::string_view own_name) {
-    for (auto& own : own_.all())
-      if (own.name == own_name)
-        line(name, std::get<int64_t>(own.value));
-  }
-
   std::string take() { return std::move(text_); }
 
 private:
   arguments sections_;
-  status_entries own_;
   std::string text_;
 };
 
@@ -62,7 +54,7 @@ void add_replication(info_text& to, schema::Health::Reader health) {
 void add_machine_counters(info_text& to, schema::NodeStatus::Reader status) {
   for (auto role : status.getRoles())
     for (auto entry : role.getMachine().getEntries())
-      if (entry.getKind() == schema::Entry::Kind::COUNTER)
+      if (entry.getIsCounter())
         to.line(snake_case(entry.getName().cStr()), value_text(entry));
 }
 
@@ -115,7 +107,7 @@ void gateway::on_node_status(const message<schema::NodeStatus>& status) {
 }
 
 std::string gateway::info(arguments sections) const {
-  info_text text{sections, entries()};
+  info_text text{sections};
   auto node = shared_.node_status.latest();
   auto usage = environment_->usage();
   if (text.begin("Server")) {
@@ -126,31 +118,33 @@ std::string gateway::info(arguments sections) const {
     text.line("synod_node", options_.node_name);
     text.line("os", "Linux");
     text.line("process_id", usage.id);
-    text.entry("tcp_port", "port");
+    text.line("tcp_port", sockets_->port());
     text.line("uptime_in_seconds", uptime / std::chrono::seconds{1});
     text.line("uptime_in_days", uptime / std::chrono::days{1});
   }
   if (text.begin("Clients")) {
-    text.entry("connected_clients", "clients");
-    text.entry("maxclients", "clients limit");
-    text.entry("unread_reply_bytes", "unread reply bytes");
-    text.entry("blocked_clients", "blocked clients");
-    text.entry("pubsub_clients", "subscribed clients");
+    text.line("connected_clients", clients_.size());
+    text.line("maxclients", options_.max_clients);
+    text.line("unread_reply_bytes", unread_bytes());
+    text.line("blocked_clients", shared_.listening.waiting.blocked());
+    text.line("pubsub_clients", shared_.listening.subscribed.client_count());
   }
   if (text.begin("Persistence")) // Tools wait while one of these is set. Synod's snapshots need no waiting.
     for (auto* name : {"loading", "rdb_bgsave_in_progress", "aof_rewrite_in_progress"})
       text.line(name, 0);
   if (text.begin("Stats")) {
-    text.entry("total_connections_received", "connections");
-    text.entry("rejected_connections", "refused connections");
-    text.entry("total_commands_processed", "commands");
+    auto denied = [this](denial why) { return shared_.denials[static_cast<size_t>(why)]; };
+    auto& counted = clients_.counted();
+    text.line("total_connections_received", counted.connections);
+    text.line("rejected_connections", counted.refused);
+    text.line("total_commands_processed", session_.submitted());
     text.line("instantaneous_ops_per_sec", rate_.per_second);
-    text.entry("total_net_input_bytes", "received bytes");
-    text.entry("total_net_output_bytes", "sent bytes");
-    text.entry("commands_timed_out", "commands timed out");
-    text.entry("acl_access_denied_auth", "failed logins");
-    text.entry("acl_access_denied_cmd", "commands without permission");
-    text.entry("synod_denied_without_login", "commands without login");
+    text.line("total_net_input_bytes", counted.input_bytes);
+    text.line("total_net_output_bytes", counted.output_bytes);
+    text.line("commands_timed_out", session_.timed_out());
+    text.line("acl_access_denied_auth", denied(denial::wrong_password));
+    text.line("acl_access_denied_cmd", denied(denial::no_permission));
+    text.line("synod_denied_without_login", denied(denial::no_login));
     text.line("evicted_keys", 0); // A full store evicts nothing.
     add_machine_counters(text, node);
   }
@@ -174,15 +168,26 @@ std::string gateway::info(arguments sections) const {
 
 // -- status ---------------------------------------------------------------------
 
-status_entries gateway::entries() const {
+message<schema::RoleStatus> gateway::status() const {
   auto denied = [this](denial why) { return shared_.denials[static_cast<size_t>(why)]; };
   auto* master = shared_.node.masters.master();
   auto& counted = clients_.counted();
+  builder<schema::RoleStatus> built{status_bytes};
+  auto facts = built->initGateway();
+  facts.setHost(options_.address.host);
+  facts.setPort(options_.address.port);
+  facts.setListeningPort(sockets_->port());
+  facts.setSentinelRank(shared_.node.rank(clock().now()));
+  facts.setClients(clients_.size());
+  facts.setCommands(session_.submitted());
+  facts.setCommandsTimedOut(session_.timed_out());
+  facts.setCommandsWaiting(session_.waiting());
+  shared_.statistics.writes.write(facts.initWriteDurations());
   status_entries all;
   all.gauge("port", sockets_->port(), "The port for Redis clients")
     .text("address", to_string(options_.address), "The address for Redis clients")
     .text("sentinel master", master ? to_string(master->address) : "-", "The node that SENTINEL names")
-    .gauge("sentinel rank", shared_.node.rank(clock().now()),
+    .gauge("sentinel rank", facts.getSentinelRank(),
            "SENTINEL names the gateway with the lowest rank; 0 if this one is not ready")
     .gauge("clients", clients_.size(), "Connected clients")
     .gauge("clients limit", options_.max_clients, "Limit for clients that have logged in (max-clients)")
@@ -209,7 +214,8 @@ status_entries gateway::entries() const {
     .counter("commands without login", denied(denial::no_login), "Commands that were refused before a login")
     .counter("commands without permission", denied(denial::no_permission), "Commands that were refused for lack of a right")
     .gauge("session", session_.session(), "Id of the open session, or 0");
-  return all;
+  all.write("gateway", *built);
+  return built.finish();
 }
 
 } // namespace synod

@@ -1,6 +1,7 @@
 #include "synod/actors/replica/comparison/comparison_service.hpp"
 
 #include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/messages/facts.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -73,14 +74,22 @@ std::optional<comparison_service::due_report> comparison_service::take_report(ti
   return due_report{report, disk_work{disk::lane::bulk, store}};
 }
 
-void comparison_service::describe(status_entries& to, std::optional<slot_number> snapshot) const {
+void comparison_service::describe(status_entries& to, schema::ReplicaFacts::Comparison::Builder facts,
+                                  std::optional<slot_number> snapshot) const {
   auto& digest = digests_.own();
   auto is_disputed = verdict() == state_comparison::verdict::disputed;
-  to.gauge("comparison slot", std::max(schedule_.marked(), digest.slot_out), "slot_out of the latest comparison")
-    .flag("comparing", snapshot == schedule_.marked(), "Whether the snapshot for a comparison is in progress")
+  facts.setSlot(std::max(schedule_.marked(), digest.slot_out));
+  facts.setIsRunning(snapshot == schedule_.marked());
+  facts.setDigestSlot(digest.slot_out);
+  facts.setDigest(digest.hash);
+  facts.setFormat(digest.format);
+  facts.setIsDisputed(is_disputed);
+  facts.setIsQuarantined(is_quarantined());
+  to.gauge("comparison slot", facts.getSlot(), "slot_out of the latest comparison")
+    .flag("comparing", facts.getIsRunning(), "Whether the snapshot for a comparison is in progress")
     .gauge("digest slot", digest.slot_out, "slot_out of the latest digest")
-    .text("digest", digest.slot_out != 0 ? fmt::format("{:016x}", digest.hash) : "-", "Hash of the state at that slot")
-    .text("digest format", fmt::format("{}.{}", digest.format >> 32, digest.format & UINT32_MAX), "Format of that digest")
+    .text("digest", digest_text(facts), "Hash of the state at that slot")
+    .text("digest format", digest_format_text(facts), "Format of that digest")
     .text("differs from", differing_replicas(), "Replicas with another digest")
     .flag("disputed", is_disputed, "Whether digests differ and none has a majority")
     .flag("quarantined", is_quarantined(), "Whether a majority had another digest")

@@ -51,7 +51,7 @@ public:
   std::optional<due_report> take_report(time_point now);
   void on_store_failed() { is_stored_ = false; }
 
-  void describe(status_entries& to, std::optional<slot_number> snapshot) const;
+  void describe(status_entries& to, schema::ReplicaFacts::Comparison::Builder facts, std::optional<slot_number> snapshot) const;
 
 private:
   static constexpr std::chrono::seconds report_interval{1};

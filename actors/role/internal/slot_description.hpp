@@ -1,20 +1,14 @@
 // Builds the description of a slot for `synod-ctl explain`.
 #pragma once
 
-#include "synod/messages/message.hpp"
-#include "synod/messages/paxos.capnp.h"
 #include "synod/messages/status.hpp"
-
-#include <string>
-#include <vector>
 
 namespace synod {
 
-/// Appends one entry to a description.
-void add(std::vector<status_entry>& to, const char* name, int64_t value);
-void add(std::vector<status_entry>& to, const char* name, std::string value);
+/// Sets the proposer and the value.
+void describe_value(const message<schema::Pvalue>& pvalue, schema::SlotFacts::Builder to);
 
-/// Appends the entries "proposer", "requests", "bytes" and "commands" for a pvalue.
-void add_value(std::vector<status_entry>& to, const message<schema::Pvalue>& pvalue);
+/// Returns a role's reply to `explain_atom`: the facts, and an entry for each fact that is known.
+message<schema::RoleStatus> slot_status(const char* role, schema::SlotFacts::Reader facts);
 
 } // namespace synod

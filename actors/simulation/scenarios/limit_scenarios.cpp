@@ -1,8 +1,8 @@
 // Scenarios about the time that service needs to return, and about the work that a fault may cause.
 #include "synod/actors/leader/pvalues.hpp"
+#include "synod/actors/node/health/node_report.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
-#include "synod/messages/status.hpp"
 
 namespace synod::simulation {
 
@@ -148,12 +148,14 @@ void gateway_loses_replica(scripted_cluster& cluster) {
   }
 }
 
-std::string acceptor_entry(scripted_cluster& cluster, scripted_cluster::node at, const char* name) {
-  auto status = cluster.status(at);
-  for (auto role : status->getRoles())
-    if (role.getRole() == "acceptor")
-      return text_in(role, name);
-  return {};
+/// Returns the replicas whose snapshots an acceptor needs for truncation, according to its status.
+std::vector<node_id> awaited_by(scripted_cluster& cluster, scripted_cluster::node at) {
+  node_report report{{}, cluster.status(at), {}};
+  cluster.check(report.answers("acceptor"), "the acceptor reports its status");
+  std::vector<node_id> replicas;
+  for (auto replica : report.acceptor().getAwaitedReplicas())
+    replicas.push_back(replica);
+  return replicas;
 }
 
 void replica_cannot_write_snapshots(scripted_cluster& cluster) {
@@ -162,10 +164,10 @@ void replica_cannot_write_snapshots(scripted_cluster& cluster) {
   for (int i = 0; i < 8; ++i)
     cluster.expect(a, set_command("large", 24 << 10), "OK");
   cluster.wait(11s);
-  cluster.check(acceptor_entry(cluster, witness, "truncation waits for") == "b", "status names the replica");
+  cluster.check(awaited_by(cluster, witness) == std::vector{cluster.host(b).id()}, "status names the replica");
   cluster.host(b).disk().fill(std::nullopt);
   cluster.wait(10s);
-  cluster.check(acceptor_entry(cluster, witness, "truncation waits for") == "-", "status names no replica");
+  cluster.check(awaited_by(cluster, witness).empty(), "status names no replica");
 }
 
 // Truncation needs snapshots of both replicas. With a WINDOW of 4, blocked writes occupy all slots.
@@ -173,7 +175,7 @@ void replacement_on_full_disks(scripted_cluster& cluster) {
   constexpr scripted_cluster::node a = 0, b = 1, witness = 2;
   cluster.cut_power(b);
   cluster.wait(10s + 1ms); // The silence starts when the last report arrives, which may be in flight.
-  cluster.check(acceptor_entry(cluster, witness, "truncation waits for") == "b", "status names the lost replica");
+  cluster.check(awaited_by(cluster, witness) == std::vector{cluster.host(b).id()}, "status names the lost replica");
   for (auto node : {a, witness})
     cluster.host(node).disk().fill(1536 << 10);
   for (int i = 0; i < 80; ++i) {
@@ -198,7 +200,7 @@ void replacement_on_full_disks(scripted_cluster& cluster) {
   for (int i = 0; i < 200; ++i) // These writes need three times the space of a disk.
     cluster.expect(i % 2 == 0 ? a : successor, set_command("large", 24 << 10), "OK", 100ms);
   cluster.check(!has_write_used_reserve, "no write of a client uses the reserve");
-  cluster.check(acceptor_entry(cluster, witness, "truncation waits for") == "-", "status names no replica");
+  cluster.check(awaited_by(cluster, witness).empty(), "status names no replica");
 }
 
 // -- clocks, slow links and slow clients ------------------------------------------

@@ -1,7 +1,7 @@
 // Scenarios about releases, versions and comparisons of states. The state machine has the commands of plan/orders.hpp.
+#include "synod/actors/node/health/node_report.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
-#include "synod/messages/status.hpp"
 
 namespace synod::simulation {
 
@@ -38,20 +38,21 @@ void expect_everywhere(scripted_cluster& cluster, const std::string& command, co
     cluster.expect(each, command, expected);
 }
 
-/// Returns an entry of the replica's status as text.
-std::string entry_of(scripted_cluster& cluster, node at, const char* name) {
-  auto status = cluster.status(at);
-  for (auto role : status->getRoles())
-    if (role.getRole() == "replica")
-      return text_in(role, name).empty() ? std::to_string(number_in(role, name)) : text_in(role, name);
-  return "no replica";
+node_report report_of(scripted_cluster& cluster, node at) {
+  node_report report{{}, cluster.status(at), {}};
+  cluster.check(report.answers("replica"), "the replica reports its status");
+  return report;
+}
+
+uint64_t digest_of(scripted_cluster& cluster, node at) {
+  return report_of(cluster, at).replica().getComparison().getDigest();
 }
 
 /// Requests a comparison as synod-ctl compare-states does, and allows 100 ms for it.
 void compare_states(scripted_cluster& cluster, node asked) {
   auto above = cluster.request_comparison(asked);
   cluster.wait(100ms);
-  cluster.check(std::stoull(entry_of(cluster, asked, "digest slot")) > above, "the replica has a new digest");
+  cluster.check(report_of(cluster, asked).replica().getComparison().getDigestSlot() > above, "the replica has a new digest");
 }
 
 /// Writes enough for two snapshots.
@@ -134,7 +135,7 @@ void one_replica_differs(scripted_cluster& cluster) {
   cluster.expect(follower, "ORDER.LOCAL", "OK");
   cluster.expect(wrong, "TOTAL", "7");
   write_a_lot(cluster, follower); // No command of an operator is needed.
-  cluster.check(entry_of(cluster, wrong, "quarantined") == "yes", "the replica that differs is quarantined");
+  cluster.check(report_of(cluster, wrong).is_quarantined(), "the replica that differs is quarantined");
   cluster.expect(wrong, "TOTAL", "0", 1100ms);
 
   cluster.kill(other);
@@ -157,8 +158,7 @@ void one_replica_differs(scripted_cluster& cluster) {
   cluster.start(wrong);
   cluster.wait(3s);
   compare_states(cluster, wrong);
-  cluster.check(entry_of(cluster, wrong, "quarantined") == "no"
-                  && entry_of(cluster, wrong, "digest") == entry_of(cluster, other, "digest"),
+  cluster.check(!report_of(cluster, wrong).is_quarantined() && digest_of(cluster, wrong) == digest_of(cluster, other),
                 "the repaired replica has the state of the others");
 }
 
@@ -170,7 +170,8 @@ void all_replicas_differ(scripted_cluster& cluster) {
   compare_states(cluster, cluster.nodes().follower);
   for (int round = 0; round < 2; ++round) {
     for (auto each : {a, b, c}) {
-      cluster.check(entry_of(cluster, each, "disputed") == "yes" && entry_of(cluster, each, "quarantined") == "no",
+      cluster.check(report_of(cluster, each).replica().getComparison().getIsDisputed()
+                      && !report_of(cluster, each).is_quarantined(),
                     "each replica reports the difference");
       cluster.expect(each, "TOTAL", std::to_string(each));
     }
@@ -185,7 +186,7 @@ void upgrade_raises_no_alarm(scripted_cluster& cluster) {
     install(cluster, {.is_later = true, .snapshot_format = 2}, {each});
     write_a_lot(cluster, each);
     compare_states(cluster, each);
-    auto are_equal = entry_of(cluster, a, "digest") == entry_of(cluster, c, "digest");
+    auto are_equal = digest_of(cluster, a) == digest_of(cluster, c);
     cluster.check(are_equal == (each == c), "the releases have different digests");
   }
   cluster.ctl("raise-version");

@@ -90,7 +90,7 @@ TEST_CASE_FIXTURE(fixture, "below its reserve, an acceptor reports a full disk b
   CHECK(first->getFull());
   CHECK(host->reported("is now out of disk space"));
   CHECK(first->getSlots().size() == 0);
-  CHECK(std::string{status("full").getText().cStr()} == "yes");
+  CHECK(value_text(status("full")) == "yes");
   CHECK(status("disk free bytes").getNumber() == reserve_bytes - 1);
   auto vote = accept(2);
   CHECK(vote->getFull());
@@ -102,7 +102,7 @@ TEST_CASE_FIXTURE(fixture, "below its reserve, an acceptor reports a full disk b
   leader->inbox.clear();
   fill(std::nullopt);
   CHECK_FALSE(received()->getFull());
-  CHECK(std::string{status("full").getText().cStr()} == "no");
+  CHECK(value_text(status("full")) == "no");
   leader->inbox.clear();
   pass(std::chrono::milliseconds{1100});
   CHECK_FALSE(leader->has<message<schema::P2b>>());

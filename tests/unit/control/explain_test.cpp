@@ -1,6 +1,7 @@
 #include "synod/actors/control/explain.hpp"
 
 #include "control/node_reports.hpp"
+#include "synod/actors/role/internal/slot_description.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -13,43 +14,64 @@ namespace {
 
 constexpr int64_t noon = 1'764'158'400'000; // 2025-11-26 12:00:00
 
-role_report acceptor(const char* ballot, const char* commands = "SET 2") {
-  return {"acceptor",
-          {{"last ballot", std::string{ballot}},
-           {"accepted at ms", noon + 1},
-           {"durable at ms", noon + 3},
-           {"first kept slot", int64_t{1}},
-           {"state", std::string{"accepted"}},
-           {"ballot", std::string{ballot}},
-           {"proposer", int64_t{2}},
-           {"requests", int64_t{1}},
-           {"bytes", int64_t{200}},
-           {"commands", std::string{commands}}}};
+constexpr ballot deciding{3, 1, 1};
+
+void set_pvalue(schema::SlotFacts::Builder to, ballot under) {
+  write(under, to.initBallot());
+  to.setProposer(2);
+  to.getValue().setRequests(1);
+  to.getValue().setBytes(200);
 }
 
-role_report replica(bool performed = true) {
-  if (!performed)
-    return {"replica", {{"slot_out", int64_t{42}}}};
-  return {"replica",
-          {{"decision received at ms", noon + 4},
-           {"performed at ms", noon + 5},
-           {"ballot", std::string{"<3,1.1>"}},
-           {"proposer", int64_t{2}},
-           {"requests", int64_t{1}},
-           {"bytes", int64_t{200}},
-           {"slot_out", int64_t{50}}}};
+role_report acceptor(ballot under, const char* commands = "SET 2") {
+  builder<schema::SlotFacts> facts;
+  set_pvalue(*facts, under);
+  facts->getValue().setCommands(commands);
+  facts->getAcceptor().setVote(schema::SlotFacts::Vote::DURABLE);
+  write(under, facts->getAcceptor().initLastBallot());
+  facts->getAcceptor().setAcceptedAt(noon + 1);
+  facts->getAcceptor().setDurableAt(noon + 3);
+  return slot_status("acceptor", *facts);
+}
+
+role_report restarted_acceptor(schema::SlotFacts::Vote vote, slot_number first_kept) {
+  builder<schema::SlotFacts> facts;
+  facts->getAcceptor().setVote(vote);
+  facts->getAcceptor().setFirstKept(first_kept);
+  if (vote == schema::SlotFacts::Vote::DURABLE)
+    write(deciding, facts->initBallot());
+  return slot_status("acceptor", *facts);
+}
+
+role_report replica() {
+  builder<schema::SlotFacts> facts;
+  set_pvalue(*facts, deciding);
+  facts->getReplica().setReceivedAt(noon + 4);
+  facts->getReplica().setPerformedAt(noon + 5);
+  facts->getReplica().setSlotOut(50);
+  return slot_status("replica", *facts);
+}
+
+role_report replica_without_times(slot_number slot_out) {
+  builder<schema::SlotFacts> facts;
+  facts->getReplica().setSlotOut(slot_out);
+  return slot_status("replica", *facts);
 }
 
 role_report leader() {
-  return {"leader",
-          {{"ballot", std::string{"<3,1.1>"}}, {"proposer", int64_t{2}}, {"proposed at ms", noon}, {"decided at ms", noon + 3}}};
+  builder<schema::SlotFacts> facts;
+  write(deciding, facts->initBallot());
+  facts->setProposer(2);
+  facts->getLeader().setProposedAt(noon);
+  facts->getLeader().setDecidedAt(noon + 3);
+  return slot_status("leader", *facts);
 }
 
 } // namespace
 
 TEST_CASE("explain lists the events of a slot in chronological order") {
   auto text = ctl::explain_text(
-    42, {reached("a", 1, {acceptor("<3,1.1>"), leader(), replica()}), reached("b", 2, {acceptor("<3,1.1>"), replica()})});
+    42, {reached("a", 1, {acceptor(deciding), leader(), replica()}), reached("b", 2, {acceptor(deciding), replica()})});
   CHECK(text.starts_with("Slot 42: chosen under ballot <3,1.1>, proposed by node b.\n1 request, 200 bytes: SET 2\n"));
   CHECK(has(text, "2025-11-26 12:00:00.000            a     leader    starts a commander under <3,1.1>, for the proposal of b\n"
                   "2025-11-26 12:00:00.001            a     acceptor  accepts under <3,1.1>\n"));
@@ -61,7 +83,7 @@ TEST_CASE("explain lists the events of a slot in chronological order") {
 
 TEST_CASE("explain shows the value of the ballot that decided the slot") {
   auto x =
-    ctl::explain_json(42, {reached("a", 1, {acceptor("<2,1.1>", "DEL")}), reached("b", 2, {replica(), acceptor("<3,1.1>")})});
+    ctl::explain_json(42, {reached("a", 1, {acceptor({2, 1, 1}, "DEL")}), reached("b", 2, {replica(), acceptor(deciding)})});
   CHECK(x["chosen"]["ballot"] == "<3,1.1>");
   CHECK(x["chosen"]["commands"] == "SET 2");
   CHECK(x["chosen"]["proposer"] == "b");
@@ -69,12 +91,11 @@ TEST_CASE("explain shows the value of the ballot that decided the slot") {
 }
 
 TEST_CASE("explain gives the reason for missing information") {
-  role_report truncated{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"truncated"}}}};
-  role_report from_log{"acceptor",
-                       {{"first kept slot", int64_t{1}}, {"state", std::string{"accepted"}}, {"ballot", std::string{"<3,1.1>"}}}};
-  role_report by_snapshot{"replica", {{"slot_out", int64_t{1000}}}};
-  auto text = ctl::explain_text(42, {reached("a", 1, {truncated, by_snapshot}), reached("b", 2, {from_log, replica(false)}),
-                                     not_reached("c", 3, "it is gone")});
+  auto truncated = restarted_acceptor(schema::SlotFacts::Vote::TRUNCATED, 900);
+  auto from_log = restarted_acceptor(schema::SlotFacts::Vote::DURABLE, 1);
+  auto by_snapshot = replica_without_times(1000);
+  auto text = ctl::explain_text(42, {reached("a", 1, {truncated, by_snapshot}),
+                                     reached("b", 2, {from_log, replica_without_times(42)}), not_reached("c", 3, "it is gone")});
   CHECK(text.starts_with("Slot 42: no queried node has a record of a decision.\n"));
   CHECK(has(text, "The acceptor of node a has truncated the slot (its first kept slot is 900)"));
   CHECK(
@@ -89,7 +110,7 @@ TEST_CASE("explain gives the reason for missing information") {
 }
 
 TEST_CASE("explain reports that the commands of a truncated slot are unknown") {
-  role_report truncated{"acceptor", {{"first kept slot", int64_t{900}}, {"state", std::string{"truncated"}}}};
+  auto truncated = restarted_acceptor(schema::SlotFacts::Vote::TRUNCATED, 900);
   auto text = ctl::explain_text(42, {reached("a", 1, {truncated, leader(), replica()})});
   CHECK(text.starts_with("Slot 42: chosen under ballot <3,1.1>, proposed by node id 2.\n1 request, 200 bytes\n"));
   CHECK(has(text, "The commands are unknown, because no acceptor reported the decided value.\n"));

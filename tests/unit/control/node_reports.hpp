@@ -10,7 +10,7 @@
 
 namespace synod::test {
 
-using role_report = std::pair<std::string, std::vector<status_entry>>;
+using role_report = message<schema::RoleStatus>;
 
 inline node_report reached(const std::string& name, node_id id, const std::vector<role_report>& roles,
                            const std::vector<std::pair<std::string, std::string>>& connections = {},
@@ -24,8 +24,8 @@ inline node_report reached(const std::string& name, node_id id, const std::vecto
   built->setResidentBytes(150u << 20);
   auto list = built->initRoles(static_cast<unsigned>(roles.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
-    x.node.roles.push_back(roles[i].first);
-    list.setWithCaveats(i, *role_status(roles[i].first.c_str(), roles[i].second));
+    x.node.roles.push_back(roles[i]->getRole().cStr());
+    list.setWithCaveats(i, *roles[i]);
   }
   // Each connection is a node name with "up", "down" or the reason for a refusal.
   auto links = built->initConnections(static_cast<unsigned>(connections.size()));

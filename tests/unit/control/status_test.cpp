@@ -2,6 +2,7 @@
 
 #include "control/node_reports.hpp"
 #include "synod/actors/control/table.hpp"
+#include "synod/messages/facts.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -12,22 +13,27 @@ using namespace synod::test;
 
 namespace {
 
-role_report leader(const char* state, int64_t decided_below) {
-  return {"leader",
-          {{"state", std::string{state}},
-           {"ballot", std::string{"<3,1.1>"}},
-           {"watched ballot", std::string{"-"}},
-           {"decided below", decided_below},
-           {"proposals", int64_t{0}}}};
+role_report leader(leader_state state, slot_number decided_below, lease_state lease = lease_state::OFF) {
+  builder<schema::RoleStatus> status;
+  status->setRole("leader");
+  auto facts = status->initLeader();
+  facts.setState(state);
+  write(ballot{3, 1, 1}, facts.initBallot());
+  facts.setDecidedBelow(decided_below);
+  facts.setLease(lease);
+  return status.finish();
 }
 
-role_report replica(int64_t slot_out) {
-  return {"replica",
-          {{"slot_out", slot_out},
-           {"durable below", int64_t{100}},
-           {"snapshot bytes", int64_t{3} << 19},
-           {"commands performed", int64_t{7}},
-           {"sessions", int64_t{2}}}};
+role_report replica(slot_number slot_out) {
+  builder<schema::RoleStatus> status;
+  status_entries{}.gauge("slot_out", slot_out, "").write("replica", *status);
+  auto facts = status->initReplica();
+  facts.setSlotOut(slot_out);
+  facts.setDurableBelow(100);
+  facts.setSnapshotBytes(3 << 19);
+  facts.setCommandsPerformed(7);
+  facts.setSessions(2);
+  return status.finish();
 }
 
 } // namespace
@@ -54,8 +60,8 @@ TEST_CASE("bytes, durations and times are formatted in readable units") {
 }
 
 TEST_CASE("a cluster's status is a table for each role, and a line for each node") {
-  auto text = ctl::status_text({reached("a", 1, {leader("active", 120), replica(120)}, {{"b", "up"}}),
-                                reached("b", 2, {leader("passive", 120), replica(110)}, {{"a", "up"}})},
+  auto text = ctl::status_text({reached("a", 1, {leader(leader_state::ACTIVE, 120), replica(120)}, {{"b", "up"}}),
+                                reached("b", 2, {leader(leader_state::PASSIVE, 120), replica(110)}, {{"a", "up"}})},
                                256);
   CHECK(text.starts_with("Node a leads: state active, ballot <3,1.1>.\n"));
   CHECK(has(text, "node  address         version     uptime  memory MiB  connected with\n"
@@ -68,19 +74,15 @@ TEST_CASE("a cluster's status is a table for each role, and a line for each node
 }
 
 TEST_CASE("status shows whether the active leader holds its lease, if leases are on") {
-  auto with = [](const char* lease) {
-    role_report active{"leader",
-                       {{"state", std::string{"active"}}, {"ballot", std::string{"<3,1.1>"}}, {"lease", std::string{lease}}}};
-    return ctl::status_text({reached("a", 1, {active})}, 256);
-  };
-  CHECK(with("held").starts_with("Node a leads: state active, ballot <3,1.1>, lease held.\n"));
-  CHECK(with("not held").starts_with("Node a leads: state active, ballot <3,1.1>, lease not held.\n"));
-  CHECK(with("off").starts_with("Node a leads: state active, ballot <3,1.1>.\n"));
+  auto with = [](auto lease) { return ctl::status_text({reached("a", 1, {leader(leader_state::ACTIVE, 1, lease)})}, 256); };
+  CHECK(with(lease_state::HELD).starts_with("Node a leads: state active, ballot <3,1.1>, lease held.\n"));
+  CHECK(with(lease_state::NOT_HELD).starts_with("Node a leads: state active, ballot <3,1.1>, lease not held.\n"));
+  CHECK(with(lease_state::OFF).starts_with("Node a leads: state active, ballot <3,1.1>.\n"));
 }
 
 TEST_CASE("a node that has just started may still be connecting") {
   auto problem_count = [](uint64_t uptime_ms) {
-    auto a = reached("a", 1, {leader("active", 1)}, {{"b", "down"}});
+    auto a = reached("a", 1, {leader(leader_state::ACTIVE, 1)}, {{"b", "down"}});
     builder<schema::NodeStatus> status;
     status.setRoot(*a.status);
     status.getRoot<schema::NodeStatus>().setUptimeMs(uptime_ms);
@@ -92,7 +94,7 @@ TEST_CASE("a node that has just started may still be connecting") {
 }
 
 TEST_CASE("status states each problem and what to do") {
-  auto a = reached("a", 1, {leader("passive", 1000), replica(1000)}, {{"b", "down"}, {"c", "down"}});
+  auto a = reached("a", 1, {leader(leader_state::PASSIVE, 1000), replica(1000)}, {{"b", "down"}, {"c", "down"}});
   a.node.roles.push_back("gateway");
   auto text =
     ctl::status_text({a, reached("b", 2, {replica(744)}, {{"a", "no, thanks"}}), not_reached("c", 3, "connection refused")}, 256);
@@ -109,7 +111,7 @@ TEST_CASE("status states each problem and what to do") {
 TEST_CASE("status adds the problems that a node knows, unless the reports of all nodes show them better") {
   auto b = reached("b", 2, {replica(1)}, {},
                    {{"disk-full", "full"}, {"replica-behind", "lags"}, {"no-leader", "none"}, {"not-connected", "cut"}});
-  auto found = problems_of({reached("a", 1, {leader("active", 1000), replica(1000)}), b}, 256);
+  auto found = problems_of({reached("a", 1, {leader(leader_state::ACTIVE, 1000), replica(1000)}), b}, 256);
   REQUIRE(found.size() == 2);
   CHECK(found[0].text.starts_with("the replica of node b lags by 999 slots"));
   CHECK(found[1].code + " " + found[1].node + " " + found[1].text == "disk-full b full");
@@ -117,15 +119,23 @@ TEST_CASE("status adds the problems that a node knows, unless the reports of all
 }
 
 TEST_CASE("status reports unperformed decisions") {
-  auto found = problems_of({reached("a", 1, {leader("active", 356), replica(100)})}, 256);
+  auto found = problems_of({reached("a", 1, {leader(leader_state::ACTIVE, 356), replica(100)})}, 256);
   REQUIRE(found.size() == 1);
   CHECK(found[0].text == "slots below 356 are decided, but no replica has performed slot 100; check the logs of the replicas");
-  CHECK(problems_of({reached("a", 1, {leader("active", 355), replica(100)})}, 256).empty());
+  CHECK(problems_of({reached("a", 1, {leader(leader_state::ACTIVE, 355), replica(100)})}, 256).empty());
 }
 
 TEST_CASE("status lists all entries of a user-defined role") {
-  auto text = ctl::status_text({reached("a", 1, {{"auditor", {{"slots", int64_t{7}}, {"mood", std::string{"fine"}}}}})}, 256);
+  auto text =
+    ctl::status_text({reached("a", 1, {role_status("auditor", {{"slots", int64_t{7}}, {"mood", std::string{"fine"}}})})}, 256);
   CHECK(has(text, "auditor of node a: slots 7, mood fine\n"));
+}
+
+TEST_CASE("status tolerates missing facts and unknown states") {
+  auto bare = [](const char* role) { return role_status(role, status_entries{}); };
+  auto strange = leader(leader_state{99}, UINT64_MAX, lease_state{99});
+  auto text = ctl::status_text({reached("a", 1, {strange, bare("acceptor"), bare("replica"), bare("gateway")})}, 256);
+  CHECK(has(text, "PROBLEM: no reachable leader is active"));
 }
 
 TEST_CASE("the JSON status contains roles, connections and problems") {

@@ -18,9 +18,13 @@ struct fixture : test::gateway_fixture {
       in.pass(400ms);
     }
   }
-  void report_other(const char* address) {
+  void report_other(const char* ip) {
     caf::anon_send(subject, peer{2, "gateway", other.ptr()});
-    other.send(subject, role_status("gateway", status_entries{}.text("address", address, "").gauge("sentinel rank", 1, "")));
+    builder<schema::RoleStatus> status;
+    status->getGateway().setHost(ip);
+    status->getGateway().setPort(8);
+    status->getGateway().setSentinelRank(1);
+    other.send(subject, status.finish());
     in.run();
   }
   std::string say(const std::string& command) {
@@ -64,9 +68,9 @@ TEST_CASE_FIXTURE(fixture, "SENTINEL lists the configured names, accepts any nam
 TEST_CASE_FIXTURE(fixture, "SENTINEL never names the loopback address of another host") {
   report("");
   clients->connect(5);
-  report_other("127.0.0.1:8");
+  report_other("127.0.0.1");
   CHECK(say(ask) == own_address);
-  report_other("10.0.0.2:8");
+  report_other("10.0.0.2");
   CHECK(say(ask) == "*2\r\n$8\r\n10.0.0.2\r\n$1\r\n8\r\n");
 }
 
@@ -94,7 +98,7 @@ TEST_CASE_FIXTURE(fixture, "after a pause of its process, a gateway keeps its cl
   auto rank = [&] {
     other.send(subject, status_atom_v);
     in.run();
-    return number_in(*std::get<0>(other->take<message<schema::RoleStatus>>()), "sentinel rank");
+    return std::get<0>(other->take<message<schema::RoleStatus>>())->getGateway().getSentinelRank();
   };
   report("");
   clients->connect(5);

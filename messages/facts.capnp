@@ -1,0 +1,110 @@
+# The parts of a RoleStatus (node.capnp) that code reads: synod-ctl, the page and other gateways.
+@0xa41c7be2905d63f8;
+
+using Cxx = import "/capnp/c++.capnp";
+using Paxos = import "paxos.capnp";
+$Cxx.namespace("synod::schema");
+
+struct Histogram {
+  counts @0 :List(UInt64);   # for each bucket of latency_histogram; not cumulative
+  sumNs @1 :UInt64;
+}
+
+struct LeaderFacts {
+  state @0 :State;
+  ballot @1 :Paxos.Ballot;   # the latest ballot of this leader
+  watched @2 :Paxos.Ballot;  # set if another leader seems to be active
+  lacksMajority @3 :Bool;    # the leader is active, but no majority of acceptors answers
+  lease @4 :LeaseState;
+  decidedBelow @5 :UInt64;   # all lower slots are known to be decided
+  proposals @6 :UInt64;      # slots with a running commander
+  enum State {
+    passive @0;
+    candidate @1;
+    active @2;
+  }
+  enum LeaseState {
+    off @0;
+    notHeld @1;
+    held @2;
+  }
+}
+
+struct AcceptorFacts {
+  ballot @0 :Paxos.Ballot;   # the highest promised ballot
+  highestSlot @1 :UInt64;    # with a durable pvalue
+  decidedBelow @2 :UInt64;   # all lower slots are known to be decided
+  firstKept @3 :UInt64;      # all lower slots were truncated
+  logBytes @4 :UInt64;
+  awaitedReplicas @5 :List(UInt32); # their missing snapshots prevent log truncation
+}
+
+struct ReplicaFacts {
+  slotOut @0 :UInt64;
+  durableBelow @1 :UInt64;   # all lower slots are in two snapshots
+  snapshotBytes @2 :UInt64;  # on disk
+  commandsPerformed @3 :UInt64;
+  sessions @4 :UInt64;       # open sessions in the whole cluster
+  version @5 :Version;       # in use
+  newestVersion @6 :Version; # that the replica's release supports
+  comparison :group {
+    slot @7 :UInt64;         # slot_out of the latest comparison of states
+    isRunning @8 :Bool;      # the snapshot for that comparison is in progress
+    digestSlot @9 :UInt64;   # slot_out of the latest digest; 0: the replica has no digest
+    digest @10 :UInt64;
+    format @11 :UInt64;      # only digests of the same format are compared
+    isDisputed @12 :Bool;    # digests differ, and none has a majority
+    isQuarantined @13 :Bool; # a majority had another digest
+  }
+  struct Version {
+    rules @0 :UInt16;        # see versions.hpp
+    machineVersion @1 :UInt16;
+  }
+}
+
+struct GatewayFacts {
+  host @0 :Text;             # with `port`: the address that SENTINEL gives to clients
+  port @1 :UInt16;
+  listeningPort @2 :UInt16;
+  sentinelRank @3 :UInt64;   # SENTINEL names the gateway with the lowest rank; 0: not ready
+  clients @4 :UInt64;
+  commands @5 :UInt64;       # passed to a replica
+  commandsTimedOut @6 :UInt64;
+  commandsWaiting @7 :UInt64;
+  writeDurations @8 :Histogram;
+}
+
+struct SlotFacts {
+  # A role's data about one slot. Each role fills its own group. Times are milliseconds since 1970, or 0 if unknown.
+  ballot @0 :Paxos.Ballot;   # set if the role has proposed, accepted or performed a pvalue
+  proposer @1 :UInt32;       # of that pvalue; 0 if unknown
+  value @2 :Value;           # of that pvalue; not set if unknown
+  leader :group {
+    proposedAt @3 :Int64;
+    decidedAt @4 :Int64;
+  }
+  acceptor :group {
+    vote @5 :Vote;
+    firstKept @6 :UInt64;    # all lower slots were truncated
+    lastBallot @7 :Paxos.Ballot; # set if the times of a vote are known, even after truncation
+    acceptedAt @8 :Int64;
+    durableAt @9 :Int64;
+  }
+  replica :group {
+    slotOut @10 :UInt64;
+    receivedAt @11 :Int64;   # of a leader's decision
+    performedAt @12 :Int64;
+  }
+  struct Value {
+    requests @0 :UInt32;
+    bytes @1 :UInt64;
+    commands @2 :Text;       # their names, for people; set only by acceptors
+  }
+  enum Vote {
+    unknown @0;
+    none @1;
+    notDurable @2;
+    durable @3;
+    truncated @4;
+  }
+}
