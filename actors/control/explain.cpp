@@ -63,8 +63,8 @@ std::string explain_text(uint64_t slot, const std::vector<node_report>& reports)
     }
   }
   table rows{{{"when (UTC, each host's own clock)", false}, {"node", false}, {"role", false}, {"event", false}}};
-  for (auto& event : events_of(reports, full_ballot))
-    rows.add({time_text(event.ms), event.node, event.role, event.text});
+  for (auto& moment : moments_of(reports, full_ballot))
+    rows.add({time_text(moment.ms), moment.node, moment.role, moment.text});
   if (!rows.empty())
     all += "\n" + rows.text();
   if (auto unknown = unknown_in(slot, reports, full_ballot); !unknown.empty()) {

@@ -24,7 +24,7 @@ public:
   void on_exit() override;
   const char* name() const override { return "commander"; }
 
-  // For records.
+  // For the recorder.
   const message<schema::Pvalue>& pvalue() const { return pvalue_; }
   const node_set& answered() const { return answered_; }
   const configuration& members() const { return peers_->members.for_slot(pvalue_->getSlot()); }

@@ -67,7 +67,7 @@ public:
   void on_exit() override;
   const char* name() const override { return "leader"; }
 
-  // For records and the simulator's invariant checks.
+  // For the recorder and the simulator's invariant checks.
   ballot own_ballot() const { return ballot_; }
   bool leads() const { return std::holds_alternative<active>(state_); }
   bool is_candidate() const { return std::holds_alternative<candidate>(state_); }

@@ -31,7 +31,7 @@ public:
   void on_exit() override;
   const char* name() const override { return "scout"; }
 
-  // For records.
+  // For the recorder.
   const task& work() const { return task_; }
   const pvalue_map& pvalues() const { return result_.pvalues; }
   /// Returns the acceptors that have sent their whole answer.

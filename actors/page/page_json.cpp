@@ -81,7 +81,7 @@ std::string slot_json(uint64_t slot, reports_ref reports) {
   json history{{"slot", slot}, {"events", json::array()}, {"unknown", unknown_in(slot, reports, format)}};
   if (auto chosen = chosen_in(reports))
     history.update({{"ballot", format(chosen->under)}, {"commands", chosen->value ? chosen->value->getCommands().cStr() : ""}});
-  for (auto& [ms, node, role, text] : events_of(reports, format))
+  for (auto& [ms, node, role, text] : moments_of(reports, format))
     history["events"].push_back({{"ms", ms}, {"actor", role + " " + node}, {"text", text}});
   return dumped(history);
 }

@@ -26,11 +26,11 @@ def cluster(serving):
     return serving(Cluster(extra=LONG_TIMEOUT))
 
 
-@pytest.fixture(params=["leader", pytest.param("follower", marks=pytest.mark.main_use), "other-follower"])
+@pytest.fixture(params=["leader", pytest.param("passive", marks=pytest.mark.main_use), "other-passive"])
 def port(request, cluster):
     leader = cluster.leader()
     first, second = "abc".replace(leader, "")
-    return cluster.resp[{"leader": leader, "follower": first, "other-follower": second}[request.param]]
+    return cluster.resp[{"leader": leader, "passive": first, "other-passive": second}[request.param]]
 
 
 def test_redis_cli_works_with_both_protocols(port):

@@ -46,16 +46,16 @@ def test_a_flooding_role_causes_no_election_and_closes_no_link(hosts):
     if not hosts.slow_down():
         pytest.skip("this kernel cannot slow down a link")
     leader = hosts.leader()
-    follower = next(each for each in HOSTS if each != leader)
+    passive = next(each for each in HOSTS if each != leader)
     events = lambda: (hosts.logged("leader is active"), hosts.logged("lost connection to node"))
     before = events()
 
     def serves_until_all_is_sent():
-        reply = hosts.command(follower, "SET", "during", "the flood")[0]
+        reply = hosts.command(passive, "SET", "during", "the flood")[0]
         assert reply == "OK", "a write during the flood: " + reply
         return flooder(leader).get("sent") == 1 << 30
     wait_until(serves_until_all_is_sent, "sent 1 GiB", 120)
     assert events() == before, "elections and closed links: %s before the flood, %s after it" % (before, events())
     assert hosts.logged("16 MiB of unsent messages") > 0, "dropped messages are not logged"
     hosts.speed_up()
-    wait_until(lambda: flooder(follower).get("received", 0) >= 16 << 20, "received what was queued", 60)
+    wait_until(lambda: flooder(passive).get("received", 0) >= 16 << 20, "received what was queued", 60)

@@ -13,7 +13,7 @@ namespace {
 /// The timer may fire slightly less than an interval after the previous probe.
 constexpr auto min_probe_pause = health_probes::interval / 2;
 
-/// The round of a probe is the time when it was sent, so a late reply needs no record.
+/// The round of a probe is the time when it was sent, so a late reply needs no stored state.
 message<schema::AskHighest> acceptor_probe(health_probes::time_point now) {
   builder<schema::AskHighest> ask;
   ask->setRound(static_cast<uint64_t>(now.time_since_epoch().count()));

@@ -81,8 +81,8 @@ std::string proposer_name(node_id id, const std::vector<node_report>& reports) {
   return id == 0 ? "unknown" : fmt::format("id {}", id);
 }
 
-std::vector<slot_event> events_of(const std::vector<node_report>& reports, const ballot_format& format) {
-  std::vector<slot_event> all;
+std::vector<slot_moment> moments_of(const std::vector<node_report>& reports, const ballot_format& format) {
+  std::vector<slot_moment> all;
   for (auto& report : reports) {
     auto add = [&](const char* role, int64_t ms, std::string text) {
       if (ms != 0)

@@ -17,7 +17,7 @@ struct chosen_value {
   bool has_commands() const { return value && value->hasCommands(); }
 };
 
-struct slot_event {
+struct slot_moment {
   int64_t ms; ///< since 1970, by the node's own clock
   std::string node;
   std::string role;
@@ -31,7 +31,7 @@ using ballot_format = std::function<std::string(ballot)>;
 std::optional<chosen_value> chosen_in(const std::vector<node_report>& reports);
 
 /// Returns the events in the order of their times.
-std::vector<slot_event> events_of(const std::vector<node_report>& reports, const ballot_format& format);
+std::vector<slot_moment> moments_of(const std::vector<node_report>& reports, const ballot_format& format);
 
 /// Returns one sentence for each reason why the history is incomplete.
 std::vector<std::string> unknown_in(uint64_t slot, const std::vector<node_report>& reports, const ballot_format& format);

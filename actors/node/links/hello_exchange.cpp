@@ -44,7 +44,7 @@ message<schema::Hello> hello_exchange::make(const std::vector<std::string>* role
   built->setJoins(!latest().find(self_) && !was_member(self_));
   write(members_, built->initConfigurations());
   write(known_->own, built->initStarts(static_cast<unsigned>(known_->own.starts.size())));
-  built->setRecord(known_->own.record);
+  built->setRecord(known_->own.record_number);
   known_->write(built->initKnown());
   built->setHasVotedAsCopy(has_voted_as_copy);
   if (!refusal.empty())

@@ -106,8 +106,8 @@ void node_manager::on_tick() {
     connect_instead(other);
   search_members();
   leave_if_not_needed();
-  send_record();
-  store_records();
+  send_record_number();
+  store_record_numbers();
 }
 
 void node_manager::send_to_peers(const auto&... content) {
@@ -287,29 +287,29 @@ void node_manager::leave_if_not_needed() {
 
 /// Sends the last durable record of the acceptor's log to the other nodes. They store it to detect an older copy of this
 /// directory.
-void node_manager::send_record() {
+void node_manager::send_record_number() {
   auto acceptor = find_role(options_.roles, "acceptor");
   if (!acceptor)
     return;
   request(acceptor, node_tick_interval, record_atom_v)
     .then(
-      [this](uint64_t record) {
-        if (record <= options_.known->own.record)
+      [this](uint64_t record_number) {
+        if (record_number <= options_.known->own.record_number)
           return;
-        options_.known->own.record = record;
+        options_.known->own.record_number = record_number;
         builder<schema::Durable> durable;
         durable->setNode(options_.self);
-        durable->setRecord(record);
+        durable->setRecord(record_number);
         send_to_peers(durable.finish());
       },
       [](const caf::error&) {}); // The next tick asks again.
 }
 
-void node_manager::store_records() {
-  if (is_storing_records_ || !options_.known->has_changed())
+void node_manager::store_record_numbers() {
+  if (is_storing_record_numbers_ || !options_.known->has_changed())
     return;
-  is_storing_records_ = true;
-  auto done = [this] { is_storing_records_ = false; }; // If the disk is full, the next new record causes a retry.
+  is_storing_record_numbers_ = true;
+  auto done = [this] { is_storing_record_numbers_ = false; }; // If the disk is full, the next new record causes a retry.
   options_.files->submit(disk::lane::background, options_.known->store(*options_.files), when_stored(done, done));
 }
 

@@ -113,8 +113,8 @@ private:
   void on_performed(const message<schema::Performed>& reported);
   void on_durable(const message<schema::Durable>& reported);
   void leave_if_not_needed();
-  void send_record();
-  void store_records();
+  void send_record_number();
+  void store_record_numbers();
 
   // health
   message<schema::Health> health() const;
@@ -173,12 +173,12 @@ private:
   // links
   hello_exchange hello_;
   link_table links_;
-  std::set<node_id> in_process_;    // the other nodes that run in this process
-  bool has_met_member_ = false;     // a member has been connected since this start
-  bool is_searching_ = false;       // a request of `search_members` is in flight
-  bool is_voting_copy_ = false;     // this node has taken part with an older copy, so it notifies its peers and exits
-  bool is_storing_records_ = false; // the durable records of other nodes are being written
-  uint64_t submitted_revision_ = 0; // of the identities in the latest disk job of `store_identities`
+  std::set<node_id> in_process_;           // the other nodes that run in this process
+  bool has_met_member_ = false;            // a member has been connected since this start
+  bool is_searching_ = false;              // a request of `search_members` is in flight
+  bool is_voting_copy_ = false;            // this node has taken part with an older copy, so it notifies its peers and exits
+  bool is_storing_record_numbers_ = false; // the durable records of other nodes are being written
+  uint64_t submitted_revision_ = 0;        // of the identities in the latest disk job of `store_identities`
 
   // members
   change_requests changes_;

@@ -152,8 +152,8 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
     if (auto problem = steps.start_role(role, spawn))
       return with_context(fmt::format("node {}: role {} failed to start", name_, role), problem);
   }
-  auto record = self().has("acceptor") ? steps.last_record() : uint64_t{0};
-  return record ? seal(host->files(), host->random(), *record) : record.error();
+  auto record_number = self().has("acceptor") ? steps.last_record() : uint64_t{0};
+  return record_number ? seal(host->files(), host->random(), *record_number) : record_number.error();
 }
 
 /// Initializes an empty directory with `random_token`, counts the start, and stores the members.
@@ -167,10 +167,10 @@ caf::error startup::open(disk& files, uint64_t random_token) {
   return members_.needs_storing() ? members_.remember(files, path_)() : caf::error{};
 }
 
-caf::error startup::seal(disk& files, uint64_t random, uint64_t record) {
+caf::error startup::seal(disk& files, uint64_t random, uint64_t record_number) {
   if (auto problem = directory_.seal(files, self().roles))
     return problem;
-  if (auto problem = directory_.add_start(files, random, record))
+  if (auto problem = directory_.add_start(files, random, record_number))
     return problem;
   known_->own = directory_.history();
   return caf::none;

@@ -67,7 +67,7 @@ public:
 private:
   data_directory::owner owner() const;
   caf::error open(disk& files, uint64_t random_token);
-  caf::error seal(disk& files, uint64_t random, uint64_t record);
+  caf::error seal(disk& files, uint64_t random, uint64_t record_number);
   void set_id(cluster& file, node_id id);
   void use_initial_members(cluster& file, const std::vector<member>& stored);
   void use(cluster file);

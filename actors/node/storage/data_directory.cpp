@@ -198,12 +198,12 @@ caf::error data_directory::increment_incarnation(disk& files, const std::vector<
   return write_incarnation(files);
 }
 
-caf::error data_directory::add_start(disk& files, uint64_t number, uint64_t record) {
+caf::error data_directory::add_start(disk& files, uint64_t number, uint64_t record_number) {
   auto& starts = history_.starts;
   if (starts.size() == directory_history::max_starts)
     starts.erase(starts.begin());
-  starts.push_back({uint64_t{incarnation_} << 32 | (number & UINT32_MAX), record});
-  history_.record = record;
+  starts.push_back({uint64_t{incarnation_} << 32 | (number & UINT32_MAX), record_number});
+  history_.record_number = record_number;
   return write_incarnation(files);
 }
 

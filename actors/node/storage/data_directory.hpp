@@ -58,8 +58,8 @@ public:
   /// Records the existing entries as required for later starts. Call it after the roles have started and before they talk to
   /// other nodes. Blocks.
   caf::error seal(disk& files, const std::vector<std::string>& roles);
-  /// Records this start, after `seal`. `number` is random, `record` the last record of the acceptor's log. Blocks.
-  caf::error add_start(disk& files, uint64_t number, uint64_t record);
+  /// Records this start, after `seal`. `number` is random, `record_number` the last record of the acceptor's log. Blocks.
+  caf::error add_start(disk& files, uint64_t number, uint64_t record_number);
   const directory_history& history() const { return history_; }
 
   /// Returns whether `seal` has ever found data of this role.

@@ -26,14 +26,14 @@ bool peer_identities::entry::was_at(const endpoint& announced) const {
 bool directory_history::contains(start seen) const {
   auto found = std::find_if(starts.begin(), starts.end(), [&](auto& start) { return start.number == seen.number; });
   if (found == starts.end())
-    return starts.size() >= max_starts && seen.record <= starts.front().record;
-  return seen.record <= (found + 1 == starts.end() ? record : found[1].record);
+    return starts.size() >= max_starts && seen.record_number <= starts.front().record_number;
+  return seen.record_number <= (found + 1 == starts.end() ? record_number : found[1].record_number);
 }
 
 bool directory_history::has_written_without(start missing) const {
   auto is_later = [&](auto& start) { return start.number != missing.number && start.number >> 32 >= missing.number >> 32; };
   auto first = std::find_if(starts.begin(), starts.end(), is_later);
-  return !starts.empty() && record > (first == starts.end() ? starts.back() : *first).record;
+  return !starts.empty() && record_number > (first == starts.end() ? starts.back() : *first).record_number;
 }
 
 caf::error peer_identities::open(disk& files, const std::filesystem::path& directory) {
@@ -113,9 +113,10 @@ bool peer_identities::add_report(node_id node, const entry& reported) {
 
 void peer_identities::note_record(node_id node, directory_history::start latest) {
   auto found = peers_.find(node);
-  if (found == peers_.end() || found->second.seen.number != latest.number || latest.record <= found->second.seen.record)
+  if (found == peers_.end() || found->second.seen.number != latest.number
+      || latest.record_number <= found->second.seen.record_number)
     return;
-  found->second.seen.record = latest.record;
+  found->second.seen.record_number = latest.record_number;
   has_changed_ = true;
 }
 
@@ -150,9 +151,9 @@ void peer_identities::write(schema::KnownNodes::Builder to) const {
     written.setNode(known.name);
     written.setToken(known.token);
     written.setStart(known.seen.number);
-    written.setRecord(known.seen.record);
+    written.setRecord(known.seen.record_number);
     written.initReported().setNumber(known.reported.number);
-    written.getReported().setRecord(known.reported.record);
+    written.getReported().setRecord(known.reported.record_number);
     written.setHasVotedAsCopy(known.has_voted_as_copy);
     written.setAddress(known.address);
   }
@@ -170,8 +171,8 @@ peer_identities::entries entries_of(schema::KnownNodes::Reader source) {
   return all;
 }
 
-directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record) {
-  directory_history found{{}, record};
+directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record_number) {
+  directory_history found{{}, record_number};
   for (auto start : starts)
     if (start.getNumber() != 0 && found.starts.size() < directory_history::max_starts)
       found.starts.push_back({start.getNumber(), start.getRecord()});
@@ -182,7 +183,7 @@ void write(const directory_history& source, capnp::List<schema::Start>::Builder 
   unsigned i = 0;
   for (auto& start : source.starts) {
     to[i].setNumber(start.number);
-    to[i++].setRecord(start.record);
+    to[i++].setRecord(start.record_number);
   }
 }
 

@@ -19,22 +19,22 @@ struct directory_history {
   struct start {
     /// The incarnation in the upper half, so that later starts have higher numbers; random in the lower half.
     uint64_t number = 0;
-    uint64_t record = 0; ///< the last record of the acceptor's log at this start
+    uint64_t record_number = 0; ///< the last record of the acceptor's log at this start
 
     auto operator<=>(const start&) const = default;
   };
 
   static constexpr size_t max_starts = 1000;
 
-  std::vector<start> starts; ///< the most recent starts, oldest first
-  uint64_t record = 0;       ///< the last record of the log that is known to be durable
+  std::vector<start> starts;  ///< the most recent starts, oldest first
+  uint64_t record_number = 0; ///< the last record of the log that is known to be durable
 
   /// Returns the number of the latest start, or 0 if there is none.
   uint64_t current() const { return starts.empty() ? 0 : starts.back().number; }
 
-  /// Returns whether this history includes the start `seen.number`, and the log reached `seen.record` before the next start. Once
-  /// `starts` is full, an unknown start may have been dropped. It is then accepted if `seen.record` is at most the oldest start's
-  /// record.
+  /// Returns whether this history includes the start `seen.number`, and the log reached `seen.record_number` before the next
+  /// start. Once `starts` is full, an unknown start may have been dropped. It is then accepted if `seen.record_number` is at most
+  /// the oldest start's record.
   bool contains(start seen) const;
 
   /// Returns whether the acceptor has certainly promised or voted after this history departed from the one that has `missing`.
@@ -140,7 +140,7 @@ bool is_remembered(const auto& node) {
 /// Returns the entries by id.
 peer_identities::entries entries_of(schema::KnownNodes::Reader source);
 
-directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record);
+directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record_number);
 void write(const directory_history& source, capnp::List<schema::Start>::Builder to);
 
 /// The error text for a node whose data directory was wiped or replaced.

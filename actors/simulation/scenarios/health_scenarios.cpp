@@ -37,10 +37,10 @@ bool info_has(scripted_cluster& cluster, node at, const std::string& line) {
 /// The leader is the harder case, because it may hold a lease.
 void expect_unready_when_alone(scripted_cluster& cluster, const std::function<void(node)>& lose,
                                const std::function<void(node)>& regain) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   expect_readiness(cluster, leader, "ok", true);
   expect_tolerated(cluster, leader, 1);
-  lose(follower);
+  lose(passive);
   cluster.wait(2400ms);
   expect_readiness(cluster, leader, "ok", true);
   expect_tolerated(cluster, leader, 0);
@@ -68,12 +68,12 @@ void peers_freeze(scripted_cluster& cluster) {
 }
 
 void ready_during_election(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.send(other, "INCR n");
-  cluster.wait_until_sent(follower, "p2b");
+  cluster.wait_until_sent(passive, "p2b");
   cluster.cut_power(leader); // Reads now wait for a slot that no replica knows to be decided.
   for (int i = 0; i < 600; ++i) {
-    expect_readiness(cluster, i % 2 == 0 ? follower : other, "ok", true);
+    expect_readiness(cluster, i % 2 == 0 ? passive : other, "ok", true);
     cluster.wait(10ms);
   }
   cluster.check(cluster.elections() > 0, "there is an election");
@@ -102,9 +102,9 @@ void ready_with_full_disks(scripted_cluster& cluster) {
   expect_ok_to_stop(cluster, b, "1 of 3 acceptors would be left, and a majority is 2; node a has a full or stalled disk");
   cluster.host(b).disk().fill(0);
   cluster.wait(4s);
-  for (auto each : {a, b, c}) {
-    expect_readiness(cluster, each, "ok");
-    expect_readiness(cluster, each, "disks full", true);
+  for (auto at : {a, b, c}) {
+    expect_readiness(cluster, at, "ok");
+    expect_readiness(cluster, at, "disks full", true);
   }
   cluster.host(a).disk().fill(std::nullopt);
   cluster.wait(2s);
@@ -187,16 +187,16 @@ void rolling_restart(scripted_cluster& cluster) {
 }
 
 void stop_answers_all(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   auto count_of = [](const std::string& replies, char kind) { return std::count(replies.begin(), replies.end(), kind); };
   std::string commands = "INCR n";
   for (int i = 1; i < 3000; ++i) // A connection starts only some at a time.
     commands += "\r\nINCR n";
-  auto sent = cluster.send(follower, commands);
-  cluster.wait_until_sent(follower, "request");
-  cluster.host(follower).stop_gateway();
+  auto sent = cluster.send(passive, commands);
+  cluster.wait_until_sent(passive, "request");
+  cluster.host(passive).stop_gateway();
   cluster.check(count_of(cluster.all_replies_to(sent, 100ms), ':') == 3000, "each command gets its result");
-  cluster.freeze(follower);
+  cluster.freeze(passive);
   cluster.freeze(leader);
   sent = cluster.send(other, commands);
   cluster.wait_until_sent(other, "request");
@@ -229,11 +229,11 @@ void store_limit_is_replicated(scripted_cluster& cluster) {
     cluster.expect(a, "SET filler " + std::string(32u << 10, 'x'), "OK");
     cluster.wait(100ms);
   }
-  for (auto each : {a, b, c, d})
-    restart_with_limit(cluster, each, (each + 3) << 20);
-  for (auto each : {a, b, c, d}) {
-    cluster.expect(each, "SET key value", "OK");
-    cluster.check(info_has(cluster, each, "maxmemory:2097152"), "every node has the new limit");
+  for (auto at : {a, b, c, d})
+    restart_with_limit(cluster, at, (at + 3) << 20);
+  for (auto at : {a, b, c, d}) {
+    cluster.expect(at, "SET key value", "OK");
+    cluster.check(info_has(cluster, at, "maxmemory:2097152"), "every node has the new limit");
   }
 }
 

@@ -12,35 +12,35 @@ using namespace std::chrono_literals;
 
 // -- elections ------------------------------------------------------------------
 
-void follower_reaches_leader_late(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.kill(follower);
+void passive_node_reaches_leader_late(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.kill(passive);
   cluster.wait(3s);
-  cluster.cut(leader, follower);
-  cluster.start(follower);
+  cluster.cut(leader, passive);
+  cluster.start(passive);
   cluster.wait(8s);
-  cluster.repair(leader, follower);
+  cluster.repair(leader, passive);
   cluster.wait(10s);
-  cluster.expect(follower, "INCR n", "1", 10ms);
+  cluster.expect(passive, "INCR n", "1", 10ms);
   cluster.check(cluster.elections() == 0, "there is no election");
 }
 
-void follower_never_reaches_leader(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.kill(follower);
-  cluster.cut(leader, follower);
-  cluster.start(follower);
+void passive_node_never_reaches_leader(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.kill(passive);
+  cluster.cut(leader, passive);
+  cluster.start(passive);
   cluster.wait_until("the best connected node leads", 10200ms,
                      [&, relay = other] { return cluster.host(relay).inspect().leads(); });
-  cluster.expect(follower, "INCR n", "1", 150ms);
+  cluster.expect(passive, "INCR n", "1", 150ms);
   cluster.wait(5s);
   cluster.check(cluster.elections() == 1, "there is one election");
 }
 
 void connection_is_reset(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   for (int i = 1; i <= 8; ++i) {
-    cluster.reset_connection(leader, follower);
+    cluster.reset_connection(leader, passive);
     cluster.wait(60ms);
     cluster.expect(i % 2 == 0 ? leader : other, "INCR n", std::to_string(i), 150ms);
     cluster.wait(2s);
@@ -49,7 +49,7 @@ void connection_is_reset(scripted_cluster& cluster) {
 }
 
 void leader_of_five_is_killed(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.kill(leader);
   cluster.expect(other, "INCR n", "1", 30ms);
   cluster.wait(2s);
@@ -57,26 +57,26 @@ void leader_of_five_is_killed(scripted_cluster& cluster) {
 }
 
 void leader_freezes(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.freeze(leader);
-  cluster.expect(follower, "INCR n", "1", 850ms);
+  cluster.expect(passive, "INCR n", "1", 850ms);
   cluster.wait(10s);
   cluster.host(leader).pause(false);
   cluster.expect(leader, "INCR n", "2", 150ms);
 }
 
 void stop_during_election(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.host(leader).retire();
-  cluster.wait_until_sent(follower, "p1a");
-  cluster.terminate(follower);
+  cluster.wait_until_sent(passive, "p1a");
+  cluster.terminate(passive);
   cluster.expect(other, "INCR n", "1", 30ms);
 }
 
 void all_nodes_are_stopped(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   auto may_stop = cluster.host(leader).retire();
-  cluster.terminate(follower);
+  cluster.terminate(passive);
   cluster.terminate(other);
   cluster.wait_until("the leader stops waiting for a successor", 30ms, [&] { return *may_stop; });
 }
@@ -84,19 +84,19 @@ void all_nodes_are_stopped(scripted_cluster& cluster) {
 // -- restarts -------------------------------------------------------------------
 
 void all_nodes_restart(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  for (auto node : {leader, follower, other})
+  auto [leader, passive, other] = cluster.nodes();
+  for (auto node : {leader, passive, other})
     cluster.kill(node);
-  for (auto node : {leader, follower, other})
+  for (auto node : {leader, passive, other})
     cluster.start(node);
   cluster.expect(other, "INCR n", "1", 150ms);
-  cluster.expect(follower, "INCR n", "2", 150ms);
+  cluster.expect(passive, "INCR n", "2", 150ms);
   cluster.expect(leader, "INCR n", "3", 150ms);
 }
 
 void majority_returns(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.kill(follower);
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.kill(passive);
   cluster.kill(other);
   cluster.expect(leader, "SET key value", "UNKNOWN", 5200ms);
   cluster.start(other);
@@ -106,8 +106,8 @@ void majority_returns(scripted_cluster& cluster) {
 
 // Only the leader's acceptor has the missed slots, so the replica cannot learn them.
 void slots_are_decided_again_once(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.kill(follower);
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.kill(passive);
   for (int i = 1; i <= 50; ++i)
     cluster.expect(leader, "INCR n", std::to_string(i));
   cluster.kill(other);
@@ -119,8 +119,8 @@ void slots_are_decided_again_once(scripted_cluster& cluster) {
     for (auto slot = p1a->getFirstSlot(); slot < p1a->getEndSlot(); ++slot)
       scouts[slot].insert(p1a->getScout());
   };
-  cluster.start(follower);
-  cluster.expect(follower, "GET n", "50", 2s);
+  cluster.start(passive);
+  cluster.expect(passive, "GET n", "50", 2s);
   cluster.wait(1s);
   cluster.check(scouts.size() >= 50, "the leader decides the missed slots again");
   for (auto& [slot, numbers] : scouts)
@@ -130,11 +130,11 @@ void slots_are_decided_again_once(scripted_cluster& cluster) {
 // -- placement ------------------------------------------------------------------
 
 void leader_without_acceptor_is_killed(scripted_cluster& cluster) {
-  auto [leader, follower, acceptor] = cluster.nodes();
+  auto [leader, passive, acceptor] = cluster.nodes();
   cluster.kill(acceptor);
-  cluster.expect(follower, "INCR n", "1", 150ms);
-  cluster.kill(leader); // No third leader can confirm the loss, so the follower waits for its timeout.
-  cluster.expect(follower, "INCR n", "2", 850ms);
+  cluster.expect(passive, "INCR n", "1", 150ms);
+  cluster.kill(leader); // No third leader can confirm the loss, so the passive node waits for its timeout.
+  cluster.expect(passive, "INCR n", "2", 850ms);
 }
 
 void gateway_loses_replica(scripted_cluster& cluster) {
@@ -206,14 +206,14 @@ void replacement_on_full_disks(scripted_cluster& cluster) {
 // -- clocks, slow links and slow clients ------------------------------------------
 
 void clock_jumps(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "SET lock value EX 30", "OK", 10ms);
   auto expiry = cluster.now() + 30s;
   for (auto step : {60s, 3600s, -40s, 0s}) {
     cluster.expect(leader, "SET key value EX 2", "OK", 10ms);
     cluster.host(leader).clocks.set_wall_clock(std::chrono::microseconds{step}.count(), 0);
     cluster.wait(1980ms);
-    cluster.expect(follower, "GET key", "value", 10ms);
+    cluster.expect(passive, "GET key", "value", 10ms);
     cluster.wait(40ms);
     cluster.expect(other, "GET key", "(nil)", 10ms);
     std::chrono::milliseconds left{std::stoll(cluster.reply_to(cluster.send(leader, "PTTL lock"), 10ms))};
@@ -222,9 +222,9 @@ void clock_jumps(scripted_cluster& cluster) {
 }
 
 void write_after_large_value(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.set_bandwidth(100'000'000);
-  cluster.expect(follower, set_command("large", 8 << 20), "OK", 300ms);
+  cluster.expect(passive, set_command("large", 8 << 20), "OK", 300ms);
   cluster.expect(other, "INCR n", "1", 100ms);
   cluster.check(cluster.elections() == 0, "there is no election");
 }
@@ -232,16 +232,16 @@ void write_after_large_value(scripted_cluster& cluster) {
 // Reads wait for the commands, so the node turns unready and disconnects the client, which then sends the rest again.
 void pipeline_of(scripted_cluster& cluster, const std::string& increment) {
   constexpr int commands = 100;
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   auto deadline = cluster.now() + 60s;
   for (int done = 0; done < commands; done = std::atoi(cluster.reply_to(cluster.send(other, "GET n")).c_str())) {
     std::string pipeline = "PING";
     for (int i = done; i < commands; ++i)
       pipeline += "\r\n" + increment;
-    cluster.send(follower, pipeline);
+    cluster.send(passive, pipeline);
     for (std::string state; state != "ok";) {
       cluster.wait(3s);
-      state = cluster.readiness(follower);
+      state = cluster.readiness(passive);
       cluster.check(!state.starts_with("no majority"), "the node knows that a majority answers");
       cluster.check(cluster.now() < deadline, "all commands are performed within a minute");
     }
@@ -263,7 +263,7 @@ void pipeline_of_expensive_commands(scripted_cluster& cluster) {
 }
 
 void clients_read_nothing(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "SETRANGE large 1048575 x", "1048576");
   cluster.host(leader).slow_down(200us); // The 320 replies then take 150 ms, and a read passes the replica's mailbox three times.
   std::string pipeline = "GET large";
@@ -279,7 +279,7 @@ void clients_read_nothing(scripted_cluster& cluster) {
 
 // The unread replies stay below unread-limit, so no client is disconnected, but exceed the part at which clients are paused.
 void unread_replies_fill_budget(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "SETRANGE large 1048575 x", "1048576");
   for (int i = 0; i < 60; ++i)
     cluster.send_without_reading(leader, "GET large");
@@ -291,10 +291,10 @@ void unread_replies_fill_budget(scripted_cluster& cluster) {
 }
 
 constexpr scenario all_limit_scenarios[] = {
-  {"follower-reaches-leader-late", "a restarted follower that needs 8 s to reach the leader causes no election",
-   follower_reaches_leader_late},
-  {"follower-never-reaches-leader", "a restarted follower that cannot reach the leader causes one election, after 10 s",
-   follower_never_reaches_leader},
+  {"passive-node-reaches-leader-late", "a restarted passive node that needs 8 s to reach the leader causes no election",
+   passive_node_reaches_leader_late},
+  {"passive-node-never-reaches-leader", "a restarted passive node that cannot reach the leader causes one election, after 10 s",
+   passive_node_never_reaches_leader},
   {"connection-is-reset", "a reset connection of the leader causes no election", connection_is_reset},
   {"leader-of-five-is-killed",
    "with five nodes, one election lets writes resume within 30 ms",

@@ -9,28 +9,28 @@ namespace {
 using namespace std::chrono_literals;
 
 void first_write(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.expect(follower, "SET greeting hello", "OK", 10ms);
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.expect(passive, "SET greeting hello", "OK", 10ms);
   cluster.wait(50ms);
-  cluster.check(cluster.host(other).inspect().slot_out() == cluster.host(follower).inspect().slot_out(),
+  cluster.check(cluster.host(other).inspect().slot_out() == cluster.host(passive).inspect().slot_out(),
                 "every replica has performed the write");
   cluster.expect(other, "GET greeting", "hello", 10ms);
 }
 
 void majority_freezes(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.freeze(follower);
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.freeze(passive);
   cluster.freeze(other);
   auto performed = cluster.host(leader).inspect().slot_out();
   auto write = cluster.send(leader, "SET greeting hello");
   cluster.wait(1s);
   cluster.check(cluster.host(leader).inspect().slot_out() == performed, "one vote decides nothing");
-  cluster.host(follower).pause(false);
+  cluster.host(passive).pause(false);
   cluster.check(cluster.reply_to(write, 2s) == "OK", "the write is performed when a majority is back");
 }
 
 void replica_catches_up(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.kill(other);
   for (int i = 1; i <= 3; ++i)
     cluster.expect(leader, "INCR n", std::to_string(i), 50ms);
@@ -40,17 +40,17 @@ void replica_catches_up(scripted_cluster& cluster) {
 
 // Section 2.4: the scout of the next leader finds the pvalue, and pmax makes that leader propose it again.
 void value_survives_its_leader(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.cut(leader, other);
   cluster.send(leader, "SET value kept");
-  cluster.wait_until_sent(follower, "p2b");
+  cluster.wait_until_sent(passive, "p2b");
   cluster.cut_power(leader); // The leader never learns that a majority has accepted the value.
   cluster.expect(other, "GET value", "kept", 2s);
 }
 
 // Invariant C2. Both votes are on disk, so the value is chosen, although no actor knows that.
 void chosen_value_stays_chosen(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   std::set<scripted_cluster::node> voters;
   cluster.on_message = [&](auto from, const caf::message& content) {
     if (content.match_elements<message<schema::P2b>>())
@@ -82,12 +82,12 @@ void two_proposals_for_one_slot(scripted_cluster& cluster) {
 
 // Section 3. On a slow network, the second leader starts its election before it learns of the first one.
 void duelling_leaders(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.set_latency(120ms);
   cluster.narrate("The network becomes slow.",
                   "Each message now takes 120 ms. A leader can start an election before it learns of another one.");
   cluster.kill(leader);
-  cluster.expect(follower, "SET winner one", "OK", 4s);
+  cluster.expect(passive, "SET winner one", "OK", 4s);
   cluster.wait(1s);
   cluster.check(cluster.elections() >= 2, "both leaders have started an election");
   auto elections = cluster.elections();

@@ -40,12 +40,12 @@ void restart(scripted_cluster& cluster, node restarted) {
 
 // The invariant "snapshot" compares each file with the state at its start.
 void collections_change_during_snapshot(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "RPUSH list" + numbered(" element-{0}", 4000), "4000");
   cluster.expect(leader, "HSET hash" + numbered(" field-{0} {0}", 3000), "3000");
   cluster.expect(leader, "ZADD ranked" + numbered(" {0} m{0}", 3000), "3000");
   cluster.expect(leader, "SETRANGE text 300000 x", "300001");
-  cluster.host(follower).slow_down_disk(20ms);
+  cluster.host(passive).slow_down_disk(20ms);
   // The first change copies a shared root, so each kind of change gets a snapshot of its own.
   for (auto* changes :
        {"LPOP list\nHDEL hash field-7\nZREM ranked m7\nAPPEND text y", "LPUSH list x\nHSET hash field-7 7\nZADD ranked 7 m7",
@@ -57,41 +57,41 @@ void collections_change_during_snapshot(scripted_cluster& cluster) {
     cluster.check(pipeline(cluster, leader, changes).find("-ERR") == std::string::npos, "all changes succeed");
   }
   cluster.wait(500ms);
-  restart(cluster, follower);
-  cluster.expect(follower, "LRANGE list 0 -1", "last");
+  restart(cluster, passive);
+  cluster.expect(passive, "LRANGE list 0 -1", "last");
 }
 
 // With this many keys, some are in the shards on both sides of the snapshot's position.
 void keys_change_during_snapshot(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   auto writes = numbered("EVAL \"for i = 1, 4000 do redis.call('incr', 'key-{0}-' .. i) end\" 0\n", 10);
   pipeline(cluster, leader, writes);
-  cluster.host(follower).slow_down_disk(100ms);
+  cluster.host(passive).slow_down_disk(100ms);
   cluster.host(other).slow_down_disk(70ms);
   cluster.request_comparison(leader);
   cluster.wait(330ms);
   pipeline(cluster, leader, writes);
   cluster.wait(2s);
-  cluster.expect(follower, "GET key-9-4000", "2");
+  cluster.expect(passive, "GET key-9-4000", "2");
 }
 
 // The work of the first batch makes a snapshot due. The replica is within the next batch when the previous snapshot completes.
 void snapshot_is_due_within_batch(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.slow_down({"INCR", 1ms, state_machine::work_per_turn});
   cluster.check(pipeline(cluster, leader, numbered("INCR n\n", 200)).ends_with(":200\r\n+OK\r\n"), "all commands are answered");
   cluster.wait(100ms);
-  restart(cluster, follower);
-  cluster.expect(follower, "GET n", "200");
+  restart(cluster, passive);
+  cluster.expect(passive, "GET n", "200");
 }
 
 void latest_snapshot_is_damaged(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "SET key value", "OK");
   write_filler(cluster, leader, 4, 8000);
-  for (auto stopped : {leader, follower, other})
+  for (auto stopped : {leader, passive, other})
     cluster.kill(stopped);
-  for (auto damaged : {leader, follower, other}) {
+  for (auto damaged : {leader, passive, other}) {
     auto files = cluster.host(damaged).disk().copy();
     auto latest = std::find_if(files.rbegin(), files.rend(), [](auto& file) { return file.first.ends_with(".snapshot"); });
     cluster.check(latest != files.rend(), "each node has a snapshot");
@@ -99,27 +99,27 @@ void latest_snapshot_is_damaged(scripted_cluster& cluster) {
     cluster.host(damaged).disk().put_back(files);
     cluster.start(damaged);
   }
-  for (auto restarted : {leader, follower, other})
+  for (auto restarted : {leader, passive, other})
     cluster.expect(restarted, "GET key", "value");
 }
 
-/// Lets a follower fetch a snapshot. While it reads the file, the decisions of the same slots arrive after all.
+/// Lets a passive node fetch a snapshot. While it reads the file, the decisions of the same slots arrive after all.
 void decisions_arrive_during_fetch(scripted_cluster& cluster, duration time_per_command) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.cut(leader, follower, true);
-  cluster.cut(other, follower, true);
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.cut(leader, passive, true);
+  cluster.cut(other, passive, true);
   pipeline(cluster, leader, numbered("INCR n\n", 8));
   write_filler(cluster, leader, 4, 8000);
-  cluster.host(follower).slow_down_disk(40ms);
-  cluster.repair(other, follower);
-  auto read = cluster.send(follower, "GET n");
+  cluster.host(passive).slow_down_disk(40ms);
+  cluster.repair(other, passive);
+  auto read = cluster.send(passive, "GET n");
   cluster.wait_until_sent(other, "snapshot chunk");
   cluster.wait(60ms);
   cluster.slow_down({"INCR", time_per_command, state_machine::work_per_turn});
-  cluster.repair(leader, follower);
-  cluster.check(cluster.reply_to(read) == "8", "the follower has each command once");
+  cluster.repair(leader, passive);
+  cluster.check(cluster.reply_to(read) == "8", "the passive node has each command once");
   cluster.wait(200ms);
-  cluster.expect(follower, "INCR n", "9");
+  cluster.expect(passive, "INCR n", "9");
 }
 
 void snapshot_overtakes_batch(scripted_cluster& cluster) {
@@ -151,25 +151,25 @@ void first_write_is_torn(scripted_cluster& cluster) {
 }
 
 void values_exceed_segments(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   write_filler(cluster, leader, 6, 100'000);
   write_filler(cluster, leader, 10, 30'000);
-  restart(cluster, follower);
-  cluster.expect(follower, "STRLEN filler", "30000");
+  restart(cluster, passive);
+  cluster.expect(passive, "STRLEN filler", "30000");
 }
 
 // With a slow link, the p2a messages are in flight before the leader learns that the disk is full.
 void pvalues_meet_full_disk(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.kill(other);
-  cluster.set_latency(leader, follower, 150ms);
-  cluster.host(follower).disk().fill(0);
+  cluster.set_latency(leader, passive, 150ms);
+  cluster.host(passive).disk().fill(0);
   std::vector<scripted_cluster::request> writes;
   for (int i = 0; i < 12; ++i, cluster.wait(10ms))
     writes.push_back(cluster.send(leader, set_command("key" + std::to_string(i), 30'000)));
   cluster.wait(500ms);
   cluster.check(cluster.received(writes.back()).empty(), "no write is acknowledged without space on a majority");
-  cluster.host(follower).disk().fill(std::nullopt);
+  cluster.host(passive).disk().fill(std::nullopt);
   for (auto write : writes)
     cluster.check(cluster.reply_to(write) == "OK", "the writes in flight succeed");
 }
@@ -177,41 +177,41 @@ void pvalues_meet_full_disk(scripted_cluster& cluster) {
 // -- commands and replies ---------------------------------------------------------
 
 void command_throws(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.expect(follower, "ORDER many", command_failed_error);
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.expect(passive, "ORDER many", command_failed_error);
   cluster.expect(other, "ORDER 7", "7");
   cluster.request_comparison(leader);
   cluster.wait(100ms);
-  restart(cluster, follower);
-  cluster.expect(follower, "ORDER 1", "8");
+  restart(cluster, passive);
+  cluster.expect(passive, "ORDER 1", "8");
 }
 
 void full_store_refuses_transaction(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "CONFIG SET maxmemory 1mb", "OK");
   cluster.expect(leader, "SETRANGE large 1048575 x", "1048576");
-  auto replies = pipeline(cluster, follower, "MULTI\nDEL started\nSET moved yes\nEXEC");
+  auto replies = pipeline(cluster, passive, "MULTI\nDEL started\nSET moved yes\nEXEC");
   cluster.check(replies.find("-EXECABORT") != replies.npos, "the transaction is refused");
   cluster.expect(other, "MGET started moved", "yes, (nil)");
 }
 
 void reply_is_too_large(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "SETRANGE large 1048575 x", "1048576");
-  auto replies = pipeline(cluster, follower, "INCR n\nMGET" + numbered(" large", 61) + "\nINCR n");
+  auto replies = pipeline(cluster, passive, "INCR n\nMGET" + numbered(" large", 61) + "\nINCR n");
   cluster.check(replies.starts_with(":1\r\n-ERR") && replies.ends_with("\r\n:2\r\n+OK\r\n"), "only the large reply is an error");
 }
 
 void replies_exceed_flow_control(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "SETRANGE large 1048575 x", "1048576");
-  auto replies = pipeline(cluster, follower, "GETEX large\nGETEX large\nINCR n");
+  auto replies = pipeline(cluster, passive, "GETEX large\nGETEX large\nINCR n");
   cluster.check(replies.find("-ERR the command was performed") != replies.npos, "an error replaces the later replies");
-  cluster.expect(follower, "INCR n", "2");
+  cluster.expect(passive, "INCR n", "2");
 }
 
 void unread_replies_exceed_limit(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "SETRANGE large 8000000 x", "8000001");
   cluster.send_without_reading(leader, numbered("GET large\n", 8));
   cluster.send_without_reading(leader, "GET large");
@@ -222,18 +222,18 @@ void unread_replies_exceed_limit(scripted_cluster& cluster) {
 
 // The reads that arrive during a pause share a turn of the gateway.
 void reads_of_clients_share_query(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "MSET" + numbered(" key{0} {0}", 4), "OK");
   cluster.slow_down({"GET", 1ms, state_machine::work_per_turn});
   std::vector<scripted_cluster::request> clients;
   for (int i = 0; i < 4; ++i)
-    clients.push_back(cluster.send(follower, "PING"));
+    clients.push_back(cluster.send(passive, "PING"));
   cluster.wait(10ms);
-  cluster.freeze(follower);
+  cluster.freeze(passive);
   for (int i = 0; i < 4; ++i)
     cluster.send_next(clients[i], fmt::format("GET key{0}\nGET started\nQUIT", i));
   cluster.wait(10ms);
-  cluster.host(follower).pause(false);
+  cluster.host(passive).pause(false);
   for (int i = 0; i < 4; ++i)
     cluster.check(cluster.all_replies_to(clients[i]) == fmt::format("$1\r\n{}\r\n$3\r\nyes\r\n+OK\r\n", i),
                   "each client gets its replies");
@@ -277,10 +277,10 @@ uint64_t open_session(scripted_cluster& cluster, node at) {
 }
 
 void request_is_repeated_within_batch(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  auto request = increments(open_session(cluster, follower), 8);
+  auto [leader, passive, other] = cluster.nodes();
+  auto request = increments(open_session(cluster, passive), 8);
   cluster.slow_down({"INCR", 10ms, state_machine::work_per_turn});
-  ask_replica(cluster, follower, request, 25ms);
+  ask_replica(cluster, passive, request, 25ms);
   cluster.check(ask_replica(cluster, other, request, 1s) == std::vector<uint64_t>{1, 2, 3, 4, 5, 6, 7, 8},
                 "the second replica sends each reply once");
 }
@@ -312,10 +312,10 @@ void unsubscribe_follows_messages(scripted_cluster& cluster) {
 }
 
 void delivery_takes_several_turns(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   std::vector<scripted_cluster::request> subscribers;
   for (int i = 0; i < 30; ++i)
-    subscribers.push_back(cluster.send(follower, i < 25 ? "SUBSCRIBE news" : "PSUBSCRIBE n*"));
+    subscribers.push_back(cluster.send(passive, i < 25 ? "SUBSCRIBE news" : "PSUBSCRIBE n*"));
   cluster.wait(100ms);
   cluster.expect(leader, R"x(EVAL "return redis.call('publish', 'news', ('x'):rep(2e5))" 0)x", "30");
   cluster.expect(leader, "PUBLISH news last", "30");
@@ -346,10 +346,10 @@ void waiter_meets_full_disks(scripted_cluster& cluster) {
 // -- operating ------------------------------------------------------------------
 
 void leader_is_moved(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   auto command = cluster.start_ctl("move-leader", other);
   for (int i = 1; i <= 20; ++i)
-    cluster.expect(follower, "INCR n", std::to_string(i), 30ms);
+    cluster.expect(passive, "INCR n", std::to_string(i), 30ms);
   cluster.check(cluster.nodes().leader == other && cluster.elections() == 1, "one election makes the chosen node the leader");
 }
 

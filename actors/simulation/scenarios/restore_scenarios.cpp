@@ -28,8 +28,8 @@ simulated_disk::image survivor(scripted_cluster& cluster, scripted_cluster::node
 }
 
 void opening_is_hidden(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.cut(leader, follower);
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.cut(leader, passive);
   cluster.cut(leader, other);
   for (int i = 0; i < 2; ++i) {
     cluster.send(leader, "SET never chosen");
@@ -37,19 +37,19 @@ void opening_is_hidden(scripted_cluster& cluster) {
   }
   for (auto node : {a, b, c})
     cluster.kill(node);
-  for (auto node : {follower, other})
+  for (auto node : {passive, other})
     cluster.start(node); // Their gateways open new sessions, in the slots of the two writes.
-  for (auto node : {follower, other})
+  for (auto node : {passive, other})
     cluster.expect(node, "SET lost yes", "OK");
   cluster.wait(2s);
   // If the old leader reached only the new one at first, its replica would have the hidden slots decided again.
   auto now = cluster.nodes();
-  cluster.repair(leader, now.leader == follower ? other : follower);
+  cluster.repair(leader, now.leader == passive ? other : passive);
   cluster.start(leader);
   cluster.wait(20ms);
   cluster.repair(leader, now.leader);
   cluster.wait(3s);
-  count(cluster, follower, 1, 500);
+  count(cluster, passive, 1, 500);
   count(cluster, other, 501, 1000);
   auto left = survivor(cluster, leader);
   auto stopped = cluster.restore({left}, false);

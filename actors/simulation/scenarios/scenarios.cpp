@@ -12,10 +12,10 @@ using namespace std::chrono_literals;
 
 // Section 3: two leaders that cannot reach each other would preempt each other forever.
 void leaders_lose_their_link(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.cut(leader, follower);
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.cut(leader, passive);
   for (int i = 1; i <= 100; ++i) {
-    cluster.expect(i % 2 == 0 ? leader : follower, "INCR n", std::to_string(i), cluster.elections() == 0 ? 1s : 150ms);
+    cluster.expect(i % 2 == 0 ? leader : passive, "INCR n", std::to_string(i), cluster.elections() == 0 ? 1s : 150ms);
     cluster.wait(200ms);
   }
   cluster.check(cluster.nodes().leader == other && cluster.elections() == 1,
@@ -23,12 +23,12 @@ void leaders_lose_their_link(scripted_cluster& cluster) {
 }
 
 void minority_decides_nothing(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  cluster.cut(leader, follower);
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.cut(leader, passive);
   cluster.cut(leader, other);
-  cluster.expect(follower, "SET key new", "OK", 1s);
+  cluster.expect(passive, "SET key new", "OK", 1s);
   cluster.expect(leader, "GET key", "TIMEOUT", 5200ms);
-  cluster.repair(leader, follower);
+  cluster.repair(leader, passive);
   cluster.repair(leader, other);
   cluster.wait(3s);
   cluster.expect(leader, "GET key", "new", 10ms);
@@ -37,44 +37,44 @@ void minority_decides_nothing(scripted_cluster& cluster) {
 // -- failover -------------------------------------------------------------------
 
 void leader_is_killed(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   auto write = cluster.send(other, "INCR n");
   cluster.wait_until_sent(leader, "p2a");
   cluster.kill(leader);
   cluster.check(cluster.reply_to(write, 30ms) == "1", "the write in flight is performed");
   for (int i = 2; i <= 200; ++i) {
-    cluster.expect(follower, "INCR n", std::to_string(i), 30ms);
+    cluster.expect(passive, "INCR n", std::to_string(i), 30ms);
     cluster.wait(5ms);
   }
   cluster.check(cluster.elections() == 1, "there is one election");
 }
 
-// The second follower may time out just after the first one has won. The winner's pong then arrives before any promise is
+// The second passive node may time out just after the first one has won. The winner's pong then arrives before any promise is
 // durable.
 void leader_loses_power(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.set_latency(20us);
   cluster.cut_power(leader);
   cluster.expect(other, "INCR n", "1", 850ms);
   for (int i = 2; i <= 100; ++i) {
-    cluster.expect(follower, "INCR n", std::to_string(i), 150ms);
+    cluster.expect(passive, "INCR n", std::to_string(i), 150ms);
     cluster.wait(5ms);
   }
 }
 
 void leader_is_stopped(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   auto write = cluster.send(other, "INCR n");
   cluster.terminate(leader);
   cluster.check(cluster.reply_to(write, 30ms) == "1", "the write in flight is performed");
-  cluster.expect(follower, "INCR n", "2", 30ms);
+  cluster.expect(passive, "INCR n", "2", 30ms);
   cluster.wait(2s);
   cluster.check(cluster.elections() == 1, "there is one election");
 }
 
-void follower_restarts(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  for (auto restarted : {follower, other, follower, other}) {
+void passive_node_restarts(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  for (auto restarted : {passive, other, passive, other}) {
     cluster.kill(restarted);
     cluster.expect(leader, "SET key value", "OK", 30ms);
     cluster.start(restarted);
@@ -84,9 +84,9 @@ void follower_restarts(scripted_cluster& cluster) {
   cluster.check(cluster.elections() == 0, "there is no election");
 }
 
-void follower_freezes(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
-  for (auto frozen : {follower, other}) {
+void passive_node_freezes(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  for (auto frozen : {passive, other}) {
     for (int i = 0; i < 10; ++i)
       cluster.expect(leader, "GET started", "yes", 5ms);
     cluster.freeze(frozen);
@@ -99,12 +99,12 @@ void follower_freezes(scripted_cluster& cluster) {
 // -- time -----------------------------------------------------------------------
 
 void key_expires_on_time(scripted_cluster& cluster) {
-  auto [leader, follower, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
   cluster.host(leader).clocks.set_wall_clock(std::chrono::microseconds{1h}.count(), 0);
   cluster.wait(1s);
   cluster.expect(leader, "SET key value EX 2", "OK", 10ms);
   cluster.wait(1950ms);
-  cluster.expect(follower, "GET key", "value", 10ms);
+  cluster.expect(passive, "GET key", "value", 10ms);
   cluster.wait(100ms);
   cluster.expect(other, "GET key", "(nil)", 10ms);
 }
@@ -118,8 +118,8 @@ constexpr scenario all_scenarios[] = {
   {"leader-loses-power", "writes resume within 850 ms after a leader has become silent, and do not stop again",
    leader_loses_power},
   {"leader-is-stopped", "after SIGTERM, the leader hands over and no write waits for more than 30 ms", leader_is_stopped},
-  {"follower-restarts", "a restarted follower serves within 400 ms, and causes no election", follower_restarts},
-  {"follower-freezes", "a frozen follower delays a read by at most 15 ms", follower_freezes},
+  {"passive-node-restarts", "a restarted passive node serves within 400 ms, and causes no election", passive_node_restarts},
+  {"passive-node-freezes", "a frozen passive node delays a read by at most 15 ms", passive_node_freezes},
   {"key-expires-on-time", "a key expires within 50 ms of its time, although the leader's clock is an hour ahead",
    key_expires_on_time},
 };

@@ -36,7 +36,7 @@ public:
   // -- observing ----------------------------------------------------------------
 
   struct assignment {
-    node leader, follower, other_follower;
+    node leader, passive, other_passive;
   };
   /// Waits until exactly one leader is active. Returns the nodes by their role.
   assignment nodes();

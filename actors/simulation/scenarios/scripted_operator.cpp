@@ -73,9 +73,9 @@ std::string scripted_cluster::readiness(node at, bool for_writes) {
 
 std::string scripted_cluster::ok_to_stop(node victim) {
   std::vector<message<schema::NodeStatus>> reached;
-  for (auto& each : world_.hosts)
-    if (each->alive() && !each->is_paused())
-      reached.push_back(status(each->index()));
+  for (auto& asked : world_.hosts)
+    if (asked->alive() && !asked->is_paused())
+      reached.push_back(status(asked->index()));
   return why_not_stop(host(victim).node_name(), reached).value_or("yes");
 }
 

@@ -27,9 +27,9 @@ std::string reply_of(scripted_cluster& cluster, node at, const std::string& comm
 /// Returns the node that `at` names, or `nullopt` if it names none.
 std::optional<node> named_by(scripted_cluster& cluster, node at) {
   auto reply = reply_of(cluster, at, "SENTINEL GET-MASTER-ADDR-BY-NAME any");
-  for (auto each : {a, b, c, d})
-    if (mentions(reply, port_of(each)))
-      return each;
+  for (auto at : {a, b, c, d})
+    if (mentions(reply, port_of(at)))
+      return at;
   return std::nullopt;
 }
 
@@ -60,7 +60,7 @@ void expect_switch(scripted_cluster& cluster, duration limit, const std::functio
   auto old = nodes[0];
   std::array subscribers{subscribe(cluster, nodes[1]), subscribe(cluster, nodes[2])};
   auto have_received = [&](const std::string& text) {
-    return std::ranges::all_of(subscribers, [&](auto each) { return mentions(cluster.received(each), text); });
+    return std::ranges::all_of(subscribers, [&](auto at) { return mentions(cluster.received(at), text); });
   };
   lose(old);
   auto from_old = fmt::format("mymaster 127.0.0.1 {} 127.0.0.1 ", port_of(old));
@@ -112,10 +112,10 @@ void master_survives_elections(scripted_cluster& cluster) {
   auto master = await_master(cluster)[0];
   auto subscriber = subscribe(cluster, (master + 1) % 3);
   for (int i = 0; i < 4; ++i) {
-    auto [leader, follower, other] = cluster.nodes();
+    auto [leader, passive, other] = cluster.nodes();
     cluster.freeze(leader); // Long enough for an election, and too short to turn unready.
     for (auto end = cluster.now() + 1500ms; cluster.now() < end; cluster.wait(50ms))
-      expect_named(cluster, {follower, other}, master);
+      expect_named(cluster, {passive, other}, master);
     cluster.host(leader).pause(false);
     cluster.wait(3s);
     expect_named(cluster, {a, b, c}, master);
@@ -163,14 +163,14 @@ void sentinels_follow_members(scripted_cluster& cluster) {
 void gateway_prefers_near_replica(scripted_cluster& cluster) {
   int count = 0;
   for (auto near : {a, b, c}) {
-    for (auto each : {a, b, c})
-      cluster.set_latency(d, each, each == near ? 200us : 10ms);
+    for (auto at : {a, b, c})
+      cluster.set_latency(d, at, at == near ? 200us : 10ms);
     for (auto end = cluster.now() + 3s; cluster.now() < end;)
       cluster.expect(d, "INCR n", std::to_string(++count));
     cluster.expect(d, "GET n", std::to_string(count), 5ms);
   }
-  for (auto each : {a, b}) // The near replica now learns decisions late.
-    cluster.set_latency(c, each, 100ms);
+  for (auto at : {a, b}) // The near replica now learns decisions late.
+    cluster.set_latency(c, at, 100ms);
   cluster.wait(5s);
   cluster.expect(d, "GET n", std::to_string(count), 30ms);
 }

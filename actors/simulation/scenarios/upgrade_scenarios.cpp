@@ -17,25 +17,25 @@ constexpr const char* refusal =
   "synod-ctl raise-version";
 
 void install(scripted_cluster& cluster, orders_release release, std::initializer_list<node> nodes) {
-  for (auto each : nodes) {
-    cluster.terminate(each);
-    cluster.host(each).installed = release;
-    cluster.start(each);
-    cluster.expect(each, "SET installed yes", "OK");
+  for (auto at : nodes) {
+    cluster.terminate(at);
+    cluster.host(at).installed = release;
+    cluster.start(at);
+    cluster.expect(at, "SET installed yes", "OK");
     cluster.wait(1s); // The operator waits until all nodes are connected.
   }
 }
 
 void restart_all(scripted_cluster& cluster) {
-  for (auto each : {a, b, c})
-    cluster.kill(each);
-  for (auto each : {a, b, c})
-    cluster.start(each);
+  for (auto at : {a, b, c})
+    cluster.kill(at);
+  for (auto at : {a, b, c})
+    cluster.start(at);
 }
 
 void expect_everywhere(scripted_cluster& cluster, const std::string& command, const std::string& expected) {
-  for (auto each : {a, b, c})
-    cluster.expect(each, command, expected);
+  for (auto at : {a, b, c})
+    cluster.expect(at, command, expected);
 }
 
 node_report report_of(scripted_cluster& cluster, node at) {
@@ -119,8 +119,8 @@ void command_lacks_version(scripted_cluster& cluster) {
   cluster.host(c).installed = {.is_later = true, .forgets_version = true};
   cluster.start(c);
   cluster.wait(2s);
-  for (auto each : {a, b, c})
-    cluster.check(cluster.problems(each).find("order, arity 2, write, since version 1") != std::string::npos,
+  for (auto at : {a, b, c})
+    cluster.check(cluster.problems(at).find("order, arity 2, write, since version 1") != std::string::npos,
                   "status names the command");
   cluster.expect(a, "SET key value", "OK", 30ms);
 }
@@ -129,12 +129,12 @@ void command_lacks_version(scripted_cluster& cluster) {
 
 void one_replica_differs(scripted_cluster& cluster) {
   cluster.allow_different_states();
-  auto [wrong, follower, other] = cluster.nodes();
+  auto [wrong, passive, other] = cluster.nodes();
   install(cluster, {.host_amount = 7}, {wrong});
-  install(cluster, earlier, {follower, other});
-  cluster.expect(follower, "ORDER.LOCAL", "OK");
+  install(cluster, earlier, {passive, other});
+  cluster.expect(passive, "ORDER.LOCAL", "OK");
   cluster.expect(wrong, "TOTAL", "7");
-  write_a_lot(cluster, follower); // No command of an operator is needed.
+  write_a_lot(cluster, passive); // No command of an operator is needed.
   cluster.check(report_of(cluster, wrong).is_quarantined(), "the replica that differs is quarantined");
   cluster.expect(wrong, "TOTAL", "0", 1100ms);
 
@@ -164,16 +164,15 @@ void one_replica_differs(scripted_cluster& cluster) {
 
 void all_replicas_differ(scripted_cluster& cluster) {
   cluster.allow_different_states();
-  for (auto each : {a, b, c})
-    install(cluster, {.host_amount = each}, {each});
+  for (auto at : {a, b, c})
+    install(cluster, {.host_amount = at}, {at});
   cluster.expect(a, "ORDER.LOCAL", "OK");
-  compare_states(cluster, cluster.nodes().follower);
+  compare_states(cluster, cluster.nodes().passive);
   for (int round = 0; round < 2; ++round) {
-    for (auto each : {a, b, c}) {
-      cluster.check(report_of(cluster, each).replica().getComparison().getIsDisputed()
-                      && !report_of(cluster, each).is_quarantined(),
+    for (auto at : {a, b, c}) {
+      cluster.check(report_of(cluster, at).replica().getComparison().getIsDisputed() && !report_of(cluster, at).is_quarantined(),
                     "each replica reports the difference");
-      cluster.expect(each, "TOTAL", std::to_string(each));
+      cluster.expect(at, "TOTAL", std::to_string(at));
     }
     restart_all(cluster);
     cluster.wait(2s);
@@ -182,12 +181,12 @@ void all_replicas_differ(scripted_cluster& cluster) {
 
 // The check "one state" fails if a replica reports a difference.
 void upgrade_raises_no_alarm(scripted_cluster& cluster) {
-  for (auto each : {a, b, c}) {
-    install(cluster, {.is_later = true, .snapshot_format = 2}, {each});
-    write_a_lot(cluster, each);
-    compare_states(cluster, each);
+  for (auto at : {a, b, c}) {
+    install(cluster, {.is_later = true, .snapshot_format = 2}, {at});
+    write_a_lot(cluster, at);
+    compare_states(cluster, at);
     auto are_equal = digest_of(cluster, a) == digest_of(cluster, c);
-    cluster.check(are_equal == (each == c), "the releases have different digests");
+    cluster.check(are_equal == (at == c), "the releases have different digests");
   }
   cluster.ctl("raise-version");
   write_a_lot(cluster, a);

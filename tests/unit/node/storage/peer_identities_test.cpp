@@ -86,7 +86,7 @@ TEST_CASE("a copy has voted if its log grew in a start that cannot precede the m
   CHECK(copy.has_written_without({number(2, 9), 0}));
   CHECK_FALSE(copy.has_written_without({number(2, 5), 150}));
   CHECK_FALSE(copy.has_written_without({number(7, 5), 0}));
-  copy.record = 111;
+  copy.record_number = 111;
   CHECK(copy.has_written_without({number(7, 5), 0}));
 }
 
