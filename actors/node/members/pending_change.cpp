@@ -48,10 +48,11 @@ std::optional<std::string> lagging_replica(const change_context& node, const con
   if (own == 1) // A new replica cannot fetch a snapshot before the first slot is decided.
     return std::nullopt;
   for (auto replica : next.replicas()) {
-    auto below = node.links.all().contains(replica) ? node.links.all().at(replica).slot_out : std::nullopt;
-    if (!node.members.is_member(replica) && (!below || *below + node.window() < own))
+    auto link = node.links.all().find(replica);
+    auto below = link == node.links.all().end() ? 0 : link->second.slot_out.value_or(0); // 0: no report has arrived
+    if (!node.members.is_member(replica) && (below == 0 || below + node.window() < own))
       return fmt::format("node {} is catching up: it has performed slots below {} of {}", next.find(replica)->name,
-                         below.value_or(1), own);
+                         std::max<slot_number>(below, 1), own);
   }
   return std::nullopt;
 }
