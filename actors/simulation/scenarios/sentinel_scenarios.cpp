@@ -27,9 +27,9 @@ std::string reply_of(scripted_cluster& cluster, node at, const std::string& comm
 /// Returns the node that `at` names, or `nullopt` if it names none.
 std::optional<node> named_by(scripted_cluster& cluster, node at) {
   auto reply = reply_of(cluster, at, "SENTINEL GET-MASTER-ADDR-BY-NAME any");
-  for (auto at : {a, b, c, d})
-    if (mentions(reply, port_of(at)))
-      return at;
+  for (auto named : {a, b, c, d})
+    if (mentions(reply, port_of(named)))
+      return named;
   return std::nullopt;
 }
 
@@ -60,7 +60,7 @@ void expect_switch(scripted_cluster& cluster, duration limit, const std::functio
   auto old = nodes[0];
   std::array subscribers{subscribe(cluster, nodes[1]), subscribe(cluster, nodes[2])};
   auto have_received = [&](const std::string& text) {
-    return std::ranges::all_of(subscribers, [&](auto at) { return mentions(cluster.received(at), text); });
+    return std::ranges::all_of(subscribers, [&](auto subscriber) { return mentions(cluster.received(subscriber), text); });
   };
   lose(old);
   auto from_old = fmt::format("mymaster 127.0.0.1 {} 127.0.0.1 ", port_of(old));
