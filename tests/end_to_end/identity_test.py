@@ -107,6 +107,8 @@ def test_peers_connect_to_a_repaired_node_that_has_wrong_addresses():
     """A refused node returns with its own directory but wrong peer addresses. The peers then connect to it."""
     with Cluster() as cluster:
         cluster.wait_for_service()
+        for other in "bc":  # Node a would refuse a peer at an unexpected address if it had never met that peer.
+            wait_until(lambda: "connected with node %s" % other in log_of(cluster, "a"), "node a does not meet %s" % other)
         cluster.kill("a")  # Normally node a opens the connections.
         os.rename(cluster.data("a"), cluster.data("a") + ".kept")
         cluster.start("a")

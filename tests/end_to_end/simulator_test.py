@@ -49,7 +49,7 @@ def test_the_seed_determines_the_trace(scratch):
 
 @pytest.mark.long
 def test_a_failure_is_shrunk_and_can_be_repeated(scratch):
-    """With a faulty role, the report shows the seed, the invariant and the last events. The seed reproduces the failure."""
+    """With a faulty role, the report shows the seed, the invariant and the last steps. The seed reproduces the failure."""
 
     def run_mutant(*args):
         return run("--run", "forgets-ballot", *args, program="find-mutants")
@@ -58,8 +58,8 @@ def test_a_failure_is_shrunk_and_can_be_repeated(scratch):
     assert code == 1, "a faulty role must fail: %d %s %s" % (code, out, err)
     found = re.search(r"seed (\d+) breaks (\w+); making it smaller", out)
     assert found and found.group(2) == "A1", "expected a violation of A1: %s" % out
-    assert all(text in out for text in ("The last events:", "STARTS (start ", "BROKEN: A1: acceptor", "had promised ballot")), \
-        "the report lacks the last events: %s" % out
+    assert all(text in out for text in ("The last steps:", "STARTS (start ", "BROKEN: A1: acceptor", "had promised ballot")), \
+        "the report lacks the last steps: %s" % out
     commands = dict(re.findall(r"^(To repeat it|As it was found): +synod-sim (.*)$", out, re.M))
     small, original = commands["To repeat it"].split(), commands["As it was found"].split()
     assert small[0] == original[0] == "--seed=" + found.group(1), "shrinking changed the seed: %s" % out
