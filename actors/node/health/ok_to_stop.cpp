@@ -28,7 +28,7 @@ node_set voters_of(const node_status& status) {
 
 /// Returns why a member that answers, or null for one that does not, cannot be relied on. Returns `nullopt` if it can.
 std::optional<std::string> weakness_of(const node_status* status) {
-  if (!status)
+  if (!status || !(*status)->hasHealth())
     return "does not answer";
   if (auto reason = (*status)->getHealth().getNoReads(); reason.size() > 0)
     return fmt::format("is not ready ({})", reason.cStr());
@@ -74,7 +74,8 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
       return fmt::format("no other ready {} reaches a majority of the remaining acceptors{}", role, causes);
   auto* stopping = members.find(name);
   auto takes_clients = [&](auto& status) {
-    return status->getNode() != name.c_str() && runs_role(status, "gateway") && status->getHealth().getNoReads().size() == 0;
+    return status->getNode() != name.c_str() && runs_role(status, "gateway") && status->hasHealth()
+           && status->getHealth().getNoReads().size() == 0;
   };
   if (stopping && stopping->has("gateway") && std::none_of(reached.begin(), reached.end(), takes_clients))
     return "no other gateway is ready for clients" + causes;
