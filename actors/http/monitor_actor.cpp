@@ -92,10 +92,12 @@ void monitor_actor::on_request(uint64_t client, const http::request& received) {
   if (options_.page && (path.starts_with("/data/") || options_.page->file(path)))
     return on_page_request(client, received);
   if (options_.nodes.empty() || (!is_probe && path != "/metrics"))
-    return server_.respond(client,
-                           plain_response(404, options_.nodes.empty() ? "not found; this port serves the page at /"
-                                               : options_.page ? "not found; this port serves /, /livez, /readyz and /metrics"
-                                                               : "not found; this port serves /livez, /readyz and /metrics"));
+    return server_.respond(
+      client,
+      plain_response(404, options_.nodes.empty() ? "not found; this port serves the page at /"
+                          : options_.page
+                            ? "not found; this port serves /, /livez, /readyz and /metrics"
+                            : "not found; this port serves /livez, /readyz and /metrics; synod::with_page adds the page"));
   // OPTIONS is the default method of HAProxy's checks.
   if (received.method != "GET" && received.method != "HEAD" && !(is_probe && received.method == "OPTIONS"))
     return server_.respond(client, plain_response(405, "expected GET or HEAD", "Allow: GET, HEAD\r\n"));

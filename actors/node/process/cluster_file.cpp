@@ -206,8 +206,9 @@ private:
       std::string list;
       for (auto& [machine, definition] : known_.machines())
         list += (list.empty() ? "" : ", ") + machine;
-      refuse(where, "unknown state machine '" + name + "'; expected one of: " + (list.empty() ? "(none)" : list)
-                      + (name == cluster{}.state_machine ? ". A program gets this one from synod::with_store" : ""));
+      refuse(where,
+             "unknown state machine '" + name + "'; expected one of: " + (list.empty() ? "(none)" : list)
+               + (name == cluster{}.state_machine ? ". A program gets this one from synod::with_store (link synod::store)" : ""));
     }
     result_.state_machine = name;
     result_.machine_options = option_values{found->options};
@@ -412,8 +413,9 @@ private:
         std::string names;
         for (auto& [name, definition] : known_.roles())
           names.append(names.empty() ? "" : ", ").append(name);
-        refuse(element.source(), fmt::format("unknown role '{}'; expected one of: {}{}", role, names,
-                                             role == "gateway" ? ". A program gets this role from synod::with_gateway" : ""));
+        refuse(element.source(),
+               fmt::format("unknown role '{}'; expected one of: {}{}", role, names,
+                           role == "gateway" ? ". A program gets this role from synod::with_gateway (link synod::gateway)" : ""));
       }
       if (node.has(role))
         refuse(element.source(), "role '" + role + "' is named twice");

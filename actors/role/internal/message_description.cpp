@@ -130,7 +130,7 @@ public:
   std::string text() const {
     std::string all;
     for (auto& [name, count] : names_)
-      all += (all.empty() ? "" : ", ") + name + (count > 1 ? " " + std::to_string(count) : "");
+      all += (all.empty() ? "" : ", ") + name + (count > 1 ? fmt::format(" ({} times)", count) : "");
     return others_ == 0 ? all : all + fmt::format(" and {} others", others_);
   }
 

@@ -34,8 +34,9 @@ std::string describe(const caf::message& content);
 /// Returns the paper's triple: "<BALLOT,SLOT,VALUE>".
 std::string describe(schema::Pvalue::Reader pvalue);
 
-/// Returns the names and counts of a batch's commands, in the order of first occurrence: "SET 3, GET". Shows no keys or values.
-/// Lists at most `max_explained_names` names of at most `max_explained_name_bytes` bytes each. Further commands are only counted.
+/// Returns the names and counts of a batch's commands, in the order of first occurrence: "SET (3 times), GET". Shows no keys or
+/// values. Lists at most `max_explained_names` names of at most `max_explained_name_bytes` bytes each. Further commands are only
+/// counted.
 std::string commands_of(schema::Batch::Reader batch);
 inline constexpr size_t max_explained_names = 16;
 inline constexpr size_t max_explained_name_bytes = 24;

@@ -20,13 +20,13 @@ std::string commands_in(std::vector<message<schema::Request>> requests) {
 TEST_CASE("a batch's commands are listed by name and count") {
   CHECK(commands_in({}).empty());
   CHECK(commands_in({open_request(1), request_of(5, 1, {{"SET", "k", "v"}, {"incr", "n"}, {"set", "k", "v"}}), open_request(2)})
-        == "the opening of a session 2, SET 2, INCR");
+        == "the opening of a session (2 times), SET (2 times), INCR");
 }
 
 TEST_CASE("a transaction is listed with its commands") {
   operation_writer whole;
   whole.transaction(watched_keys{}, command_list{{"DEL"}, {"DEL"}});
-  CHECK(commands_in({request_of(5, 1, whole)}) == "EXEC, DEL 2");
+  CHECK(commands_in({request_of(5, 1, whole)}) == "EXEC, DEL (2 times)");
 }
 
 TEST_CASE("command names from clients are sanitized, and limited in length and number") {
