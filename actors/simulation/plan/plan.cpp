@@ -312,6 +312,12 @@ plan draw(const run_options& options, const registry& known) {
     plan.groups = 1; // Any command may touch any key.
   make_limits_small(random_stream{options.seed, "limits"}, plan, config->role_options);
   plan.small_limits = draw_small_limits(options.seed, !options.user_workload);
+  // A gateway without a replica gets one page in each round trip. On slow links, tiny pages would carry less than the load emits.
+  auto has_remote_gateway =
+    std::ranges::any_of(config->nodes, [](auto& node) { return node.has("gateway") && !node.has("replica"); });
+  if (has_remote_gateway && plan.latency >= milliseconds{1})
+    std::erase_if(plan.small_limits,
+                  [](auto& drawn) { return std::string_view{drawn.first->name} == "notifications: bytes of a page"; });
   for (auto [limit, value] : plan.small_limits)
     plan.cluster_file += fmt::format("\n# small limit: {} = {}", limit->name, value);
   // Many commands are performed during a slow snapshot, as during that of a large state.
