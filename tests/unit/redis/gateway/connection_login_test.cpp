@@ -1,10 +1,14 @@
 #include "redis/gateway/connection_fixture.hpp"
 
+#include "synod/actors/redis/store/command.hpp"
+
 #include <doctest/doctest.h>
 
 namespace synod::connection_login_test {
 
 namespace {
+
+const bool has_scripts = redis::all_commands().find("eval"); // false without SYNOD_STORE
 
 struct fixture : test::connection_fixture {
   fixture() { set_user("read,write"); }
@@ -75,7 +79,8 @@ TEST_CASE_FIXTURE(fixture, "a user without the right to write cannot put much in
   };
   set_user("read,script");
   send("AUTH app right\r\n");
-  CHECK(send("*3" + with_large_key("EVAL").substr(2) + "$1\r\n0\r\n").starts_with("-ERR this read takes"));
+  if (has_scripts)
+    CHECK(send("*3" + with_large_key("EVAL").substr(2) + "$1\r\n0\r\n").starts_with("-ERR this read takes"));
   CHECK(send(with_large_key("TTL")).starts_with("-ERR this read takes 300067 bytes in the log"));
   CHECK(send("MULTI\r\n" + with_large_key("GET") + "EXEC\r\n").starts_with("+OK\r\n+QUEUED\r\n-ERR this read takes"));
   CHECK(services_.all.empty());
@@ -103,7 +108,8 @@ TEST_CASE_FIXTURE(fixture, "a transaction fails if its user has lost a right sin
   CHECK(services_.all.empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "a script needs its own right, and is decided together with the other rights") {
+TEST_CASE_FIXTURE(fixture,
+                  "a script needs its own right, and is decided together with the other rights" * doctest::skip(!has_scripts)) {
   set_user("read,write,admin");
   CHECK(say("AUTH app right") == "+OK\r\n");
   for (auto* line : {"EVAL x 0", "EVALSHA_RO x 0", "SCRIPT FLUSH", "SCRIPT EXISTS x"})
