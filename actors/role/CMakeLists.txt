@@ -11,6 +11,7 @@ synod_sources(synod
   lost_messages.cpp
   options.cpp
   progress.cpp
+  second_stack.cpp
   state_machine.cpp
   step_observer.cpp
   user_table.cpp

@@ -88,7 +88,7 @@ library for other state machines.")
   set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd) # groupadd, useradd
   # Packages for building programs with the library, and a command-line client.
-  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake, g++, libabsl-dev, libcaf-dev, libcapnp-dev, libhiredis-dev, libmpfr-dev, libspdlog-dev, libssl-dev, libtomlplusplus-dev, liburing-dev, libuv1-dev, libxxhash-dev, make, pkg-config, redis-tools")
+  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake, g++, libabsl-dev, libboost-context-dev, libcaf-dev, libcapnp-dev, libhiredis-dev, libmpfr-dev, libspdlog-dev, libssl-dev, libtomlplusplus-dev, liburing-dev, libuv1-dev, libxxhash-dev, make, pkg-config, redis-tools")
   set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
     ${PROJECT_SOURCE_DIR}/config/debian/postinst ${PROJECT_SOURCE_DIR}/config/debian/prerm ${PROJECT_SOURCE_DIR}/config/debian/postrm)
   set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)

@@ -18,6 +18,7 @@ include(CMakeFindDependencyMacro)
 find_dependency(Threads)
 find_dependency(spdlog)
 find_dependency(absl)
+synod_import(synod::boost_context boost_context boost/context/fiber.hpp)
 synod_import(synod::caf_core caf_core caf/all.hpp)
 synod_import(synod::caf_io caf_io caf/io/all.hpp)
 # Cap'n Proto's own CMake package can be loaded only once, so it is left to the user's project.

@@ -9,6 +9,7 @@ synod_sources(unit-tests
   log_throttle_test.cpp
   peers_test.cpp
   progress_test.cpp
+  second_stack_test.cpp
   user_table_test.cpp
 )
 add_subdirectory(internal)

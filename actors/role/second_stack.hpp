@@ -1,0 +1,44 @@
+// Runs a function that can be paused.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+namespace synod {
+
+/// Runs one task at a time on a stack of its own, in the caller's thread. The task can therefore pause at any depth of calls,
+/// also within a C library. A thread would add two wake-ups to each write, and the simulator could not control it.
+///
+/// Bound: `stack_bytes` of addresses, which all tasks reuse. An overflow stops the process.
+class second_stack {
+public:
+  static constexpr size_t stack_bytes = 8u << 20; ///< as for a thread
+
+  /// Throws `std::bad_alloc`.
+  second_stack();
+  ~second_stack();
+
+  /// Runs `task` until it returns or pauses, and passes its exceptions on. Requires that no task is paused.
+  void start(std::function<void()> task);
+  /// Continues the paused task, like `start`.
+  void resume();
+  bool is_paused() const { return is_paused_; }
+  /// Unwinds the paused task, if there is one: its `pause` throws an exception that is no `std::exception`.
+  void abandon();
+
+  /// Returns from the `start` or `resume` that runs the caller. Does nothing outside of a task.
+  static void pause();
+
+private:
+  class contexts;
+
+  void run_task();
+
+  std::function<void()> task_;
+  std::exception_ptr failure_;
+  bool is_paused_ = false;
+  bool is_abandoned_ = false;
+  std::unique_ptr<contexts> contexts_;
+};
+
+} // namespace synod
