@@ -102,7 +102,8 @@ void replica::on_exit() {
   leaders_.clear();
   acceptors_.clear();
   replicas_.clear();
-  requests_.table().clear();
+  execution_->abandon();
+  requests_.clear();
   reads_.rounds().clear();
   outbox_.clear();
   subscribers_.clear();
@@ -134,6 +135,8 @@ void replica::on_request(const request& request) {
 void replica::propose() {
   if (!proposes() || !leader_.route(leaders_))
     return; // The requests stay queued.
+  if (execution_->is_paused())
+    return; // Proposals would fill the window, and the leader would then transfer its leadership.
   auto now = clock().now();
   while (auto proposal = next_proposal(now))
     send_proposals({proposal});
@@ -294,6 +297,8 @@ std::optional<std::string_view> replica::cannot_send_requests_now() {
                                        : "no proposing replica is connected";
   if (!leader_.route(leaders_))
     return "no leader is connected";
+  if (execution_->is_paused())
+    return "a long command is being performed";
   if (!stamps_.clock().has_cluster_time())
     return "the leader has not reported cluster time";
   if (proposer_.slot_in() >= slot_out() + options_.window)
@@ -404,6 +409,7 @@ void replica::on_leading(const message<schema::Leading>& leading) {
 void replica::on_ballot(ballot active, slot_number free_slot) {
   if (!leader_.on_ballot(active))
     return; // The usual case: the leader has not changed.
+  mark_rare<"replica: the leader changes while a command is paused">(execution_->is_paused());
   stamps_.forget_raise();
   proposer_.restart(std::max(slot_out(), free_slot));
   events_.changed(proposes() ? "proposing" : "forwarding", "a new leader is active",

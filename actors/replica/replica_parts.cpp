@@ -429,7 +429,7 @@ void replica::resume_work() {
 }
 
 void replica::step_in_background() {
-  if (!resumes_at_ && execution_->state().machine->background_step())
+  if (!resumes_at_ && !execution_->is_paused() && execution_->state().machine->background_step())
     yield();
 }
 

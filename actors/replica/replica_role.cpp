@@ -129,7 +129,7 @@ role_definition replica_role() {
           {{"window", kind::number, "256", "WINDOW: how far slot_in may run ahead of slot_out", 1, 1024},
            {"batch-limit", kind::bytes, "1MiB", "maximum size of a batch; a larger request gets its own slot", 1024, 16 << 20},
            {"batch-count", kind::number, "4096", "maximum number of requests in a batch", 1, int64_t{max_requests}},
-           {"waiting-limit", kind::bytes, "64MiB", "maximum size of waiting requests, of waiting reads and of waiting decisions",
+           {"waiting-limit", kind::bytes, "96MiB", "maximum size of waiting requests, of waiting reads and of waiting decisions",
             16 << 20},
            {"peer-limit", kind::bytes, "16MiB", "maximum unacknowledged bytes to each replica, leader or client", 64 << 10},
            {"session-lifetime", kind::duration, "1h", "idle time after which a session expires", 1000},

@@ -14,27 +14,6 @@ message<schema::Opened> opened_reply(uint64_t number, uint64_t session) {
 
 } // namespace
 
-/// Passes the results of commands to the client that waits for them.
-class request_service::command_sink : public execution::replies {
-public:
-  explicit command_sink(request_service& service, caf::strong_actor_ptr client = nullptr)
-    : service_{service}, client_{std::move(client)} {}
-
-  bool wanted(uint64_t session) override {
-    client_ = service_.table_.client_of(session);
-    return client_ != nullptr;
-  }
-  bool can_send() override { return service_.outbox_.flow().can_send_command_replies(client_); }
-  void send(builder<schema::CommandReplies>& part) override {
-    if (!service_.comparison_.is_quarantined())
-      service_.outbox_.add(client_, part);
-  }
-
-private:
-  request_service& service_;
-  caf::strong_actor_ptr client_;
-};
-
 request_service::admission request_service::add(const request& request, const caf::strong_actor_ptr& client, conditions replica,
                                                 time_point now) {
   if (!client)
@@ -90,8 +69,9 @@ bool request_service::is_too_large(const request& request) {
 
 void request_service::perform(const message<schema::Pvalue>& decided, const caf::actor_clock& clock) {
   using kind = execution::outcome::kind;
-  command_sink sink{*this};
-  auto outcomes = execution_.perform(decided, sink);
+  auto outcomes = execution_.perform(decided, sink_);
+  if (!execution_.is_paused())
+    sink_.client = nullptr;
   auto slot = decided->getSlot();
   auto now = clock.now();
   for (auto& [what, session, number] : outcomes)
@@ -144,7 +124,8 @@ bool request_service::answer_if_performed(const request& request, const caf::str
   }
   mark_rare<"replica: answers a repeated request that is performed in part">(!is_whole);
   auto count = is_whole ? commands.getOperations().getCount() : static_cast<unsigned>(sessions.next_cid(session) - first);
-  command_sink to{*this, client};
+  command_sink to{*this};
+  to.client = client;
   reply_packer<commands_format> replies{{session, first}, 0, count, to};
   for (unsigned i = 0; i < count; ++i) {
     auto reply = replies.next();

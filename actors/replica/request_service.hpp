@@ -42,6 +42,11 @@ public:
   void perform(const message<schema::Pvalue>& decided, const caf::actor_clock& clock);
   /// Queues all requests of this replica's clients again, and answers those that a snapshot has shown to be performed.
   void requeue(bool next_cids_known);
+  /// Drops all handles. Call it in `on_exit`.
+  void clear() {
+    table_.clear();
+    sink_.client = nullptr;
+  }
 
   /// Repeats the transport's size checks, because requests from the same process bypass the transport.
   static bool is_too_large(const request& request);
@@ -49,7 +54,20 @@ public:
   void report(event_kind kind, const request& request, std::string_view reason, const char* subject = "request") const;
 
 private:
-  class command_sink;
+  /// Passes the results of commands to the client that waits for them.
+  struct command_sink final : execution::replies {
+    explicit command_sink(request_service& owner) : service{owner} {}
+
+    bool wanted(uint64_t session) override { return (client = service.table_.client_of(session)) != nullptr; }
+    bool can_send() override { return service.outbox_.flow().can_send_command_replies(client); }
+    void send(builder<schema::CommandReplies>& part) override {
+      if (!service.comparison_.is_quarantined())
+        service.outbox_.add(client, part);
+    }
+
+    request_service& service;
+    caf::strong_actor_ptr client;
+  };
 
   admission admit(const request& request, const caf::strong_actor_ptr& client, bool next_cids_known, time_point now);
   std::optional<std::string_view> cannot_accept_now(const request& request, const caf::strong_actor_ptr& client, time_point now);
@@ -64,6 +82,7 @@ private:
   client_outbox& outbox_;
   event_reporter events_;
   request_table table_;
+  command_sink sink_{*this}; // A paused command still refers to it.
 };
 
 } // namespace synod

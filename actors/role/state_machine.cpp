@@ -1,5 +1,7 @@
 #include "synod/actors/role/state_machine.hpp"
 
+#include "synod/actors/role/second_stack.hpp"
+
 #include <xxhash.h>
 
 #include <algorithm>
@@ -55,6 +57,10 @@ version_range state_machine::supported_versions() const {
 
 std::unique_ptr<snapshot_source> state_machine::begin_snapshot() {
   return std::make_unique<buffered_snapshot>(*this);
+}
+
+void state_machine::pause() {
+  second_stack::pause();
 }
 
 position state_machine::emit(std::string_view content) {

@@ -102,7 +102,19 @@ public:
     if (target_)
       target_->setShape(meaning);
   }
-  reply element(size_t index) { return elements_ ? reply{(*elements_)[static_cast<unsigned>(index)], budget_} : reply{}; }
+  reply element(size_t index) {
+    return elements_ ? reply{(*elements_)[static_cast<unsigned>(index)], budget_} : reply{std::nullopt, budget_};
+  }
+
+  /// Calls `write` with a writer that is limited by `budget` instead. That writer counts its bytes even where no client waits, so
+  /// a state machine may act on the size of a reply.
+  template <class Write>
+  void measure(reply_budget& budget, Write write) {
+    auto before = budget.taken();
+    write(reply{target_, &budget});
+    if (budget_)
+      budget_->take(budget.taken() - before);
+  }
 
   /// Returns the bytes charged to the shared budget.
   size_t taken() const { return budget_ ? budget_->taken() : 0; }
@@ -115,15 +127,15 @@ public:
   }
 
   /// Returns false if the reply will be discarded. The state machine may then skip building it, but must make the same changes.
-  bool wanted() const { return target_ && !(budget_ && budget_->exceeded()); }
+  bool wanted() const { return budget_ ? !budget_->exceeded() : target_.has_value(); }
 
 private:
   static constexpr size_t element_bytes = 24; // size of an array element
   static constexpr size_t text_bytes = 16;    // overhead of a text: terminator and padding
 
-  reply(schema::Reply::Builder target, reply_budget* budget) : target_{target}, budget_{budget} {}
+  reply(std::optional<schema::Reply::Builder> target, reply_budget* budget) : target_{target}, budget_{budget} {}
 
-  bool fits(size_t bytes) { return target_ && (!budget_ || budget_->take(text_bytes + bytes)); }
+  bool fits(size_t bytes) { return (!budget_ || budget_->take(text_bytes + bytes)) && target_; }
 
   std::optional<schema::Reply::Builder> target_;
   std::optional<capnp::List<schema::Reply>::Builder> elements_;
@@ -237,18 +249,27 @@ public:
   virtual void apply(arguments command, reply result) = 0;
 
   /// Called before and after the commands of a transaction. An override can give these commands one common limit. If
-  /// `begin_transaction` returns an error, that is the reply, and none of the commands is performed.
+  /// `begin_transaction` returns an error, that is the reply, and none of the commands is performed. If `end_transaction`
+  /// returns an error, it replaces the replies of all commands. The state machine must have undone their changes.
   virtual std::optional<std::string> begin_transaction(const operation& transaction) {
     (void) transaction;
     return std::nullopt;
   }
-  virtual void end_transaction() {}
+  virtual std::optional<std::string> end_transaction() { return std::nullopt; }
 
   /// Returns the total work of this object's commands and queries. A unit is about a nanosecond. The replica lets other actors
-  /// run after `work_per_turn` units, even within a batch, and pauses for up to 62 ms after a very long command. It also takes
+  /// run after `work_per_turn` units, even within a batch, and waits for up to 62 ms after a very long command. It also takes
   /// snapshots by work, which limits the time of a replay. The result need not be equal on all replicas.
   virtual uint64_t work() const { return 0; }
   static constexpr uint64_t work_per_turn = 4'000'000;
+
+  /// Lets the node's other actors run, and then returns. A long `apply` or `end_transaction` should call this every few
+  /// milliseconds, or it causes an election. Never call it in a `catch` block or a destructor. Does nothing outside of a batch.
+  ///
+  /// All other commands and queries wait. Meanwhile, the replica calls only `work`, `next_deadline`, `describe`, `is_full`,
+  /// `changeable_options`, and the functions of an existing `snapshot_source`. If the replica discards this state instead,
+  /// `pause` throws an exception that is no `std::exception`.
+  static void pause();
 
   /// Takes one step of about a millisecond of postponed work, such as freeing a deleted value. Returns whether more work remains.
   /// The replica calls this after commands, until it returns false. Steps differ between replicas, so they must not change any

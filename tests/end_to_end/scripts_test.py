@@ -1,18 +1,17 @@
-"""Lua scripts: the same replies as from redis-server, equal states on all replicas, and the way out of one without a bound.
+"""Lua scripts: the same replies as from redis-server, equal states on all replicas, and all or nothing at a limit.
 
-The scenario pipeline-of-long-scripts checks in virtual time that long scripts cause no election.
+The scenarios in script_scenarios.cpp check in virtual time that long scripts cause no election.
 """
 
 import hashlib
-import os
 import pathlib
 import random
-import shutil
+import re
 import socket
 
 import pytest
 
-from cluster import LONG_TIMEOUT, Client, Cluster, ctl, wait_until
+from cluster import LONG_TIMEOUT, Client, Cluster, ctl
 from redis_server import Reader, RedisServer, has_redis_7
 
 COMPARED = r"""
@@ -59,8 +58,6 @@ return {{pcall(string.find, text, pattern, start)}, {pcall(string.find, text, pa
         {pcall(string.gsub, text, pattern, {a = 'A', b = false}, start)}, {pcall(string.gsub, text, pattern, string.upper)}}"""
 PATTERN_PARTS = "a a b . . %a %d %S %W %z %. %% * * + - ? ( ) (.) (a*) () [ab] [^a] [a-c] [%d.] []] [^]] [a-] [ ] ^ $ %b() %baa %f[a] %f[%W] %1 %2 %".split()
 
-# These keys collide only when the table grows, in one step of Lua that nothing can interrupt.
-UNBOUNDED = "local t = {} for high = 0, 31 do for i = 1, 8193 do t[2 ^ 52 + high * 2 ^ 32 + i * (2 ^ 19 - 1) - high] = 1 end end"
 
 
 @pytest.fixture
@@ -115,27 +112,24 @@ def test_replicas_agree(cluster):
 
 @pytest.mark.main_use
 def test_a_script_stops_at_the_known_step(cluster):
-    source = pathlib.Path(__file__).with_name("endless.lua").read_text()
+    source = pathlib.Path(__file__).with_name("steps.lua").read_text()
+    limit, steps = map(int, re.findall(r"\d+", source)[:2])
     client = cluster.client("a", timeout=60)
-    client.pipeline([("EVAL", source, 0)])
-    assert " step %s," % client("GET", "steps").decode() in source, "the script stops at step %r" % client("GET", "steps")
+    client("CONFIG", "SET", "synod-script-limit", limit)
+    done, stopped = client.pipeline([("EVAL", source, 0, steps), ("EVAL", source, 0, steps + 1)])
+    assert done is None and "work limit" in str(stopped), "the limit allows exactly %d steps" % steps
+    client("CONFIG", "SET", "synod-script-limit", 2000000000)
 
 
-def test_restore_skips_a_script_without_bound():
-    with Cluster(layout={"a": ["acceptor", "leader", "replica", "gateway"]}) as cluster:
-        cluster.wait_for_service()
-        client = cluster.client("a")
-        client("SET", "before", 1)
-        slot = cluster.status()["a"]["roles"]["replica"]["slot_out"]
-        blocked = lambda: cluster.logged("a", "role replica has blocked")
-        before = blocked()
-        client.send(("EVAL", "redis.call('set', 'script', 1) " + UNBOUNDED, 0))
-        wait_until(lambda: blocked() > before and not cluster.status()["a"]["reached"], "the node hangs", limit=60)
-        cluster.kill("a")
-        new = os.path.join(cluster.dir, "new")
-        ctl("--config-file=" + cluster.config, "--node=a", "restore", cluster.data("a"), new, "--fail-slot=%d" % slot)
-        shutil.rmtree(cluster.data("a"))
-        os.rename(new, cluster.data("a"))
-        cluster.start("a")
-        cluster.wait_for_service()
-        assert cluster.client("a", timeout=90)("MGET", "before", "script") == [b"1", None], "only the script has failed"
+@pytest.mark.main_use
+def test_bulk_calls_and_clean_ups_are_whole(cluster):
+    client = cluster.client("b", timeout=90)
+    add = client("SCRIPT", "LOAD", "redis.call('hset', 'job:' .. ARGV[1], 'data', 1) redis.call('lpush', 'jobs', ARGV[1]) for i = 1, 9000 do end")
+    client.pipeline([("MULTI",), *[("EVALSHA", add, 0, job) for job in range(5000)], ("EXEC",)])
+    assert client("LLEN", "jobs") == 5000
+    drain = "for _, job in ipairs(redis.call('lrange', 'jobs', 0, -1)) do redis.call('del', 'job:' .. job) end redis.call('del', 'jobs') "
+    error, = client.pipeline([("EVAL", drain + "local s = ('x'):rep(1e6) while true do s:find('y', 1, true) end", 0)])
+    assert "synod-script-limit; nothing was changed" in str(error)
+    assert client("EXISTS", "jobs", "job:0", "job:4999") == 3
+    client("EVAL", drain, 0)
+    assert client("EXISTS", "jobs", "job:0", "job:4999") == 0

@@ -1,5 +1,5 @@
--- The work limit stops this script at step 6600, on every host. Another number needs a new version of the state machine.
-for i = 1, 1e9 do
+-- A work limit of 150000000 allows 6600 steps on every host. Another number needs a new version of the state machine.
+for i = 1, ARGV[1] do
   redis.call('set', 'steps', i)
   cjson.decode(cjson.encode({i ^ 0.3, tostring({}), bit.tohex(i)}))
 end

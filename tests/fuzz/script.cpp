@@ -67,7 +67,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string results[2];
   for (size_t i = 0; i < 2; ++i) {
     replicas[i].run({"SCRIPT", "FLUSH"});
-    replicas[i].subject.set_script_limit(3'000'000);
+    replicas[i].subject.bounds().script_work = 3'000'000;
     replicas[i].at(1000);
     results[i] = replicas[i].run(command);
     results[i] += std::to_string(replicas[i].subject.budget().left());

@@ -81,7 +81,7 @@ public:
     for (auto& command : next.commands)
       perform(command, next.is_query, wants_replies);
     if (is_transaction)
-      machine_.end_transaction();
+      outcome_.effects += hash_for_digest(machine_.end_transaction().value_or(""));
     outcome_.effects += key_versions() + static_cast<uint64_t>(machine_.next_deadline().value_or(0)) + machine_.is_full();
     return std::move(outcome_);
   }

@@ -43,7 +43,7 @@ script|exists = <sha> <sha>*
 script|flush flushdb flushall = | sync | async | <any>
 
 <size> = 1gb | 1m | 400kb | 3k | 0 | <n>
-config|set = maxmemory <size> | synod-change-feed <size> | synod-script-limit 1000000 | synod-script-limit <n>
+config|set = maxmemory <size> | synod-change-feed <size> | synod-script-limit 1000000 | synod-script-limit <n> | synod-script-memory 1mb
 config|set = notify-keyspace-events KEAn | notify-keyspace-events Elx | notify-keyspace-events <text>
 config|get keys pubsub|channels pubsub|shardchannels = <pattern>
 info = | memory | keyspace

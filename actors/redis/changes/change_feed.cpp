@@ -52,7 +52,7 @@ const char* change_feed::check_start(stream_id after) const {
 
 void change_feed::restore(size_t limit_bytes, tree items) {
   limit_bytes_ = limit_bytes;
-  items_ = std::move(items);
+  garbage_.add(std::exchange(items_, std::move(items)));
 }
 
 } // namespace synod::redis

@@ -62,20 +62,49 @@ void key_changes::flushed(std::optional<size_t> database) {
   feed.add(database ? std::to_string(*database) : "*", "", database ? "flushdb" : "flushall");
   if (feed.is_enabled())
     wake(0, change_feed_key, value_type::stream);
-  if (sink_)
-    emit(*sink_, keys_flushed{});
+  redis::emit(*this, keys_flushed{});
 }
 
 /// Gateways get notifications only after the whole batch, so a repetition within the batch would be useless.
 void key_changes::wake(size_t database, std::string_view key, value_type type) {
   key_ready ready{waited_key(database, key), type};
-  if (sink_ && std::exchange(last_ready_, ready) != ready)
-    emit(*sink_, ready);
+  if (std::exchange(last_ready_, ready) != ready)
+    redis::emit(*this, ready);
 }
 
 void key_changes::publish(const published_message& message) {
-  if (sink_)
-    emit(*sink_, message);
+  redis::emit(*this, message);
+}
+
+position key_changes::emit(std::string_view content) {
+  constexpr size_t overhead_bytes = 48;
+  if (!saved_)
+    return sink_ ? sink_->emit(content) : position{};
+  held_bytes_ += overhead_bytes + held_.emplace_back(content).size();
+  return {};
+}
+
+// -- transactions -------------------------------------------------------------
+
+void key_changes::begin_transaction() {
+  saved_.emplace(saved_state{filter, feed.limit_bytes(), feed.items()});
+  held_bytes_ = 0;
+}
+
+void key_changes::commit(const std::function<void(size_t)>& on_emitted) {
+  feed.removed().add(std::move(saved_->feed_items));
+  for (saved_.reset(); !held_.empty(); held_.pop_front()) {
+    emit(held_.front());
+    on_emitted(held_.front().size());
+  }
+}
+
+void key_changes::roll_back() {
+  filter = saved_->filter;
+  feed.restore(saved_->feed_limit_bytes, std::move(saved_->feed_items));
+  saved_.reset();
+  held_.clear();
+  last_ready_.reset(); // Its notification may be among the dropped ones.
 }
 
 } // namespace synod::redis

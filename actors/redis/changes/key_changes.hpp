@@ -4,6 +4,8 @@
 #include "synod/actors/redis/changes/change_feed.hpp"
 #include "synod/actors/redis/protocol/notification.hpp"
 
+#include <deque>
+
 namespace synod::redis {
 
 /// The classes of changes, as the letters of notify-keyspace-events.
@@ -31,8 +33,8 @@ struct change_filter {
 };
 
 /// Turns the changes of commands into notifications and into entries of the change feed. `filter` and `feed` are replicated
-/// state.
-class key_changes {
+/// state. The notifications of a script or transaction wait for its end, and `store_transaction` limits their size.
+class key_changes final : private notification_sink {
 public:
   change_filter filter;
   change_feed feed;
@@ -50,7 +52,26 @@ public:
   void wake(size_t database, std::string_view key, value_type type);
   void publish(const published_message& message);
 
+  /// Holds the following notifications back, until `commit` or `roll_back`.
+  void begin_transaction();
+  size_t held_bytes() const { return held_bytes_; }
+  /// Emits the held notifications, and calls `on_emitted` with the size of each.
+  void commit(const std::function<void(size_t bytes)>& on_emitted);
+  /// Drops the held notifications, and restores `filter` and `feed`.
+  void roll_back();
+
 private:
+  struct saved_state {
+    change_filter filter;
+    size_t feed_limit_bytes;
+    tree feed_items;
+  };
+
+  position emit(std::string_view content) override;
+
+  std::optional<saved_state> saved_; // during a transaction
+  std::deque<std::string> held_;
+  size_t held_bytes_ = 0;
   notification_sink* sink_ = nullptr;
   std::optional<key_ready> last_ready_; // in this batch
 };

@@ -137,7 +137,9 @@ void tree_garbage::add(tree_nodes::node* removed) {
   owner.root_ = removed;
   if (removed->references > 1)
     shared_bytes_ += tree_nodes::bytes_of(removed);
-  else if (!removed->is_leaf)
+  else if (removed->is_leaf)
+    freed_bytes_ += tree_nodes::bytes_of(removed);
+  else
     trees_.push_back(std::move(owner));
 }
 
@@ -149,6 +151,7 @@ size_t tree_garbage::free_some(size_t nodes) {
     for (auto& subtree : parent.children())
       add(subtree.to);
     nodes -= std::min<size_t>(nodes, parent.count + 1);
+    freed_bytes_ += sizeof parent;
     parent.count = 0;
   }
   return nodes;

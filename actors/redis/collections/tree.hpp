@@ -127,10 +127,13 @@ public:
   /// of this number.
   uint64_t shared_bytes() const { return shared_bytes_; }
   void count_shared(size_t bytes) { shared_bytes_ += bytes; }
+  /// Returns the total size of the freed nodes, counted likewise.
+  uint64_t freed_bytes() const { return freed_bytes_; }
 
 private:
   std::vector<tree> trees_;
   uint64_t shared_bytes_ = 0;
+  uint64_t freed_bytes_ = 0;
 };
 
 } // namespace synod::redis

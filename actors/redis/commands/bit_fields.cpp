@@ -105,15 +105,18 @@ void bitfield(machine& m, arguments args, reply result) {
   if (written_bytes(fields) == 0)
     return bitfield_ro(m, args, result);
   auto has_changed = written_bytes(fields) > string_at(m, args[1]).size();
-  auto bytes = grow_string(m, args[1], written_bytes(fields));
+  auto bytes = grow_string(m, args[1], written_bytes(fields), written_bytes(fields));
   array_writer out{result, fields.size()};
   for (auto& field : fields) {
     auto old = field.read({bytes.data(), bytes.size()});
     auto next = field.what == bit_field::action::get ? old : field.next_value(old);
     next ? out.next().integer(field.what == bit_field::action::increment ? *next : old) : out.next().nil();
-    for (size_t i = 0; next && next != old && i < field.bits; ++i)
+    if (!next || next == old)
+      continue;
+    bytes = m.data().grow(args[1], field.offset / 8, (field.offset + field.bits + 7) / 8);
+    for (size_t i = 0; i < field.bits; ++i)
       set_bit(bytes, field.offset + i, (static_cast<uint64_t>(*next) >> (field.bits - 1 - i) & 1) != 0);
-    has_changed |= next && next != old;
+    has_changed = true;
   }
   if (has_changed)
     m.notify(change_class::string, "setbit", args[1]);

@@ -25,7 +25,7 @@ void setbit(machine& m, arguments args, reply result) {
   auto before = string_at(m, args[1]);
   auto old = bit_at(before, offset);
   if (offset / 8 >= before.size() || old != (value == 1)) {
-    set_bit(grow_string(m, args[1], offset / 8 + 1), offset, value == 1);
+    set_bit(grow_string(m, args[1], offset / 8, offset / 8 + 1), offset, value == 1);
     m.notify(change_class::string, "setbit", args[1]);
   }
   result.integer(old);
@@ -119,8 +119,10 @@ size_t bit_offset_in(const machine& m, std::string_view argument, size_t field_b
   constexpr const char* error = "ERR bit offset is not an integer or out of range";
   auto counts_fields = field_bits > 0 && argument.starts_with('#');
   auto offset = count_in(argument.substr(counts_fields), 0, error);
-  if (__builtin_mul_overflow(offset, counts_fields ? field_bits : 1, &offset) || offset / 8 >= m.bounds().value_bytes)
+  if (__builtin_mul_overflow(offset, counts_fields ? field_bits : 1, &offset) || offset > UINT32_MAX) // as in Redis
     refuse(error);
+  if (offset / 8 >= m.bounds().value_bytes)
+    refuse_at_limit(error + std::string{" (value-limit)"});
   return offset;
 }
 

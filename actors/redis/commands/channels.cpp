@@ -25,7 +25,7 @@ uint64_t count_pattern_subscribers(const machine& m, std::string_view channel) {
 template <channel_kind Kind>
 void publish(machine& m, arguments args, reply result) {
   if (args[1].size() > max_channel_bytes)
-    refuse("ERR a channel may have at most 64 KiB");
+    refuse_at_limit("ERR a channel may have at most 64 KiB");
   m.budget().count(m.subscribers().all().size() * cost::search + args[2].size() * cost::byte);
   auto count = m.subscribers().count(Kind, args[1]) + (Kind == channel_kind::plain ? count_pattern_subscribers(m, args[1]) : 0);
   m.changes().publish({Kind, args[1], args[2]});

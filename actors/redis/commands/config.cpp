@@ -31,7 +31,7 @@ void set_max_memory(machine& m, std::string_view name, std::string_view value) {
   if (memory_in(name, value) == 0)
     refuse(errors::invalid_setting(
       name, "0 is refused, because a store without a limit could exhaust the memory of all replicas at once"));
-  m.set_store_limit(memory_in(name, value));
+  m.bounds().store_bytes = memory_in(name, value);
 }
 
 void set_change_filter(machine& m, std::string_view name, std::string_view value) {
@@ -48,13 +48,20 @@ void set_feed_limit(machine& m, std::string_view name, std::string_view value) {
   m.changes().wake(0, change_feed_key, value_type::stream); // Waiting readers may have to get an error.
 }
 
-void set_script_limit(machine& m, std::string_view name, std::string_view value) {
-  constexpr int64_t lowest = 1'000'000, highest = work_budget::limit;
-  auto work = parse_integer(value).value_or(0);
-  if (work < lowest || work > highest)
+uint64_t setting_between(std::string_view name, uint64_t value, uint64_t lowest, uint64_t highest) {
+  if (value < lowest || value > highest)
     refuse(errors::invalid_setting(name, "argument must be between " + std::to_string(lowest) + " and " + std::to_string(highest)
                                            + " inclusive"));
-  m.set_script_limit(static_cast<uint64_t>(work));
+  return value;
+}
+
+void set_script_work(machine& m, std::string_view name, std::string_view value) {
+  m.bounds().script_work =
+    setting_between(name, static_cast<uint64_t>(parse_integer(value).value_or(0)), 1'000'000, 60'000'000'000);
+}
+
+void set_script_memory(machine& m, std::string_view name, std::string_view value) {
+  m.bounds().script_bytes = setting_between(name, memory_in(name, value), 1u << 20, store_limits::max_script_bytes);
 }
 
 struct decided_setting {
@@ -67,7 +74,8 @@ constexpr decided_setting decided_settings[] = {
   {[](const machine& m) { return std::to_string(m.bounds().store_bytes); }, set_max_memory},
   {[](const machine& m) { return m.changes().filter.text(); }, set_change_filter},
   {[](const machine& m) { return std::to_string(m.changes().feed.limit_bytes()); }, set_feed_limit},
-  {[](const machine& m) { return std::to_string(m.script_limit()); }, set_script_limit},
+  {[](const machine& m) { return std::to_string(m.bounds().script_work); }, set_script_work},
+  {[](const machine& m) { return std::to_string(m.bounds().script_bytes); }, set_script_memory},
 };
 static_assert(std::size(decided_settings) == std::size(decided_setting_names));
 

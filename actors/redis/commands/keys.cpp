@@ -151,7 +151,7 @@ size_t find_keys(const machine& m, size_t cursor, const scan_options& options, s
 
 void keys(const machine& m, arguments args, reply result) {
   if (m.data().size() > m.budget().left() / cost::argument)
-    refuse("ERR the database has too many keys for KEYS (work limit); use SCAN");
+    refuse_at_limit("ERR the database has too many keys for KEYS (work limit); use SCAN");
   scan_options all{{}, false};
   all.pattern = args[1];
   all.count = SIZE_MAX;

@@ -13,7 +13,7 @@ bool pattern_search::finds(std::string_view text) {
   auto is_found = pattern_ == "*" || matches(pattern_, text, bytes_left_);
   budget_.spend(before - bytes_left_, cost::pattern_byte);
   if (bytes_left_ == 0)
-    refuse("ERR the pattern takes too long to match");
+    refuse_at_limit("ERR the pattern takes too long to match");
   return is_found;
 }
 

@@ -129,7 +129,7 @@ stream::group_state group_of_subcommand(stream source, arguments args) {
 std::string_view name_in(std::string_view argument) {
   constexpr size_t max_name_bytes = 1024;
   if (argument.size() > max_name_bytes)
-    refuse("ERR the name of a group or consumer may have at most 1024 bytes");
+    refuse_at_limit("ERR the name of a group or consumer may have at most 1024 bytes");
   return argument;
 }
 

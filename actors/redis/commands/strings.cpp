@@ -41,7 +41,7 @@ int64_t parse_expiry(std::string_view word, std::string_view number, int64_t now
 
 void check_size(const machine& m, size_t size) {
   if (size > m.bounds().value_bytes)
-    refuse(errors::too_long);
+    refuse_at_limit(errors::too_long);
 }
 
 // -- reading ------------------------------------------------------------------
@@ -239,7 +239,7 @@ void append(machine& m, arguments args, reply result) {
   auto before = stored ? stored->value().size() : 0;
   check_size(m, before + args[2].size());
   if (stored)
-    std::copy(args[2].begin(), args[2].end(), m.data().grow(args[1], before + args[2].size()) + before);
+    std::copy(args[2].begin(), args[2].end(), m.data().grow(args[1], before, before + args[2].size()).data() + before);
   else
     m.data().put(args[1], args[2], 0);
   m.notify(change_class::string, "append", args[1]);
@@ -252,7 +252,7 @@ void setrange(machine& m, arguments args, reply result) {
     return result.error("ERR offset is out of range");
   if (args[3].empty())
     return result.integer(static_cast<int64_t>(string_at(m, args[1]).size()));
-  auto value = grow_string(m, args[1], static_cast<size_t>(offset) + args[3].size());
+  auto value = grow_string(m, args[1], static_cast<size_t>(offset), static_cast<size_t>(offset) + args[3].size());
   std::copy(args[3].begin(), args[3].end(), value.begin() + offset);
   m.notify(change_class::string, "setrange", args[1]);
   result.integer(static_cast<int64_t>(value.size()));
@@ -306,15 +306,14 @@ std::string_view string_at(const machine& m, std::string_view key) {
   return stored ? stored->value() : "";
 }
 
-std::span<char> grow_string(machine& m, std::string_view key, size_t size) {
+std::span<char> grow_string(machine& m, std::string_view key, size_t first, size_t last) {
   auto* stored = find_string(m, key);
   auto before = stored ? stored->value().size() : 0;
-  check_size(m, size);
-  size = std::max(size, before);
-  m.budget().spend(size - before, cost::byte);
+  check_size(m, last);
+  m.budget().spend(last - std::min(last, before), cost::byte);
   if (!stored)
     m.data().put(key, "", 0);
-  return {m.data().grow(key, size), size};
+  return m.data().grow(key, first, last);
 }
 
 std::span<const command> string_commands() {

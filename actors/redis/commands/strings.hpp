@@ -8,9 +8,9 @@ namespace synod::redis {
 /// Returns the string at a key, which is empty if the key is absent. Throws `refusal` for another type.
 std::string_view string_at(const machine& m, std::string_view key);
 
-/// Creates a string or pads it with zeros, so that it has at least `size` bytes. Returns the value for changing in place. Throws
-/// `refusal` before the change if the key has another type or a limit is exceeded.
-std::span<char> grow_string(machine& m, std::string_view key, size_t size);
+/// Like `store::grow`, but creates an absent string. Throws `refusal` before the change if the key has another type or a limit is
+/// exceeded.
+std::span<char> grow_string(machine& m, std::string_view key, size_t first, size_t last);
 
 /// Returns the offset of a bit within the largest allowed string. With `field_bits`, also accepts "#N" for the Nth field.
 size_t bit_offset_in(const machine& m, std::string_view argument, size_t field_bits = 0);

@@ -96,7 +96,7 @@ role_definition gateway_role() {
   role_definition role{
     "gateway",
     "lets Redis clients use the state machine",
-    {{"command-limit", kind::bytes, "9MiB", "maximum size of all arguments of one command or transaction", 1024, 33 << 20},
+    {{"command-limit", kind::bytes, "32MiB", "maximum size of all arguments of one command or transaction", 1024, 56 << 20},
      {"max-clients", kind::number, "10000", "maximum number of client connections", 1, 1'000'000},
      {"outstanding-limit", kind::bytes, "32MiB", "maximum size of the commands in flight; further commands wait", 1 << 20},
      {"unread-limit", kind::bytes, "512MiB",

@@ -13,10 +13,16 @@ enum class value_type : uint8_t { string, list, set, sorted_set, hash, stream };
 /// The error reply of a command. A command may throw it only before its first change.
 struct refusal {
   std::string text;
+  bool is_at_limit = false;
 };
 
 [[noreturn]] inline void refuse(std::string text) {
   throw refusal{std::move(text)};
+}
+
+/// Refuses a command because of a limit. A script or transaction with this command is undone as a whole.
+[[noreturn]] inline void refuse_at_limit(std::string text) {
+  throw refusal{std::move(text), true};
 }
 
 /// The name under which XREAD, XRANGE, XREVRANGE and XLEN find the change feed, in every database.
@@ -26,7 +32,7 @@ constexpr size_t database_count = 16;
 
 /// The settings of CONFIG that are replicated state.
 constexpr std::string_view decided_setting_names[] = {"maxmemory", "notify-keyspace-events", "synod-change-feed",
-                                                      "synod-script-limit"};
+                                                      "synod-script-limit", "synod-script-memory"};
 
 /// The keys and the timeout of a blocking command. The views refer to the command's arguments.
 struct wait_condition {

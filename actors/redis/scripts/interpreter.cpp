@@ -4,8 +4,6 @@
 #include <mpfr.h>
 #include <spdlog/fmt/ranges.h>
 
-#include <clocale>
-
 namespace synod::redis::scripts {
 
 namespace {
@@ -13,31 +11,22 @@ namespace {
 constexpr const char* chunk_name = "@user_script";
 constexpr size_t max_error_bytes = 64u << 10;
 
-const char* error_for(stop_reason why) {
-  return why == stop_reason::work ? "ERR the script exceeds the work limit (synod-script-limit); its earlier writes remain"
-                                  : "ERR the script exceeds the memory limit of 128 MiB; its earlier writes remain";
+/// Sets `running`. Also selects the C locale, because a program that embeds Synod may have chosen another one.
+void enter_lua(script_run& run) {
+  static const auto plain = newlocale(LC_ALL_MASK, "C", nullptr);
+  run.outer_locale = uselocale(plain);
+  running = &run;
 }
 
-/// Sets `running`. Also selects the C locale, because a program that embeds Synod may have chosen another one.
-class running_scope {
-public:
-  explicit running_scope(script_run& run) {
-    static const auto plain = newlocale(LC_ALL_MASK, "C", nullptr);
-    previous_ = uselocale(plain);
-    running = &run;
-  }
-  ~running_scope() {
-    running = nullptr;
-    uselocale(previous_);
-  }
-
-private:
-  locale_t previous_;
-};
+void leave_lua() {
+  if (running)
+    uselocale(std::exchange(running, nullptr)->outer_locale);
+}
 
 /// Calls `use`, which may end with `stop`.
 [[gnu::noinline]] void until_stopped(script_run& run, const std::function<void()>& use) {
-  running_scope scope{run};
+  enter_lua(run);
+  KJ_DEFER(leave_lua());
   if (setjmp(run.exit) == 0)
     use();
 }
@@ -74,6 +63,16 @@ void set_global_list(lua_State* lua, const char* name, arguments texts) {
 
 } // namespace
 
+/// Another replica of this thread may run a script meanwhile. A pause is due before every long step, on all replicas.
+void pause_before(uint64_t units) {
+  if (units > work_budget::limit)
+    stop("ERR a single step of the script exceeds the work limit");
+  auto& run = *running;
+  leave_lua();
+  run.budget.pause_if_due();
+  enter_lua(run);
+}
+
 interpreter::interpreter() {
   work_budget unlimited;
   script_run run{heap_, unlimited};
@@ -88,9 +87,10 @@ interpreter::~interpreter() {
   mpfr_free_cache2(MPFR_FREE_LOCAL_CACHE);
 }
 
-void interpreter::prepare(const script& what, work_budget& budget) {
+void interpreter::prepare(const script& what, machine& target) {
+  auto& budget = target.budget();
   // Images stay during a transaction, which would otherwise compile without paying.
-  if (std::exchange(prepared_in_, budget.renewals()) != budget.renewals() && image_bytes_ > image_limit_bytes) {
+  if (std::exchange(prepared_in_, budget.transactions()) != budget.transactions() && image_bytes_ > image_limit_bytes) {
     images_.clear();
     image_bytes_ = 0;
   }
@@ -98,28 +98,29 @@ void interpreter::prepare(const script& what, work_budget& budget) {
   if (found == images_.end() || found->second.code != what.code) {
     found = images_.insert_or_assign(std::string{what.sha}, compile_image(what.code, budget)).first;
     image_bytes_ += found->second.code.size() + found->second.bytes.size();
-  } else if (found->second.paid_in != budget.renewals() && !budget.try_deduct(found->second.work)) {
-    refuse(error_for(stop_reason::work));
+  } else if (found->second.paid_in != budget.transactions() && !budget.try_deduct(found->second.work)) {
+    refuse_at_limit(work_budget::transaction_error);
   }
-  found->second.paid_in = budget.renewals();
+  if (std::exchange(found->second.paid_in, budget.transactions()) != budget.transactions())
+    target.transaction().count_bytes(found->second.bytes.size());
   prepared_ = &found->second;
 }
 
 interpreter::image interpreter::compile_image(std::string_view code, work_budget& budget) {
   auto left = budget.left();
   script_run run{heap_, budget};
-  heap_.reset(libraries_);
+  heap_.reset(libraries_, lua_heap::max_block_bytes); // A replica that has the image could not apply a changed limit.
   until_stopped(run, [&] {
     if (compile(lua_, code, chunk_name))
       charge(heap_.image().size() * price::byte);
     else
       run.text = "ERR Error compiling script (new function): " + excerpt(text_at(lua_, -1), max_error_bytes);
   });
-  auto is_compiled = run.stopped == stop_reason::none && run.text.empty();
+  auto is_compiled = !run.stop_error && run.text.empty();
   image compiled{std::string{code}, std::string{is_compiled ? heap_.image() : ""}, left - budget.left()};
   heap_.release();
   if (!is_compiled)
-    refuse(run.text.empty() ? error_for(run.stopped) : run.text);
+    run.stop_error ? refuse_at_limit(run.stop_error) : refuse(run.text);
   return compiled;
 }
 
@@ -130,7 +131,7 @@ void interpreter::run(const script_call& call, machine& target, reply result) {
   run.random = target.random_below(SIZE_MAX);
   until_stopped(run, [&] {
     charge((prepared_->code.size() + prepared_->bytes.size()) / copied_bytes_per_unit);
-    heap_.reset(prepared_->bytes);
+    heap_.reset(prepared_->bytes, target.bounds().script_bytes);
     set_global_list(lua_, "KEYS", call.keys);
     set_global_list(lua_, "ARGV", call.values);
     count_instructions(lua_);
@@ -141,8 +142,8 @@ void interpreter::run(const script_call& call, machine& target, reply result) {
       result.error(status == LUA_ERRRUN ? run.text : "ERR the script has overflowed the stack");
   });
   heap_.release();
-  if (run.stopped != stop_reason::none)
-    result.replace_by_error(error_for(run.stopped), result.taken());
+  if (run.stop_error)
+    target.transaction().abort(run.stop_error);
 }
 
 } // namespace synod::redis::scripts

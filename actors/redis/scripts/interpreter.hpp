@@ -33,7 +33,7 @@ struct script_call {
 /// of earlier scripts. Images are not replicated. A script pays for its compilation once in each command or transaction, whether
 /// or not this replica has its image.
 ///
-/// Bounds: the `work_budget`, `lua_heap::limit_bytes`, and `image_limit_bytes` plus what one budget can compile.
+/// Bounds: those of `store_transaction` and `lua_heap`, and `image_limit_bytes` for the images of earlier transactions.
 class interpreter {
 public:
   static constexpr size_t image_limit_bytes = 32u << 20;
@@ -42,8 +42,8 @@ public:
   ~interpreter();
 
   /// Throws `refusal` if the script is invalid, or too expensive for the budget.
-  void prepare(const script& what, work_budget& budget);
-  /// Runs the script that was prepared last, and writes its result or error.
+  void prepare(const script& what, machine& target);
+  /// Runs the script that was prepared last, and writes its result or error. Aborts the transaction at a limit.
   void run(const script_call& call, machine& target, reply result);
 
 private:
@@ -51,7 +51,7 @@ private:
     std::string code; // Two scripts can have the same SHA-1.
     std::string bytes;
     uint64_t work = 0;    // of the compilation
-    uint64_t paid_in = 0; // `work_budget::renewals`
+    uint64_t paid_in = 0; // `work_budget::transactions`
   };
 
   image compile_image(std::string_view code, work_budget& budget);
@@ -62,7 +62,7 @@ private:
   std::map<std::string, image, std::less<>> images_;
   size_t image_bytes_ = 0;
   const image* prepared_ = nullptr;
-  uint64_t prepared_in_ = 0; // `work_budget::renewals`
+  uint64_t prepared_in_ = 0; // `work_budget::transactions`
 };
 
 } // namespace synod::redis::scripts

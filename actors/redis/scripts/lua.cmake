@@ -3,8 +3,8 @@
 # - Their own functions get the prefix synod_, so that a program can link another Lua. lua_names.hpp has a macro for each one.
 # - Their references to the standard streams go to metered_lua.cpp, because a shared library could not link them.
 set(metered
-  luaD_poscall luaD_precall luaD_throw luaF_findupval luaH_get luaH_getn luaH_getnum luaH_next luaH_set luaH_setnum luaS_newlstr
-  lua_checkstack lua_tointeger free malloc memcmp realloc strcoll strtod __snprintf_chk __sprintf_chk
+  luaD_poscall luaD_precall luaD_throw luaF_findupval luaH_get luaH_getn luaH_getnum luaH_next luaH_set luaH_setnum luaH_setstr
+  luaS_newlstr lua_checkstack lua_tointeger free malloc memcmp realloc strcoll strtod __snprintf_chk __sprintf_chk
   acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
 set(used lua_newstate luaopen_base luaopen_bit luaopen_cjson luaopen_math luaopen_string luaopen_table)
 

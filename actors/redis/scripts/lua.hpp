@@ -11,6 +11,7 @@
 
 #include <lua5.1/lua.hpp>
 
+#include <clocale>
 #include <csetjmp>
 
 namespace synod::redis::scripts {
@@ -37,8 +38,6 @@ constexpr uint64_t command = 500;
 constexpr uint64_t argument_byte = 4;
 } // namespace price
 
-enum class stop_reason { none, work, memory };
-
 /// The state of a compilation or a script, from the reset of the heap to the result.
 struct script_run {
   lua_heap& heap;
@@ -47,10 +46,12 @@ struct script_run {
   const script_call* call = nullptr;
 
   std::jmp_buf exit{};
-  stop_reason stopped = stop_reason::none;
+  const char* stop_error = nullptr;
+  locale_t outer_locale{}; ///< of the thread, outside of Lua
   size_t source_bytes = 0; ///< of all compiled code
   int protocol = 2;        ///< the version of RESP in which the script sees replies
   bool has_written = false;
+  bool was_refused = false; ///< a write has failed because the store is full
   uint64_t random = 0;
 
   // Objects with destructors.
@@ -62,15 +63,21 @@ struct script_run {
 /// Set while Lua runs in this thread. The metered functions have no other way to find it.
 inline constinit thread_local script_run* running = nullptr;
 
-/// Abandons the script. It cannot catch this.
-[[noreturn]] inline void stop(stop_reason why) {
-  running->stopped = why;
+/// Stops the script at a limit, which aborts its transaction. The script cannot catch this.
+[[noreturn]] inline void stop(const char* error) {
+  running->stop_error = error;
   std::longjmp(running->exit, 1);
 }
 
+/// Lets other actors run before a step that costs `units`.
+void pause_before(uint64_t units);
+
 inline void charge(uint64_t units) {
-  if (!running->budget.try_spend(units))
-    stop(stop_reason::work);
+  auto& budget = running->budget;
+  if (!budget.try_spend(units))
+    stop(work_budget::transaction_error);
+  if (budget.is_pause_due()) [[unlikely]]
+    pause_before(units);
 }
 
 /// To name a variable in the message of an error, Lua has examined all code of the function.

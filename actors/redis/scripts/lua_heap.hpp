@@ -11,8 +11,8 @@ namespace synod::redis::scripts {
 /// address. The order of `pairs` is therefore the same in every process.
 class lua_heap {
 public:
-  static constexpr size_t limit_bytes = 128u << 20;
-  static constexpr size_t kept_bytes = 4u << 20; ///< by `release`
+  static constexpr size_t max_block_bytes = 128u << 20; ///< Lua fills a block without a pause.
+  static constexpr size_t kept_bytes = 4u << 20;        ///< by `release`
 
   /// Reserves addresses, not memory. Throws `std::bad_alloc`.
   lua_heap();
@@ -24,13 +24,16 @@ public:
 
   /// Returns all allocated bytes. They contain addresses, so they are valid only for `reset` of this object.
   std::string_view image() const { return {start_, used_}; }
-  void reset(std::string_view image);
+  /// Restores an image, and sets the limit, which is at most `store_limits::max_script_bytes`. Throws `std::bad_alloc`.
+  void reset(std::string_view image, size_t limit_bytes);
   /// Returns the pages of a large script to the operating system, and empties the heap.
   void release();
 
 private:
   char* start_;
   size_t used_ = 0;
+  size_t limit_bytes_ = max_block_bytes;
+  size_t writable_bytes_ = max_block_bytes;
 };
 
 } // namespace synod::redis::scripts

@@ -1,10 +1,12 @@
 // Charges a script for the work that Lua does. Counting instructions is not enough, because one instruction or library call can
 // take seconds. lua.cmake redirects the calls between Lua's object files to the functions synod_metered_NAME.
 #include "synod/actors/redis/scripts/lua.hpp"
+#include "synod/actors/redis/store/store_transaction.hpp"
 
 #include <algorithm>
 #include <bit>
 #include <cctype>
+#include <cmath>
 #include <cstring>
 
 namespace synod::redis::scripts {
@@ -39,21 +41,23 @@ struct string {
   const string* next_in_bucket;
   uint8_t type, marks, reserved;
   uint32_t hash;
+  size_t size; // The bytes follow, and then a zero.
 };
 struct string_table {
-  const string* const* buckets;
+  const string** buckets;
   uint32_t strings, bucket_count;
 };
 struct state {
   void* next_object;
   uint8_t type, marks, status;
   value *top, *base;
-  const string_table* strings; // the first member of the global state
+  string_table* strings; // the first member of the global state
 };
 
 } // namespace layout
 
 extern "C" {
+extern const layout::value luaO_nilobject_; // the value of an absent key
 int luaD_poscall(lua_State* lua, layout::value* first_result);
 int luaD_precall(lua_State* lua, layout::value* function, int results);
 [[noreturn]] void luaD_throw(lua_State* lua, int status);
@@ -65,13 +69,14 @@ layout::value* luaH_set(lua_State* lua, layout::table* table, const layout::valu
 layout::value* luaH_setnum(lua_State* lua, layout::table* table, int key);
 void* luaF_findupval(lua_State* lua, layout::value* variable);
 const layout::string* luaS_newlstr(lua_State* lua, const char* bytes, size_t size);
+void luaS_resize(lua_State* lua, int bucket_count);
 }
 
 namespace {
 
 /// Returns the index of the node at which Lua starts to search for a key.
-size_t first_node_of(const layout::table& table, const layout::value& key) {
-  auto mask = table.node_count() - 1;
+size_t first_node_of(size_t node_count, const layout::value& key) {
+  auto mask = node_count - 1;
   auto low = static_cast<uint32_t>(key.bits), high = static_cast<uint32_t>(key.bits >> 32);
   if (key.type == LUA_TSTRING)
     return std::bit_cast<const layout::string*>(key.bits)->hash & mask;
@@ -84,7 +89,7 @@ void charge_lookup(const layout::table& table, const layout::value& key) {
   constexpr uint8_t small_table_bits = 3;
   uint64_t collisions = 0;
   if (table.node_bits > small_table_bits)
-    for (auto* chained = table.nodes[first_node_of(table, key)].next; chained; chained = chained->next)
+    for (auto* chained = table.nodes[first_node_of(table.node_count(), key)].next; chained; chained = chained->next)
       ++collisions;
   auto misses = table.node_bits > 14 ? price::cache_miss : table.array_size > 1 << 16 ? price::cache_miss / 3 : 0;
   charge(price::lookup + misses + collisions * price::collision);
@@ -105,9 +110,41 @@ size_t slots_up_to(layout::table& table, const layout::value& key) {
   return array_size + (slot - reinterpret_cast<uintptr_t>(table.nodes)) / sizeof(layout::node) + 1;
 }
 
-/// Calls `set`. If it has made space for a key, Lua has counted all keys of the table.
+/// Returns whether Lua must rebuild the table to set this key. Skips used nodes, as Lua's own search for a free one would.
+bool is_full_for(layout::table& table, const layout::value& key) {
+  while (table.last_free > table.nodes && table.last_free[-1].key.type != LUA_TNIL)
+    --table.last_free;
+  return table.last_free == table.nodes && table.nodes[first_node_of(table.node_count(), key)].content.type != LUA_TNIL
+         && luaH_get(&table, &key) == &luaO_nilobject_;
+}
+
+/// Returns a bound for the collisions of a rebuild, for each size that Lua may choose. Keys can be spread well at one size, and
+/// all collide at the next. The indexes of an array are too few for that.
+[[gnu::noinline]] uint64_t collisions_of_rebuild(const layout::table& table) {
+  constexpr double max_array_index = 1 << 26;
+  std::vector<layout::value> keys;
+  auto max_keys = static_cast<size_t>(table.array_size) + 1;
+  for (auto& [content, key, next] : std::span{table.nodes, table.node_count()}) {
+    auto number = key.type == LUA_TNUMBER ? std::bit_cast<double>(key.bits) : 0;
+    max_keys += content.type != LUA_TNIL;
+    if (content.type != LUA_TNIL && !(number >= 1 && number <= max_array_index && number == std::trunc(number)))
+      keys.push_back(key);
+  }
+  uint64_t collisions = 0;
+  for (auto size = std::bit_ceil(keys.size()); size <= std::bit_ceil(max_keys); size *= 2) {
+    std::vector<uint32_t> chains(std::bit_ceil(keys.size()));
+    for (auto& key : keys)
+      collisions += ++chains[first_node_of(size, key) & (chains.size() - 1)];
+  }
+  return collisions;
+}
+
+/// Calls `set`. If it has made space for the key, Lua has counted all keys of the table.
 template <class Set>
-layout::value* charge_growth(const layout::table& table, Set set) {
+layout::value* charge_growth(layout::table& table, const layout::value& key, Set set) {
+  constexpr uint8_t harmless_table_bits = 6;
+  if (table.node_bits > harmless_table_bits && is_full_for(table, key))
+    charge(collisions_of_rebuild(table) * price::collision);
   auto before = table;
   auto* slot = set();
   if (table.nodes != before.nodes || table.array_size != before.array_size)
@@ -115,11 +152,33 @@ layout::value* charge_growth(const layout::table& table, Set set) {
   return slot;
 }
 
+/// Finds or creates a string, with a hash of all its bytes. Lua's own hash skips bytes of a long string. The keys of 100,000 jobs
+/// could then have only 100 hashes.
+const layout::string* intern_long_string(lua_State* lua, layout::string_table& all, std::string_view text) {
+  constexpr size_t hashed_bytes_per_unit = 4;
+  charge(text.size() / hashed_bytes_per_unit);
+  auto hash = static_cast<uint32_t>(hash_for_digest(text));
+  auto*& first = all.buckets[hash & (all.bucket_count - 1)];
+  for (auto* chained = first; chained; chained = chained->next_in_bucket)
+    if (chained->hash == hash) {
+      charge(text.size() * price::byte);
+      if (text == std::string_view{reinterpret_cast<const char*>(chained + 1), chained->size})
+        return chained;
+    }
+  auto* block = static_cast<char*>(reallocate(nullptr, nullptr, 0, sizeof(layout::string) + text.size() + 1));
+  *std::copy(text.begin(), text.end(), block + sizeof(layout::string)) = '\0';
+  auto* made = first = new (block) layout::string{first, LUA_TSTRING, 0, 0, hash, text.size()};
+  if (++all.strings > all.bucket_count)
+    luaS_resize(lua, static_cast<int>(2 * all.bucket_count));
+  return made;
+}
+
 void charge_call(lua_State* lua) {
   charge(price::call + static_cast<uint64_t>(lua_gettop(lua)) * price::stack_slot);
 }
 
-/// The compiler searches all visible variables for each name, and a list of jumps for each condition.
+/// The compiler searches the variables and upvalues of all enclosing functions for each name, and a list of jumps for each
+/// condition.
 uint64_t compilation_work(std::string_view source) {
   constexpr uint64_t max_variables = 200; // of one function
   uint64_t words = 0, jumps = 0, functions = 1, variables = static_cast<uint64_t>(std::count(source.begin(), source.end(), ','));
@@ -131,7 +190,8 @@ uint64_t compilation_work(std::string_view source) {
     functions += word == "function";
     variables += word == "local";
   }
-  return 2 * jumps * jumps + words * std::min(variables, functions * max_variables);
+  auto nesting_work = std::min<uint64_t>(functions - 1, LUAI_MAXCCALLS) * (8 + std::min<uint64_t>(variables, LUAI_MAXUPVALUES));
+  return 2 * jumps * jumps + words * (std::min(variables, functions * max_variables) + nesting_work);
 }
 
 } // namespace
@@ -139,13 +199,13 @@ uint64_t compilation_work(std::string_view source) {
 void* reallocate(void*, void* block, size_t old_bytes, size_t bytes) {
   if (bytes <= old_bytes)
     return bytes == 0 ? nullptr : block;
-  if (bytes > lua_heap::limit_bytes)
-    stop(stop_reason::memory);
+  if (bytes > lua_heap::max_block_bytes)
+    stop("ERR a string or table of the script exceeds the memory limit of 128 MiB");
   auto is_heap_large = running->heap.image().size() > lua_heap::kept_bytes;
   charge(price::allocation + bytes * price::byte + (is_heap_large ? 2 * price::cache_miss : 0));
   auto* grown = running->heap.grow(block, old_bytes, bytes);
   if (!grown)
-    stop(stop_reason::memory);
+    stop(store_transaction::memory_error);
   return grown;
 }
 
@@ -210,7 +270,7 @@ const layout::value* synod_metered_luaH_get(layout::table* table, const layout::
 
 layout::value* synod_metered_luaH_set(lua_State* lua, layout::table* table, const layout::value* key) {
   charge_lookup(*table, *key);
-  return charge_growth(*table, [=] { return luaH_set(lua, table, key); });
+  return charge_growth(*table, *key, [=] { return luaH_set(lua, table, key); });
 }
 
 const layout::value* synod_metered_luaH_getnum(layout::table* table, int key) {
@@ -220,7 +280,13 @@ const layout::value* synod_metered_luaH_getnum(layout::table* table, int key) {
 
 layout::value* synod_metered_luaH_setnum(lua_State* lua, layout::table* table, int key) {
   key > 0 && key <= table->array_size ? charge(price::lookup) : charge_lookup(*table, number_value(key));
-  return charge_growth(*table, [=] { return luaH_setnum(lua, table, key); });
+  return charge_growth(*table, number_value(key), [=] { return luaH_setnum(lua, table, key); });
+}
+
+/// The compiler collects its names with this.
+layout::value* synod_metered_luaH_setstr(lua_State* lua, layout::table* table, const layout::string* name) {
+  layout::value key{std::bit_cast<uint64_t>(name), LUA_TSTRING};
+  return synod_metered_luaH_set(lua, table, &key);
 }
 
 /// The length takes a binary search. If the table has keys near the largest integer, Lua searches from the start instead.
@@ -250,8 +316,9 @@ int synod_metered_luaH_next(lua_State* lua, layout::table* table, layout::value*
 
 /// Lua passes all strings with a similar hash, and compares those of the same size with `memcmp`.
 const layout::string* synod_metered_luaS_newlstr(lua_State* lua, const char* bytes, size_t size) {
-  auto* text = luaS_newlstr(lua, bytes, size);
+  constexpr size_t max_hashed_bytes = 31; // by Lua
   auto& all = *reinterpret_cast<const layout::state*>(lua)->strings;
+  auto* text = size <= max_hashed_bytes ? luaS_newlstr(lua, bytes, size) : intern_long_string(lua, all, {bytes, size});
   uint64_t collisions = 0;
   for (auto* chained = all.buckets[text->hash & (all.bucket_count - 1)]; chained; chained = chained->next_in_bucket)
     ++collisions;
@@ -276,8 +343,8 @@ int synod_metered_strcoll(const char* first, const char* second) {
 
 void* synod_metered_realloc(void* block, size_t bytes) {
   auto* old = block ? static_cast<size_t*>(block) - 1 : nullptr;
-  auto total = std::min(bytes, lua_heap::limit_bytes) + sizeof(size_t);
-  charge(std::min(bytes, lua_heap::limit_bytes) * price::byte); // cjson fills its buffers byte by byte.
+  auto total = std::min(bytes, lua_heap::max_block_bytes) + sizeof(size_t);
+  charge(std::min(bytes, lua_heap::max_block_bytes) * price::byte); // cjson fills its buffers byte by byte.
   auto* grown = static_cast<size_t*>(reallocate(nullptr, old, old ? *old : 0, total));
   *grown = total;
   return grown + 1;

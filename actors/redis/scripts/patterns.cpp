@@ -87,7 +87,7 @@ private:
   /// Returns the end of the match of `rest` at this position, or `no_match`.
   size_t match(size_t at, std::string_view rest, int depth) {
     if (depth > max_depth)
-      luaL_error(lua_, "pattern too complex");
+      stop("ERR pattern too complex: it exceeds the limit of 200 quantifiers and captures");
     while (charge(2 * price::pattern_step), at != no_match && !rest.empty()) {
       if (rest[0] == '(')
         return open_capture(at, rest, depth);

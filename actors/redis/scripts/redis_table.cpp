@@ -61,7 +61,6 @@ bool is_for_clients_only(std::string_view name) {
 
 /// Returns why the script may not perform this command, or `nullopt`.
 std::optional<std::string> objection_to(const command* found, arguments args, const script_run& run) {
-  using growth = script_call::growth;
   if (!found)
     return is_for_clients_only(args[0]) ? not_allowed : "ERR Unknown Redis command called from script";
   if (!found->spec.accepts_count(args.size()))
@@ -73,8 +72,6 @@ std::optional<std::string> objection_to(const command* found, arguments args, co
     return "ERR The user executing the script can't run this command or subcommand";
   if (found->spec.access == command_spec::write && run.call->is_read_only)
     return "ERR Write commands are not allowed from read-only scripts.";
-  if (found->grows && run.call->may_grow != growth::allowed && (run.call->may_grow == growth::refused || !run.has_written))
-    return errors::out_of_memory;
   try {
     if (found->waits && found->waits(args))
       return "ERR " + std::string{name} + " command is not allowed with BLOCK option from scripts";
@@ -82,6 +79,17 @@ std::optional<std::string> objection_to(const command* found, arguments args, co
     return error.text;
   }
   return std::nullopt;
+}
+
+/// Returns whether a full store refuses this write. As in Redis, a script may handle that error, but then it cannot write at all.
+bool is_too_full_for(const command& write, script_run& run) {
+  using growth = script_call::growth;
+  auto may_grow = run.call->may_grow == growth::allowed || (run.call->may_grow == growth::after_first_write && run.has_written);
+  auto is_refused = write.grows && !may_grow;
+  (is_refused ? run.was_refused : run.has_written) = true;
+  if (run.was_refused && (run.has_written || !run.target->transaction().is_single_script()))
+    run.target->transaction().abort(errors::out_of_memory);
+  return is_refused;
 }
 
 /// Performs `run.words`, and leaves the reply in `run.answer`.
@@ -93,8 +101,9 @@ std::optional<std::string> objection_to(const command* found, arguments args, co
     return;
   if (auto objection = objection_to(found, args, run))
     return result.error(*objection);
-  run.has_written |= found->spec.access == command_spec::write;
-  run.target->perform_for_script(*found, args, result);
+  if (found->spec.access == command_spec::write && is_too_full_for(*found, run))
+    return result.error(errors::out_of_memory);
+  run.target->perform_in_transaction(*found, args, result);
 }
 
 // -- the functions ------------------------------------------------------------
@@ -131,7 +140,7 @@ const char* read_words(lua_State* lua) {
     bytes += word.size();
   }
   if (bytes > max_bytes)
-    return "ERR a command in a script may have at most 32 MiB";
+    stop("ERR a command in a script may have at most 32 MiB");
   charge(price::command + bytes * price::argument_byte);
   return running->words.empty() ? "ERR Please specify at least one argument for this redis lib call" : nullptr;
 }
@@ -142,16 +151,14 @@ int call_command(lua_State* lua) {
   if (error) {
     push_wrapped(lua, "err", error);
   } else {
-    // MGET can name a large value thousands of times. The script pays for each byte that it receives, so it stops before the
-    // dropped content. The margin exceeds the largest value.
-    reply_budget reply_bytes{running->budget.left() / price::byte + reply_limit_bytes};
+    reply_budget reply_bytes{running->budget.command_limit()
+                             / cost::reply_byte}; // MGET can name a large value thousands of times.
     perform_words(*running, reply_bytes);
-    charge(1); // Stops the script if the command has used up the budget.
+    if (reply_bytes.exceeded() || running->target->transaction().is_aborted())
+      stop(work_budget::transaction_error); // An earlier error takes precedence.
     if ((*running->answer)->isError())
       charge(2 * price::error);
     push_reply(lua, (*running->answer)->asReader());
-    if (reply_bytes.exceeded())
-      stop(stop_reason::work);
   }
   return RaisesErrors && (error || (*running->answer)->isError()) ? lua_error(lua) : 1;
 }

@@ -192,7 +192,7 @@ int collect_nothing(lua_State* lua) {
 
 int repeat_text(lua_State* lua) {
   auto text = text_argument(lua, 1);
-  auto count = static_cast<size_t>(std::clamp<lua_Integer>(luaL_checkinteger(lua, 2), 0, lua_heap::limit_bytes + 1));
+  auto count = static_cast<size_t>(std::clamp<lua_Integer>(luaL_checkinteger(lua, 2), 0, lua_heap::max_block_bytes + 1));
   auto size = count * text.size();
   auto* bytes = static_cast<char*>(reallocate(nullptr, nullptr, 0, size));
   for (auto filled = text.copy(bytes, size); filled < size; filled *= 2)

@@ -59,22 +59,22 @@ struct parsed_source {
 
 /// As in Redis, a script that has started to write may finish in a full store. A margin keeps such scripts from growing it
 /// without limit.
-scripts::script_call::growth growth_for(const machine& m, const parsed_source& source) {
+scripts::script_call::growth growth_for(machine& m, const parsed_source& source) {
   using growth = scripts::script_call::growth;
   constexpr size_t min_margin_bytes = 64u << 20;
-  if (!m.is_full())
+  auto excess_bytes = m.transaction().excess_bytes();
+  if (excess_bytes == 0)
     return growth::allowed;
   if (source.has_shebang && !source.allows_full_store && !source.is_read_only)
-    refuse(errors::out_of_memory);
-  auto limit = m.bounds().store_bytes;
-  if (m.bytes() - limit > std::max(limit / 4, min_margin_bytes))
+    refuse_at_limit(errors::out_of_memory);
+  if (excess_bytes > std::max(m.bounds().store_bytes / 4, min_margin_bytes))
     return growth::refused;
   return source.allows_full_store ? growth::allowed : growth::after_first_write;
 }
 
 std::string sha_of_source(const machine& m, std::string_view source) {
   if (source.size() > max_source_bytes)
-    refuse("ERR a script may have at most 1 MiB");
+    refuse_at_limit("ERR a script may have at most 1 MiB");
   m.budget().spend(source.size(), 2 * cost::byte);
   return sha1_of(source);
 }
@@ -86,7 +86,6 @@ void evaluate(machine& m, arguments args, reply result) {
     refuse("ERR Number of keys can't be negative");
   if (static_cast<size_t>(keys) > args.size() - 3)
     refuse("ERR Number of keys can't be greater than number of args");
-  m.budget().limit_to(m.script_limit());
   auto sha = HasSource ? sha_of_source(m, args[1]) : lower_case(args[1].substr(0, 41));
   if (!HasSource)
     m.known_scripts().note_use(sha);
@@ -102,18 +101,17 @@ void evaluate(machine& m, arguments args, reply result) {
                             rest.subspan(static_cast<size_t>(keys)),
                             IsReadOnly || source.is_read_only,
                             growth_for(m, source)};
-  interpreter_of(m).prepare(call.what, m.budget());
+  interpreter_of(m).prepare(call.what, m);
   if (HasSource)
     m.known_scripts().add(sha, *text, false); // The script runs even if there is no space to keep it.
   interpreter_of(m).run(call, m, result);
 }
 
 void script_load(machine& m, arguments args, reply result) {
-  m.budget().limit_to(m.script_limit());
   auto sha = sha_of_source(m, args[2]);
-  interpreter_of(m).prepare({sha, parsed_source{m, args[2]}.code}, m.budget());
+  interpreter_of(m).prepare({sha, parsed_source{m, args[2]}.code}, m);
   if (!m.known_scripts().add(sha, args[2], true))
-    refuse("ERR the loaded scripts exceed 64 MiB; use SCRIPT FLUSH");
+    refuse_at_limit("ERR the loaded scripts exceed 64 MiB; use SCRIPT FLUSH");
   result.bulk(sha);
 }
 

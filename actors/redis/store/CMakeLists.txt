@@ -7,6 +7,7 @@ synod_sources(synod_store
   script_cache.cpp
   snapshot.cpp
   store.cpp
+  store_transaction.cpp
 )
 if(SYNOD_STORE)
   synod_sources(synod_store extended_float.cpp)

@@ -53,6 +53,13 @@ entry_ptr entry::copy(size_t value_capacity, bool may_expire) const {
   return made;
 }
 
+entry_ptr entry::copy() const {
+  auto made = copy(value().size(), may_expire());
+  if (may_expire())
+    made->expires(expires());
+  return made;
+}
+
 size_t entry::key_size() const {
   if (auto size = short_key_size(); size != long_key)
     return size;

@@ -35,6 +35,8 @@ public:
   static entry_ptr make(std::string_view key, value_type type, bool may_expire);
   /// Returns a copy with space for `value_capacity` bytes of a string. A longer string is cut. The deadline is not copied.
   entry_ptr copy(size_t value_capacity, bool may_expire) const;
+  /// Returns an equal entry.
+  entry_ptr copy() const;
   entry(const entry&) = delete;
   entry& operator=(const entry&) = delete;
 

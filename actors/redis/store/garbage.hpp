@@ -1,7 +1,7 @@
 // Frees deleted data in steps.
 #pragma once
 
-#include "synod/actors/redis/store/shards.hpp"
+#include "synod/actors/redis/store/undo_log.hpp"
 
 #include <deque>
 #include <vector>
@@ -14,12 +14,19 @@ namespace synod::redis {
 class garbage {
 public:
   tree_garbage trees;
+  tree_garbage undo_trees; ///< the copies in an `undo_log`
+
+  /// Returns an estimate of all bytes that trees have left to their copies, without those that only an `undo_log` has retained.
+  int64_t shared_bytes() const { return static_cast<int64_t>(trees.shared_bytes() - undo_trees.freed_bytes()); }
 
   /// Frees the entry at once, except for a large tree.
   void add(entry_ptr removed);
   void add(std::deque<entry_ptr> removed);
   /// The shards are freed only after all other owners have released them.
-  void add(std::shared_ptr<shards> removed) { shards_.push_back({std::move(removed)}); }
+  void add(undo_log::cleared removed) {
+    trees.add(std::move(removed.deadlines));
+    shards_.push_back({std::move(removed.entries)});
+  }
 
   /// Frees about this many allocations. Returns how many of them remain for other garbage.
   size_t free_some(size_t count);

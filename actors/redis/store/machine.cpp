@@ -12,6 +12,8 @@ namespace synod::redis {
 
 namespace {
 
+constexpr const char* discarded_prefix = "EXECABORT Transaction discarded because of: ";
+
 const command& checked(command_table<command>::lookup_result found) {
   if (found.error)
     refuse(*found.error);
@@ -19,7 +21,7 @@ const command& checked(command_table<command>::lookup_result found) {
 }
 
 /// Calls `perform`, and turns a `refusal` into the reply. Counts the size of the reply as work.
-void reply_or_refuse(reply result, work_budget& budget, auto perform) {
+void reply_or_refuse(reply result, work_budget& budget, auto perform, store_transaction* transaction = nullptr) {
   auto taken = result.taken();
   try {
     perform();
@@ -28,6 +30,8 @@ void reply_or_refuse(reply result, work_budget& budget, auto perform) {
     // Whatever the command has written stays in the message, so it must stay in the reply's budget.
     result.taken() == taken ? result.error(error.text) : result.replace_by_error(error.text.c_str(), result.taken());
     budget.count(exception_cost);
+    if (transaction && error.is_at_limit)
+      transaction->abort(error.text);
   }
   budget.count(std::min(result.taken() - taken, reply_limit_bytes) * cost::byte / 2);
 }
@@ -54,11 +58,10 @@ void machine::begin_batch(int64_t now, uint64_t sequence) {
   decided_seed_ = sequence * 48271;
   changes_.begin_batch(sequence);
   subscribers_.expire(now);
-  for (auto& created : std::span{databases_}.first(database_end_))
-    if (created) {
-      created->set_time(now);
-      created->listen(this);
-    }
+  for_each_database([&](store& created) {
+    created.set_time(now);
+    created.listen(this);
+  });
   auto allowed = expiries_per_batch;
   for (selected_ = 0; selected_ < database_end_; ++selected_)
     allowed -= databases_[selected_] ? remove_expired(allowed) : 0;
@@ -77,9 +80,10 @@ size_t machine::remove_expired(size_t max_keys) {
 
 std::optional<int64_t> machine::next_deadline() const {
   auto first = subscribers_.next_deadline();
-  for (auto& created : std::span{databases_}.first(database_end_))
-    if (auto deadline = created ? created->next_deadline() : std::nullopt)
+  for_each_database([&](const store& created) {
+    if (auto deadline = created.next_deadline())
       first = std::min(first.value_or(INT64_MAX), *deadline);
+  });
   return first;
 }
 
@@ -146,34 +150,67 @@ std::optional<std::string> machine::begin_transaction(const operation& transacti
   for (size_t i = 0; is_full() && i < transaction.commands(); ++i)
     if (grows(transaction.command(i))) {
       mark_rare<"store: is too full for a transaction">();
-      return std::string{"EXECABORT Transaction discarded because of: "} + errors::out_of_memory;
+      return std::string{discarded_prefix} + errors::out_of_memory;
     }
-  budget_.renew();
-  is_in_transaction_ = true;
+  transaction_.emplace(*this, transaction.commands());
   return std::nullopt;
+}
+
+std::optional<std::string> machine::end_transaction() {
+  auto error = transaction_->end(*this);
+  transaction_.reset();
+  return error ? discarded_prefix + *error : error;
 }
 
 void machine::apply(arguments args, reply result) {
   constexpr uint64_t cheap_work = 64 * 1024, work_per_allocation = 128;
   random_ = ++decided_seed_ ^ slot_ << 32;
-  if (!is_in_transaction_)
-    budget_.renew();
-  auto before = budget_.total();
-  is_in_script_ = false;
   reply_or_refuse(result, budget_, [&] {
     auto& found = resolve(args);
+    if (transaction_ || found.is_scripting)
+      return perform_whole(found, args, result);
+    budget_.renew();
+    auto before = budget_.total();
     perform(found, args, result);
+    // `background_step` keeps up with cheap commands. An expensive one may allocate more than a step frees.
+    if (auto spent = budget_.total() - before; spent > cheap_work)
+      free_garbage(spent / work_per_allocation);
   });
   selected_ = 0;
-  // `background_step` keeps up with cheap commands. An expensive one may allocate more than a step frees.
-  if (auto spent = budget_.total() - before; spent > cheap_work)
-    free_garbage(spent / work_per_allocation);
 }
 
-void machine::perform_for_script(const command& found, arguments args, reply result) {
-  is_in_script_ = true;
+/// Performs a command of a transaction. A script outside of one gets a transaction of its own.
+void machine::perform_whole(const command& found, arguments args, reply result) {
+  auto& whole = transaction_ ? *transaction_ : transaction_.emplace(*this, std::nullopt);
+  auto taken = result.taken();
   attempt_ = attempt_kind::none;
-  reply_or_refuse(result, budget_, [&] { perform(found, args, result); });
+  std::exception_ptr failure;
+  try {
+    if (!whole.is_aborted())
+      result.measure(whole.reply_bytes(), [&](reply measured) { perform_in_transaction(found, args, measured); });
+  } catch (const std::logic_error&) { // The replica continues after this, so the transaction must end.
+    whole.abort(command_failed_error);
+    failure = std::current_exception();
+  }
+  budget_.count(cost::step);
+  budget_.pause_if_due();
+  if (whole.is_single_script()) {
+    if (auto error = whole.end(*this))
+      result.replace_by_error(error->c_str(), taken);
+    transaction_.reset();
+  }
+  if (failure)
+    std::rethrow_exception(failure);
+}
+
+void machine::perform_in_transaction(const command& found, arguments args, reply result) {
+  auto perform_or_abort = [&] {
+    reply_or_refuse(
+      result, budget_, [&] { perform(found, args, result); }, &*transaction_);
+  };
+  found.is_scripting&& found.apply ? perform_or_abort() : budget_.limit_command(perform_or_abort);
+  if (found.apply)
+    transaction_->check_memory(*this);
 }
 
 void machine::perform(const command& found, arguments args, reply result) {
@@ -182,14 +219,14 @@ void machine::perform(const command& found, arguments args, reply result) {
     return result.error(errors::out_of_memory);
   if (found.stores_arguments
       && std::any_of(args.begin() + 2, args.end(), [&](auto word) { return word.size() > limits_.value_bytes; }))
-    return result.error(errors::too_long);
+    refuse_at_limit(errors::too_long);
   if (found.apply) {
     auto index = selected_, deadlines_before = data().expiring();
     found.apply(*this, args, result);
     selected_ = index;
     if (data().expiring() > deadlines_before && !found.is_scripting)
       remove_expired(data().expiring() - deadlines_before);
-  } else if (result.wanted() || is_in_transaction_) { // A read uses up the transaction's budget.
+  } else if (result.wanted()) {
     read(found, args, result);
   }
 }
@@ -229,6 +266,8 @@ store& machine::create_database(size_t index) const {
   auto& created = *(databases_[index] = std::make_unique<store>());
   created.set_time(now_);
   created.listen(const_cast<machine*>(this));
+  if (transaction_)
+    created.begin_transaction();
   database_end_ = std::max(database_end_, index + 1);
   return created;
 }
@@ -243,9 +282,7 @@ std::vector<size_t> machine::used_databases() const {
 
 size_t machine::bytes() const {
   auto sum = known_scripts_.items().bytes();
-  for (auto& created : std::span{databases_}.first(database_end_))
-    if (created)
-      sum += created->bytes() + created->deadline_bytes();
+  for_each_database([&](const store& created) { sum += created.bytes() + created.deadline_bytes(); });
   return sum;
 }
 
@@ -272,11 +309,8 @@ bool machine::background_step() {
   return free_garbage(allocations_per_step);
 }
 
-/// Returns whether garbage remains.
 bool machine::free_garbage(size_t allocations) {
-  for (auto& created : std::span{databases_}.first(database_end_))
-    if (created)
-      allocations = created->removed().free_some(allocations);
+  for_each_database([&](store& created) { allocations = created.removed().free_some(allocations); });
   allocations = known_scripts_.removed().free_some(allocations);
   return subscribers_.removed().free_some(changes_.feed.removed().free_some(allocations)) == 0;
 }

@@ -6,6 +6,7 @@
 #include "synod/actors/redis/store/command.hpp"
 #include "synod/actors/redis/store/script_cache.hpp"
 #include "synod/actors/redis/store/store.hpp"
+#include "synod/actors/redis/store/store_transaction.hpp"
 #include "synod/actors/redis/store/work_budget.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
@@ -24,10 +25,7 @@ uint64_t next_mixed(uint64_t& state);
 /// Bounds: `limits`, a `work_budget` for each command or transaction, and a fixed number of expired keys in each batch.
 class machine : public state_machine, private store::listener {
 public:
-  struct limits {
-    size_t value_bytes = 8u << 20;        ///< maximum size of a value or element, also after APPEND and SETRANGE
-    size_t store_bytes = size_t{4} << 30; ///< for keys, values and overhead; above it, commands that add data fail
-  };
+  using limits = store_limits;
 
   /// Each command also removes as many expired keys as it has added deadlines, so that removal keeps up with any load.
   static constexpr auto& expiries_per_batch = shrinkable<"store: expiries per batch", 256, 1, affects::results>();
@@ -43,7 +41,7 @@ public:
   void prefetch(std::span<const arguments> commands) const override;
   void apply(arguments command, reply result) override;
   std::optional<std::string> begin_transaction(const operation& transaction) override;
-  void end_transaction() override { is_in_transaction_ = false; }
+  std::optional<std::string> end_transaction() override;
   uint64_t work() const override { return budget_.total(); }
   bool background_step() override;
   bool needs_aligned_arguments() const override { return false; }
@@ -63,11 +61,11 @@ public:
   int64_t now() const { return now_; }
   uint64_t slot() const { return slot_; }
   const limits& bounds() const { return limits_; }
-  void set_store_limit(size_t bytes) { limits_.store_bytes = bytes; }
+  limits& bounds() { return limits_; }
   /// Returns the size that counts towards the store's limit.
   size_t bytes() const;
   /// Returns whether the current command must not add data. A transaction is checked only once, at its start. So is a script.
-  bool refuses_growth() const { return !is_in_transaction_ && attempt_ != attempt_kind::retry && !is_in_script_ && is_full(); }
+  bool refuses_growth() const { return !transaction_ && attempt_ != attempt_kind::retry && is_full(); }
   work_budget& budget() const { return budget_; }
 
   /// Returns the selected database. Each command starts with database 0, or with the one that its gateway has named.
@@ -79,6 +77,14 @@ public:
   std::vector<size_t> used_databases() const;
   /// Creates the database at its first use, because an empty one takes almost a megabyte.
   store& database(size_t index) const { return databases_[index] ? *databases_[index] : create_database(index); }
+  /// Calls `use` with each database that exists on this replica.
+  void for_each_database(auto use) const {
+    for (auto& created : std::span{databases_}.first(database_end_))
+      if (created)
+        use(*created);
+  }
+  /// Frees about this many allocations of deleted data. Returns whether more remain.
+  bool free_garbage(size_t allocations);
 
   /// Returns the entry, or null if the key is absent. Throws `refusal` if the key has another type.
   const entry* find(std::string_view key, value_type type) const;
@@ -104,12 +110,7 @@ public:
 
   // -- for scripts
 
-  /// About a tenth of a second.
-  static constexpr uint64_t default_script_limit = 150'000'000;
-
-  /// Returns the work that a script may do. The scripts of a transaction share it.
-  uint64_t script_limit() const { return script_limit_; }
-  void set_script_limit(uint64_t work) { script_limit_ = work; }
+  store_transaction& transaction() { return *transaction_; }
   script_cache& known_scripts() { return known_scripts_; }
   const script_cache& known_scripts() const { return known_scripts_; }
   /// Returns the place of this replica's interpreter, which the first script fills.
@@ -121,17 +122,17 @@ public:
   };
   /// Returns the rights that the gateway has put into the current command.
   caller_rights caller() const { return caller_; }
-  /// Performs a command in the selected database, even in a full store. `result` must be wanted.
-  void perform_for_script(const command& found, arguments args, reply result);
+  /// Performs a command in the selected database, even in a full store. Aborts the transaction at a limit.
+  void perform_in_transaction(const command& found, arguments args, reply result);
 
 private:
   store& create_database(size_t index) const;
   const command& resolve(arguments& args) const;
+  void perform_whole(const command& found, arguments args, reply result);
   void perform(const command& found, arguments args, reply result);
   void read(const command& found, arguments args, reply result) const;
   void report(change_class kind, std::string_view action, std::string_view key);
   size_t remove_expired(size_t max_keys);
-  bool free_garbage(size_t allocations);
   void on_added(const entry& stored, bool is_new) override;
   void on_removed(const entry& stored, bool has_expired) override;
 
@@ -142,17 +143,15 @@ private:
   key_changes changes_;
   subscriber_counts subscribers_;
   script_cache known_scripts_;
-  uint64_t script_limit_ = default_script_limit;
   int64_t now_ = 0;
 
   // The current batch and command.
   uint64_t slot_ = 0;
-  uint64_t decided_seed_ = 0; // differs from command to command, and is the same at every replica
-  bool is_in_transaction_ = false;
+  uint64_t decided_seed_ = 0;                    // differs from command to command, and is the same at every replica
+  std::optional<store_transaction> transaction_; // also for a single script
   mutable size_t selected_ = 0;
   mutable attempt_kind attempt_ = attempt_kind::none;
   mutable caller_rights caller_;
-  bool is_in_script_ = false;
   mutable work_budget budget_;
   mutable uint64_t random_;
 

@@ -17,8 +17,9 @@ public:
       refuse("the snapshot is empty");
     if (from_.raw(snapshot_format::magic.size()) != snapshot_format::magic)
       refuse(bad_head_error);
-    into_.set_store_limit(number());
-    into_.set_script_limit(number());
+    into_.bounds().store_bytes = number();
+    into_.bounds().script_work = number();
+    into_.bounds().script_bytes = number_below(store_limits::max_script_bytes + 1, bad_head_error);
     auto now = static_cast<int64_t>(number());
     into_.changes().filter.bits = static_cast<uint16_t>(number());
     feed_limit_bytes_ = number();
@@ -126,7 +127,7 @@ std::optional<std::string> machine::restore(const std::function<std::string()>& 
     changes_ = {};
     subscribers_ = {};
     known_scripts_ = {};
-    script_limit_ = default_script_limit;
+    limits_ = {limits_.value_bytes, limits_.store_bytes};
   };
   clear();
   std::optional<std::string> problem = snapshot_reader::bad_head_error;

@@ -30,7 +30,7 @@ void write_removals(packer& to, const store& data) {
 packer head_of(const machine& source) {
   packer head;
   head.raw(snapshot_format::magic);
-  write_numbers(head, source.bounds().store_bytes, source.script_limit(), source.now());
+  write_numbers(head, source.bounds().store_bytes, source.bounds().script_work, source.bounds().script_bytes, source.now());
   write_numbers(head, source.changes().filter.bits, source.changes().feed.limit_bytes(), source.subscribers().all().size());
   for (auto& [node, gateway] : source.subscribers().all())
     write_numbers(head, node, gateway.start, gateway.created, gateway.deadline);
@@ -118,9 +118,7 @@ public:
   }
 
   void save(const entry& stored) {
-    auto copy = stored.copy(stored.value().size(), stored.may_expire());
-    if (stored.may_expire())
-      copy->expires(stored.expires());
+    auto copy = stored.copy();
     entry_bytes_ += copy->held_bytes();
     tree_bytes_ += tree_bytes_of(*copy);
     saved_.push_back(std::move(copy));
@@ -135,19 +133,19 @@ public:
   }
 
   size_t held_bytes() const {
-    auto unshared = std::min<uint64_t>(tree_bytes_, store_.removed().trees.shared_bytes() - shared_bytes_before_);
-    return entry_bytes_ + unshared + (is_cleared_ && shards_ ? bytes_before_ / shard_count * (shard_count - next_shard_) : 0);
+    auto unshared = std::min<size_t>(tree_bytes_, std::max<int64_t>(0, store_.removed().shared_bytes() - shared_bytes_before_));
+    auto is_cleared = shards_ && shards_ != store_.share();
+    return entry_bytes_ + unshared + (is_cleared ? bytes_before_ / shard_count * (shard_count - next_shard_) : 0);
   }
 
 private:
   void before_change(size_t shard_index, const entry& stored) override {
-    if (!shards_ || shard_index < next_shard_ || is_cleared_ || stored.version() > last_version_)
+    if (!shards_ || shard_index < next_shard_ || stored.version() > last_version_)
       return;
     mark_rare<"store: a collection changes before a snapshot has written it">(!stored.is_string());
     budget_->count(stored.value().size() * cost::byte);
     save(stored);
   }
-  void on_cleared() override { is_cleared_ = true; }
 
   static size_t tree_bytes_of(const entry& copy) { return copy.is_string() ? 0 : copy.items().bytes(); }
 
@@ -155,10 +153,9 @@ private:
   work_budget* budget_;
   std::shared_ptr<const shards> shards_; // null after the last shard
   size_t next_shard_ = 0;
-  bool is_cleared_ = false;
   const uint64_t last_version_ = store_.last_version();
   const size_t bytes_before_ = store_.bytes();
-  const uint64_t shared_bytes_before_ = store_.removed().trees.shared_bytes();
+  const int64_t shared_bytes_before_ = store_.removed().shared_bytes();
   std::deque<entry_ptr> saved_;
   size_t entry_bytes_ = 0; // of `saved_`
   size_t tree_bytes_ = 0;  // likewise

@@ -9,7 +9,7 @@
 /// Numbers are varints, and a text is its size and its bytes. The first chunk starts with the head:
 ///
 ///     `magic`
-///     store limit, synod-script-limit, log time, notify-keyspace-events, limit of the change feed
+///     store limit, synod-script-limit, synod-script-memory, log time, notify-keyspace-events, limit of the change feed
 ///     number of gateways       of each: node, start, slot of creation, deadline
 ///     number of databases      of each: index, last version, removals
 ///     removals                 the number of shards that keys were removed from; of each: its index and its removal version

@@ -15,6 +15,7 @@ namespace {
 
 constexpr auto absent_bit = uint64_t{1} << 63; // set in the versions of absent keys
 constexpr size_t overhead_bytes = 96;          // upper bound for an entry's header and its share of the hash table
+constexpr size_t freed_bytes_per_unit = 16;    // of work
 
 size_t footprint(const entry& stored) {
   constexpr size_t root_bytes = 48;
@@ -152,23 +153,25 @@ entry& store::fit(const location& where, size_t value_bytes, size_t capacity, in
   return *stored;
 }
 
-char* store::grow(std::string_view key, size_t size) {
+std::span<char> store::grow(std::string_view key, size_t first, size_t last) {
   auto where = look_up(key);
-  check_invariant(is_stored(where) && where.stored()->is_string() && where.stored()->value().size() <= size, "store",
-                  "only an existing string can grow");
+  check_invariant(is_stored(where) && where.stored()->is_string(), "store", "only an existing string can grow");
   before_change(where);
-  auto before = (*where.position)->value().size();
+  save_string(*where.stored(), first, last);
+  auto before = where.stored()->value().size(), size = std::max(before, last);
   auto& stored = fit(where, size, size + size / 8, (*where.position)->expires()); // Spare capacity for further appends.
   stored.version(++version_);
   bytes_ += size - before;
   auto* value = stored.resize(size);
   std::fill(value + before, value + size, '\0');
-  return value;
+  return {value, size};
 }
 
 entry& store::change(const entry& stored) {
   if (watcher_)
     watcher_->before_change(shard_of(key_hash{}(stored.key())), stored);
+  if (undo_.lacks(stored))
+    undo_.add(undo_log::collection_changed{stored.copy()}, stored.key().size());
   auto& changed = const_cast<entry&>(stored);
   changed.version(++version_);
   return changed;
@@ -176,7 +179,7 @@ entry& store::change(const entry& stored) {
 
 void store::restore(std::string_view key, std::string_view value, int64_t expires, uint64_t version) {
   auto where = look_up(key);
-  if (!is_stored(where) || !where.stored()->is_string() || expired(*where.stored())) {
+  if (!is_stored(where) || !where.stored()->is_string() || expired(*where.stored()) || undo_.is_open()) {
     auto added = entry::make(key, value.size(), expires != 0);
     value.copy(added->resize(value.size()), value.size());
     place(where, std::move(added), expires, version);
@@ -209,8 +212,17 @@ entry& store::place(location where, entry_ptr added, int64_t expires, uint64_t v
     bytes_ -= footprint(*where.stored());
     if (listener_)
       listener_->on_removed(*where.stored(), is_new);
-    garbage_.add(std::exchange(where.stored(), std::move(added)));
+    auto replaced = std::exchange(where.stored(), std::move(added));
+    if (undo_.is_open()) {
+      // A collection may replace a large one by RENAME, which needs no memory.
+      auto bytes = placed.is_string() || !undo_.lacks(*replaced) ? std::min(footprint(placed), footprint(*replaced)) : 0;
+      undo_.add(undo_log::entry_removed{std::move(replaced)}, bytes);
+    } else {
+      garbage_.add(std::move(replaced));
+    }
   } else {
+    if (undo_.is_open())
+      undo_.add(undo_log::key_added{std::string{placed.key()}}, placed.key().size());
     (*shards_)[where.shard_index].insert(std::move(added));
     ++size_;
   }
@@ -232,7 +244,12 @@ void store::set_expiry(std::string_view key, int64_t expires) {
   auto where = look_up(key);
   if (!is_stored(where))
     return;
-  before_change(where);
+  if (where.stored()->is_string()) {
+    before_change(where);
+    save_string(*where.stored(), 0, 0);
+  } else {
+    change(*where.stored());
+  }
   auto bytes = (*where.position)->value().size();
   fit(where, bytes, bytes, expires).version(++version_);
 }
@@ -252,13 +269,11 @@ void store::clear() {
       if (is_live)
         break;
     }
-  garbage_.trees.add(std::exchange(deadlines_, {}));
-  garbage_.add(std::exchange(shards_, std::make_shared<shards>()));
-  if (watcher_) {
-    mark_rare<"store: is flushed during a snapshot">();
-    watcher_->on_cleared();
-  }
-  size_ = bytes_ = 0;
+  mark_rare<"store: is flushed during a snapshot">(watcher_ != nullptr);
+  undo_log::cleared all{std::exchange(shards_, std::make_shared<shards>()), std::exchange(deadlines_, {}),
+                        std::exchange(size_, 0), std::exchange(bytes_, 0)};
+  constexpr size_t empty_shard_bytes = 40;
+  undo_.is_open() ? undo_.add(std::move(all), shard_count * empty_shard_bytes) : garbage_.add(std::move(all));
 }
 
 void store::remove(const location& where) {
@@ -273,8 +288,76 @@ void store::remove(const location& where) {
   bytes_ -= footprint(*removed);
   if (listener_)
     listener_->on_removed(*removed, expired(*removed));
-  garbage_.add(std::move(removed));
+  undo_.is_open() ? undo_.add(undo_log::entry_removed{std::move(removed)}, 0) : garbage_.add(std::move(removed));
 }
+
+// -- undoing ------------------------------------------------------------------
+
+/// Saves the size, the deadline and the bytes in [first, last) of a string. A whole copy would make SETBIT slow.
+void store::save_string(const entry& stored, size_t first, size_t last) {
+  if (!undo_.is_open())
+    return;
+  auto size = stored.value().size(), offset = std::min(first, size);
+  auto overwritten = stored.value().substr(offset, last - first);
+  undo_.add(undo_log::string_changed{std::string{stored.key()}, size, stored.expires(), offset, std::string{overwritten}},
+            stored.key().size() + overwritten.size());
+}
+
+void store::commit(work_budget& budget) {
+  for (undo_.close(); !undo_.empty(); budget.pause_if_due()) {
+    budget.count(cost::argument);
+    if (auto* changed = std::get_if<undo_log::collection_changed>(&undo_.last())) {
+      garbage_.undo_trees.add(std::move(changed->copy->items()));
+    } else if (auto* one = std::get_if<undo_log::entry_removed>(&undo_.last())) {
+      budget.count(one->removed->value().size() / freed_bytes_per_unit);
+      garbage_.add(std::move(one->removed));
+    } else if (auto* all = std::get_if<undo_log::cleared>(&undo_.last())) {
+      garbage_.add(std::move(*all));
+    }
+    undo_.drop_last();
+  }
+}
+
+void store::roll_back(work_budget& budget) {
+  mark_rare<"store: undoes changes during a snapshot">(watcher_ && !undo_.empty());
+  auto* silenced = std::exchange(listener_, nullptr);
+  for (undo_.close(); !undo_.empty(); budget.pause_if_due()) {
+    budget.count(2 * cost::search + undo(undo_.last()));
+    undo_.drop_last();
+  }
+  listener_ = silenced;
+}
+
+/// Reverses the latest change. Returns the work for large keys and strings.
+size_t store::undo(undo_log::change& made) {
+  if (auto* added = std::get_if<undo_log::key_added>(&made)) {
+    auto where = look_up(added->key);
+    auto bytes = added->key.size() + where.stored()->value().size();
+    remove(where);
+    return bytes / freed_bytes_per_unit;
+  }
+  if (auto* text = std::get_if<undo_log::string_changed>(&made)) {
+    auto where = look_up(text->key);
+    auto is_copied = where.stored()->may_expire() != (text->expires != 0);
+    bytes_ -= where.stored()->value().size() - text->size;
+    auto* value = fit(where, text->size, text->size, text->expires).resize(text->size);
+    std::copy(text->overwritten.begin(), text->overwritten.end(), value + text->offset);
+    return (is_copied ? text->size : text->overwritten.size()) * cost::byte;
+  }
+  if (auto* all = std::get_if<undo_log::cleared>(&made)) { // The later changes are undone, so the present shards are empty.
+    mark_rare<"store: undoes a flush">();
+    garbage_.add({std::exchange(shards_, std::move(all->entries)), std::exchange(deadlines_, std::move(all->deadlines)),
+                  std::exchange(size_, all->size), std::exchange(bytes_, all->bytes)});
+    return 0;
+  }
+  auto* changed = std::get_if<undo_log::collection_changed>(&made);
+  auto& saved = changed ? changed->copy : std::get<undo_log::entry_removed>(made).removed;
+  auto where = look_up(saved->key());
+  auto expires = saved->expires();
+  return place(where, std::move(saved), expires, ++version_).value().size() / freed_bytes_per_unit;
+}
+
+// -- checking -----------------------------------------------------------------
 
 void store::check_invariants() const {
   size_t keys = 0, expiring_keys = 0, sum = 0;

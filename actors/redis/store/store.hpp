@@ -2,6 +2,8 @@
 #pragma once
 
 #include "synod/actors/redis/store/garbage.hpp"
+#include "synod/actors/redis/store/undo_log.hpp"
+#include "synod/actors/redis/store/work_budget.hpp"
 
 #include <array>
 #include <cstdint>
@@ -26,8 +28,6 @@ public:
   class watcher {
   public:
     virtual void before_change(size_t shard_index, const entry& stored) = 0;
-    /// The store has replaced its shards by empty ones.
-    virtual void on_cleared() = 0;
 
   protected:
     ~watcher() = default;
@@ -71,12 +71,14 @@ public:
   entry& put(std::string_view key, value_type type, tree items, int64_t expires) {
     return restore(key, type, std::move(items), expires, ++version_);
   }
-  /// Pads an existing string with zeros to `size`, which must not be less than its current size. Returns the value for changing
-  /// in place.
-  char* grow(std::string_view key, size_t size);
+  /// Pads an existing string with zeros to at least `last` bytes. Returns the value, whose bytes in [first, last) may be changed.
+  std::span<char> grow(std::string_view key, size_t first, size_t last);
   /// Returns an existing collection for changing in place. Report the change of its size with `count_resized`.
   entry& change(const entry& stored);
-  void count_resized(size_t bytes_before, size_t bytes_after) { bytes_ += bytes_after - bytes_before; }
+  void count_resized(size_t bytes_before, size_t bytes_after) {
+    bytes_ += bytes_after - bytes_before;
+    undo_.count_tree_change();
+  }
   bool erase(std::string_view key);
   void set_expiry(std::string_view key, int64_t expires);
   /// Removes all keys. If many keys have expired, some absent keys may get a new `version`.
@@ -84,6 +86,15 @@ public:
 
   /// Returns the deleted data that is not freed.
   garbage& removed() { return garbage_; }
+
+  // -- undoing. `commit` and `roll_back` count their work, and pause.
+
+  /// Keeps the following changes in an `undo_log`, until `commit` or `roll_back`.
+  void begin_transaction() { undo_.open(version_); }
+  size_t undo_bytes() const { return undo_.bytes(); }
+  void commit(work_budget& budget);
+  /// Restores all keys, values and deadlines. The entries get new versions, or a snapshot in progress would write them twice.
+  void roll_back(work_budget& budget);
 
   // -- figures
 
@@ -146,6 +157,8 @@ private:
     if (watcher_)
       watcher_->before_change(where.shard_index, **where.position);
   }
+  void save_string(const entry& stored, size_t first, size_t last);
+  size_t undo(undo_log::change& made);
   entry& place(location where, entry_ptr added, int64_t expires, uint64_t version);
   entry& fit(const location& where, size_t value_bytes, size_t capacity, int64_t expires);
   void move_deadline(std::string_view key, int64_t from, int64_t to);
@@ -154,6 +167,7 @@ private:
   std::array<uint64_t, shard_count> removals_{}; // never equal to the version of a live key
   tree deadlines_;                               // each key is a deadline followed by the entry's key
   garbage garbage_;
+  undo_log undo_;
   int64_t now_ = 0;
   uint64_t version_ = 0;
   size_t size_ = 0;

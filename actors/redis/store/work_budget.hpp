@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/protocol/store_contract.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/actors/role/state_machine.hpp"
 
 #include <algorithm>
@@ -22,28 +23,55 @@ constexpr uint64_t reply_byte = 4;
 constexpr uint64_t reply_element = 48 * reply_byte;
 } // namespace cost
 
-/// The work that a command may still do. The limit also keeps the reply below `reply_limit_bytes`, so that a command never
-/// removes elements that it cannot return.
+/// The work that a command, script or transaction may still do. `limit` also keeps a reply below `reply_limit_bytes`, so that a
+/// command never removes elements that it cannot return.
 class work_budget {
 public:
   static constexpr uint64_t limit = reply_limit_bytes * cost::reply_byte;
   static constexpr const char* exceeded_error = "ERR the command exceeds the work limit; read or change fewer elements at once";
+  static constexpr const char* transaction_error =
+    "ERR the script or transaction exceeds the work limit; split it, or raise synod-script-limit";
 
-  /// Starts the budget of the next command or transaction. Before the first call, the work is only counted.
+  /// Starts the budget of the next command. Before the first call, the work is only counted.
   void renew() {
     left_ = limit;
     spare_left_ = limit / 8;
-    ++renewals_;
   }
-  /// Identifies the current command or transaction.
-  uint64_t renewals() const { return renewals_; }
-  void limit_to(uint64_t units) { left_ = std::min(left_, units); }
-  /// Pays for `count` times `price`. Throws `refusal` if the rest of the budget is too small. The budget is then used up,
-  /// because a transaction could otherwise repeat the work before the failure without limit.
+
+  /// Starts a budget of `units` for a script or transaction, which pauses from time to time.
+  void begin_transaction(uint64_t units) {
+    renew();
+    left_ = units;
+    command_limit_ = std::clamp(units / 8, limit, 4 * limit);
+    pause_at_ = total_ + work_between_pauses;
+    ++transactions_;
+  }
+  void end_transaction() { pause_at_ = never; }
+  /// Identifies the current script or transaction.
+  uint64_t transactions() const { return transactions_; }
+  /// Returns the limit for each of its commands, which cannot pause.
+  uint64_t command_limit() const { return command_limit_; }
+  /// Calls `perform` with a budget of at most `command_limit`.
+  void limit_command(auto perform) {
+    auto reserved = left_ - std::min(left_, command_limit_);
+    left_ -= reserved;
+    perform();
+    left_ += reserved;
+  }
+  bool is_pause_due() const { return total_ >= pause_at_; }
+  /// Call only between two commands, because a snapshot reads the store during the pause.
+  void pause_if_due() {
+    if (!is_pause_due())
+      return;
+    pause_at_ = total_ + work_between_pauses;
+    state_machine::pause();
+  }
+
+  /// Pays for `count` times `price`. Throws `refusal` if the rest of the budget is too small.
   void spend(uint64_t count, uint64_t price) {
     uint64_t units = 0;
     if (!try_spend(__builtin_mul_overflow(count, price, &units) ? UINT64_MAX : units))
-      refuse(exceeded_error);
+      refuse_at_limit(pause_at_ == never ? exceeded_error : transaction_error);
   }
   /// Like `spend`, but returns false instead of throwing.
   bool try_spend(uint64_t units) {
@@ -73,10 +101,15 @@ public:
   uint64_t total() const { return total_; }
 
 private:
+  static constexpr auto& work_between_pauses = shrinkable<"store: work between pauses", state_machine::work_per_turn, 2000>();
+  static constexpr uint64_t never = UINT64_MAX;
+
   uint64_t left_ = UINT64_MAX;
   uint64_t spare_left_ = 0;
   uint64_t total_ = 0;
-  uint64_t renewals_ = 0;
+  uint64_t pause_at_ = never; // a value of `total_`
+  uint64_t command_limit_ = limit;
+  uint64_t transactions_ = 0;
 };
 
 } // namespace synod::redis

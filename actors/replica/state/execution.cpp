@@ -47,6 +47,8 @@ void replicated_state::use(cluster_version in_use) {
 execution::execution(replicated_state initial) : state_{std::move(initial)}, commands_{state_.machine->commands()} {}
 
 replicated_state execution::install(replicated_state later) {
+  mark_rare<"replica: installs a snapshot while a command is paused">(is_paused());
+  abandon();
   commands_ = command_table<>{later.machine->commands()}; // The names belong to the state machine.
   mark_rare<"replica: installs a snapshot within a batch">(is_in_batch());
   batch_.reset();
@@ -59,12 +61,17 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
                   slot_out());
   if (!batch_)
     begin_batch(decided);
-  for (auto requests = decided->getValue().getRequests(); batch_->request < requests.size(); ++batch_->request)
-    if (!can_perform() || !perform_request(requests[batch_->request], to)) {
-      mark_rare<"replica: a turn ends within a batch">();
-      batch_->was_interrupted = true;
-      return {};
-    }
+  is_paused() ? stack_.resume() : stack_.start([this, &to] { perform_requests(to); });
+  if (is_paused()) {
+    mark_rare<"replica: a command pauses">();
+    count_batch_work();
+    batch_work_ = std::max(batch_work_, work_per_turn);
+  }
+  if (!batch_->is_complete) {
+    mark_rare<"replica: a turn ends within a batch">();
+    batch_->was_interrupted = true;
+    return {};
+  }
   state_.machine->emit_to(nullptr);
   ++state_.slot_out; // R4
   auto done = *std::exchange(batch_, std::nullopt);
@@ -87,9 +94,17 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   machine->begin_batch(log_time, slot_out);
   sessions.expire(log_time);
   fails_ = batch.getFailed();
-  batch_ = unfinished_batch{};
+  batch_ = unfinished_batch{decided};
   batch_->outcomes.reserve(requests);
   count_batch_work();
+}
+
+/// Continues with the batch until the turn ends. Runs on the second stack.
+void execution::perform_requests(replies& to) {
+  for (auto requests = batch_->decided->getValue().getRequests(); batch_->request < requests.size(); ++batch_->request)
+    if (!can_perform() || !perform_request(requests[batch_->request], to))
+      return;
+  batch_->is_complete = true;
 }
 
 /// Returns false if commands of the request remain for the next turn.
@@ -197,17 +212,22 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
   std::optional<reply_packer<commands_format>> replies;
   if (to.wanted(session))
     replies.emplace(commands_format{session, first}, skip, count - skip, to, &command_replies_);
+  auto is_open = true; // A command may close the session.
   for_each(commands.getOperations(), skip, [&](auto& op) {
-    apply(session, cid++, keep_results, op, replies ? replies->next() : reply{});
+    auto output = replies ? replies->next() : reply{};
+    is_open ? apply(session, cid, keep_results, op, output) : output.error("ERR the session has ended");
+    // A paused command must not count as performed, or its repetition would get "the result is no longer kept".
+    is_open = sessions.advance(session, state_.log_time);
+    ++cid;
     count_batch_work();
-    return can_perform() || !sessions.known(session); // A closed session has no next cid to resume from.
+    return can_perform() || !is_open; // A closed session has no next cid to resume from.
   });
   if (replies)
     replies->finish();
   if (cid < first + count)
     return false;
   outcomes.push_back({outcome::kind::performed, session, first + count});
-  if (!sessions.known(session)) // A command has closed the session.
+  if (!is_open)
     outcomes.push_back({outcome::kind::ended, session});
   return true;
 }
@@ -241,8 +261,6 @@ void execution::for_each(schema::Operations::Reader all, unsigned first, Use use
 }
 
 void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply output) {
-  if (!state_.sessions.advance(session, state_.log_time)) // An earlier command of this request closed the session.
-    return output.error("ERR the session has ended");
   ++performed_;
   if (!keep_result)
     return apply_operation(session, requested, output);
@@ -291,10 +309,12 @@ void execution::apply_transaction(const operation& requested, reply result) {
       return result.no_array();
   if (auto error = state_.machine->begin_transaction(requested))
     return result.error(*error);
+  auto taken = result.taken();
   result.array(requested.commands());
   for (size_t i = 0; i < requested.commands(); ++i)
     apply_command(requested.command(i), result.element(i));
-  state_.machine->end_transaction();
+  if (auto error = state_.machine->end_transaction())
+    result.replace_by_error(error->c_str(), taken);
 }
 
 void execution::apply_command(arguments command, reply result) {

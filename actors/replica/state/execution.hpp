@@ -7,6 +7,7 @@
 #include "synod/actors/replica/state/session_table.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/second_stack.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/actors/role/state_machine.hpp"
 #include "synod/messages/batch.hpp"
@@ -83,11 +84,15 @@ public:
   virtual ~execution() = default;
 
   /// Performs the batch that is decided for slot_out (R2, R3) and increments slot_out. Returns the outcomes in request order.
-  /// If the turn's work is used up before the end, returns nothing. Call it again with the same batch after `begin_turn`.
+  /// If the turn's work is used up before the end, returns nothing. Call it again with the same arguments after `begin_turn`.
   virtual std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to);
 
   /// Returns whether `perform` has stopped within a batch. Reads, snapshots and subscribers must then wait.
   bool is_in_batch() const { return batch_.has_value(); }
+  /// Returns whether `perform` has even stopped within a command, at `state_machine::pause`.
+  bool is_paused() const { return stack_.is_paused(); }
+  /// Unwinds a paused command. The state is unusable afterwards.
+  void abandon() { stack_.abandon(); }
   /// Allows `state_machine::work_per_turn` for batches, and the same for reads.
   void begin_turn() { batch_work_ = read_work_ = 0; }
   bool can_perform() const { return batch_work_ < work_per_turn; }
@@ -132,14 +137,17 @@ private:
   static constexpr auto& work_per_turn = shrinkable<"replica: work per turn", state_machine::work_per_turn, 500>();
 
   struct unfinished_batch {
+    message<schema::Pvalue> decided;
     unsigned request = 0;       // index of the next request
     bool is_in_request = false; // some commands of that request are performed
+    bool is_complete = false;
     bool was_interrupted = false;
     uint64_t work = 0;
     std::vector<outcome> outcomes{};
   };
 
   void begin_batch(const message<schema::Pvalue>& decided);
+  void perform_requests(replies& to);
   bool perform_request(schema::Request::Reader request, replies& to);
   uint64_t take_work();
   void count_batch_work();
@@ -179,6 +187,7 @@ private:
   uint64_t performed_ = 0;
   uint64_t skipped_ = 0;
   uint64_t reads_ = 0;
+  second_stack stack_; // Comes last, because a paused command refers to the other members.
 };
 
 } // namespace synod

@@ -69,6 +69,14 @@ public:
     return is_expensive ? state_machine::work_per_turn : 0;
   }
 
+  void on_work(uint64_t units) override {
+    constexpr uint64_t long_work = 250'000; // Faults then also meet the pauses of short scripts.
+    if (auto found = checks_.time_per_work.find(node_); found != checks_.time_per_work.end())
+      checks_.timeline_.occupy_current(found->second * static_cast<int64_t>(units));
+    else if (checks_.has_expensive_machines && units >= long_work)
+      checks_.timeline_.occupy_current(std::chrono::milliseconds{4 * (machine_id_ % 3)});
+  }
+
 private:
   invariants& checks_;
   uint32_t node_;

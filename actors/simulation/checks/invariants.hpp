@@ -73,6 +73,8 @@ public:
     uint64_t work;
   };
   std::optional<slow_command> slow;
+  /// By node: the time that a unit of its state machine's own work takes. The default is none.
+  std::map<uint32_t, duration> time_per_work;
 
   /// Checks at the end of a run that all replicas have the state of the reference.
   void check_end();

@@ -189,12 +189,18 @@ void reference::apply(const synod::operation& op, uint64_t session_id) {
     for (auto& [key, version] : op.watched())
       if (machine_->version(key) != version)
         return;
+    if (on_transaction)
+      on_transaction(op);
     if (machine_->begin_transaction(op))
       return;
     auto results = output->initArray(static_cast<unsigned>(op.commands()));
     for (unsigned i = 0; i < results.size(); ++i)
       apply(op.command(i), results[i], sum);
-    machine_->end_transaction();
+    if (auto error = machine_->end_transaction()) {
+      output->setError(*error);
+      if (on_undone)
+        on_undone(*error);
+    }
   }
   ++operations_;
   auto& found = occurrences_[sum];

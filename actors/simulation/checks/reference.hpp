@@ -45,6 +45,8 @@ public:
     virtual void on_begin_snapshot() {}
     /// Returns work that a command or query should count in addition to its own.
     virtual uint64_t extra_work(arguments /*command*/) { return 0; }
+    /// Reports the state machine's own work since the last call.
+    virtual void on_work(uint64_t /*units*/) {}
   };
 
   observed_machine(std::unique_ptr<state_machine> inner, std::shared_ptr<observer> by)
@@ -66,8 +68,12 @@ public:
     inner_->apply(command, result);
   }
   std::optional<std::string> begin_transaction(const synod::operation& all) override { return inner_->begin_transaction(all); }
-  void end_transaction() override { inner_->end_transaction(); }
-  uint64_t work() const override { return inner_->work() + added_work_; }
+  std::optional<std::string> end_transaction() override { return inner_->end_transaction(); }
+  uint64_t work() const override {
+    if (auto before = std::exchange(reported_work_, inner_->work()); before != reported_work_)
+      observer_->on_work(reported_work_ - before);
+    return reported_work_ + added_work_;
+  }
   bool background_step() override { return inner_->background_step(); }
   bool needs_aligned_arguments() const override { return inner_->needs_aligned_arguments(); }
   size_t kept_notification_bytes() const override { return inner_->kept_notification_bytes(); }
@@ -98,6 +104,7 @@ public:
 
 private:
   mutable uint64_t added_work_ = 0;
+  mutable uint64_t reported_work_ = 0;
   std::unique_ptr<state_machine> inner_;
   std::shared_ptr<observer> observer_;
 };
@@ -142,6 +149,9 @@ public:
   };
   /// If set, gets each performed command with its reply, formatted by `reply_text`.
   std::function<void(arguments command, const std::string& reply)> on_command;
+  /// If set, these are called before each transaction, and when the state machine has undone it.
+  std::function<void(const synod::operation& transaction)> on_transaction;
+  std::function<void(const std::string& error)> on_undone;
   /// Records the reply of every operation from now on.
   void keep_replies() { keeps_replies_ = true; }
   /// Returns when and how often the command or transaction with this hash (`add_to_sum` from 0) was performed.

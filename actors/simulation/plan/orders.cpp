@@ -52,7 +52,7 @@ public:
   void prefetch(std::span<const arguments> commands) const override { inner_->prefetch(commands); }
   void emit_to(notification_sink* sink) override { inner_->emit_to(sink); }
   std::optional<std::string> begin_transaction(const synod::operation& all) override { return inner_->begin_transaction(all); }
-  void end_transaction() override { inner_->end_transaction(); }
+  std::optional<std::string> end_transaction() override { return inner_->end_transaction(); }
   uint64_t work() const override { return inner_->work(); }
   bool background_step() override { return inner_->background_step(); }
 

@@ -36,6 +36,8 @@ data_type_clients::data_type_clients(run_context& context, uint32_t participant_
   context_.checks->expected().on_command = [this](arguments performed, const std::string& reply) {
     on_performed(performed, reply);
   };
+  context_.checks->expected().on_transaction = [this](auto& transaction) { on_transaction(transaction); };
+  context_.checks->expected().on_undone = [this](auto& error) { on_undone(error); };
 }
 
 void data_type_clients::start() {
@@ -79,6 +81,37 @@ void data_type_clients::on_performed(arguments performed, const std::string& rep
         found->second.results.push_back(reply);
       }
     }
+}
+
+void data_type_clients::on_transaction(const synod::operation& transaction) {
+  auto may_reach_limit = [](auto word) { return word.starts_with("EVAL") || word == "SETRANGE"; };
+  current_write_ = nullptr;
+  keys_before_.reset();
+  for (size_t i = 0; i < transaction.commands() && !keys_before_; ++i)
+    if (std::ranges::any_of(transaction.command(i), may_reach_limit))
+      keys_before_ = read_all_keys();
+}
+
+void data_type_clients::on_undone(const std::string& error) {
+  if (current_write_)
+    current_write_->results.back() = error;
+  if (auto keys = read_all_keys(); keys_before_ && keys != *keys_before_)
+    context_.checks->fail("undo",
+                          fmt::format("a transaction with the reply \"{}\" has changed {} to {}", error, *keys_before_, keys));
+}
+
+/// Returns the values and deadlines of this workload's keys in the reference, and the change feed.
+std::string data_type_clients::read_all_keys() {
+  std::string all;
+  for (auto& words : reads_of_all_keys()) {
+    auto database = std::to_string(database_);
+    std::vector<std::string_view> in_database{redis::for_gateways::select, database};
+    in_database.insert(in_database.end(), words.begin(), words.end());
+    builder<schema::Reply> output;
+    context_.checks->expected().machine().query(in_database, reply{*output});
+    all += reply_text(output->asReader()) + ';';
+  }
+  return all;
 }
 
 void data_type_clients::check_write(const std::string& marker, const std::optional<std::string>& reply) {

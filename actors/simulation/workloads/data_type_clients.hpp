@@ -12,6 +12,7 @@ namespace synod::simulation {
 /// - A write is performed at most once, and not after a refusal. Its reply is that of the decided order.
 /// - A read has a reply of some state between its call and its return.
 /// - At most one attempt of a blocking command removes something. The worker gets that result, UNKNOWN, or a lost connection.
+/// - A transaction that reaches a limit changes no key and sends no message.
 /// - No element reaches two workers.
 /// - A subscriber gets the messages in the decided order, from its confirmation on and without a gap.
 /// - After the faults, a worker or subscriber that is still connected to a serving gateway gets the next element or message.
@@ -55,6 +56,9 @@ private:
   };
 
   void on_performed(arguments performed, const std::string& reply);
+  void on_transaction(const synod::operation& transaction);
+  void on_undone(const std::string& error);
+  std::string read_all_keys();
   void later(std::function<void()> step);
   uint32_t some_gateway() { return gateways_[random_.below(gateways_.size())]; }
   std::string next_marker() { return fmt::format("0.{:06}", ++markers_); }
@@ -83,6 +87,7 @@ private:
   std::map<std::string, marked_write, std::less<>> writes_; // by marker
   marked_write* current_write_ = nullptr;                   // whose marker the reference has just performed
   size_t commands_left_ = 0;                                // of that write
+  std::optional<std::string> keys_before_;                  // that write, if it may reach a limit
   std::set<std::string> delivered_;                         // replies to workers
   std::vector<std::string> messages_;                       // in the decided order
   size_t acknowledged_messages_ = 0;                        // all messages below this index precede an acknowledged one

@@ -2,7 +2,7 @@
 
 #include "synod/actors/redis/protocol/store_contract.hpp"
 
-#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <iterator>
 #include <sstream>
@@ -65,16 +65,29 @@ std::vector<std::string> draw_from(std::string_view table, random_stream& random
                                  arg("pairs", pairs)));
 }
 
-/// Their results depend on random numbers, log time, addresses, and the point at which the work limit stops them.
+/// Their results depend on random numbers, log time, addresses, and the work limit.
 constexpr const char* sample_scripts[] = {
   "redis.call('rpush', 'queue', ARGV[1]) return redis.call('ltrim', 'queue', -6, -1)",
   "local t = {} for i = 1, 5 do t[{}] = i end return redis.call('hset', 'hash', 'f' .. select(2, next(t)), tostring(t))",
   "return redis.call('zadd', 'ranked', math.random() ^ 1.7, 'm' .. redis.call('time')[2] / 1000 % 5)",
   "return cjson.encode({redis.call('spop', 'set'), redis.call('pttl', 'list'), collectgarbage('count')})",
-  "local s = ('x'):rep(3e5) while true do redis.call('hincrby', 'hash', 'count', 1) string.find(s, 'y', 1, true) end",
+  "local s = ('x'):rep(3e5) for i = 1, 20 do redis.call('hincrby', 'hash', 'count', 1) string.find(s, 'y', 1, true) end",
   "return redis.call('set', 'text', cmsgpack.unpack(cmsgpack.pack({ARGV[1], 1.5, {a = -7}}))[1]:gsub('(%d)%d?', '%1-') .. '')",
   "return {struct.unpack('>I2s', struct.pack('>I2s', redis.call('llen', 'list'), ARGV[1])), redis.pcall('get', 'list')}",
   "redis.call('lpop', 'list') redis.call('incr', 'list') error('failed')"};
+
+/// Each script pauses between writes, and then reaches a limit: work, Lua's memory or the size of a value.
+std::vector<std::string> draw_oversized_script(random_stream& random, const std::string& unique) {
+  std::string source = "local s = ('x'):rep(3e5) ";
+  for (auto left = random.between(1, 4); left > 0; --left) {
+    auto words =
+      draw_from(random.of<std::string_view>({growing_commands, other_commands, commands_for_listeners}), random, unique);
+    source += fmt::format("redis.pcall('{}') for i = 1, 8 do s:find('y', 1, true) end ", fmt::join(words, "', '"));
+  }
+  source += random.of<const char*>({"redis.call('sadd', 'one', 1) redis.pcall('srandmember', 'one', -1e10)", "s:rep(1e4)",
+                                    "redis.pcall('setrange', 'text', 1e8, 'x')"});
+  return {"EVAL", source, "0"};
+}
 
 std::vector<std::string> draw_script(random_stream& random, const std::string& unique) {
   const char* source = sample_scripts[random.below(std::size(sample_scripts))];
@@ -101,6 +114,21 @@ std::vector<std::string> draw_collection_read(random_stream& random) {
   return draw_from(reading_commands, random);
 }
 
+const std::vector<std::vector<std::string>>& reads_of_all_keys() {
+  static const auto all = [] {
+    std::istringstream lines{R"(
+      LRANGE list 0 -1; LRANGE list2 0 -1; LRANGE queue 0 -1; HGETALL hash; HGETALL hash2; SMEMBERS set; SMEMBERS set2;
+      ZRANGE ranked 0 -1 WITHSCORES; ZRANGE ranked2 0 -1 WITHSCORES; ZRANGE due 0 -1 WITHSCORES; XINFO STREAM log FULL COUNT 0;
+      XINFO STREAM log2 FULL COUNT 0; XINFO STREAM stream FULL COUNT 0; MGET text bits t1 t2 t3; PEXPIRETIME list2;
+      PEXPIRETIME hash; PEXPIRETIME t1; DBSIZE; XREVRANGE __synod_changes__ + -; config|get *)"};
+    std::vector<std::vector<std::string>> reads;
+    for (std::string line; std::getline(lines, line, ';');)
+      reads.push_back(split_words(line));
+    return reads;
+  }();
+  return all;
+}
+
 std::vector<std::vector<std::string>> draw_collection_writes(random_stream& random, const std::string& unique, bool may_flush) {
   auto percent = random.below(100);
   if (percent < 15)
@@ -112,6 +140,10 @@ std::vector<std::vector<std::string>> draw_collection_writes(random_stream& rand
     all.push_back({"FLUSHDB"});
   for (auto left = random.between(1, 6); left > 0; --left)
     all.push_back(draw_from(random.below(2) == 0 ? growing_commands : other_commands, random));
+  if (random.below(4) == 0) {
+    auto oversized = random.below(4) == 0 ? split_words("SETRANGE text 100000000 x") : draw_oversized_script(random, unique);
+    all.insert(all.end() - static_cast<int>(random.below(2)), oversized);
+  }
   return all;
 }
 

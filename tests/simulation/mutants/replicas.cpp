@@ -131,7 +131,7 @@ role_definition takes_limit_from_file() {
     auto options = replica_options(context);
     options.fresh_state = [fresh = options.fresh_state, limit = options.file_options.at("store-limit")] {
       auto state = fresh();
-      store_of(*state.machine).set_store_limit(static_cast<size_t>(limit));
+      store_of(*state.machine).bounds().store_bytes = static_cast<size_t>(limit);
       return state;
     };
     return spawn_replica(context, options);
@@ -143,7 +143,7 @@ role_definition takes_limit_from_file() {
 class forgets_the_store_limit : public execution {
 public:
   forgets_the_store_limit(replicated_state initial, const role_context& context) : execution{std::move(initial)} {
-    store_of(*state().machine).set_store_limit(context.self.config->machine_options.bytes("store-limit"));
+    store_of(*state().machine).bounds().store_bytes = context.self.config->machine_options.bytes("store-limit");
   }
 };
 
@@ -173,6 +173,19 @@ struct saves_nothing_for_snapshots : execution {
 
   std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
     store_of(*state().machine).database(0).watch(nullptr);
+    return execution::perform(decided, to);
+  }
+};
+
+/// Drops the undo log at each pause, so that an aborted script keeps its earlier writes.
+struct commits_at_pauses : execution {
+  commits_at_pauses(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
+
+  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
+    redis::work_budget unlimited;
+    auto& observed = dynamic_cast<simulation::observed_machine&>(*state().machine);
+    if (auto* store = dynamic_cast<redis::machine*>(&observed.inner()); store && is_paused()) // Some runs wrap the store.
+      store->for_each_database([&](redis::store& data) { data.commit(unlimited); });
     return execution::perform(decided, to);
   }
 };
@@ -269,6 +282,8 @@ struct performs_out_of_turn : execution {
           wrong.push_back(*each);
     }
     auto outcomes = execution::perform(decided, to);
+    if (is_paused())
+      return outcomes;
     for (auto& each : wrong)
       state().machine->apply(each.texts(), reply{});
     return outcomes;
@@ -506,6 +521,8 @@ std::vector<mutant> wrong_replicas() {
      nullptr, nullptr, "store-limit-is-replicated"},
     {"forgets-store-limit", "a replica forgets CONFIG SET when it restores a snapshot", "scenario",
      execution_variant<forgets_the_store_limit>, nullptr, nullptr, "store-limit-is-replicated"},
+    {"keeps-aborted-writes", "a script or transaction that reaches a limit keeps its earlier writes", "undo",
+     execution_variant<commits_at_pauses>},
     {"forgets-scripts", "a replica loses the script cache when it starts from a snapshot", "one state",
      execution_variant<forgets_scripts>},
     {"never-yields", "a replica lets no other role run between long commands", "scenario", execution_variant<never_yields>,

@@ -81,22 +81,34 @@ TEST_CASE_FIXTURE(scripts_fixture, "inputs that crash Lua 5.1 or Redis's librari
 }
 
 TEST_CASE_FIXTURE(scripts_fixture, "a command builds no reply that is far larger than its script can pay for") {
-  run({"CONFIG|SET", "synod-script-limit", "30000000"});
+  run({"CONFIG|SET", "synod-script-limit", "35000000"});
   run({"SET", "k", std::string(8'000'000, 'x')});
   std::string source = "local t = {} for i = 1, ARGV[1] do t[i] = 'k' end return #redis.pcall('mget', unpack(t))[#t]";
   CHECK(run({"EVAL", source, "0", "3"}) == ":8000000");
   CHECK(run({"EVAL", source, "0", "7000"}).starts_with(work_error)); // 56 GB
 }
 
-TEST_CASE_FIXTURE(scripts_fixture, "a stopped script keeps its earlier writes") {
-  CHECK(eval("redis.call('set', 'k', 1) while true do end").starts_with(work_error));
-  CHECK(run({"GET", "k"}) == "$1");
+TEST_CASE_FIXTURE(scripts_fixture, "keys that collide only after their table has grown stop the script before it grows") {
+  CHECK(
+    eval("local t = {} for high = 0, 31 do for i = 1, 8193 do t[2 ^ 52 + high * 2 ^ 32 + i * (2 ^ 19 - 1) - high] = 1 end end")
+      .starts_with(work_error));
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "long strings that differ in a few bytes do not collide") {
+  CHECK(eval("local t, p = {}, ('x'):rep(99) for i = 1, 4e4 do t[p .. i .. ':logs'] = i end return t[p .. '777:logs']")
+        == ":777");
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "a step that cannot pause has the limit of a single command") {
+  subject.bounds() = {};
+  CHECK(eval("loadstring('local a return a' .. (' or a'):rep(2e4))").starts_with("-ERR a single step"));
+  CHECK(eval("redis.call('sadd', 's', 1) redis.call('srandmember', 's', -1e6)").starts_with(work_error));
 }
 
 TEST_CASE_FIXTURE(scripts_fixture, "a script counts as work, so that the replica yields after a long one") {
   auto before = subject.work();
   CHECK(eval("while true do end").starts_with(work_error));
-  CHECK(subject.work() - before > subject.script_limit() / 10 * 9);
+  CHECK(subject.work() - before > subject.bounds().script_work / 10 * 9);
 }
 
 TEST_CASE_FIXTURE(scripts_fixture, "the scripts of a transaction share one limit, and pay once for their compilation") {
@@ -106,8 +118,8 @@ TEST_CASE_FIXTURE(scripts_fixture, "the scripts of a transaction share one limit
   for (int i = 0; i < 100; ++i)
     CHECK(run({"EVALSHA", sha, "0", "1"}) == ":1");
   CHECK(run({"EVALSHA", sha, "0", "800000"}) == ":1");
-  CHECK(run({"EVALSHA", sha, "0", "800000"}).starts_with(work_error));
-  subject.end_transaction();
+  run({"EVALSHA", sha, "0", "800000"});
+  CHECK(subject.end_transaction().value().find("work limit") != std::string::npos);
   CHECK(run({"EVALSHA", sha, "0", "800000"}) == ":1");
 }
 

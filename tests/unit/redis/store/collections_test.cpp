@@ -52,33 +52,36 @@ TEST_CASE_FIXTURE(fixture, "a command above the work limit fails before it alloc
   CHECK(r("LPOP list 8").size() > 8 * large.size());
 }
 
-TEST_CASE("a transaction has one budget, which its reads use up even where no client waits") {
-  for (auto has_client : {true, false}) {
-    fixture x;
-    x.run({"RPUSH", "list", std::string(7 << 20, 'x')});
-    x.subject.begin_transaction({});
-    for (int i = 0; i < 8; ++i)
-      has_client ? void(x("LRANGE list 0 0")) : x.apply_silently("LRANGE list 0 0");
-    CHECK(x("LPOP list") == over_limit);
-    x.subject.end_transaction();
-    CHECK(x("LPOP list").size() == (7 << 20) + 1);
-  }
+TEST_CASE("a transaction with too large a reply changes nothing, even where no client waits") {
+  for (auto has_client : {true, false})
+    for (auto* read : {"LRANGE list 0 0", "GET text", "MGET text"})
+      for (auto reads : {7, 8}) {
+        fixture x;
+        x.run({"RPUSH", "list", std::string(7 << 20, 'x')});
+        x("SETRANGE text 7340031 x");
+        x.subject.begin_transaction({});
+        for (int i = 0; i <= reads; ++i) {
+          auto* line = i < reads ? read : "LPOP list";
+          has_client ? void(x(line)) : x.apply_silently(line);
+        }
+        CHECK(x.subject.end_transaction().has_value() == (reads == 8));
+        CHECK(x("LLEN list") == (reads == 8 ? ":1" : ":0"));
+      }
 }
 
 TEST_CASE_FIXTURE(fixture, "a failed command ends its transaction's work, and its partial reply stays in the reply's budget") {
   auto& r = *this;
   r("SETRANGE b 8388607 x");
+  subject.bounds().script_work = 1'000'000;
   subject.begin_transaction({});
-  for (int i = 0; i < 29; ++i)
-    REQUIRE(r("BITCOUNT b") == ":4");
   builder<schema::Reply> built;
   reply_budget budget{reply_limit_bytes};
   for (int i = 0; i < 3; ++i)
     subject.apply(std::vector<std::string_view>{"GETEX", "b", "EX", "9"}, reply{*built, budget});
   CHECK(budget.taken() / (8 << 20) == 1);
-  CHECK(budget.has_replaced());
-  CHECK(r("TTL b") == over_limit);
-  subject.end_transaction();
+  CHECK(subject.end_transaction()
+        == "EXECABORT Transaction discarded because of: ERR the script or transaction exceeds the work limit; split it, or raise "
+           "synod-script-limit; nothing was changed");
   CHECK(r("TTL b") == ":-1");
   CHECK(r("XREADGROUP GROUP g c STREAMS s s > 0") == "-ERR XREADGROUP may name each stream only once");
 }

@@ -87,7 +87,7 @@ TEST_CASE_FIXTURE(fixture, "removing an expired key does not change its version"
 }
 
 TEST_CASE_FIXTURE(fixture, "a snapshot restores the same state") {
-  subject.set_store_limit(2 << 20);
+  subject.bounds().store_bytes = 2 << 20;
   at(1000);
   for (int i = 0; i < 2000; ++i)
     run({"SET", "key:" + std::to_string(i), std::string(static_cast<size_t>(i % 900), 'x'), "PX", std::to_string(100 + i)});
@@ -113,7 +113,8 @@ TEST_CASE_FIXTURE(fixture, "a snapshot is the same bytes on every host") {
   std::string chunk;
   subject.snapshot([&](std::string_view text) { chunk += text; });
   using namespace std::string_literals;
-  auto limits = "\x80\x80\x40\x80\xa3\xc3\x47"s, time = "\x82\2"s, no_events = "\0\0\0"s, databases = "\1\0\1\0"s;
+  auto limits = "\x80\x80\x40\x80\xa8\xd6\xb9\x07\x80\x80\x80\x80\x02"s, time = "\x82\2"s, no_events = "\0\0\0"s,
+       databases = "\1\0\1\0"s;
   CHECK(chunk == "synstore\1" + limits + time + no_events + databases + "\0\0\1k\0\1\1\1v"s);
 }
 
