@@ -39,4 +39,9 @@ std::optional<int64_t> log_clock::read(time_point now) {
   return cluster_ ? std::optional{log_us_ / 1000} : std::nullopt;
 }
 
+std::optional<int64_t> log_clock::read_lower_bound(time_point now) {
+  auto time = read(now);
+  return time ? std::optional{std::min(*time, (cluster_->at_least_us + at_us_) / 1000)} : std::nullopt;
+}
+
 } // namespace synod

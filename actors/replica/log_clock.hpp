@@ -33,6 +33,9 @@ public:
   /// Returns the time for a new batch, or `nullopt` until a leader has reported cluster time. Before that, log time may be far in
   /// the past, and new keys and sessions would expire with the first jump.
   std::optional<int64_t> read(time_point now);
+  /// Like `read`, but at most cluster time. Wrong wall clocks may have moved only this replica's clock ahead, so the proposing
+  /// replica need not reach a later time soon.
+  std::optional<int64_t> read_lower_bound(time_point now);
 
 private:
   static int64_t us(time_point when) {

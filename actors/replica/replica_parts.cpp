@@ -49,7 +49,8 @@ void replica::serve_reads() {
         send(to->handle, ask_highest);
   };
   start_round();
-  reads_.answer_ready();
+  if (reads_.rounds().has_ready(slot_out())) // Full disks stop log time, and must not stop reads too.
+    reads_.answer_ready(leader_.refuses_writes(now) ? execution_->state().log_time : stamps_.clock().read_lower_bound(now), now);
   send_replies();
   start_round(); // After a reconfiguration, queries may need another round.
   for (auto next : {reads_.rounds().next_round_time(), reads_.rounds().retry_time()})

@@ -292,7 +292,7 @@ public:
   static constexpr uint64_t no_versions = UINT64_MAX - 1;
 
   /// Returns the next log time at which a batch is needed even without commands, such as an expiry, or `nullopt` if there is
-  /// none.
+  /// none. Queries that start more than 100 ms after that time wait for the batch.
   virtual std::optional<int64_t> next_deadline() const { return std::nullopt; }
 
   /// Returns how many bytes of the latest notifications are part of the replicated state, so that subscribers can resume. Each

@@ -75,7 +75,7 @@ def test_keys_that_expire_during_an_outage_are_gone_afterwards(cluster):
     for each in cluster.clocks.values():
         each.step(500)
     cluster.start(*cluster.layout)
-    cluster.wait_for_service()
     c = cluster.client(leader)
-    assert c("GET", "old") is None, "a key that expired during the outage still exists"
+    assert c.retry("GET", "old") is None, "the first read finds a key that expired during the outage"
+    cluster.wait_for_service()
     assert 450 < c("TTL", "long") < 510, "wrong TTL after the outage: %s" % c("TTL", "long")

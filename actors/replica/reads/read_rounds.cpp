@@ -106,14 +106,14 @@ bool read_rounds::on_highest(node_id acceptor, uint64_t round, slot_number highe
 }
 
 /// Includes the queries of rounds in flight, so that later queries do not overtake them.
-void read_rounds::use_lease(std::chrono::nanoseconds boot_clock) {
+void read_rounds::use_lease(std::chrono::nanoseconds boot_clock, time_point now) {
   if (boot_clock.count() >= leased_->getUntil() || members_.empty() || leased_->getConfiguration() != members_.latest().number())
     return;
   auto all = take_asked();
   if (all.empty())
     return;
   ++leased_rounds_;
-  index(leased_->getFreeSlot() - 1, std::move(all));
+  index(leased_->getFreeSlot() - 1, now, std::move(all));
 }
 
 /// Completes the oldest round, and restarts the retry timer for the next one.
@@ -124,14 +124,14 @@ void read_rounds::index_first(time_point now) {
   auto took = std::min<time_point::duration>(now - first.started, max_first_pause);
   round_time_ = (7 * round_time_.value_or(took) + took) / 8;
   restart_retry(now);
-  index(first.highest, std::move(first.reads));
+  index(first.highest, first.started, std::move(first.reads));
 }
 
-void read_rounds::index(slot_number highest, std::vector<read> reads) {
+void read_rounds::index(slot_number highest, time_point started, std::vector<read> reads) {
   if (reads.empty())
     return;
   waits_for_ = std::max(waits_for_, highest + 1);
-  indexed_.push_back({highest, members_.latest().number(), std::move(reads)});
+  indexed_.push_back({highest, members_.latest().number(), started, std::move(reads)});
 }
 
 /// Removes and returns the queries of all rounds in flight, then the waiting ones. The rounds continue, to detect slow acceptors.
@@ -157,9 +157,9 @@ void read_rounds::ask_again() {
   waiting_ = std::move(all);
 }
 
-std::optional<read_rounds::read> read_rounds::take(slot_number slot_out) {
+std::optional<read_rounds::read> read_rounds::take(slot_number slot_out, time_point fresh_until) {
   if (answerable_.empty()) {
-    if (indexed_.empty() || indexed_.front().highest >= slot_out)
+    if (!has_ready(slot_out) || indexed_.front().started > fresh_until)
       return std::nullopt;
     if (indexed_.front().configuration != members_.latest().number()) {
       ask_again();

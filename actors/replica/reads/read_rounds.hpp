@@ -62,13 +62,17 @@ public:
   /// Returns whether `use_lease` could have an effect. Saves reading the boot clock otherwise.
   bool may_be_leased() const { return leased_ && leased_->getUntil() > 0 && (!waiting_.empty() || !rounds_.empty()); }
   /// Indexes all pending queries without a round, if the lease is valid for the latest configuration.
-  void use_lease(std::chrono::nanoseconds boot_clock);
+  void use_lease(std::chrono::nanoseconds boot_clock, time_point now);
   uint64_t leased_rounds() const { return leased_rounds_; }
   const latency_histogram& round_times() const { return round_times_; }
 
   /// Returns the next query that the state at `slot_out` can answer, or `nullopt` if there is none. Pass the query to `done` or
-  /// `hold`; its bytes count until `done`.
-  std::optional<read> take(slot_number slot_out);
+  /// `hold`; its bytes count until `done`. A query stays if its round has started after `fresh_until`.
+  std::optional<read> take(slot_number slot_out, time_point fresh_until = time_point::max());
+  /// Returns whether the read index of some query is below `slot_out`.
+  bool has_ready(slot_number slot_out) const {
+    return !answerable_.empty() || (!indexed_.empty() && indexed_.front().highest < slot_out);
+  }
   void done(const read& query);
   /// Keeps a query whose remaining answers are blocked by flow control.
   void hold(read query);
@@ -104,6 +108,7 @@ private:
   struct answered_round {
     slot_number highest;
     uint64_t configuration; // number of the latest configuration when the round completed
+    time_point started;
     std::vector<read> reads;
   };
 
@@ -114,7 +119,7 @@ private:
   void restart_retry(time_point now);
   void ask_again();
   void index_first(time_point now);
-  void index(slot_number highest, std::vector<read> reads);
+  void index(slot_number highest, time_point started, std::vector<read> reads);
   std::vector<read> take_asked();
 
   configurations members_;

@@ -80,7 +80,7 @@ void read_service::report_lease_expiry() {
 std::pair<message<schema::AskHighest>, node_set> read_service::next_round(const node_set& connected, time_point now) {
   report_lease_expiry();
   if (rounds_.may_be_leased())
-    rounds_.use_lease(host_.boot_clock());
+    rounds_.use_lease(host_.boot_clock(), now);
   auto acceptors = rounds_.to_ask(connected, execution_.slot_out(), now);
   if (acceptors.empty())
     return {};
@@ -89,9 +89,30 @@ std::pair<message<schema::AskHighest>, node_set> read_service::next_round(const 
   return {request.finish(), std::move(acceptors)};
 }
 
-void read_service::answer_ready() {
-  for (std::optional<pending_read> next; execution_.can_read() && (next = rounds_.take(execution_.slot_out()));)
+void read_service::answer_ready(std::optional<int64_t> present, time_point now) {
+  if (!execution_.can_read())
+    return;
+  auto until = fresh_until(present, now);
+  for (std::optional<pending_read> next; execution_.can_read() && (next = rounds_.take(execution_.slot_out(), until));)
     rounds_.holds(next->from) ? hold(std::move(*next)) : answer(std::move(*next));
+  if (until < now && execution_.can_read() && rounds_.has_ready(execution_.slot_out())) {
+    mark_rare<"replica: a read waits for log time">();
+    events_.delayed("Query", present ? "log time must pass a deadline first" : "no leader has reported cluster time");
+  }
+}
+
+/// Returns the latest start of a query that the state may answer. The result is never stored, because cluster time may be wrong
+/// and then corrected.
+read_service::time_point read_service::fresh_until(std::optional<int64_t> present, time_point now) const {
+  auto& state = execution_.state();
+  auto deadline = state.machine->next_deadline();
+  if (!deadline)
+    return time_point::max();
+  if (!present)
+    return time_point::min();
+  // A deadline before log time has taken effect already. Waiting until all such data is removed would starve the reads.
+  std::chrono::milliseconds overdue{*present - std::max(*deadline, state.log_time)};
+  return now + deadline_tolerance - std::clamp<std::chrono::milliseconds>(overdue, {}, std::chrono::years{1});
 }
 
 void read_service::answer(pending_read query) {

@@ -12,10 +12,17 @@ namespace synod {
 /// Handles Query, Highest and Leased. `read_rounds` decides when the state is recent enough for a query. This class then reads
 /// the state, and puts the answers into the outbox.
 ///
+/// Log time advances only with batches, so a state can contain data whose deadline has passed, for example without a leader.
+/// Queries then wait for the empty batch that the proposing replica sends for each deadline. Hiding such data by the local clock
+/// would let it reappear at another replica.
+///
 /// Bounds: those of `read_rounds`. Answering stops when flow control blocks the client, or the turn's work is used up.
 class read_service {
 public:
   using time_point = read_rounds::time_point;
+
+  /// A query may miss a deadline that is this recent. Otherwise each deadline would delay reads for the time of a write.
+  static constexpr std::chrono::milliseconds deadline_tolerance{100};
 
   /// The environment and the three parts must outlive this object.
   read_service(environment& host, execution& state, const state_comparison& comparison, client_outbox& outbox, node_id here,
@@ -32,8 +39,9 @@ public:
 
   /// Starts or retries a round if one is due. Returns its request and the acceptors that should get it, which may be none.
   std::pair<message<schema::AskHighest>, node_set> next_round(const node_set& connected, time_point now);
-  /// Answers the queries whose read index is performed.
-  void answer_ready();
+  /// Answers the queries whose read index is performed, unless they would miss a deadline. `present` is the log time that a new
+  /// batch would have, or `nullopt` if that is unknown.
+  void answer_ready(std::optional<int64_t> present, time_point now);
   /// Continues with the queries that flow control or the end of a turn has stopped.
   void answer_held(const caf::strong_actor_ptr& client);
   void answer_all_held();
@@ -41,6 +49,7 @@ public:
   void describe(status_entries& to) const;
 
 private:
+  time_point fresh_until(std::optional<int64_t> present, time_point now) const;
   void refuse(uint64_t number, const caf::strong_actor_ptr& client, std::string_view reason);
   void answer(pending_read query);
   void hold(pending_read query);

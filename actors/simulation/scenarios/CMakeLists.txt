@@ -1,4 +1,5 @@
 synod_sources(synod_simulation
+  expiry_scenarios.cpp
   health_scenarios.cpp
   limit_scenarios.cpp
   member_scenarios.cpp

@@ -301,4 +301,33 @@ TEST_CASE_FIXTURE(informed_fixture, "a Learn carries the ack offset of the last 
   CHECK(asked()->getAckOffset() == 77);
 }
 
+TEST_CASE_FIXTURE(replica_fixture, "a read waits while it may miss a deadline") {
+  const auto correct = wall_clock;
+  start();
+  decide(1, {open_request(77)}, correct);
+  decide(2, {request_of(session, 1, {{"SET", "k", "v", "PX", "1000"}})}, correct);
+  query({"EXISTS", "k"});
+  send_highest(0, 2);
+  send_highest(1, 2);
+  auto is_answered_at = [&](int64_t cluster_time) {
+    REQUIRE_FALSE(client->has<message<schema::QueryReplies>>());
+    wall_clock = cluster_time;
+    leads(second_ballot);
+    pass(std::chrono::milliseconds{50});
+    return client->has<message<schema::QueryReplies>>();
+  };
+  SUBCASE("until cluster time shows that the deadline is at most 100 ms old") {
+    CHECK(is_answered_at(correct + 1100));
+  }
+  SUBCASE("until a batch has passed the deadline") {
+    REQUIRE_FALSE(is_answered_at(correct + 1101));
+    decide(3, {}, correct + 1000, second_ballot);
+    CHECK(answers()->getReplies()[0].getInteger() == 0);
+  }
+  SUBCASE("until a wrong cluster time is corrected, although the log clock never goes back") {
+    CHECK_FALSE(is_answered_at(correct + 3'600'000));
+    CHECK(is_answered_at(correct));
+  }
+}
+
 } // namespace synod::replica_reading_test

@@ -146,6 +146,7 @@ TEST_CASE_FIXTURE(replica_fixture, "R5: slot_in stays below slot_out + WINDOW") 
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "log time never goes back, and expiry depends on it alone") {
+  wall_clock = 5000;
   start();
   leads(first_ballot);
   decide(1, {open_request(77)}, 5000);

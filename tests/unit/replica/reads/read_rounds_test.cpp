@@ -137,7 +137,7 @@ TEST_CASE_FIXTURE(fixture, "with a lease, a query needs no round and waits for t
   CHECK_FALSE(subject.may_be_leased()); // No query is waiting.
   add(1);
   REQUIRE(subject.may_be_leased());
-  subject.use_lease(noon);
+  subject.use_lease(noon, now);
   CHECK(to_ask().empty());
   CHECK(subject.waits_for() == 7);
   CHECK(next(6) == 0);
@@ -149,9 +149,9 @@ TEST_CASE_FIXTURE(fixture, "with a lease, a query needs no round and waits for t
 TEST_CASE_FIXTURE(fixture, "a lease is used until it expires or is released") {
   report_lease(7);
   add(1);
-  subject.use_lease(noon + milliseconds{1000});
+  subject.use_lease(noon + milliseconds{1000}, now);
   CHECK(to_ask() == node_set{1, 2});
-  subject.use_lease(noon + milliseconds{1000} - std::chrono::nanoseconds{1});
+  subject.use_lease(noon + milliseconds{1000} - std::chrono::nanoseconds{1}, now);
   CHECK(next(7) == 1);
   report_lease(0, 0, false);
   add(2);
@@ -161,7 +161,7 @@ TEST_CASE_FIXTURE(fixture, "a lease is used until it expires or is released") {
 TEST_CASE_FIXTURE(fixture, "a lease for another configuration is not used") {
   report_lease(7, 1);
   add(1);
-  subject.use_lease(noon);
+  subject.use_lease(noon, now);
   CHECK(to_ask() == node_set{1, 2});
 }
 
@@ -170,7 +170,7 @@ TEST_CASE_FIXTURE(fixture, "a lease also serves the queries of rounds in flight,
   to_ask();
   add(2);
   report_lease(4);
-  subject.use_lease(noon);
+  subject.use_lease(noon, now);
   CHECK(next(4) == 1);
   CHECK(next(4) == 2);
   send_highest(1, 9);
@@ -184,15 +184,15 @@ TEST_CASE_FIXTURE(fixture, "a lease also serves the queries of rounds in flight,
 TEST_CASE_FIXTURE(fixture, "a query that was indexed by a lease is indexed again after a reconfiguration") {
   report_lease(7);
   add(1);
-  subject.use_lease(noon);
+  subject.use_lease(noon, now);
   auto members = three_members();
   members.add({1, nodes_of({0, 1, 2}).nodes()}, 300);
   subject.reconfigure(members);
   CHECK(next(7) == 0);
-  subject.use_lease(noon);
+  subject.use_lease(noon, now);
   CHECK(next(100) == 0);
   report_lease(8, 1);
-  subject.use_lease(noon);
+  subject.use_lease(noon, now);
   CHECK(next(8) == 1);
 }
 

@@ -34,7 +34,7 @@ TEST_CASE_FIXTURE(fixture, "a query reaches the outbox only after a quorum has a
     highest->setAcceptor(acceptor);
     highest->setRound(request->getRound());
     subject.on_highest(highest.finish(), start);
-    subject.answer_ready();
+    subject.answer_ready(std::nullopt, start);
   }
   CHECK(outbox.entries().size() == 1);
 }
