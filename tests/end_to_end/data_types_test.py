@@ -100,3 +100,17 @@ def test_listeners_survive_a_failover(cluster):
     assert worker.read() == [b"due", b"job", b"5"], "the waiter gets its element"
     changes = [(fields[3], fields[5]) for _, fields in client("XREAD", "STREAMS", FEED, last_id)[0][1]]
     assert changes == [(b"due", b"zadd"), (b"due", b"zpopmin"), (b"due", b"del")], "the feed resumes on another node: %s" % changes
+
+
+def test_memory_usage_is_the_share_of_a_key_in_used_memory(cluster):
+    client = cluster.client("a", PATIENCE)
+
+    def used():
+        return int(re.search(rb"used_memory:(\d+)", client("INFO", "memory"))[1])
+
+    before = used()
+    for name, *arguments in ("SET", "v"), ("RPUSH", *range(999)), ("ZADD", 1, "a"), ("XADD", "*", "f", "v"):
+        for command in (name, "key", *arguments), ("EXPIRE", "key", 600), ("PERSIST", "key"):
+            client(*command)
+            assert client("MEMORY", "USAGE", "key") == used() - before, "after %s and %s" % (name, command[0])
+        client("DEL", "key")

@@ -56,6 +56,7 @@ expire pexpire expireat pexpireat = <key> <time> | <key> <time> <condition>*
 <copy-option> = replace | db <database>
 copy = <key> <key> <copy-option>* | list list2 replace | zset zset2 replace | stream stream2 replace
 move = <key> <database>
+memory|usage = <key> | <key> samples <n>
 <scan-option> = match <pattern> | <count>
 scan = <n> <scan-option>* | 0 type list
 

@@ -1,4 +1,6 @@
-// The state machine's sections of INFO.
+// The state machine's sections of INFO, and MEMORY.
+#include "synod/actors/redis/commands/parsing.hpp"
+#include "synod/actors/redis/commands/replies.hpp"
 #include "synod/actors/redis/commands/table.hpp"
 #include "synod/actors/redis/protocol/redis_text.hpp"
 #include "synod/actors/redis/store/machine.hpp"
@@ -36,8 +38,20 @@ void info(const machine& m, arguments args, reply result) {
   result.bulk(text);
 }
 
+/// The result is exact, so SAMPLES has no effect.
+void memory_usage(const machine& m, arguments args, reply result) {
+  for (size_t i = 3; i < args.size(); i += 2)
+    if (!is(args[i], "samples") || i + 1 == args.size() || integer_in(args[i + 1]) < 0)
+      refuse(errors::syntax);
+  if (auto* stored = m.data().find(args[2]))
+    write_count(store::bytes_of(*stored), result);
+}
+
 constexpr command info_table[] = {
   {{"info", -1, command_spec::read}, nullptr, info},
+  row::parent("memory", command_spec::read),
+  row::reads("memory|help", 2, write_help, row::no_keys),
+  row::reads("memory|usage", -3, memory_usage, {2, 2}),
 };
 
 } // namespace

@@ -101,6 +101,10 @@ std::optional<int64_t> store::next_deadline() const {
   return deadlines_.empty() ? std::nullopt : std::optional{unpacker{deadlines_[0].key}.number<int64_t>()};
 }
 
+size_t store::bytes_of(const entry& stored) {
+  return footprint(stored) + (stored.may_expire() ? sizeof(int64_t) + stored.key().size() + tree::item_overhead_bytes : 0);
+}
+
 int64_t store::mean_time_left() const {
   constexpr size_t max_samples = 100;
   auto first = deadlines_.find(deadline_key(now_ + 1, "")).rank, count = deadlines_.size() - first;

@@ -111,6 +111,8 @@ public:
   size_t bytes() const { return bytes_; }
   /// Returns the size of the index of deadlines, including the deadlines in the entries.
   size_t deadline_bytes() const { return deadlines_.bytes(); }
+  /// Returns the share of an entry in `bytes` and `deadline_bytes`.
+  static size_t bytes_of(const entry& stored);
   size_t expiring() const { return deadlines_.size(); }
   /// Returns the mean time to live of a sample of the keys with a deadline, in milliseconds.
   int64_t mean_time_left() const;
