@@ -122,6 +122,7 @@ struct Health {
   isStopping @7 :Bool;
   unusableReplicas @8 :List(UInt32); # quarantined or silent; a gateway leaves them at once
   stoppingReplicas @9 :List(UInt32); # of other nodes; a gateway leaves them when its commands are answered
+  acceptQuorum @10 :UInt8;   # how many acceptors have synced a write when it is acknowledged
 }
 
 struct LastBackup {

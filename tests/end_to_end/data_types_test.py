@@ -37,6 +37,7 @@ def test_all_commands_are_documented_and_compared(cluster):
     assert names == listed, "COMMAND and the documentation differ in %s" % sorted(names ^ listed)
     missing = names - redis_commands.command_names() - {"ACL", "LATENCY", "ROLE", "SENTINEL", "SLOWLOG"}  # These describe the server.
     missing -= {"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "SCRIPT"}  # scripts_test.py compares these.
+    missing -= {"WAITAOF"}  # since Redis 7.2
     assert not missing, "the differential test lacks %s" % sorted(missing)
 
 
@@ -114,3 +115,10 @@ def test_memory_usage_is_the_share_of_a_key_in_used_memory(cluster):
             client(*command)
             assert client("MEMORY", "USAGE", "key") == used() - before, "after %s and %s" % (name, command[0])
         client("DEL", "key")
+
+
+def test_wait_reports_the_copies_of_a_majority_and_info_has_what_libraries_need(cluster):
+    client = cluster.client("a", PATIENCE)
+    assert client.pipeline([("SET", "k", 1), ("WAIT", 1, 0), ("WAIT", 2, 50), ("WAITAOF", 1, 1, 0)]) == ["OK", 1, 1, [1, 1]]
+    assert b"not allowed from script" in client("EVAL", "return redis.pcall('wait', 1, 0).err", 0)
+    assert {b"arch_bits:64", b"cluster_enabled:0"} <= set(client("INFO").split())

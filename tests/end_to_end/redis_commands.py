@@ -105,7 +105,8 @@ SERVER = ["CLIENT", "CLIENT ID", "CLIENT ID A", "CLIENT GETNAME", "CLIENT SETNAM
           "COMMAND INFO get A", "COMMAND INFO set mset rename copy", "COMMAND INFO nosuch", "COMMAND HELP A", "COMMAND A", "CONFIG", "CONFIG GET",
           "CONFIG GET A", "CONFIG GET maxclients", "CONFIG GET timeout maxclients nosuch", "CONFIG GET max?lients",
           "CONFIG GET databases maxclients", "CONFIG GET nosuch*", "CONFIG HELP A", "CONFIG NOPE",
-          "MEMORY", "MEMORY NOPE", "MEMORY USAGE", "MEMORY USAGE absent", "MEMORY USAGE absent SAMPLES N", "MEMORY USAGE absent A"]
+          "MEMORY", "MEMORY NOPE", "MEMORY USAGE", "MEMORY USAGE absent", "MEMORY USAGE absent SAMPLES N", "MEMORY USAGE absent A",
+          "WAIT 0", "WAIT x N", "WAIT N x", "WAIT 0 -1"]
 TRANSACTION = ["MULTI", "MULTI", "MULTI", "EXEC", "EXEC", "EXEC", "EXEC A", "DISCARD", "DISCARD A", "MULTI A", "WATCH K", "WATCH K K", "WATCH", "UNWATCH"]
 
 # No line contains a zero byte, because Redis hangs on such a line.

@@ -229,6 +229,7 @@ message<schema::Health> health_probes::judge(const configuration& members, const
       health->setLeader(name_or_id(replica->report->getLeader(), &members));
   }
   health->setFailuresTolerated(static_cast<uint32_t>(failures_tolerated(members, linked, now)));
+  health->setAcceptQuorum(static_cast<uint8_t>(members.quorum(phase::accept).needed()));
   health->setIsStopping(is_stopping());
   auto staying = select_nodes(voters(members, now), [this](node_id node) { return !stopping_.contains(node); });
   write_nodes(staying, health->initVoters(static_cast<unsigned>(staying.size())));

@@ -15,4 +15,5 @@ synod_sources(synod_gateway
   server_commands.cpp
   subscription_changes.cpp
   transaction.cpp
+  wait_commands.cpp
 )

@@ -16,6 +16,8 @@ namespace synod {
 /// 4. The next attempt pops the element, and its reply is the reply to BRPOP. If another client was faster, step 3 repeats.
 /// 5. `connection::end_command` removes the client from the `waiters`, which wakes the next one.
 ///
+/// WAIT and WAITAOF use only the deadline, and make no attempt.
+///
 /// Bound: one attempt is in flight. The command never ends during an attempt, because the attempt may have popped an element.
 class blocking_command {
 public:
@@ -53,6 +55,7 @@ public:
   bool on_reply(schema::Reply::Reader reply, waiters& all);
   bool on_error(std::string_view error, time_point now, waiters& all);
 
+  bool is_overdue(time_point now) const { return now >= deadline_; }
   bool is(phase wanted) const { return phase_ == wanted; }
   const gateway_command& command() const { return *command_; }
   route way() const { return command_->spec.access == command_spec::read ? route::read : route::logged; }

@@ -1,5 +1,6 @@
 #include "synod/actors/redis/gateway/connection.hpp"
 
+#include "synod/actors/redis/gateway/wait_commands.hpp"
 #include "synod/actors/redis/protocol/redis_text.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
@@ -26,7 +27,8 @@ constexpr unsigned max_awaited_turns = 8;
 
 /// Returns whether the gateway can produce all of these INFO sections by itself.
 bool needs_no_state_machine(arguments sections) {
-  constexpr std::string_view own[] = {"server", "clients", "persistence", "stats", "replication", "cpu", "commandstats", "synod"};
+  constexpr std::string_view own[] = {"server", "clients", "persistence",  "stats", "replication",
+                                      "cpu",    "cluster", "commandstats", "synod"};
   return !sections.empty() && std::all_of(sections.begin(), sections.end(), [&](auto section) {
     return std::any_of(std::begin(own), std::end(own), [&](auto name) { return redis::equals_ignoring_case(section, name); });
   });
@@ -307,6 +309,13 @@ bool connection::continue_blocking(blocking_command& blocked) {
     reject(&command, *error);
     return end_command();
   }
+  if (command.answer == report_copies) {
+    auto is_due = has_wanted_copies(parser_.arguments(), shared_.accept_quorum) || blocked.is_overdue(shared_.now);
+    if (!replies_.empty() || (!is_due && input_ == input::open && wants_input()))
+      return false;
+    answer_locally(command, parser_.arguments());
+    return end_command();
+  }
   if (input_ != input::open) {
     if (is_dismissed()) // A client that has ended its own input gets no error: ioredis disconnects in this way.
       reply_error("TRYAGAIN the connection is closing: the command was not performed");
@@ -402,7 +411,7 @@ connection::plan connection::plan::too_large_to_log(size_t bytes) {
 
 connection::plan connection::plan_command(const gateway_command& command, arguments args) {
   using how = gateway_command::kind;
-  if (replies_.has_unconfirmed() && (command.how == how::machine || command.how == how::exec))
+  if (replies_.has_unconfirmed() && (command.how == how::machine || command.how == how::exec || command.waits))
     return {action::defer}; // PUBLISH and PUBSUB must count the earlier changes of subscriptions.
   if (command.answer == info_command && !services_.await_status(client_.id))
     return {action::defer};
@@ -622,6 +631,7 @@ void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
   auto* awaited = replies_.find_incomplete(ticket);
   if (!awaited)
     return;
+  client_.has_unknown_outcome &= awaited->way == route::read;
   if (awaited->what == kind::attempt && !std::get<blocking_command>(mode_).on_reply(reply, shared_.listening.waiting))
     return replies_.complete(*awaited, {});
   if ((awaited->what == kind::simple || awaited->what == kind::attempt) && replies_.is_first(*awaited) && !awaited->is_muted) {
@@ -643,6 +653,7 @@ void connection::deliver_error(uint64_t ticket, std::string_view text) {
     return;
   if (awaited->what == kind::attempt && !std::get<blocking_command>(mode_).on_error(text, shared_.now, shared_.listening.waiting))
     return replies_.complete(*awaited, {});
+  client_.has_unknown_outcome |= text.starts_with("UNKNOWN");
   shared_.statistics.error_replies += awaited->what != kind::barrier; // The error of a SUBSCRIBE counts when it is sent.
   complete(*awaited, format_reply(ticket, *awaited, *failure_reply(text)));
 }

@@ -428,6 +428,7 @@ void gateway::on_health(const message<schema::Health>& health) {
   if (must_dismiss)
     dismiss_clients(*health);
   replicas_.on_health(health);
+  shared_.accept_quorum = health->getAcceptQuorum();
   for (auto& replica : replicas_.start_latency_probes(now))
     send(replica, replica_selector::make_probe(replica_selector::latency_probe_number));
   if (replicas_.must_leave())

@@ -38,6 +38,7 @@ struct gateway_state {
   status_requests node_status{};
   command_statistics statistics{};
   std::array<uint64_t, 3> denials{}; ///< by `denial`
+  int accept_quorum = 1;             ///< of the latest Health
   size_t logged_read_bytes = 0;      ///< falls with each tick
   client_state::time_point now{};    ///< of the input or reply that is being handled; saves reading the clock for each command
 

@@ -117,6 +117,7 @@ std::string gateway::info(arguments sections) const {
     text.line("redis_mode", "standalone");
     text.line("synod_node", options_.node_name);
     text.line("os", "Linux");
+    text.line("arch_bits", 8 * sizeof(void*));
     text.line("process_id", usage.id);
     text.line("tcp_port", sockets_->port());
     text.line("uptime_in_seconds", uptime / std::chrono::seconds{1});
@@ -154,6 +155,8 @@ std::string gateway::info(arguments sections) const {
     text.line("used_cpu_sys", seconds_text(usage.system_time));
     text.line("used_cpu_user", seconds_text(usage.user_time));
   }
+  if (text.begin("Cluster")) // Redis Cluster
+    text.line("cluster_enabled", 0);
   if (text.begin("Commandstats", redis::wants_extra_section))
     add_command_statistics(text, shared_.statistics);
   if (text.begin("Synod", redis::wants_extra_section))

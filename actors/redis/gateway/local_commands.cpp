@@ -1,5 +1,6 @@
 #include "synod/actors/redis/gateway/local_commands.hpp"
 
+#include "synod/actors/redis/gateway/wait_commands.hpp"
 #include "synod/actors/redis/protocol/redis_text.hpp"
 
 #include <algorithm>
@@ -272,6 +273,8 @@ std::span<const gateway_command> local_commands() {
     {{"sentinel", -2, r}, kind::local, nullptr, sentinel_subcommands},
     {{"role", 1, r}, kind::local, role_command},
     {{"time", 1, r}, kind::local, time},
+    {.spec = {"wait", 3, r}, .how = kind::local, .answer = report_copies, .waits = copies_condition},
+    {.spec = {"waitaof", 4, r}, .how = kind::local, .answer = report_copies, .waits = copies_condition},
     {{"multi", 1, r}, kind::immediate, multi},
     {{"exec", 1, r}, kind::exec},
     {{"discard", 1, r}, kind::immediate, discard},

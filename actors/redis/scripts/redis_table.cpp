@@ -52,10 +52,10 @@ bool is_permitted(const machine& m, const command& found) {
 }
 
 bool is_for_clients_only(std::string_view name) {
-  constexpr std::string_view names[] = {"acl",       "auth",         "client",      "cluster",  "command",    "config",
-                                        "discard",   "exec",         "hello",       "multi",    "psubscribe", "punsubscribe",
-                                        "quit",      "reset",        "role",        "sentinel", "slowlog",    "ssubscribe",
-                                        "subscribe", "sunsubscribe", "unsubscribe", "unwatch",  "watch"};
+  constexpr std::string_view names[] = {
+    "acl",       "auth",         "client",       "cluster", "command", "config",  "discard",  "exec",    "hello",
+    "multi",     "psubscribe",   "punsubscribe", "quit",    "reset",   "role",    "sentinel", "slowlog", "ssubscribe",
+    "subscribe", "sunsubscribe", "unsubscribe",  "unwatch", "wait",    "waitaof", "watch"};
   return std::ranges::any_of(names, [&](auto known) { return is(name, known); });
 }
 

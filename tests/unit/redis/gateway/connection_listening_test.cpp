@@ -203,4 +203,40 @@ TEST_CASE_FIXTURE(fixture, "CLIENT REPLY silences the replies of one command, or
   CHECK(say("CLIENT REPLY OFF\r\nPING\r\nNOSUCH\r\nCLIENT REPLY ON") == "+OK\r\n");
 }
 
+TEST_CASE_FIXTURE(fixture, "WAIT reports the copies of a quorum, unless the outcome of the last write is unknown") {
+  services_.state.accept_quorum = 3;
+  CHECK(say("SET k 1\r\nWAIT 1 0\r\nWAITAOF 1 1 0").empty());
+  fail(0, "UNKNOWN");
+  CHECK(out() == "-UNKNOWN\r\n:0\r\n*2\r\n:0\r\n:0\r\n");
+  CHECK(say("SET k 1\r\nWAIT 1 0\r\nWAITAOF 1 2 0").empty());
+  answer(1, "OK");
+  CHECK(out() == "+OK\r\n:2\r\n*2\r\n:1\r\n:2\r\n");
+  for (auto* invalid : {"WAIT x 0", "WAIT 1 -1", "WAITAOF 2 0 0", "WAITAOF 1 x 0", "WAITAOF 1 1 x"})
+    CHECK(say(invalid).starts_with("-ERR"));
+}
+
+TEST_CASE_FIXTURE(fixture, "WAIT for more copies than a quorum has") {
+  services_.state.accept_quorum = 2;
+  SUBCASE("lasts until its timeout") {
+    CHECK(say("WAIT 2 500\r\nPING").empty());
+    pass(499ms);
+    CHECK(out().empty());
+    pass(1ms);
+    CHECK(out() == ":1\r\n+PONG\r\n");
+  }
+  SUBCASE("lasts until the client leaves, if it has no timeout") {
+    say("WAIT 2 0");
+    pass(24h);
+    CHECK((out().empty() && subject.wants_input()));
+    subject.end_input();
+    subject.resume();
+    CHECK(subject.finished());
+  }
+  SUBCASE("returns at once in a transaction") {
+    say("MULTI\r\nWAIT 2 0\r\nEXEC");
+    report_list(0, {});
+    CHECK(out() == "*1\r\n:1\r\n");
+  }
+}
+
 } // namespace synod::connection_listening_test
