@@ -484,9 +484,12 @@ connection::plan connection::plan_exec() {
     return plan::refusal("no transaction is open", "ERR EXEC without MULTI");
   if (!services_.has_majority())
     return plan::without_majority();
+  auto bytes = transaction_.queued_bytes() + transaction_.watched_bytes();
+  if (transaction_.failed() && bytes > transaction_.limit_bytes()) // Libraries show only the error of EXEC.
+    return plan::refusal("the transaction exceeds a limit",
+                         "EXECABORT Transaction discarded because it is larger than gateway.command-limit; nothing was changed");
   if (transaction_.failed())
     return plan::refusal("a command could not be queued", "EXECABORT Transaction discarded because of previous errors.");
-  auto bytes = transaction_.queued_bytes() + transaction_.watched_bytes();
   if (!client_.may_write() && bytes > logged_read_limit_bytes)
     return plan::too_large_to_log(bytes);
   return {!replies_.has_in_flight(route::read) && may_log(bytes) ? action::submit : action::defer};

@@ -50,6 +50,14 @@ TEST_CASE_FIXTURE(fixture, "an error while a transaction is queued discards it")
   CHECK(services_.all.empty());
 }
 
+TEST_CASE_FIXTURE(fixture, "the error of EXEC names the limit that a transaction has exceeded") {
+  say("MULTI");
+  for (int i = 0; i < 20; ++i)
+    say("SET a 1");
+  CHECK(say("EXEC").ends_with("command-limit; nothing was changed\r\n"));
+  CHECK(services_.all.empty());
+}
+
 TEST_CASE_FIXTURE(fixture, "an invalid subcommand discards a transaction") {
   for (auto* wrong : {"CONFIG GET", "CONFIG", "CLIENT KILL", "CLIENT NOPE", "CLIENT ID 1"}) {
     say("MULTI");
