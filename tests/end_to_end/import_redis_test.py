@@ -19,7 +19,7 @@ from secure_cluster import PASSWORD, SecureCluster, run
 
 CTL = os.path.abspath(os.path.join(BIN, "synod-ctl"))
 PAGE = pathlib.Path(CONFIG, "operations/import.md").read_text()
-PLAIN_EXAMPLE, TLS_EXAMPLE = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
+PLAIN_EXAMPLE, TLS_EXAMPLE, LEAVING_EXAMPLE = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
 BINARY = bytes(range(256))
 SECOND_PAGE = b"LRANGE\r\n$4\r\nlong\r\n$2\r\n16\r\n"  # of the list "long"
 
@@ -34,7 +34,7 @@ def result_of(process, status=0, **expected):
 
 
 def run_example(script, folder, port):
-    ended = run("bash", "-euc", 'cd "$0"\n' + script.replace("6379", str(port)), folder, PATH=os.path.dirname(CTL) + ":" + os.environ["PATH"])
+    ended = run("bash", "-euc", 'cd "$0"\n' + script.replace(":6379", ":%d" % port), folder, PATH=os.path.dirname(CTL) + ":" + os.environ["PATH"])
     assert ended.returncode == 0, "the documented command fails: %s %s" % (ended.stdout, ended.stderr)
     return ended
 
@@ -166,7 +166,7 @@ def importer(server, cluster, source, target):
 
 
 @pytest.mark.main_use
-def test_all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat(importer, server, cluster, source, target):
+def test_all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat_and_after_leaving(importer, server, cluster, source, target):
     for size in 1, 1024, 3000:
         members = [b"%d\0\r\n" % i for i in range(size)]
         source("RPUSH", "list%d" % size, *members)
@@ -199,6 +199,12 @@ def test_all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat(import
     assert 5000 - max_age < min(ttls) and max(ttls) <= 5000 and target("TTL", "list3000") == -1, "the expiry differs"
     assert 5000 <= idle_ms / 1000 < 5000 + max_age, "the idle time differs"
     importer.imported(copied=0, equal=count)
+
+    source("FLUSHALL")
+    for result in "%d keys copied", "0 keys copied, %d already equal":
+        ended = run_example(LEAVING_EXAMPLE.replace("7201", str(cluster.resp["a"])), cluster.dir, server.port)
+        assert ended.stdout.startswith(result % count), "the output: %r" % (ended,)
+    importer.check_equal()
 
 
 def test_existing_keys_are_overwritten_only_on_request(importer, source, target):
@@ -235,6 +241,12 @@ def test_everything_that_is_not_copied_is_listed(importer, source, target):
         assert text in result["reasons"][key], "the reason for %s: %r" % (key, result)
     assert "0 to 15" in str(result["skipped"]) and "FUNCTION" in str(result["skipped"]), "the list: %r" % result
     assert content(target) == {(0, b"small"): b"1"}, "a part of a key remains"
+
+
+def test_hyperloglogs_are_listed(importer, source, target):
+    source.pipeline([("PFADD", "sparse", 1), ("PFADD", "dense", *range(9000)), ("SET", "text", "HYLL starts this ordinary text")])
+    reasons = importer.imported(status=1, copied=1, not_copied=2)["reasons"]
+    assert all("HyperLogLog" in reasons[key] for key in ("sparse", "dense")) and target("KEYS", "*") == [b"text"], reasons
 
 
 def test_a_url_selects_one_database(importer, server, cluster, source, target):

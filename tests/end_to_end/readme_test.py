@@ -32,6 +32,7 @@ covered = {
     (MEMBERS, "With the package"),  # tests/package/check-service
     ("config/operations/import.md", "Importing from Redis"),  # tests/end_to_end/import_redis_test.py
     ("config/operations/import.md", "Passwords and TLS"),  # tests/end_to_end/import_redis_test.py
+    ("config/operations/import.md", "Leaving Synod"),  # tests/end_to_end/import_redis_test.py
     (OPERATIONS, "Installing"),  # the stage `package` of tests/run
     (EXAMPLE, "The counter"),  # tests/end_to_end/installed
     (EXAMPLE, "Redis clients for the counter"),

@@ -44,9 +44,9 @@ key_copier::key_copier(redis_client& source, redis_client& target, import_report
     replaces_{replaces},
     is_source_synod_{source.require({"INFO", "replication"}).text.find("synod_ready:") != std::string::npos},
     marker_{unique_marker()},
-    copying_reader_{source, true, [this](auto& key, auto& command) { write(key, command); }},
-    source_reader_{source, true, [this](auto&, auto&) { report_.show_progress(); }},
-    target_reader_{target, false, [this](auto&, auto&) { report_.show_progress(); }} {}
+    copying_reader_{source, [this](auto& key, auto& command) { write(key, command); }},
+    source_reader_{source, [this](auto&, auto&) { report_.show_progress(); }},
+    target_reader_{target, [this](auto&, auto&) { report_.show_progress(); }} {}
 
 void key_copier::delete_leftovers(uint32_t database) {
   target_.require({"SELECT", std::to_string(database)});

@@ -34,6 +34,11 @@ bool has_pages(const scanned_key& key) {
   return key.type == "string" || key.type == "list" || key.type == "zset" || is_scanned(key);
 }
 
+/// Redis stores a HyperLogLog as a string. Its header has 16 bytes, and starts with "HYLL" and the encoding, which is 0 or 1.
+bool is_hyperloglog(std::string_view value) {
+  return value.size() >= 16 && value.starts_with("HYLL") && (value[4] == 0 || value[4] == 1);
+}
+
 void set_type(scanned_key& key, const redis_reply& reply) {
   key.type = reply.text;
   if (reply.is_error)
@@ -58,16 +63,15 @@ void add_to_digest(scanned_key& key, std::span<const std::string_view> element, 
 
 } // namespace
 
-key_reader::key_reader(redis_client& server, bool asks_sizes, writer write)
-  : server_{server}, asks_sizes_{asks_sizes}, write_{std::move(write)} {}
+key_reader::key_reader(redis_client& server, writer write) : server_{server}, write_{std::move(write)} {}
 
 // This uses no transactions, because a Redis above its maxmemory refuses even reads in them.
 std::vector<scanned_key*> key_reader::read_small(std::span<scanned_key> keys) {
   std::vector<bool> is_large(keys.size());
   for (size_t i = 0; i < keys.size(); ++i) {
     server_.send({"TYPE", keys[i].name}, [&, i](auto& reply) { set_type(keys[i], reply); });
-    if (asks_sizes_) // The server buffers all replies of a pipeline, so that many large ones could exhaust its memory.
-      server_.send({"MEMORY", "USAGE", keys[i].name}, [&, i](auto& size) { is_large[i] = size.number() > max_small_key_bytes; });
+    // The server buffers all replies of a pipeline, so that many large ones could exhaust its memory.
+    server_.send({"MEMORY", "USAGE", keys[i].name}, [&, i](auto& size) { is_large[i] = size.number() > max_small_key_bytes; });
   }
   server_.wait();
   for (size_t i = 0; i < keys.size(); ++i) {
@@ -167,6 +171,8 @@ redis_reply key_reader::fetch_page(const page_request& request, size_t& count) {
 
 void key_reader::write_page(scanned_key& key, const std::string& cursor, const redis_reply& page) {
   if (key.type == "string") {
+    if (is_hyperloglog(page.text))
+      key.problem = "it is a HyperLogLog, for which Synod has no commands";
     add_to_digest(key, redis_command{page.text});
     return write_(key, {"SET", key.temporary_name, page.text});
   }

@@ -33,8 +33,7 @@ public:
   /// Receives the commands that create `temporary_name`. It may set the key's `problem`, also later, to stop the reading.
   using writer = std::function<void(scanned_key&, const redis_command&)>;
 
-  /// `asks_sizes` enables MEMORY USAGE, which Synod does not have.
-  key_reader(redis_client& server, bool asks_sizes, writer write);
+  key_reader(redis_client& server, writer write);
 
   /// Reads the small keys in one pipeline. Returns the other keys, which need `read_large`.
   std::vector<scanned_key*> read_small(std::span<scanned_key> keys);
@@ -54,7 +53,6 @@ private:
   void for_each_by_id(scanned_key& key, const redis_command& start, const redis_client::handler& use);
 
   redis_client& server_;
-  bool asks_sizes_;
   writer write_;
   size_t page_elements_ = 0; // for the next page of the present large key
 };
