@@ -3,6 +3,7 @@
 import json
 import os
 import secrets
+import signal
 import subprocess
 
 from common import program, redis_server
@@ -69,11 +70,14 @@ class Store:
             self.processes[server] = [subprocess.Popen(self.network.on(server) + command, stdout=log, stderr=log)
                                       for command in self.commands(server)]
 
-    def kill(self, server):
+    def kill(self, server, number=signal.SIGKILL):
         for process in self.processes[server]:
-            process.kill()
+            process.send_signal(number)
         for process in self.processes[server]:
             process.wait()
+
+    def terminate(self, server):
+        self.kill(server, signal.SIGTERM)
 
     def ask(self, host, port, *command):
         """Returns the reply to a command, or None after an error."""
@@ -116,9 +120,14 @@ class Synod(Store):
         return self.master() and self.control("status")
 
     def choose_victim(self):
-        """Returns the node that the clients use, after making it the leader. Its loss then needs both an election and a new master."""
-        master = self.master()
-        return master if master and self.control("move-leader", master) else None
+        """Returns the node that most workers use, after making it the leader. Clients may stay at a former master after a short fault."""
+        def queue_clients(server):
+            clients = subprocess.run([*self.network.on(NEAR), "redis-cli", "-h", SERVERS[server], "-p", str(PORTS[server]), "CLIENT", "LIST"],
+                                     capture_output=True, text=True, timeout=30).stdout
+            return clients.count("cmd=brpop") + clients.count("cmd=llen")
+
+        victim = max(SERVERS, key=queue_clients)
+        return victim if self.control("move-leader", victim) else None
 
 
 class Redis(Store):

@@ -5,17 +5,28 @@ const { setTimeout: sleep } = require('timers/promises');
 const { Queue, Worker } = require('bullmq');
 const connection = require(path.resolve('ioredis_options.js'));
 
-const record = (kind, id) => fs.appendFileSync('events', `BullMQ ${kind} ${id} ${Number(process.hrtime.bigint()) / 1e9}\n`);
-const report = error => console.error('BullMQ:', error.message);
+const record = (kind, id) => fs.appendFileSync('events', `BullMQ ${kind} ${id} ${process.env.CLIENT_HOST} ${Number(process.hrtime.bigint()) / 1e9}\n`);
+const report = error => console.error(new Date(), 'BullMQ:', error.message);
 
 async function produce() {
   const queue = new Queue('jobs', { connection }).on('error', report);
   for (let number = 0; !fs.existsSync('stop'); ++number) {
     const jobId = `${process.env.CLIENT_HOST}-${number}`;
-    await queue.add('job', {}, { jobId }).then(() => record('acknowledged', jobId), report);
+    try {
+      await queue.add('job', {}, { jobId });
+      record('acknowledged', jobId);
+      if (await queue.getWaitingCount() < Number(process.env.BACKLOG)) continue;
+    } catch (error) {
+      report(error);
+    }
     await sleep(100);
   }
 }
 
-new Worker('jobs', async job => record('ran', job.id), { connection, concurrency: 2 }).on('error', report);
+async function work(job) {
+  record('ran', job.id);
+  await sleep(200);
+}
+
+new Worker('jobs', work, { connection, concurrency: 5 }).on('error', report);
 produce();
