@@ -183,6 +183,7 @@ def command(rng):
     else:
         args = filled(rng, rng.choice(TRANSACTION if kind < 0.78 else CONNECTION if kind < 0.87 else SERVER).split())
     spared = args[0].lower() == b"config" or [x.lower() for x in args[:2]] == [b"client", b"kill"]  # might kill our connection
+    spared |= args[0].lower() in (b"wait", b"memory")  # might become valid, and then describes the server
     if rng.random() < 0.08 and not spared:  # Corrupt the arguments.
         change, wrong = rng.randrange(3), argument(rng, "A")
         if wrong in SHORT_TIMES and "E" in MACHINE.get(args[0].decode().upper(), "").replace("|", " ").split():
