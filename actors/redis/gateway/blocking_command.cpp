@@ -63,6 +63,7 @@ bool blocking_command::on_reply(schema::Reply::Reader reply, waiters& all) {
     resolved_ids_ = view(reply.getBulk());
   } else if (!reply.isNil() && !reply.isNoArray()) {
     phase_ = phase::answered;
+    all.end_attempt(client_, waiters::outcome::served);
     return true;
   }
   phase_ = phase::waiting;

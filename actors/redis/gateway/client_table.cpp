@@ -242,8 +242,11 @@ void client_table::limit_unread() {
   }
 }
 
+/// `give_up_waiting` marks all waiters in any order. They are served apart from woken waiters, which must keep their order.
 void client_table::on_tick() {
+  serve_all();
   give_up_waiting(shared_.now);
+  serve_all();
   close_inactive(shared_.now);
 }
 

@@ -27,12 +27,15 @@ void waiters::remove(uint64_t client) {
   keys_ -= removed.mapped().entries.size();
   blocked_ -= removed.mapped().is_blocked;
   for (auto [queue, entry] : removed.mapped().entries) {
-    auto passes_turn = (entry->is_woken || entry->is_attempting) && !queue->first.is_shared();
+    auto has_used_turn = entry->is_attempting && removed.mapped().is_served;
+    auto has_unused_turn = entry->is_woken || (entry->is_attempting && !has_used_turn);
     queue->second.erase(entry);
+    if (has_unused_turn && !queue->first.is_shared())
+      wake_queue(*queue);
+    if (has_used_turn && !queue->first.is_shared())
+      wake_next_two(queue->second);
     if (queue->second.empty())
       queues_.erase(queue);
-    else if (passes_turn)
-      wake_queue(*queue);
   }
   if (with_turn_.erase(client) > 0)
     release_watchers();
@@ -73,13 +76,26 @@ void waiters::wake_groups() {
 
 void waiters::wake_queue(queue_map::value_type& queue) {
   for (auto& entry : queue.second) {
-    entry.is_woken = true;
-    if (!std::exchange(clients_.at(entry.client).is_woken, true)) {
-      with_turn_.insert(entry.client);
-      ready_.push_back(entry.client);
-    }
+    give_turn(entry);
     if (!queue.first.is_shared())
       return;
+  }
+}
+
+void waiters::wake_next_two(std::list<queue_entry>& queue) {
+  size_t visited = 0, woken = 0;
+  for (auto next = queue.begin(); next != queue.end() && woken < 2 && visited < max_turns; ++next, ++visited)
+    if (!next->is_woken && !next->is_attempting) {
+      give_turn(*next);
+      ++woken;
+    }
+}
+
+void waiters::give_turn(queue_entry& entry) {
+  entry.is_woken = true;
+  if (!std::exchange(clients_.at(entry.client).is_woken, true)) {
+    with_turn_.insert(entry.client);
+    ready_.push_back(entry.client);
   }
 }
 
@@ -93,6 +109,9 @@ void waiters::begin_attempt(uint64_t client) {
 void waiters::end_attempt(uint64_t client, outcome result) {
   auto keeps_turn = result == outcome::not_performed;
   auto& attempting = clients_.at(client);
+  attempting.is_served = result == outcome::served;
+  if (attempting.is_served)
+    return;
   blocked_ += !std::exchange(attempting.is_blocked, true);
   attempting.is_woken |= keeps_turn;
   for (auto [queue, entry] : attempting.entries)

@@ -16,13 +16,16 @@ namespace synod {
 /// would then swallow an element.
 ///
 /// The waiters that compete for the elements of a key form a queue, in the order of their arrival. A notification gives the first
-/// one the *turn*. A waiter that leaves while it has the turn passes it on. The turn ends only when an attempt has found nothing,
-/// after which the next element causes a new notification. The waiters of XREAD remove nothing, so they all get a turn.
+/// one a *turn*, even during its attempt. A waiter that was served passes its turn to the next two, so that n elements take
+/// log(n) slots. Waking all would waste n attempts on one element. An unused turn goes back to the first waiter. A turn ends only
+/// when an attempt has found nothing, after which the next element causes a new notification. The waiters of XREAD remove
+/// nothing, so they all get a turn.
 ///
-/// Bound: `max_keys` for all waiting commands together.
+/// Bounds: `max_keys` for all waiting commands together. Only the first `max_turns` waiters of a queue compete at a time.
 class waiters {
 public:
   static constexpr size_t max_keys = 256u << 10;
+  static constexpr size_t max_turns = 512;
 
   /// Call before the client's first attempt. Returns false, and does nothing, if there would be more than `max_keys`.
   bool add(uint64_t client, size_t database, const redis::wait_condition& condition);
@@ -39,8 +42,8 @@ public:
   /// Returns whether the client should try again.
   bool is_woken(uint64_t client) const { return clients_.at(client).is_woken; }
   void begin_attempt(uint64_t client);
-  enum class outcome { found_nothing, not_performed };
-  /// Call after an attempt that did not end the wait. An attempt that was not performed keeps the turn.
+  enum class outcome { served, found_nothing, not_performed };
+  /// An attempt that was not performed keeps the turn. After `served`, the caller must `remove` the client.
   void end_attempt(uint64_t client, outcome result);
 
   /// Returns whether a client waits for this key.
@@ -73,9 +76,12 @@ private:
     std::vector<std::pair<queue_map::iterator, std::list<queue_entry>::iterator>> entries;
     bool is_woken = false;
     bool is_blocked = false;
+    bool is_served = false;
   };
 
   void wake_queue(queue_map::value_type& queue);
+  void wake_next_two(std::list<queue_entry>& queue);
+  void give_turn(queue_entry& entry);
   void release_watchers();
 
   queue_map queues_; // none is empty

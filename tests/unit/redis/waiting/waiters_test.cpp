@@ -58,6 +58,24 @@ TEST_CASE_FIXTURE(fixture, "a notification during an attempt, and an attempt tha
   CHECK(subject.take_ready() == ids{2});
 }
 
+TEST_CASE_FIXTURE(fixture, "a served waiter wakes the next two without a turn, but an unused turn goes to the first") {
+  for (uint64_t client = 1; client <= 7; ++client)
+    add(client, {"q"});
+  auto woken_after = [&](uint64_t served) {
+    subject.end_attempt(served, waiters::outcome::served);
+    subject.remove(served);
+    return subject.take_ready();
+  };
+  woken_by("q");
+  subject.begin_attempt(1);
+  CHECK(woken_after(1) == ids{2, 3});
+  subject.begin_attempt(2);
+  subject.begin_attempt(3);
+  CHECK(woken_after(2) == ids{4, 5});
+  subject.remove(4);
+  CHECK(subject.take_ready() == ids{3}); // Its attempt may have preceded the element.
+}
+
 TEST_CASE_FIXTURE(fixture, "an entry of a stream wakes every reader, and one consumer of each group") {
   add(1, {"s"}, value_type::stream);
   add(2, {"s"}, value_type::stream);
