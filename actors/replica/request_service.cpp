@@ -134,7 +134,7 @@ bool request_service::answer_if_performed(const request& request, const caf::str
     if (kept)
       reply.copy(*kept);
     else
-      reply.error("ERR the command was performed, its result is no longer kept");
+      reply.error(result_not_kept_error);
   }
   replies.finish();
   return is_whole;

@@ -43,6 +43,9 @@ public:
   virtual void send(uint64_t id, std::string& bytes) = 0;
   /// Returns how many bytes from `send` are still buffered. After `finish`, this includes those that the client's host lacks.
   virtual size_t unsent_bytes(uint64_t id) const = 0;
+  /// Returns whether the client's host has acknowledged all output, and has not reset the connection. A host resets it when the
+  /// client closes with unread bytes. May cost a system call.
+  virtual bool has_delivered(uint64_t id) const { return unsent_bytes(id) == 0; }
   /// Resumes or pauses reading from this client.
   virtual void read(uint64_t id, bool on) = 0;
   virtual void close(uint64_t id) = 0;

@@ -55,6 +55,9 @@ constexpr size_t reply_limit_bytes = 60u << 20;
 /// The reply to a command that has thrown an exception.
 constexpr const char* command_failed_error = "ERR the command failed; the node's log has the reason";
 
+/// The reply to a command that the client's replica knows only from a snapshot, or whose kept result was dropped.
+constexpr const char* result_not_kept_error = "ERR the command was performed, its result is no longer kept";
+
 /// Writes the reply to one command. Call at most one setter; the default is nil. Setters copy their argument. On a replica where
 /// no client waits for the reply, they do nothing. Do not keep this object after `apply` or `query` returns.
 class reply {
@@ -235,6 +238,14 @@ public:
     (void) sequence;
   }
 
+  /// Returns the session of the command that `apply` performs. Ids are never reused.
+  uint64_t session() const { return session_; }
+  /// Sets `session`. A state machine that wraps another one must pass this call on.
+  virtual void use_session(uint64_t id) { session_ = id; }
+  /// Called within a batch when a session was closed or has expired. `successor` is set if the same client has replaced it. An
+  /// override may change the state, and must not throw. A log that is restored from survivors has all commands in one session.
+  virtual void end_session(uint64_t /*id*/, std::optional<uint64_t> /*successor*/) {}
+
   /// Announces up to `max_prefetched` commands that will probably run next, in order, excluding those in transactions. An
   /// override can prefetch their data, so that cache misses overlap. It must not throw or change the state. The commands are not
   /// validated: one may be empty, or may never run.
@@ -339,6 +350,7 @@ protected:
 
 private:
   uint16_t version_in_use_ = 1;
+  uint64_t session_ = 0;
   notification_sink* sink_ = nullptr;
 };
 

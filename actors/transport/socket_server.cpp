@@ -352,6 +352,14 @@ size_t socket_server::unsent_bytes(uint64_t id) const {
   return std::max<size_t>(1, uv_stream_get_write_queue_size(reinterpret_cast<uv_stream_t*>(&found->second->socket)));
 }
 
+bool socket_server::has_delivered(uint64_t id) const {
+  auto found = accepted_.find(id);
+  if (found == accepted_.end() || found->second->unsent > 0)
+    return false;
+  auto socket = descriptor_of(found->second->socket);
+  return acknowledged_on(socket).all && !is_reset(socket); // In this order, because a reset discards the unacknowledged bytes.
+}
+
 void socket_server::end_tls(accepted_socket& connection) {
   if (!connection.tls)
     return;

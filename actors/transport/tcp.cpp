@@ -144,6 +144,11 @@ acknowledged acknowledged_on(int socket) {
   return {now.tcpi_bytes_acked, now.tcpi_unacked == 0 && now.tcpi_notsent_bytes == 0};
 }
 
+bool is_reset(int socket) {
+  pollfd errors{socket, 0, 0};
+  return ::poll(&errors, 1, 0) != 0;
+}
+
 void drop_unsent(int socket) {
   linger none{1, 0};
   ::setsockopt(socket, SOL_SOCKET, SO_LINGER, &none, sizeof none);

@@ -48,6 +48,9 @@ struct acknowledged {
 
 acknowledged acknowledged_on(int socket);
 
+/// Returns whether the connection was reset or has timed out. Requires that this side has not ended its output.
+bool is_reset(int socket);
+
 /// Makes a later close reset the connection and discard undelivered bytes.
 void drop_unsent(int socket);
 

@@ -92,7 +92,8 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   notifications.keep(machine->kept_notification_bytes());
   machine->emit_to(&notifications);
   machine->begin_batch(log_time, slot_out);
-  sessions.expire(log_time);
+  for (auto expired : sessions.expire(log_time))
+    machine->end_session(expired, std::nullopt);
   fails_ = batch.getFailed();
   batch_ = unfinished_batch{decided};
   batch_->outcomes.reserve(requests);
@@ -176,11 +177,17 @@ void execution::perform_configuration(schema::Configuration::Reader proposed) {
 void execution::open(schema::Open::Reader opening, uint64_t id, std::vector<outcome>& outcomes) {
   auto& sessions = state_.sessions;
   if (auto before = opening.getReplaces(); sessions.known(before)) {
-    sessions.close(before);
+    close(before, sessions.opened_by(opening.getNumber()) ? std::nullopt : std::optional{id});
     outcomes.push_back({outcome::kind::ended, before});
   }
   auto opened = sessions.open(opening.getNumber(), id, opening.getKeepResults(), state_.log_time);
   outcomes.push_back({outcome::kind::opened, opened.value_or(0), opening.getNumber()});
+}
+
+void execution::close(uint64_t session, std::optional<uint64_t> successor) {
+  state_.sessions.close(session);
+  state_.machine->end_session(session, successor);
+  count_batch_work();
 }
 
 /// Performs commands from the session's next cid on. Skips duplicates, and commands whose predecessors are missing. Returns false
@@ -207,6 +214,7 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
     outcomes.push_back({position == turn::too_early ? outcome::kind::too_early : outcome::kind::ended, session, first});
     return true;
   }
+  state_.machine->use_session(session);
   auto keep_results = sessions.keeps_results(session);
   auto cid = first + skip;
   std::optional<reply_packer<commands_format>> replies;
@@ -285,7 +293,7 @@ void execution::apply_operation(uint64_t session, const operation& requested, re
       return apply_transaction(requested, result);
     case operation::kind::close:
       result.status("OK");
-      return state_.sessions.close(session);
+      return close(session);
     case operation::kind::keep_alive:
       return result.status("OK");
     case operation::kind::versions:

@@ -155,6 +155,7 @@ private:
   std::optional<std::string> check(arguments command) const;
   void perform_configuration(schema::Configuration::Reader proposed);
   void open(schema::Open::Reader opening, uint64_t id, std::vector<outcome>& outcomes);
+  void close(uint64_t session, std::optional<uint64_t> successor = std::nullopt);
   bool perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes);
   template <class Use>
   void for_each(schema::Operations::Reader all, unsigned first, Use use);

@@ -106,20 +106,23 @@ uint64_t session_table::next_cid(uint64_t id) const {
   return found == sessions_.end() ? 0 : found->second.next_cid;
 }
 
-void session_table::expire(int64_t now) {
+std::vector<uint64_t> session_table::expire(int64_t now) {
   // Scan only once per hundredth of the lifetime. The schedule depends on log time alone, so all replicas agree.
   if (now - expired_at_ < lifetime_ms_ / 100)
-    return;
+    return {};
   expired_at_ = now;
+  std::vector<uint64_t> expired;
   std::erase_if(sessions_, [&](auto& entry) {
     auto ends = now - entry.second.used > lifetime_ms_;
     if (ends) {
       mark_rare<"sessions: one expires">();
       before_change(entry.first, entry.second);
       forget(entry.second);
+      expired.push_back(entry.first);
     }
     return ends;
   });
+  return expired;
 }
 
 // -- snapshots ----------------------------------------------------------------

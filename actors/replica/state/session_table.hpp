@@ -60,8 +60,8 @@ public:
   bool known(uint64_t id) const { return sessions_.contains(id); }
   size_t size() const { return sessions_.size(); }
 
-  /// Removes the sessions that were idle for longer than the lifetime.
-  void expire(int64_t now);
+  /// Removes the sessions that were idle for longer than the lifetime, and returns their ids.
+  std::vector<uint64_t> expire(int64_t now);
   /// Returns the log time of the last scan for expired sessions.
   int64_t expired_at() const { return expired_at_; }
 

@@ -156,14 +156,15 @@ void reference::reconfigure(schema::Configuration::Reader members) {
 }
 
 void reference::open(schema::Open::Reader opening, uint64_t id) {
-  end_session(opening.getReplaces());
   auto exists =
     std::any_of(sessions_.begin(), sessions_.end(), [&](auto& entry) { return entry.second.number == opening.getNumber(); });
+  end_session(opening.getReplaces(), exists ? std::nullopt : std::optional{id});
   if (!exists)
     sessions_[id] = {opening.getNumber(), 1, log_time_};
 }
 
 void reference::perform(schema::Commands::Reader commands) {
+  machine_->use_session(commands.getSession());
   auto cid = commands.getFirstCid();
   for (operation_reader operations{commands.getOperations()}; operations.next();) {
     auto found = sessions_.find(commands.getSession());
@@ -248,9 +249,22 @@ void reference::expire_sessions() {
     }
 }
 
-void reference::end_session(uint64_t id) {
-  if (sessions_.erase(id) > 0)
-    histories_[id].ended_in = slot_out();
+void reference::end_session(uint64_t id, std::optional<uint64_t> successor) {
+  if (sessions_.erase(id) == 0)
+    return;
+  histories_[id].ended_in = slot_out();
+  machine_->end_session(id, successor);
+  evaluate_open_reads();
+}
+
+void reference::copy_without_sessions(state_machine& copy) const {
+  std::vector<std::string> chunks;
+  machine_->snapshot([&](std::string_view chunk) { chunks.emplace_back(chunk); });
+  copy.use_version(machine_->version_in_use());
+  copy.restore([&, next = size_t{0}]() mutable { return next < chunks.size() ? chunks[next++] : std::string{}; });
+  copy.begin_batch(log_time_, slot_out());
+  for (auto& [id, known] : sessions_)
+    copy.end_session(id, std::nullopt);
 }
 
 const reference::session_history& reference::history_of(uint64_t session_id) const {

@@ -62,6 +62,8 @@ public:
     observer_->on_begin_batch(now, sequence);
     inner_->begin_batch(now, sequence);
   }
+  void use_session(uint64_t id) override { inner_->use_session(id); }
+  void end_session(uint64_t id, std::optional<uint64_t> successor) override { inner_->end_session(id, successor); }
   void apply(arguments command, reply result) override {
     observer_->on_apply(command);
     added_work_ += observer_->extra_work(command);
@@ -181,6 +183,8 @@ public:
   size_t sessions() const { return sessions_.size(); }
   uint64_t commands_failed() const { return commands_failed_; }
   const state_machine& machine() const { return *machine_; }
+  /// Gives an empty state machine the state that results if all open sessions end now.
+  void copy_without_sessions(state_machine& copy) const;
 
 private:
   struct session {
@@ -203,7 +207,7 @@ private:
   void apply(const synod::operation& op, uint64_t session_id);
   void apply(arguments command, schema::Reply::Builder output, uint64_t& sum);
   void expire_sessions();
-  void end_session(uint64_t id);
+  void end_session(uint64_t id, std::optional<uint64_t> successor = std::nullopt);
   void evaluate_open_reads();
   void evaluate_read(const std::vector<std::string>& command, std::set<std::string>& reports) const;
 

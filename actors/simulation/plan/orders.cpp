@@ -49,6 +49,8 @@ public:
     inner_->use_version(std::min(in_use, inner_newest_));
   }
   void begin_batch(int64_t now, uint64_t sequence) override { inner_->begin_batch(now, sequence); }
+  void use_session(uint64_t id) override { inner_->use_session(id); }
+  void end_session(uint64_t id, std::optional<uint64_t> successor) override { inner_->end_session(id, successor); }
   void prefetch(std::span<const arguments> commands) const override { inner_->prefetch(commands); }
   void emit_to(notification_sink* sink) override { inner_->emit_to(sink); }
   std::optional<std::string> begin_transaction(const synod::operation& all) override { return inner_->begin_transaction(all); }

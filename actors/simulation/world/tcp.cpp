@@ -41,6 +41,11 @@ public:
     return found->second.unread_bytes - std::min(found->second.unread_bytes, tcp_.socket_buffer_bytes_);
   }
 
+  bool has_delivered(uint64_t number) const override {
+    auto found = tcp_.connections_.find(number);
+    return found != tcp_.connections_.end() && found->second.client && found->second.unread_bytes == 0;
+  }
+
   void read(uint64_t number, bool on) override {
     auto found = tcp_.connections_.find(number);
     if (found == tcp_.connections_.end() || std::exchange(found->second.reads_enabled, on) == on || !on)
