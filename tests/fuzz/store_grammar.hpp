@@ -99,6 +99,9 @@ lmpop = <lists> <side> <count>?
 lmove = <list> <list> <side> <side>
 rpoplpush = <list> <list>
 blpop brpop brpoplpush = <list> <list> <float>
+config|set = receipt-keys * | receipt-keys <pattern>
+gateway|pop gateway|recover = <small> blpop <list> 0 | <small> brpop <list> <list> <float>
+gateway|settle = <small> <n> | 1 -1 2 -1
 blmpop = <float> <lists> <side> <count>?
 blmove = <list> <list> <side> <side> <float>
 

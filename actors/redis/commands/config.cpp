@@ -64,6 +64,12 @@ void set_script_memory(machine& m, std::string_view name, std::string_view value
   m.bounds().script_bytes = setting_between(name, memory_in(name, value), 1u << 20, store_limits::max_script_bytes);
 }
 
+void set_receipt_keys(machine& m, std::string_view name, std::string_view value) {
+  if (value.size() > receipt_table::max_pattern_bytes)
+    refuse(errors::invalid_setting(name, "argument must have at most 4096 bytes"));
+  m.receipts().set_patterns(value, m.data().removed().trees);
+}
+
 struct decided_setting {
   std::string (*get)(const machine&);
   void (*set)(machine&, std::string_view name, std::string_view value);
@@ -76,6 +82,7 @@ constexpr decided_setting decided_settings[] = {
   {[](const machine& m) { return std::to_string(m.changes().feed.limit_bytes()); }, set_feed_limit},
   {[](const machine& m) { return std::to_string(m.bounds().script_work); }, set_script_work},
   {[](const machine& m) { return std::to_string(m.bounds().script_bytes); }, set_script_memory},
+  {[](const machine& m) { return std::string{m.receipts().patterns()}; }, set_receipt_keys},
 };
 static_assert(std::size(decided_settings) == std::size(decided_setting_names));
 

@@ -186,8 +186,11 @@ void flush(machine& m, arguments args, reply result) {
   auto indexes = IsForAll ? m.used_databases() : std::vector{m.selected()};
   for (auto index : indexes)
     m.budget().spend(m.database(index).size() > 0 ? shard_count : 0, cost::step);
-  for (auto index : indexes)
+  m.budget().spend(indexes.size() * m.receipts().size(), 4 * cost::step);
+  for (auto index : indexes) {
     m.database(index).clear();
+    m.receipts().erase_database(index, m.data().removed().trees);
+  }
   m.changes().flushed(IsForAll ? std::nullopt : std::optional{m.selected()});
   result.status("OK");
 }

@@ -266,6 +266,64 @@ void blocking_move(machine& m, arguments args, reply result) {
   Move(m, args, result);
 }
 
+// -- receipts -----------------------------------------------------------------
+
+/// A log that is restored from survivors may lack a push or a return, so that a pop gets another element than its client did.
+/// The checksum keeps the confirmation from discarding that element.
+int64_t checksum_of(const machine& m, const receipt& held) {
+  m.budget().count(held.element.size() * cost::byte);
+  return static_cast<uint32_t>(hash_for_digest(held.element));
+}
+
+void write_receipt(const machine& m, const receipt& held, reply result) {
+  m.budget().spend_on_reply(4, held.key.size() + held.element.size());
+  array_writer out{result, 2};
+  array_writer{out.next(), 2}.field(held.key).bulk(held.element);
+  out.next().integer(checksum_of(m, held));
+}
+
+void pop_with_receipt(machine& m, arguments args, reply result) {
+  const receipt_table::id name{m.session(), count_in(args[1])};
+  auto is_left = choice(args[2], "blpop", "brpop");
+  auto key = first_present(m, waits_to_pop(args.subspan(2))->keys, list_type);
+  if (!key)
+    return result.no_array();
+  collection list{m, *key, list_type};
+  if (!m.receipts().covers(*key, m.budget()))
+    return pop_elements(m, list, is_left, single_element, array_writer{result, 2}.field(*key));
+  if (!m.receipts().has_space_for(name.session))
+    refuse("TRYAGAIN the clients of this node hold too many receipts (receipt-keys): the command was not performed");
+  auto rank = is_left ? 0 : list->size() - 1;
+  const receipt popped{m.selected(), is_left, *key, (*list)[rank].value};
+  write_receipt(m, popped, result);
+  m.receipts().add(name, popped, m.data().removed().trees);
+  list.erase(rank, rank + 1);
+  list.finish(is_left ? "lpop" : "rpop");
+}
+
+void recover_pop(machine& m, arguments args, reply result) {
+  if (auto held = m.receipts().find({m.session(), count_in(args[1])}))
+    return write_receipt(m, *held, result);
+  auto keys = waits_to_pop(args.subspan(2))->keys;
+  if (!std::ranges::all_of(keys, [&](auto key) { return m.receipts().covers(key, m.budget()); }))
+    refuse("ERR a key has no receipts");
+  pop_with_receipt(m, args, result);
+}
+
+void settle_receipts(machine& m, arguments args, reply result) {
+  if (args.size() % 2 == 0)
+    refuse(wrong_arity_error(args[0]));
+  std::map<uint64_t, int64_t, std::greater<>> checksums; // The latest pop returns first, which restores the order of the list.
+  for (auto rest = args.subspan(1); !rest.empty(); rest = rest.subspan(2))
+    checksums[count_in(rest[0])] = integer_in(rest[1]);
+  for (auto [number, checksum] : checksums) {
+    if (auto held = m.receipts().find({m.session(), number}); held && checksum != checksum_of(m, *held))
+      return_element(m, *held);
+    m.receipts().erase({m.session(), number}, m.data().removed().trees);
+  }
+  result.status("OK");
+}
+
 } // namespace
 
 std::span<const command> list_commands() {
@@ -293,6 +351,9 @@ std::span<const command> list_commands() {
     blocking(writes("blmpop", -5, blmpop, no_keys), waits_to_pop_many),
     blocking(adds("blmove", 6, blocking_move<lmove>, {1, 2}), waits_to_move),
     blocking(adds("brpoplpush", 4, blocking_move<rpoplpush>, {1, 2}), waits_to_move),
+    writes(for_gateways::pop, -5, pop_with_receipt, no_keys),
+    writes(for_gateways::recover, -5, recover_pop, no_keys),
+    writes(for_gateways::settle, -3, settle_receipts, no_keys),
   };
   return table;
 }

@@ -31,8 +31,8 @@ constexpr std::string_view change_feed_key = "__synod_changes__";
 constexpr size_t database_count = 16;
 
 /// The settings of CONFIG that are replicated state.
-constexpr std::string_view decided_setting_names[] = {"maxmemory", "notify-keyspace-events", "synod-change-feed",
-                                                      "synod-script-limit", "synod-script-memory"};
+constexpr std::string_view decided_setting_names[] = {"maxmemory",          "notify-keyspace-events", "synod-change-feed",
+                                                      "synod-script-limit", "synod-script-memory",    "receipt-keys"};
 
 /// The keys and the timeout of a blocking command. The views refer to the command's arguments.
 struct wait_condition {
@@ -70,6 +70,16 @@ constexpr const char* retry = "gateway|retry";
 constexpr const char* restrict = "gateway|restrict";
 /// `gateway|subscribers NODE START [KIND NAME COUNT]...` calls `subscriber_counts::report`, and returns its result.
 constexpr const char* subscribers = "gateway|subscribers";
+/// `gateway|pop NUMBER COMMAND...` is the command within an attempt of BLPOP or BRPOP. If the popped key matches receipt-keys,
+/// the store keeps the element as the session's receipt NUMBER. The reply is then an array of the usual reply and a checksum.
+constexpr const char* pop = "gateway|pop";
+/// `gateway|recover NUMBER COMMAND...` repeats a `pop` whose reply was lost. It fails if that may have lost an element.
+constexpr const char* recover = "gateway|recover";
+/// `gateway|settle [NUMBER CHECKSUM]...` removes receipts, and ignores unknown ones. The element's checksum confirms a receipt.
+/// Any other value returns the element to its list.
+constexpr const char* settle = "gateway|settle";
+/// No element has this checksum.
+constexpr int64_t no_checksum = -1;
 
 /// Returns the name under which `state_machine::version` finds a key of a database. Most keys of database 0 keep their name.
 std::string versioned_name(size_t database, std::string_view key);

@@ -3,6 +3,7 @@ synod_sources(synod_store
   entry.cpp
   garbage.cpp
   machine.cpp
+  receipt_table.cpp
   restore.cpp
   script_cache.cpp
   snapshot.cpp

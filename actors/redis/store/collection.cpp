@@ -66,4 +66,18 @@ void store_collection(machine& owner, std::string_view key, value_type type, tre
   }
 }
 
+void return_element(machine& owner, const receipt& popped) {
+  auto selected = owner.selected();
+  owner.select(popped.database);
+  if (auto* stored = owner.data().find(popped.key); stored && stored->type() != value_type::list) {
+    ++owner.receipts().dropped;
+  } else {
+    collection list{owner, popped.key, value_type::list};
+    list.insert(popped.is_left ? 0 : list->size(), {{}, popped.element});
+    list.finish(popped.is_left ? "lpush" : "rpush");
+    ++owner.receipts().returned;
+  }
+  owner.select(selected);
+}
+
 } // namespace synod::redis

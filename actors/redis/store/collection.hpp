@@ -49,4 +49,7 @@ private:
 /// Replaces a key of any type by a collection, and reports the change. Deletes the key if `items` is empty.
 void store_collection(machine& owner, std::string_view key, value_type type, tree items, std::string_view action);
 
+/// Puts a popped element back at the end that it came from, even in a full store. Drops it if the key has another type.
+void return_element(machine& owner, const receipt& popped);
+
 } // namespace synod::redis

@@ -1,6 +1,7 @@
 #include "synod/actors/redis/store/machine.hpp"
 
 #include "synod/actors/redis/protocol/redis_text.hpp"
+#include "synod/actors/redis/store/collection.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
@@ -76,6 +77,22 @@ size_t machine::remove_expired(size_t max_keys) {
   mark_rare<"store: removes as many expired keys as one step may">(removed > 0 && removed >= max_keys);
   budget_.count(removed * 4 * cost::search);
   return std::min(removed, max_keys);
+}
+
+/// A gateway that replaces its session still knows its clients, so it keeps its receipts. The latest pop returns first, which
+/// restores the order of the list.
+void machine::end_session(uint64_t id, std::optional<uint64_t> successor) {
+  while (auto latest = receipts_.latest_of(id)) {
+    mark_rare<"store: a session ends with a receipt">(!successor);
+    mark_rare<"store: a receipt passes to the next session">(successor.has_value());
+    auto held = *receipts_.find(*latest);
+    budget_.count(4 * cost::search + (held.key.size() + held.element.size()) * cost::byte);
+    if (successor)
+      receipts_.add({*successor, latest->number}, held, data().removed().trees);
+    else
+      return_element(*this, held);
+    receipts_.erase(*latest, data().removed().trees);
+  }
 }
 
 std::optional<int64_t> machine::next_deadline() const {
@@ -281,7 +298,7 @@ std::vector<size_t> machine::used_databases() const {
 }
 
 size_t machine::bytes() const {
-  auto sum = known_scripts_.items().bytes();
+  auto sum = known_scripts_.items().bytes() + receipts_.items().bytes();
   for_each_database([&](const store& created) { sum += created.bytes() + created.deadline_bytes(); });
   return sum;
 }
@@ -353,6 +370,10 @@ void machine::describe(status_entries& to) const {
     .gauge("store limit bytes", in_bytes(limits_.store_bytes), "Above this size, commands that add data fail (maxmemory)")
     .gauge("change feed bytes", in_bytes(changes_.feed.items().bytes()), "Size of the change feed")
     .gauge("scripts", known_scripts_.size(), "Scripts in the cache")
+    .gauge("receipts", receipts_.size(), "Popped elements that are not confirmed (receipt-keys)")
+    .gauge("receipt bytes", in_bytes(receipts_.items().bytes()), "Size of all receipts")
+    .counter("returned receipts", receipts_.returned, "Popped elements that have returned to their lists")
+    .counter("dropped receipts", receipts_.dropped, "Popped elements that could not return, because their keys had another type")
     .counter("expired keys", expired, "Keys that were removed because their time to live ended")
     .counter("keyspace hits", read_lookups_.hits, "Keys that the reads of this replica have found")
     .counter("keyspace misses", read_lookups_.misses, "Keys that the reads of this replica have not found");

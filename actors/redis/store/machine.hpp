@@ -4,6 +4,7 @@
 #include "synod/actors/redis/changes/key_changes.hpp"
 #include "synod/actors/redis/changes/subscriber_counts.hpp"
 #include "synod/actors/redis/store/command.hpp"
+#include "synod/actors/redis/store/receipt_table.hpp"
 #include "synod/actors/redis/store/script_cache.hpp"
 #include "synod/actors/redis/store/store.hpp"
 #include "synod/actors/redis/store/store_transaction.hpp"
@@ -38,6 +39,7 @@ public:
 
   std::span<const command_spec> commands() const override;
   void begin_batch(int64_t now, uint64_t sequence) override;
+  void end_session(uint64_t id, std::optional<uint64_t> successor) override;
   void prefetch(std::span<const arguments> commands) const override;
   void apply(arguments command, reply result) override;
   std::optional<std::string> begin_transaction(const operation& transaction) override;
@@ -104,6 +106,7 @@ public:
   const key_changes& changes() const { return changes_; }
   subscriber_counts& subscribers() { return subscribers_; }
   const subscriber_counts& subscribers() const { return subscribers_; }
+  receipt_table& receipts() const { return receipts_; }
 
   /// Returns a random number below `limit`, which must not be 0.
   size_t random_below(size_t limit) const;
@@ -142,6 +145,7 @@ private:
   limits limits_;
   key_changes changes_;
   subscriber_counts subscribers_;
+  mutable receipt_table receipts_;
   script_cache known_scripts_;
   int64_t now_ = 0;
 

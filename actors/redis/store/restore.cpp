@@ -69,7 +69,7 @@ private:
 
   void read_entry() {
     constexpr const char* unknown = "an entry of the snapshot has an unknown space or type";
-    auto space = number_below(snapshot_format::scripts_space + 1, unknown);
+    auto space = number_below(snapshot_format::receipts_space + 1, unknown);
     auto type = static_cast<value_type>(number_below(static_cast<uint64_t>(value_type::stream) + 1, unknown));
     key_ = text();
     auto expires = static_cast<int64_t>(number());
@@ -81,6 +81,8 @@ private:
       gateways_.at(version).counts = read_tree(size);
     else if (space == snapshot_format::scripts_space)
       into_.known_scripts().restore(read_tree(size));
+    else if (space == snapshot_format::receipts_space)
+      into_.receipts().restore(read_tree(size));
     else if (type == value_type::string)
       into_.database(space).restore(key_, read_string(size), expires, version);
     else
@@ -126,6 +128,7 @@ std::optional<std::string> machine::restore(const std::function<std::string()>& 
     databases_ = {};
     changes_ = {};
     subscribers_ = {};
+    receipts_ = {};
     known_scripts_ = {};
     limits_ = {limits_.value_bytes, limits_.store_bytes};
   };

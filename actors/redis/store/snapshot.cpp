@@ -173,6 +173,7 @@ public:
       databases_.emplace_back(index, of.database(index), may_change ? &of.budget() : nullptr);
     add_tree(snapshot_format::change_feed_space, 0, of.changes().feed.items());
     add_tree(snapshot_format::scripts_space, 0, of.known_scripts().items());
+    add_tree(snapshot_format::receipts_space, 0, of.receipts().items());
     for (auto& [node, gateway] : of.subscribers().all())
       add_tree(snapshot_format::subscribers_space, node, gateway.counts);
   }

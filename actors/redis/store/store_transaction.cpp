@@ -8,6 +8,7 @@ namespace synod::redis {
 store_transaction::store_transaction(machine& target, std::optional<size_t> commands)
   : is_single_script_{!commands},
     limits_{target.bounds()},
+    receipts_{target.receipts().items()},
     store_bytes_{target.bytes()},
     data_bytes_{store_bytes_ - target.known_scripts().items().bytes()},
     excess_bytes_{store_bytes_ - std::min(store_bytes_, limits_.store_bytes)},
@@ -37,6 +38,7 @@ std::optional<std::string> store_transaction::end(machine& target) {
     target.for_each_database([&](store& data) { data.roll_back(budget); });
     target.changes().roll_back();
     target.bounds() = limits_;
+    target.receipts().restore(std::move(receipts_));
     check_invariant(target.bytes() - target.known_scripts().items().bytes() == data_bytes_, "undo",
                     "an aborted transaction has changed the size of the store");
     if (!error_->ends_with('.')) // Applications compare Redis's text for a full store.

@@ -1,6 +1,7 @@
 // Makes a script or transaction whole.
 #pragma once
 
+#include "synod/actors/redis/collections/tree.hpp"
 #include "synod/actors/redis/store/store_limits.hpp"
 #include "synod/actors/role/state_machine.hpp"
 
@@ -39,6 +40,7 @@ public:
 private:
   bool is_single_script_;
   store_limits limits_; // at the start
+  tree receipts_;       // likewise
   size_t store_bytes_;  // after the latest write
   size_t data_bytes_;   // at the start, without scripts
   size_t excess_bytes_;

@@ -4,4 +4,5 @@ synod_sources(unit-tests
   extended_float_test.cpp
   key_value_snapshot_test.cpp
   key_value_versions_test.cpp
+  receipt_table_test.cpp
 )
