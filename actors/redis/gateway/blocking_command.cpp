@@ -19,6 +19,14 @@ std::optional<blocking_command> blocking_command::parse(const gateway_command& c
 }
 
 blocking_command::step blocking_command::next_step(const situation& present, waiters& all) {
+  if (is(phase::without_result) && present.can_submit) { // For the `waiters`, the earlier attempt continues.
+    mark_rare<"gateway: recovers the result of a pop">();
+    phase_ = phase::attempting;
+    is_recovering_ = true;
+    return step::attempt;
+  }
+  if (has_lost_result())
+    return step::result_lost;
   if (!is(phase::waiting))
     return first_step(present, all);
   if (present.has_too_much_input)
@@ -45,9 +53,15 @@ blocking_command::step blocking_command::first_step(const situation& present, wa
 
 blocking_command::step blocking_command::begin_attempt(waiters& all) {
   is_retry_ = is(phase::waiting);
+  is_recovering_ = false;
   phase_ = phase::attempting;
   all.begin_attempt(client_);
   return step::attempt;
+}
+
+bool blocking_command::may_have_receipt() const {
+  std::string_view name = command_->spec.name;
+  return name == "blpop" || name == "brpop";
 }
 
 void blocking_command::resolve_ids(std::span<std::string_view> attempt) const {
@@ -59,11 +73,17 @@ void blocking_command::resolve_ids(std::span<std::string_view> attempt) const {
 }
 
 bool blocking_command::on_reply(schema::Reply::Reader reply, waiters& all) {
+  auto is_lost = reply.isError() && may_have_receipt() && reply.getError() == result_not_kept_error;
+  if (is_lost || (reply.isError() && is_recovering_)) {
+    phase_ = is_lost ? phase::without_result : phase::unrecoverable;
+    return false;
+  }
   if (reply.isBulk() && way() == route::read) { // XREAD has found nothing after these ids.
     resolved_ids_ = view(reply.getBulk());
   } else if (!reply.isNil() && !reply.isNoArray()) {
     phase_ = phase::answered;
-    all.end_attempt(client_, waiters::outcome::served);
+    if (!reply.isError())
+      all.end_attempt(client_, waiters::outcome::served);
     return true;
   }
   phase_ = phase::waiting;
@@ -75,6 +95,10 @@ bool blocking_command::on_reply(schema::Reply::Reader reply, waiters& all) {
 /// element, and the client would never learn of the first.
 bool blocking_command::on_error(std::string_view error, time_point now, waiters& all) {
   constexpr std::chrono::milliseconds retry_pause{500};
+  if (is_recovering_) { // The error might claim that nothing was performed.
+    phase_ = phase::unrecoverable;
+    return false;
+  }
   if (!is_retry_ || error.starts_with("UNKNOWN")) {
     phase_ = phase::answered;
     return true;

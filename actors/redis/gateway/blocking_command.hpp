@@ -18,6 +18,8 @@ namespace synod {
 ///
 /// WAIT and WAITAOF use only the deadline, and make no attempt.
 ///
+/// A replica that installs a snapshot has no results for the slots in it. BLPOP and BRPOP then *recover* theirs from the receipt.
+///
 /// Bound: one attempt is in flight. The command never ends during an attempt, because the attempt may have popped an element.
 class blocking_command {
 public:
@@ -27,7 +29,9 @@ public:
     starting,         ///< before the first attempt
     awaiting_session, ///< the first attempt could not be submitted
     attempting,
-    waiting,  ///< for a wake-up or the deadline
+    waiting,        ///< for a wake-up or the deadline
+    without_result, ///< the last attempt was performed, but its result was lost
+    unrecoverable,
     answered, ///< the client has the outcome of the last attempt
   };
   struct situation {
@@ -38,7 +42,16 @@ public:
     bool has_too_much_input = false;  ///< the connection has stopped reading, and would not notice that the client has gone
   };
   /// All steps after `attempt` end the command.
-  enum class step : uint8_t { wait, wait_for_session, attempt, time_out, no_majority, too_many_keys, too_much_input };
+  enum class step : uint8_t {
+    wait,
+    wait_for_session,
+    attempt,
+    time_out,
+    no_majority,
+    too_many_keys,
+    too_much_input,
+    result_lost
+  };
 
   /// Returns `nullopt` if the arguments are invalid or ask for no wait. The state machine then answers as for any other command.
   /// `args` must outlive the result.
@@ -49,6 +62,10 @@ public:
   step next_step(const situation& present, waiters& all);
   /// Returns the name of the state machine's command that performs the attempt.
   const char* attempt_prefix() const { return is_retry_ ? redis::for_gateways::retry : redis::for_gateways::attempt; }
+  bool may_have_receipt() const;
+  /// Returns the name of the command within the attempt. Requires `may_have_receipt`.
+  const char* pop_prefix() const { return is_recovering_ ? redis::for_gateways::recover : redis::for_gateways::pop; }
+  bool has_lost_result() const { return is(phase::without_result) || is(phase::unrecoverable); }
   /// Replaces the ids at the end of an XREAD by those of its first attempt, so that `$` keeps its meaning.
   void resolve_ids(std::span<std::string_view> attempt) const;
   /// These accept the outcome of an attempt. They return whether the client gets it as its reply.
@@ -74,7 +91,8 @@ private:
   redis::wait_condition condition_;
   time_point deadline_;
   phase phase_ = phase::starting;
-  bool is_retry_ = false; // the latest attempt is not the first
+  bool is_retry_ = false;      // the latest attempt is not the first
+  bool is_recovering_ = false; // the latest attempt repeats one without a result
   time_point next_attempt_{};
   std::string resolved_ids_; // separated by spaces
 };

@@ -60,6 +60,7 @@ void client_table::remove(uint64_t id) {
   admitted_ -= found->second.is_admitted;
   clients_.erase(found);
   shared_.node_status.forget(id);
+  shared_.receipts.remove(id);
   shared_.listening.waiting.remove(id);
   shared_.listening.subscribed.remove_all(id);
 }
@@ -118,6 +119,8 @@ void client_table::receive(uint64_t id, std::string_view bytes) {
   if (found == clients_.end())
     return shared_.events.ignored("input", "the client is disconnected", {{"client", id}});
   counted_.input_bytes += bytes.size();
+  if (shared_.receipts.is_held_by(id) && found->second.state.output().empty() && sockets_.unsent_bytes(id) == 0)
+    shared_.receipts.confirm(id, shared_.now);
   found->second.state.receive(bytes, shared_.now);
   mark_dirty(found->second, id);
 }
@@ -198,11 +201,39 @@ bool client_table::send_output(uint64_t id, connection& state) {
     return false; // A failed send closes the connection.
   if (!state.finished() || !state.output().empty() || sockets_.unsent_bytes(id) != 0)
     return true;
-  if (!state.is_dismissed())
+  auto& client = clients_.at(id);
+  if (state.is_dismissed()) {
+    if (!std::exchange(client.is_finishing, true))
+      sockets_.finish(id);
+  } else if (shared_.receipts.is_held_by(id)) {
+    client.is_finishing = true;
+    client.closes_at = shared_.now + time_to_reset;
+    sockets_.read(id, false);
+  } else {
     sockets_.close(id);
-  else if (!std::exchange(clients_.at(id).is_finishing, true))
-    sockets_.finish(id);
+  }
   return false;
+}
+
+// -- receipts -------------------------------------------------------------------
+
+/// A dismissed client may have been unable to store its element.
+bool client_table::has_received_element(uint64_t id, const client_entry& entry) const {
+  return shared_.receipts.is_held_by(id) && !entry.state.is_dismissed() && entry.state.waiting_bytes() == 0
+         && sockets_.has_delivered(id);
+}
+
+/// Returns whether an element has not reached its client within `unread_timeout`. TCP would retry for a quarter of an hour.
+bool client_table::has_vanished(uint64_t id, client_entry& entry) {
+  auto used = entry.state.client().used;
+  return shared_.now - used >= limits_.unread_timeout && std::exchange(entry.checked_use, used) != used
+         && shared_.receipts.is_held_by(id) && !sockets_.has_delivered(id);
+}
+
+void client_table::confirm_delivered() {
+  for (auto& [id, client] : clients_)
+    if (!client.is_finishing && has_received_element(id, client))
+      shared_.receipts.confirm(id, shared_.now);
 }
 
 // -- limits ---------------------------------------------------------------------
@@ -273,7 +304,8 @@ void client_table::close_inactive(time_point now) {
     auto silence = now - client.state.client().used;
     auto idle = limits_.idle_timeout.count() > 0 && client.state.replies().empty() && !client.state.waits_for_session()
                 && !client.state.client().is_listening() && silence > limits_.idle_timeout;
-    auto stuck = client.unsent_bytes > 0 && client.state.paused() && silence >= limits_.unread_timeout;
+    auto stuck =
+      (client.unsent_bytes > 0 && client.state.paused() && silence >= limits_.unread_timeout) || has_vanished(id, client);
     if (stuck)
       shared_.warn("disconnected a client that read no replies within unread-timeout", client.state.client().remote_address);
     auto late = client.state.is_late_to_log_in(now, login_timeout);
@@ -283,8 +315,11 @@ void client_table::close_inactive(time_point now) {
     if (idle || stuck || late || (client.closes_at && now >= *client.closes_at))
       silent.push_back(id);
   }
-  for (auto id : silent)
+  for (auto id : silent) {
+    if (has_received_element(id, clients_.at(id))) // Also for an idle client, or a long job would repeat forever.
+      shared_.receipts.on_orderly_close(id, now);
     sockets_.close(id);
+  }
 }
 
 // -- subscribers ----------------------------------------------------------------

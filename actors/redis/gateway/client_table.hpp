@@ -11,6 +11,9 @@ namespace synod {
 /// Owns a `connection` for each client. Anything that may let a connection continue marks it as *dirty*. At the end of a turn of
 /// the event loop, `serve_all` resumes the dirty connections and sends their output.
 ///
+/// A client's receipts are confirmed when it sends something after the replies, or closes after it has read them. An
+/// acknowledgement of TCP alone proves nothing, because the client may have timed out.
+///
 /// Bounds:
 /// - Connections above `max_clients` are refused. Each `connection` has bounds of its own.
 /// - Commands that wait for a full session fail after `request_timeout`.
@@ -41,6 +44,8 @@ public:
   };
 
   static constexpr std::chrono::seconds login_timeout{30};
+  /// A client that shuts its socket down with unread bytes looks orderly, until its close resets the connection.
+  static constexpr std::chrono::milliseconds time_to_reset{200};
   static constexpr size_t max_unread_message_bytes = 32u << 20;
 
   /// The owner must call `remove` whenever a socket closes.
@@ -77,6 +82,8 @@ public:
 
   /// Stops reading. Each connection closes after the reply to its last complete command, or at `deadline` if that is set.
   void dismiss_all(std::optional<time_point> deadline);
+  /// Confirms the receipts of the clients that are still connected and have received all replies.
+  void confirm_delivered();
   /// Returns the addresses of the clients that have not received their last reply.
   std::vector<std::string> unfinished() const;
   /// Sends the last replies, and closes all sockets.
@@ -98,7 +105,8 @@ private:
     size_t unsent_bytes = 0;                 // at the socket, as of the last `count_unread`
     size_t unread_bytes = 0;                 // counted in unread_bytes_
     std::optional<time_point> waits_since{}; // the first tick that saw a command wait for a full session
-    std::optional<time_point> closes_at{};   // the deadline of `dismiss_all`
+    std::optional<time_point> closes_at{};   // the deadline of `dismiss_all`, or the end of `time_to_reset`
+    time_point checked_use{};                // the last use after which `has_vanished` has asked the socket
   };
 
   void mark_dirty(client_entry& entry, uint64_t id);
@@ -108,6 +116,8 @@ private:
   void limit_unread();
   void give_up_waiting(time_point now);
   void close_inactive(time_point now);
+  bool has_received_element(uint64_t id, const client_entry& entry) const;
+  bool has_vanished(uint64_t id, client_entry& entry);
   void push_to(const subscriptions::recipient& to, const redis::published_message& message);
 
   sockets& sockets_;

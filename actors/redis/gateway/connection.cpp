@@ -176,6 +176,7 @@ bool connection::end_command() {
     client_.is_blocked = false;
     client_.used = shared_.now;
     shared_.listening.waiting.remove(client_.id);
+    shared_.receipts.end_command(client_.id);
   }
   if (has_waiting_command())
     mode_ = parsing{};
@@ -316,7 +317,7 @@ bool connection::continue_blocking(blocking_command& blocked) {
     answer_locally(command, parser_.arguments());
     return end_command();
   }
-  if (input_ != input::open) {
+  if (input_ != input::open && !blocked.has_lost_result()) {
     if (is_dismissed()) // A client that has ended its own input gets no error: ioredis disconnects in this way.
       reply_error("TRYAGAIN the connection is closing: the command was not performed");
     end_command();
@@ -324,7 +325,8 @@ bool connection::continue_blocking(blocking_command& blocked) {
     return true;
   }
   // An attempt that waits in the session could pop long after its client has gone.
-  auto can_submit = services_.can_submit(blocked.way()) && (blocked.way() == route::read || services_.sends_at_once());
+  auto can_submit = services_.can_submit(blocked.way()) && (blocked.way() == route::read || services_.sends_at_once())
+                    && (!blocked.may_have_receipt() || shared_.receipts.allows_attempt());
   const blocking_command::situation present{.now = shared_.now,
                                             .has_majority = services_.has_majority(),
                                             .can_submit = can_submit,
@@ -337,9 +339,13 @@ bool connection::continue_blocking(blocking_command& blocked) {
       shared_.events.delayed("command", session_is_full, {{"client", client_.id}});
       return false;
     case step::attempt: {
-      auto attempt = with_prefix(blocked.attempt_prefix(), client_.database, parser_.arguments());
-      blocked.resolve_ids(attempt);
-      services_.submit({client_.id, replies_.next_number()}, attempt, blocked.way());
+      blocked.resolve_ids(with_prefix(blocked.attempt_prefix(), client_.database, parser_.arguments()));
+      std::string receipt_number;
+      if (blocked.may_have_receipt()) {
+        receipt_number = std::to_string(shared_.receipts.begin_attempt(client_.id));
+        prefixed_.insert(prefixed_.begin() + 2, {std::string_view{blocked.pop_prefix()}, std::string_view{receipt_number}});
+      }
+      services_.submit({client_.id, replies_.next_number()}, prefixed_, blocked.way());
       replies_.expect(kind::attempt, blocked.way(), command, parser_.arguments(), client_, shared_.now);
       return false;
     }
@@ -352,6 +358,9 @@ bool connection::continue_blocking(blocking_command& blocked) {
       break;
     case step::too_many_keys:
       reply_error("ERR the blocking commands of this node wait for too many keys");
+      break;
+    case step::result_lost:
+      reply_error(result_not_kept_error);
       break;
     case step::too_much_input:
       reply_error("ERR too much input follows this blocking command (command-limit): the command was not performed");
@@ -635,8 +644,11 @@ void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
   if (!awaited)
     return;
   client_.has_unknown_outcome &= awaited->way == route::read;
-  if (awaited->what == kind::attempt && !std::get<blocking_command>(mode_).on_reply(reply, shared_.listening.waiting))
-    return replies_.complete(*awaited, {});
+  if (awaited->what == kind::attempt) {
+    reply = shared_.receipts.on_reply(client_.id, reply, shared_.now);
+    if (!std::get<blocking_command>(mode_).on_reply(reply, shared_.listening.waiting))
+      return replies_.complete(*awaited, {});
+  }
   if ((awaited->what == kind::simple || awaited->what == kind::attempt) && replies_.is_first(*awaited) && !awaited->is_muted) {
     // The common case writes directly to the output, which saves a copy.
     auto before = output().size();

@@ -14,7 +14,7 @@ constexpr uint64_t majority_probe_number = UINT64_MAX; // The session uses no su
 
 // The tickets of the gateway's own operations.
 constexpr uint64_t own_connection = UINT64_MAX;
-enum own_operation : uint64_t { position_read, subscriber_report };
+enum own_operation : uint64_t { position_read, subscriber_report, first_settlement };
 
 /// The first pause is long enough to try two other replicas.
 backoff make_local_backoff(std::chrono::milliseconds request_timeout) {
@@ -62,6 +62,8 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
             .users = environment_->users(),
             .events = events_,
             .warnings = log_throttle{[host = environment_](const std::string& line) { host->log().warn("gateway {}", line); }},
+            .receipts =
+              receipt_tracker{hash_for_digest(options_.node_name, static_cast<uint64_t>(environment_->wall_clock_us()))},
             .listening = listeners{static_cast<uint64_t>(environment_->wall_clock_us())},
             .node{{options_.node, options_.address}, majority_.max_silence()}},
     clients_{*sockets_,
@@ -199,6 +201,7 @@ void gateway::flush() {
       leave_replica(why, clock().now());
   request_notifications();
   report_subscribers();
+  settle_receipts();
   replicas_.flush(*this, session_);
 }
 
@@ -272,6 +275,7 @@ void gateway::fail(ticket origin, session_failure failure, std::string_view why)
   shared_.now = clock().now();
   if (origin.connection == own_connection)
     return on_own_reply(origin.number, std::nullopt);
+  shared_.receipts.on_fault(shared_.now);
   auto* client = clients_.touch(origin.connection);
   if (!client)
     return events_.ignored("failure of a command", "no client waits for it", {{"client", origin.connection}});
@@ -323,8 +327,19 @@ void gateway::report_subscribers() {
     shared_.listening.subscribed.on_reported(std::nullopt, now);
 }
 
+void gateway::settle_receipts() {
+  while (shared_.receipts.has_unsent() && sends_at_once() && session_.can_submit()) {
+    auto next = shared_.receipts.next_command(session_.outstanding_bytes() > session_.bytes_at_replica(), shared_.now);
+    if (!next)
+      return;
+    session_.submit({own_connection, first_settlement + next->id}, shared_.now, [&](auto& to) { to.command(next->words); });
+  }
+}
+
 /// `reply` is `nullopt` if the operation has failed.
 void gateway::on_own_reply(uint64_t operation, std::optional<schema::Reply::Reader> reply) {
+  if (operation >= first_settlement)
+    return shared_.receipts.on_outcome(operation - first_settlement, reply.has_value(), shared_.now);
   if (operation == subscriber_report) {
     auto is_counted = reply && reply->isInteger();
     return shared_.listening.subscribed.on_reported(
@@ -463,6 +478,7 @@ void gateway::announce_master() {
   auto change = shared_.node.masters.take_change();
   if (!change)
     return;
+  shared_.receipts.on_fault(shared_.now);
   auto& [from, to] = *change;
   events_.changed("naming another master", "it has been ready for the longest time", {{"address", to_string(to)}});
   auto work_left = static_cast<int64_t>(8 * state_machine::work_per_turn); // Patterns come last, and may miss the message.
@@ -497,10 +513,9 @@ void gateway::on_exit_message(const caf::exit_msg& exit_message) {
     return quit(exit_message.reason);
   events_.changed("shutting down", "an orderly exit was requested", {{"clients", clients_.size()}});
   if (!shutdown_)
-    shutdown_ = shutdown{clock().now() + shutdown_timeout};
+    shutdown_ = shutdown{clock().now() + shutdown_timeout, clock().now() + max_drain_time};
   shared_.node.shut_down();
-  clients_.dismiss_all(std::nullopt);
-  on_turn_end();
+  shared_.receipts.drain();
   exit_if_drained();
 }
 
@@ -508,7 +523,16 @@ void gateway::exit_if_drained() {
   if (!shutdown_)
     return;
   auto now = clock().now();
-  auto& [deadline, is_out_of_time, lingers_until] = *shutdown_;
+  auto& [deadline, drains_until, is_out_of_time, lingers_until] = *shutdown_;
+  if (drains_until) {
+    if (shared_.receipts.is_drained(now))
+      clients_.confirm_delivered();
+    else if (now < *drains_until)
+      return;
+    drains_until.reset();
+    clients_.dismiss_all(std::nullopt);
+    on_turn_end();
+  }
   if (now >= deadline && !std::exchange(is_out_of_time, true)) {
     session_.end(*this);
     clients_.touch_all();
@@ -516,6 +540,8 @@ void gateway::exit_if_drained() {
   }
   if (!lingers_until && (is_out_of_time || clients_.unfinished().empty()))
     lingers_until = now + linger_time;
+  if (!shared_.receipts.is_settled() && has_majority())
+    return;
   if (clients_.size() == 0 || (lingers_until && now >= *lingers_until))
     quit(caf::exit_reason::user_shutdown);
 }

@@ -31,6 +31,7 @@ using redis_gateway_actor = gateway_actor::extend<caf::reacts_to<message<schema:
 /// Shutdown: after an exit message with the reason `normal`, the gateway stops reading, answers every command that it has read,
 /// and exits. Commands without a reply after `shutdown_timeout` get an error. Clients that have received everything have
 /// `linger_time` to close their side (`sockets::finish`). Any other reason stops the gateway immediately.
+/// Before it stops reading, the gateway serves for up to `max_drain_time` without new pops, so that receipts are confirmed.
 ///
 /// Bounds: while the session is full (`outstanding_limit_bytes`), commands wait. Each part states its own bounds.
 class gateway : public observed<redis_gateway_actor::base>, private gateway_services, private socket_handler, private recipient {
@@ -58,6 +59,7 @@ public:
 
   static constexpr std::chrono::seconds shutdown_timeout{3};
   static constexpr std::chrono::milliseconds linger_time{300};
+  static constexpr std::chrono::milliseconds max_drain_time{1500};
 
   gateway(caf::actor_config& config, environment_ptr environment, std::shared_ptr<sockets> clients, options opts);
 
@@ -80,7 +82,8 @@ private:
   /// The state of an orderly shutdown.
   struct shutdown {
     time_point deadline;
-    bool is_out_of_time = false; // the deadline has passed, so all further commands are refused
+    std::optional<time_point> drains_until; // `nullopt` when the clients are dismissed
+    bool is_out_of_time = false;            // the deadline has passed, so all further commands are refused
     std::optional<time_point> lingers_until{};
   };
 
@@ -122,6 +125,7 @@ private:
   void on_notifications(const message<schema::Notifications>& page);
   void deliver_messages();
   void report_subscribers();
+  void settle_receipts();
   void on_own_reply(uint64_t operation, std::optional<schema::Reply::Reader> reply);
 
   void on_peer(const peer& change);

@@ -5,6 +5,7 @@
 #include "synod/actors/redis/gateway/readiness.hpp"
 #include "synod/actors/redis/gateway/status_requests.hpp"
 #include "synod/actors/redis/waiting/listeners.hpp"
+#include "synod/actors/redis/waiting/receipt_tracker.hpp"
 #include "synod/actors/role/log_throttle.hpp"
 
 #include <array>
@@ -33,6 +34,7 @@ struct gateway_state {
   std::shared_ptr<const user_table> users{}; ///< null if clients need no password
   event_reporter events{};                   ///< Events must not contain keys, values or passwords.
   log_throttle warnings;
+  receipt_tracker receipts{0};
   listeners listening;
   readiness node;
   status_requests node_status{};

@@ -65,6 +65,8 @@ void data_type_clients::on_performed(arguments performed, const std::string& rep
   auto is_attempt = performed[0] == redis::for_gateways::attempt || performed[0] == redis::for_gateways::retry;
   if (is_attempt || performed[0] == redis::for_gateways::select)
     performed = performed.subspan(2);
+  if (performed[0] == redis::for_gateways::recover) // These keys have no receipts, so nothing is popped.
+    return;
   if (performed[0] == "PUBLISH")
     messages_.emplace_back(performed[2]);
   if (commands_left_ > 0) {

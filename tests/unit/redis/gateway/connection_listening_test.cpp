@@ -45,7 +45,7 @@ struct fixture : test::connection_fixture {
     find_nothing(0);
     CHECK(submitted(1) == "nothing");
     wake();
-    REQUIRE(submitted(1) == "decide gateway|retry 0 BLPOP q 2");
+    REQUIRE(submitted(1) == "decide gateway|retry 0 gateway|pop 1 BLPOP q 2");
   }
 
   static constexpr position after_messages{12, 0, 77};
@@ -88,6 +88,22 @@ TEST_CASE_FIXTURE(fixture, "after an unknown outcome, a waiter gets the error an
   CHECK(out() == "-UNKNOWN no majority\r\n+PONG\r\n");
   wake();
   CHECK(submitted(2) == "nothing");
+}
+
+TEST_CASE_FIXTURE(fixture, "a pop whose result was lost recovers it, even after its timeout") {
+  retry_pop();
+  give(1, [](auto reply) { reply.setError(result_not_kept_error); });
+  pass(5s);
+  REQUIRE(submitted(2) == "decide gateway|retry 0 gateway|recover 1 BLPOP q 2");
+  SUBCASE("it gets the element") {
+    answer(2, "element");
+    CHECK(out() == "+element\r\n+PONG\r\n");
+  }
+  SUBCASE("a refused recovery does not hide the earlier attempt") {
+    fail(2, "DISKFULL the command was not performed");
+    CHECK(out().starts_with("-ERR the command was performed"));
+    CHECK(services_.state.receipts.has_unsent());
+  }
 }
 
 TEST_CASE_FIXTURE(fixture, "a retry that was not performed is repeated after a pause") {
