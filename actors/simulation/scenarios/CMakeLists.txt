@@ -4,6 +4,7 @@ synod_sources(synod_simulation
   limit_scenarios.cpp
   member_scenarios.cpp
   paper_scenarios.cpp
+  queue_scenarios.cpp
   rare_scenarios.cpp
   restore_scenarios.cpp
   scenario.cpp

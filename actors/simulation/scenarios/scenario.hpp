@@ -41,6 +41,7 @@ std::span<const scenario> health_scenarios();
 std::span<const scenario> limit_scenarios();
 std::span<const scenario> member_scenarios();
 std::span<const scenario> paper_scenarios();
+std::span<const scenario> queue_scenarios();
 std::span<const scenario> rare_scenarios();
 std::span<const scenario> restore_scenarios();
 std::span<const scenario> sentinel_scenarios();

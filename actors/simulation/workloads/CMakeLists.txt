@@ -1,6 +1,7 @@
 synod_sources(synod_simulation
   data_type_clients.cpp
   data_type_commands.cpp
+  queue_clients.cpp
   resp_caller.cpp
   resp_client.cpp
   resp_text.cpp

@@ -41,6 +41,7 @@ data_type_clients::data_type_clients(run_context& context, uint32_t participant_
 }
 
 void data_type_clients::start() {
+  queue_.start();
   for (auto& user : users_)
     later([this, &user] { use(user); });
   for (auto& worker : workers_)
@@ -127,6 +128,7 @@ void data_type_clients::check_write(const std::string& marker, const std::option
 }
 
 void data_type_clients::check_end() {
+  queue_.check_end();
   for (auto& [marker, write] : writes_)
     if (write.results.size() > (write.is_withdrawn ? 0 : 1))
       context_.checks->fail("data types", fmt::format("{} has results that its client never got, without UNKNOWN: {}", write.text,

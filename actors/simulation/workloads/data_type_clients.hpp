@@ -1,7 +1,7 @@
 // Simulated Redis clients that use collections, blocking commands and subscriptions.
 #pragma once
 
-#include "synod/actors/simulation/workloads/resp_caller.hpp"
+#include "synod/actors/simulation/workloads/queue_clients.hpp"
 
 #include <list>
 #include <set>
@@ -16,6 +16,8 @@ namespace synod::simulation {
 /// - No element reaches two workers.
 /// - A subscriber gets the messages in the decided order, from its confirmation on and without a gap.
 /// - After the faults, a worker or subscriber that is still connected to a serving gateway gets the next element or message.
+///
+/// The `queue_clients` run on the same host.
 class data_type_clients : public participant {
 public:
   data_type_clients(run_context& context, uint32_t participant_index, std::vector<uint32_t> gateways);
@@ -27,7 +29,10 @@ public:
 
   void start();
   /// Stops sending new commands.
-  void finish() { is_finishing_ = true; }
+  void finish() {
+    is_finishing_ = true;
+    queue_.stop();
+  }
   /// Feeds each worker and subscriber that still listens, through its own gateway.
   void wake_listeners();
   /// Returns the name of a client that has not finished, or an empty string.
@@ -82,6 +87,7 @@ private:
   std::list<resp_caller> users_;
   std::list<resp_caller> workers_;
   std::list<subscriber> subscribers_;
+  queue_clients queue_{context_, participant_index_, gateways_};
 
   uint64_t markers_ = 0;
   std::map<std::string, marked_write, std::less<>> writes_; // by marker
