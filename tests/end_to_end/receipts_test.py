@@ -1,0 +1,77 @@
+"""Receipts with real sockets, and across stops, kills and backups. queue_scenarios.cpp has the claims about time."""
+
+import os
+import re
+import select
+import socket
+
+import pytest
+
+from backup_test import Restored, succeeds
+from cluster import Cluster, wait_until
+from secure_cluster import SecureCluster
+
+SHORT_SESSIONS = '[replica]\nsession-lifetime = "2s"\n'
+
+
+def figure(client, name):
+    return int(re.search(r"%s:(\d+)" % name, client("INFO", "all").decode())[1])
+
+
+def enqueue(client, *jobs):
+    client("CONFIG", "SET", "receipt-keys", "queue:* celery*")
+    client("RPUSH", "queue:a", *jobs)
+    return client
+
+
+def start_job(worker):
+    worker("BLPOP", "queue:a", 0)
+    return worker
+
+
+def jobs_after_settling(client):
+    wait_until(lambda: client.retry("INCR", "time") and figure(client, "machine_receipts") == 0, "all receipts are settled")
+    return client.retry("LRANGE", "queue:a", 0, -1)
+
+
+@pytest.mark.parametrize("has_tls", [False, True])
+def test_only_a_client_that_has_read_its_job_keeps_it(start, has_tls):
+    cluster = start(SecureCluster(has_users=False, has_tls=has_tls))
+    client = enqueue(cluster.connect(), "read", "unread", "shut down")
+    start_job(cluster.connect()).close()
+    workers = [cluster.connect(), cluster.connect()]
+    for worker in workers:
+        worker.send(("BLPOP", "queue:a", 0))
+        assert select.select([worker.sock], [], [], 30)[0]
+    workers[1].sock.shutdown(socket.SHUT_RDWR)  # as redis-py does
+    for worker in reversed(workers):
+        worker.close()
+    assert sorted(jobs_after_settling(client)) == [b"shut down", b"unread"]
+
+
+def test_a_running_job_returns_after_a_kill_and_a_restore_but_not_after_a_stop(serving, scratch):
+    cluster = serving(Cluster(extra=SHORT_SESSIONS))
+    client = enqueue(cluster.client("a"), "stopped", "killed", "waiting")
+    workers = [start_job(cluster.client("b"))]
+    cluster.terminate("b")
+    cluster.start("b")
+    cluster.wait_for_service()
+    workers.append(start_job(cluster.client("c")))
+    backup = os.path.join(scratch, "backup")
+    succeeds("--config-file=" + cluster.config, "backup", backup)
+    cluster.kill("c")
+    assert jobs_after_settling(client) == [b"killed", b"waiting"]
+    restored = serving(Restored("x", backup, SHORT_SESSIONS)).client("x")
+    assert jobs_after_settling(restored) == [b"killed", b"waiting"]
+    assert restored("CONFIG", "GET", "receipt-keys") == [b"receipt-keys", b"queue:* celery*"]
+
+
+def test_one_push_serves_many_waiters_in_few_slots(cluster):
+    client, waiters = cluster.client("a"), [cluster.client("a") for _ in range(200)]
+    for waiter in waiters:
+        waiter.send(("BLPOP", "q", 0))
+    wait_until(lambda: figure(client, "blocked_clients") == len(waiters), "all clients wait")
+    before = figure(client, "replica_slot_out")
+    client("RPUSH", "q", *range(len(waiters)))
+    assert sorted(int(waiter.read()[1]) for waiter in waiters) == list(range(len(waiters)))
+    assert figure(client, "replica_slot_out") - before <= 20
