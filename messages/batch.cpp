@@ -20,6 +20,8 @@ message<schema::Request> copy_of(schema::Request::Reader source) {
     copy->setCommands(source.getCommands());
   else if (source.isConfiguration())
     copy->setConfiguration(source.getConfiguration());
+  else if (source.isClose())
+    copy->setClose(source.getClose());
   else
     copy->setOpen(source.getOpen());
   return copy.finish();

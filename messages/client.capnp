@@ -39,7 +39,16 @@ struct Request {
     open @0 :Open;
     commands @1 :Commands;
     configuration @2 :Configuration; # the next configuration; skipped if its number is already used
+    close @3 :UInt64;        # closes this session; only the proposing replica requests it, when a gateway is silent
   }
+}
+
+struct Alive {
+  # Gateway to its replica, in each round of probes: the session is in use. The replica passes it on to the other replicas.
+  # A session without `keepResults` needs these messages to stay open.
+  node @0 :UInt32;           # of the gateway
+  number @1 :UInt64;         # of the gateway's latest Open; 0 if it has given that session up
+  session @2 :UInt64;        # 0 until the session is open; the replica reports it if this session has ended
 }
 
 struct Query {

@@ -66,12 +66,13 @@ struct GatewayFacts {
   host @0 :Text;             # with `port`: the address that SENTINEL gives to clients
   port @1 :UInt16;
   listeningPort @2 :UInt16;
-  sentinelRank @3 :UInt64;   # SENTINEL names the gateway with the lowest rank; 0: not ready
+  canBeMaster @3 :Bool;      # SENTINEL may name this gateway
   clients @4 :UInt64;
   commands @5 :UInt64;       # passed to a replica
   commandsTimedOut @6 :UInt64;
   commandsWaiting @7 :UInt64;
   writeDurations @8 :Histogram;
+  isMaster @9 :Bool;         # the gateway names itself
 }
 
 struct SlotFacts {

@@ -112,7 +112,7 @@ void visit(schema::Pvalue::Reader pvalue) {
       request.getOpen();
     else if (request.isConfiguration())
       visit(request.getConfiguration());
-    else
+    else if (!request.isClose())
       refuse_kind();
 }
 

@@ -111,7 +111,7 @@ struct RoleStatus {
 }
 
 struct Health {
-  # Node to its HTTP port and its gateway: what the node can serve now, according to its recent probes.
+  # Node to its HTTP port, its roles and its peers: what the node can serve now, according to its recent probes.
   noReads @0 :Text;          # why the node is not ready; empty if it is ready
   noWrites @1 :Text;         # why the node is not ready for writes; empty if it is
   hasMajority @2 :Bool;      # a quorum of acceptors answers
@@ -120,9 +120,23 @@ struct Health {
   failuresTolerated @5 :UInt32; # how many more nodes may fail before writes stop
   voters @6 :List(UInt32);   # the acceptors that answer, can vote and are not about to stop
   isStopping @7 :Bool;
-  unusableReplicas @8 :List(UInt32); # quarantined or silent; a gateway leaves them at once
+  unusableReplicas @8 :List(UInt32); # quarantined, or on a lost node; a gateway leaves them at once
   stoppingReplicas @9 :List(UInt32); # of other nodes; a gateway leaves them when its commands are answered
-  acceptQuorum @10 :UInt8;   # how many acceptors have synced a write when it is acknowledged
+  slowReplicas @10 :List(UInt32); # have served no probe for seconds, while another replica has
+  localReplicaLags @11 :Bool; # a client that has left the local replica should not return now
+  isCutOff @12 :Bool;        # the links to a majority of acceptors are lost; the gateway gives up its session and its clients
+  isBusy @13 :Bool;          # the node is unready only because answers are late; overload must not move its clients
+  lastLeader @14 :UInt32;    # the node of the highest ballot that is known to be adopted, or 0
+  round @15 :ProbeRound;     # the round that has just ended; not set in a report between two rounds
+  acceptQuorum @16 :UInt8;   # how many acceptors have synced a write when it is acknowledged
+}
+
+struct ProbeRound {
+  # The time between two probes of a node. Rounds measure silence, because a paused process counts none.
+  node @0 :UInt32;
+  activeNodes @1 :List(UInt32); # this node, and the nodes from which bytes have arrived
+  hasMajority @2 :Bool;      # they include a quorum of acceptors
+  maxSilentRounds @3 :UInt32; # a peer is lost after so many silent rounds
 }
 
 struct LastBackup {

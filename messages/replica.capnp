@@ -47,6 +47,7 @@ struct Performed {
   disksAreFull @9 :Bool;     # the replica refuses writes, because the leader reports full disks
   machineIsFull @10 :Bool;   # the state machine refuses commands that add data
   isBehind @11 :Bool;        # the replica has lagged for some seconds, and at least WINDOW slots are missing
+  isCatchingUp @12 :Bool;    # the replica sends new sessions to other replicas
 }
 
 struct Raise {

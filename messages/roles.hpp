@@ -117,6 +117,7 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::ChangeState>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Health>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Subscribe>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Notifications>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Alive>) )
 
 CAF_ADD_ATOM(synod, synod, perform_atom, "perform")     // to a client actor
 CAF_ADD_ATOM(synod, synod, query_atom, "query")         // to a client actor
@@ -189,6 +190,8 @@ using replica_actor =
   slot_actor::extend<caf::reacts_to<message<schema::Request>>,                         // from a client
                      caf::reacts_to<forward_atom, message<schema::Request>, uint64_t>, // from another replica
                      caf::reacts_to<message<schema::Query>>,                           // from a client: read-only
+                     caf::reacts_to<message<schema::Alive>>,                           // from a gateway, or through its replica
+                     caf::reacts_to<message<schema::Health>>,                          // from its node, in each round
                      caf::reacts_to<message<schema::Subscribe>>,                       // from a client
                      caf::reacts_to<decision_atom, message<schema::Pvalue>, uint64_t>, // from a leader, for a commander
                      caf::reacts_to<message<schema::Leading>>,                         // from the active leader
@@ -255,6 +258,7 @@ using node_actor =
                    caf::reacts_to<wake_atom>,                                   // from itself: send the next probes
                    caf::reacts_to<message<schema::Highest>>,                    // from an acceptor, for a probe
                    caf::reacts_to<message<schema::QueryReplies>>,               // from a replica, for a probe
+                   caf::reacts_to<message<schema::Health>>,                     // from a peer, in each round
                    caf::reacts_to<stopping_atom, uint32_t>,                     // that node will stop soon
                    caf::replies_to<backup_atom>::with<caf::ok_atom>,            // from synod-ctl: a backup is complete
                    caf::replies_to<health_atom>::with<message<schema::Health>>, // from the HTTP port

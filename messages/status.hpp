@@ -110,4 +110,11 @@ std::string snake_case(std::string_view words);
 /// Returns the value as text. A histogram is reduced to "count=N,mean_us=M".
 std::string value_text(schema::Entry::Reader entry);
 
+inline bool lists_node(capnp::List<uint32_t>::Reader nodes, uint32_t wanted) {
+  for (auto node : nodes)
+    if (node == wanted)
+      return true;
+  return false;
+}
+
 } // namespace synod

@@ -290,7 +290,7 @@ void client::request_health() {
   next_health_request_ = clock().now() + health_request_interval;
   request(asked->second, health_request_interval, health_atom_v)
     .then([this, from = asked->first](const message<schema::Health>& health) { on_health(from, health); },
-          [](const caf::error&) {}); // The next request follows anyway.
+          [this](const caf::error& why) { events_.ignored("failed request for health", text_of(why)); });
 }
 
 void client::on_health(node_id from, const message<schema::Health>& health) {

@@ -69,8 +69,16 @@ void client_session::on_opened(const message<schema::Opened>& opened, time_point
   check_invariant(session_ == 0, "one session", "session {} is opened while {} is in use", opened->getSession(), session_);
   session_ = opened->getSession();
   events_.changed("in a session", "a replica opened it", {{"session", session_}});
-  open_number_ = 0;
+  opened_by_ = std::exchange(open_number_, 0);
   last_used_ = now;
+}
+
+message<schema::Alive> client_session::alive(node_id node) const {
+  builder<schema::Alive> built;
+  built->setNode(node);
+  built->setNumber(session_ != 0 ? opened_by_ : open_number_);
+  built->setSession(session_);
+  return built.finish();
 }
 
 void client_session::fail_unsent(session_failure failure, std::string_view why, recipient& to) {
@@ -273,6 +281,11 @@ void client_session::lose_session(recipient& to, uint64_t refused_from_cid, std:
     replaces_ = std::exchange(session_, 0); // If no session was open, `replaces_` must keep the one lost earlier.
   first_waiting_cid_ = next_cid_ = 1;
   opening_pauses_ = {first_pause, last_pause};
+}
+
+void client_session::abandon(recipient& to) {
+  lose_session(to);
+  fail_unsent(session_failure::not_sent, {}, to);
 }
 
 void client_session::end(recipient& to) {

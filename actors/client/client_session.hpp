@@ -55,7 +55,7 @@ public:
 /// - If true, unanswered requests go to the next replica, which returns the kept results of operations already performed. Refused
 ///   requests are retried, too. This costs memory in the replicated state.
 /// - If false, the session is lost, and operations in flight have an unknown outcome. The next session replaces the lost one, so
-///   no old operation is performed after a new one.
+///   no old operation is performed after a new one. The owner must send `alive` in each round of its node's probes.
 ///
 /// Bounds: `outstanding_limit_bytes` of operations, the same amount of reads, and `max_queries` queries. One submission may
 /// exceed a limit; the next one is refused.
@@ -122,6 +122,9 @@ public:
   /// Returns the request that frees the session at the replicas, or `nullopt` if no session is open. Call it after `end`.
   std::optional<message<schema::Request>> closing_request();
 
+  /// Returns the message that keeps a session without `keep_results` open. `node` is the owner's node.
+  message<schema::Alive> alive(node_id node) const;
+
   // -- from the replica
 
   void on_opened(const message<schema::Opened>& opened, time_point now, recipient& to);
@@ -135,6 +138,8 @@ public:
   void lose_replica(recipient& to);
   /// Fails all pending operations.
   void end(recipient& to);
+  /// Gives up the session, and fails all operations to be decided, also the unsent ones. Reads continue.
+  void abandon(recipient& to);
   /// Fails operations that have timed out, and keeps an idle session alive.
   void on_tick(time_point now, recipient& to);
 
@@ -200,6 +205,7 @@ private:
 
   // the session
   uint64_t session_ = 0;
+  uint64_t opened_by_ = 0;         // the number of its open request
   uint64_t first_waiting_cid_ = 1; // the first cid without a reply
   uint64_t next_cid_ = 1;          // of the next operation to send
   time_point last_used_{};

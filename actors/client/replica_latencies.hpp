@@ -19,7 +19,7 @@ class replica_latencies {
 public:
   using time_point = std::chrono::steady_clock::time_point;
 
-  static constexpr size_t sample_count = 5;
+  static constexpr size_t sample_count = 10;
   static constexpr std::chrono::milliseconds min_gain{1};
   static constexpr std::chrono::seconds retry_pause{10};
 
@@ -27,6 +27,11 @@ public:
   bool start_probe(node_id replica, time_point now);
   void on_answer(node_id replica, time_point now);
   void forget(node_id replica) { replicas_.erase(replica); }
+  /// Keeps the probe in flight, whose answer would otherwise pass for a fast answer to the next probe.
+  void forget_samples(node_id replica) {
+    if (auto found = replicas_.find(replica); found != replicas_.end())
+      found->second.samples.clear();
+  }
 
   /// Returns the fastest replica whose slowest sample beats the fastest one of `current` by a quarter and by `min_gain`, or
   /// `nullopt` if there is none.

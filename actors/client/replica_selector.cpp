@@ -1,19 +1,10 @@
 #include "synod/actors/client/replica_selector.hpp"
 
+#include "synod/messages/status.hpp"
+
 #include <algorithm>
 
 namespace synod {
-
-namespace {
-
-bool lists_node(capnp::List<uint32_t>::Reader nodes, node_id wanted) {
-  for (auto node : nodes)
-    if (node == wanted)
-      return true;
-  return false;
-}
-
-} // namespace
 
 bool replica_selector::renew(const peer& change) {
   latencies_.forget(change.node);
@@ -31,14 +22,14 @@ bool replica_selector::renew(const peer& change) {
 const char* replica_selector::choose() {
   if (!has_local() || avoids(local_node_))
     return choose_next();
-  latencies_.forget(node_);
+  latencies_.forget_samples(node_);
   std::tie(node_, current_) = *connected_.find(local_node_);
   return "the local replica is preferred";
 }
 
 const char* replica_selector::choose_next() {
   auto wanted = faster();
-  latencies_.forget(node_); // Old samples must not lead back to a replica that has failed since.
+  latencies_.forget_samples(node_); // Old samples must not lead back to a replica that has failed since.
   if (connected_.empty())
     return nullptr;
   do {
@@ -57,13 +48,17 @@ const char* replica_selector::reason_to_leave() const {
 }
 
 bool replica_selector::must_leave() const {
-  return health_ && has_healthier() && lists_node(health_->getUnusableReplicas(), node_);
+  return has_healthier() && is_useless(node_);
+}
+
+bool replica_selector::is_useless(node_id replica) const {
+  return health_
+         && (lists_node(health_->getUnusableReplicas(), replica)
+             || (replica != answering_ && lists_node(health_->getSlowReplicas(), replica)));
 }
 
 bool replica_selector::avoids(node_id replica) const {
-  if (stopping_.contains(replica))
-    return true;
-  return health_ && (lists_node(health_->getUnusableReplicas(), replica) || lists_node(health_->getStoppingReplicas(), replica));
+  return is_useless(replica) || stopping_.contains(replica) || (health_ && lists_node(health_->getStoppingReplicas(), replica));
 }
 
 /// Returns whether the current replica is avoided and another one is not.

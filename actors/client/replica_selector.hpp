@@ -11,7 +11,7 @@
 namespace synod {
 
 /// Holds the connected replicas and the *current* one, through which a `client_session` sends. The local replica is preferred.
-/// Without one, a clearly faster replica is (`replica_latencies`). Replicas that the node's `Health` lists as unusable or
+/// Without one, a clearly faster replica is (`replica_latencies`). Replicas that the node's `Health` lists as unusable, slow or
 /// stopping are *avoided*, unless all are. The owner, a client actor or a gateway, decides when to switch, because a switch costs
 /// only a gateway its session. This class also returns the ack offsets that replicas need for flow control.
 ///
@@ -27,7 +27,11 @@ public:
 
   /// Applies a `peer` message about a replica. Returns whether it concerns the current replica, which is then released.
   bool renew(const peer& change);
-  void on_health(message<schema::Health> health) { health_ = std::move(health); }
+  /// If the current replica `answers` the owner, it does not count as slow, because the owner's load would slow the next one too.
+  void on_health(message<schema::Health> health, bool answers = false) {
+    health_ = std::move(health);
+    answering_ = answers ? node_ : 0;
+  }
   /// For an owner without a node, which has no `Health` of its own. Avoids a connected replica until it reconnects.
   void note_stopping(node_id replica) { stopping_.insert(replica); }
 
@@ -39,7 +43,9 @@ public:
   const char* reason_to_leave() const;
   /// Returns whether there is a reason to leave, and waiting for the replies of the current replica is useless.
   bool must_leave() const;
-  bool can_return_to_local() const { return current_ && !is_local() && has_local() && !avoids(local_node_); }
+  bool can_return_to_local() const {
+    return current_ && !is_local() && has_local() && !avoids(local_node_) && !(health_ && health_->getLocalReplicaLags());
+  }
 
   /// Returns a cheap read that every state machine answers.
   static message<schema::Query> make_probe(uint64_t number);
@@ -87,6 +93,7 @@ public:
   void clear() { *this = replica_selector{local_node_}; }
 
 private:
+  bool is_useless(node_id replica) const;
   bool avoids(node_id replica) const;
   bool has_healthier() const;
   std::optional<node_id> faster() const;
@@ -96,6 +103,7 @@ private:
   replica_actor current_;
   node_id node_ = 0;
   message<schema::Health> health_; // null before the first report
+  node_id answering_ = 0;
   std::set<node_id> stopping_;
   replica_latencies latencies_;
   pending_acks acks_;

@@ -9,6 +9,7 @@ synod_sources(synod
   replica_status.cpp
   request_service.cpp
   request_table.cpp
+  silent_sessions.cpp
 )
 add_subdirectory(catch_up)
 add_subdirectory(comparison)

@@ -50,6 +50,18 @@ replica::behavior_type replica::make_behavior() {
       on_forward(request);
     },
     [this](const message<schema::Query>& query) { on_query(query); },
+    [this](const message<schema::Alive>& alive) {
+      if (replicas_.has(current_sender()))
+        return requests_.on_alive(*alive, nullptr);
+      for (auto& to : replicas_)
+        send(to.handle, alive);
+      requests_.on_alive(*alive, current_sender());
+      send_replies();
+    },
+    [this](const message<schema::Health>& health) {
+      requests_.close_silent_sessions(health->getRound(), proposes(), clock().now());
+      propose();
+    },
     [this](const message<schema::Subscribe>& request) { on_subscribe(request); },
     [this](decision_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) {
       note_ack_offset(ack_offset);
@@ -120,9 +132,7 @@ void replica::on_request(const request& request) {
   if (request->isConfiguration())
     return on_configuration(request);
   auto now = clock().now();
-  auto is_lagging =
-    !replicas_.empty() && (snapshots_.copy().wanted() || snapshots_.copy().catching_up() || catch_up_.is_lagging(now));
-  auto added = requests_.add(request, current_sender(), {is_lagging, proposer_.next_cids_known(gap())}, now);
+  auto added = requests_.add(request, current_sender(), {is_catching_up(now), proposer_.next_cids_known(gap())}, now);
   if (added == admission::finished) // refused, or a repetition
     return send_replies();
   send_requests(); // Calls propose(), or forwards to the replica that proposes.

@@ -30,7 +30,7 @@ namespace synod {
 ///
 /// The actor sends and receives. Its state is in parts, which return the messages and disk jobs that they need:
 ///
-///     request_service   `requests`, and the replies to them
+///     request_service   `requests`, and the replies to them; closes silent sessions: Alive, Health
 ///     proposer          `slot_in`, `proposals`, batching; `batch_stamps` adds log time and version
 ///     decisions         `decisions` that are not performed
 ///     state/            `state`, `slot_out`; performs each command once and in order
@@ -145,6 +145,7 @@ private:
   // -- catching up
 
   slot_gap gap() const { return {slot_out(), catch_up_.target(decisions_.all(), reads_.rounds().waits_for())}; }
+  bool is_catching_up(time_point now) const;
   void ask(const catch_up::plan& plan);
   void perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before);
 
@@ -178,7 +179,6 @@ private:
   void wake_at(time_point when);
   void schedule_expiry();
   void yield(std::chrono::nanoseconds pause = std::chrono::microseconds{1});
-  bool waits_for_turn() const { return !execution_->can_perform() && decisions_.has(slot_out()); }
   void resume_work();
   void step_in_background();
 

@@ -6,6 +6,14 @@
 
 namespace synod {
 
+namespace {
+
+bool waits_for_turn(const execution& performed, const decisions& stored) {
+  return !performed.can_perform() && stored.has(performed.slot_out());
+}
+
+} // namespace
+
 // -- clients ------------------------------------------------------------------
 
 /// Empties the outbox. If reads have used up their turn, the remaining answers follow in the next one.
@@ -82,6 +90,11 @@ subscribers::source replica::notification_source() const {
 
 // -- catching up --------------------------------------------------------------
 
+/// Returns whether new sessions should use another replica.
+bool replica::is_catching_up(time_point now) const {
+  return !replicas_.empty() && (snapshots_.copy().wanted() || snapshots_.copy().catching_up() || catch_up_.is_lagging(now));
+}
+
 void replica::ask(const catch_up::plan& plan) {
   if (auto* to = plan.leader_below > 0 ? leader_.route(leaders_) : nullptr)
     send(to->handle, catch_up_.decide_again(to->node, plan.leader_below, gap()));
@@ -111,7 +124,7 @@ void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_
     events_.changed("caught up", "it has learned all missing slots", {{"slot_out", slot_out()}});
   if (catch_up_.needs_snapshot(slot_out()))
     return fetch_snapshot();
-  if (has_values && waits_for_turn())
+  if (has_values && waits_for_turn(*execution_, decisions_))
     learned_at_ = learned_at_.value_or(before);
   if (!learned_at_)
     ask(slot_out() > before ? catch_up_.on_progress(slot_out(), gap().target, connected_acceptors_, clock().now())
@@ -332,6 +345,7 @@ message<schema::Performed> replica::progress_report() const {
   performed->setNode(options_.node);
   performed->setBelow(slot_out());
   performed->setMissing(gap().missing());
+  performed->setIsCatchingUp(is_catching_up(now));
   performed->setIsBehind(catch_up_.is_behind(gap(), now));
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());
@@ -422,7 +436,8 @@ void replica::resume_work() {
   serve_subscribers();
   take_snapshot();
   perform_decided();
-  if (learned_at_ && !waits_for_turn()) { // Otherwise each yield would stop the learning until a retry is due.
+  if (learned_at_
+      && !waits_for_turn(*execution_, decisions_)) { // Otherwise each yield would stop the learning until a retry is due.
     mark_rare<"replica: resumes learning after a turn">();
     perform_learned(catch_up_.next_chosen(slot_out()), *std::exchange(learned_at_, std::nullopt));
   }

@@ -18,6 +18,8 @@ request_service::admission request_service::add(const request& request, const ca
                                                 time_point now) {
   if (!client)
     report(event_kind::ignored, request, "it has no sender");
+  else if (request->isClose())
+    report(event_kind::ignored, request, "only a replica may close a silent session");
   else if (request->isCommands()
            && (request->getCommands().getOperations().getCount() == 0 || request->getCommands().getSession() == 0))
     report(event_kind::ignored, request, "it has no commands or no session");
@@ -102,6 +104,27 @@ void request_service::requeue(bool next_cids_known) {
   for (auto& [request, client] : table_.queue_all(next_cids_known))
     if (!answer_if_performed(request, client))
       send_session_ended(request->getCommands().getSession(), client);
+}
+
+void request_service::on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway) {
+  if (!silent_.on_alive(alive))
+    events_.ignored("Alive", "too many gateways have sent one", {{"gateway", node_ref{alive.getNode()}}});
+  auto session = alive.getSession();
+  if (gateway && session != 0 && table_.has_ended(session) && outbox_.flow().can_send_refusals(gateway))
+    send_session_ended(session, gateway);
+}
+
+void request_service::close_silent_sessions(schema::ProbeRound::Reader round, bool proposes, time_point now) {
+  auto silent = silent_.end_round(round, execution_.sessions());
+  if (!proposes || leader_.refuses_writes(now))
+    return;
+  for (auto session : silent) {
+    mark_rare<"replica: closes a silent session">();
+    builder<schema::Request> closing;
+    closing->setClose(session);
+    if (table_.add(closing.finish(), nullptr, true, true) == request_table::outcome::taken)
+      events_.changed("closing a session", "its gateway is silent", {{"session", session}});
+  }
 }
 
 /// Returns true if the request was already performed, and then replies with the kept results.
@@ -194,6 +217,8 @@ void request_service::report(event_kind kind, const request& request, std::strin
                  {"bytes", request.size_bytes()}});
   else if (request->isOpen())
     report_with({{"session_request", request->getOpen().getNumber()}});
+  else if (request->isClose())
+    report_with({{"session", request->getClose()}});
   else if (request->isConfiguration())
     report_with({{"configuration", request->getConfiguration().getNumber()}});
 }

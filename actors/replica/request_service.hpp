@@ -5,6 +5,7 @@
 #include "synod/actors/replica/clients/client_outbox.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/replica/request_table.hpp"
+#include "synod/actors/replica/silent_sessions.hpp"
 
 namespace synod {
 
@@ -48,6 +49,12 @@ public:
     sink_.client = nullptr;
   }
 
+  /// Notes that a gateway uses its session. Notifies `gateway` if that session has ended; null means that it uses another
+  /// replica.
+  void on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway);
+  /// Counts a round of probes. If this replica `proposes`, puts the closings of silent sessions at the front of the queue.
+  void close_silent_sessions(schema::ProbeRound::Reader round, bool proposes, time_point now);
+
   /// Repeats the transport's size checks, because requests from the same process bypass the transport.
   static bool is_too_large(const request& request);
   /// Reports that a request was ignored, refused or delayed, with the fields that identify it.
@@ -82,6 +89,7 @@ private:
   client_outbox& outbox_;
   event_reporter events_;
   request_table table_;
+  silent_sessions silent_;
   command_sink sink_{*this}; // A paused command still refers to it.
 };
 

@@ -9,6 +9,7 @@ namespace synod {
 request_table::series_key request_table::series_key_of(schema::Request::Reader request) {
   return {request.which(), request.isCommands() ? request.getCommands().getSession()
                            : request.isOpen()   ? request.getOpen().getNumber()
+                           : request.isClose()  ? request.getClose()
                                                 : 0};
 }
 
@@ -30,7 +31,7 @@ request_table::outcome request_table::add(const request& request, const client& 
   auto key = series_key_of(*request);
   auto first = first_cid(*request);
   auto size = request.size_bytes();
-  may_take &= (from ? client_bytes_ : queued_bytes_) + size <= limit_bytes_;
+  may_take &= request->isClose() || (from ? client_bytes_ : queued_bytes_) + size <= limit_bytes_;
   if ((!from && !may_take) || (all_.size() >= max_series && !all_.contains(key)))
     return refuse(may_take ? "too many sessions have waiting requests" : "too many bytes of requests are waiting");
   auto& group = all_[key];
@@ -80,7 +81,8 @@ bool request_table::is_next(const series_key& key, const series& group, entry_it
 void request_table::queue_from(const series_key& key, series& group, entry_iterator first, bool next_cids_known) {
   for (; first != group.entries.end() && first->second.stage == state::early && is_next(key, group, first, next_cids_known);
        ++first) {
-    auto is_urgent = key.first == schema::Request::CONFIGURATION; // Full disks may block all requests of clients.
+    // Full disks may block all requests of clients. A closing must precede the late commands of its session.
+    auto is_urgent = key.first == schema::Request::CONFIGURATION || key.first == schema::Request::CLOSE;
     queue({key, first->first}, first->second,
           queue_.empty() ? 0
           : is_urgent    ? queue_.begin()->first - 1
@@ -142,8 +144,7 @@ std::vector<std::pair<request_table::request, request_table::client>> request_ta
   auto& sessions = performed_.sessions();
   for (auto& [key, group] : all_) {
     auto is_session = key.first == schema::Request::COMMANDS;
-    // A session that is opened in a later slot does not exist yet.
-    auto ended = is_session && !sessions.known(key.second) && key.second / max_requests < performed_.slot_out();
+    auto ended = is_session && has_ended(key.second);
     for (auto item = group.entries.begin(); item != group.entries.end();) {
       auto position = item++;
       auto done = ended || performed_.is_performed(*position->second.content);

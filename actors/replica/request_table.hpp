@@ -65,7 +65,10 @@ public:
   /// A request of a session was decided in this slot before its turn, and was skipped.
   void on_too_early(uint64_t session, uint64_t cid, slot_number slot);
   /// A session has ended. Returns the client that still waits for it here, or null.
-  client on_ended(uint64_t session) { return remove({schema::Request::COMMANDS, session}); }
+  client on_ended(uint64_t session) {
+    remove({schema::Request::CLOSE, session});
+    return remove({schema::Request::COMMANDS, session});
+  }
   /// An open request was performed. Returns the client that waits for it here, or null.
   client on_opened(uint64_t number) { return remove({schema::Request::OPEN, number}); }
   void on_configured() { remove({schema::Request::CONFIGURATION, 0}); }
@@ -85,11 +88,15 @@ public:
 
   /// Returns the client that waits here for a session's results, or null if there is none.
   client client_of(uint64_t session) const;
+  /// Returns false for a session that is opened in a later slot, although it does not exist either.
+  bool has_ended(uint64_t session) const {
+    return !performed_.sessions().known(session) && session / max_requests < performed_.slot_out();
+  }
   size_t bytes() const { return bytes_; }
   size_t client_bytes() const { return client_bytes_; } ///< the part of `bytes` from this replica's own clients
 
 private:
-  /// The key of a series: a session, or a single request that opens a session or changes the configuration.
+  /// The key of a series: a session, or a single request that opens or closes a session or changes the configuration.
   using series_key = std::pair<schema::Request::Which, uint64_t>;
   enum class state { early, queued, sent };
   struct entry {

@@ -213,6 +213,7 @@ void link_socket::on_read(ssize_t size) {
   if (size < 0)
     return end(size == UV_EOF ? std::string{"the peer closed the connection"} : uv_strerror(static_cast<int>(size)));
   silent_heartbeats_ = 0;
+  received_at_ = std::chrono::steady_clock::now();
   read_budget_bytes_ -= static_cast<size_t>(size);
   if (connection_.tls) {
     connection_.tls->receive({encrypted_.data(), static_cast<size_t>(size)});

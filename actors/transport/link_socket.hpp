@@ -47,7 +47,9 @@ public:
 
   bool is_open() const { return !ended_; }
   /// Returns an upper limit for the time since the last byte was received.
-  std::chrono::milliseconds silence() const { return (silent_heartbeats_ + 1) * heartbeat; }
+  std::chrono::milliseconds silence() const {
+    return std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - received_at_);
+  }
   /// Closes the connection. `why` is the reason for the log, or empty for an intended close.
   void end(const std::string& why);
 
@@ -118,6 +120,7 @@ private:
   size_t in_end_ = 0;
   size_t read_budget_bytes_ = turn_bytes;
   int silent_heartbeats_ = 0;
+  std::chrono::steady_clock::time_point received_at_ = std::chrono::steady_clock::now();
 };
 
 } // namespace synod

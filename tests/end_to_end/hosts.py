@@ -13,6 +13,7 @@ from cluster import BIN, EVERY_ROLE, check, ctl, write_private
 
 TAG = "sy%d" % (os.getpid() % 100000)
 HOSTS = {"a": "10.77.0.1", "b": "10.77.0.2", "c": "10.77.0.3"}
+OUTAGES = ("TRYAGAIN", "TIMEOUT", "UNKNOWN", "Error: Server closed", "Error: Connection reset")  # as redis-cli prints them
 
 
 def ip(*args, needed=True):
@@ -155,10 +156,10 @@ class Hosts:
             check(time.monotonic() - begin < within, "INCR at %s takes more than %s s; %s returns: %s" % (name, within, args[0], out))
             return out
 
-        while (out := send("INCR", "n")).startswith(("TRYAGAIN", "TIMEOUT", "UNKNOWN")):
+        while (out := send("INCR", "n")).startswith(OUTAGES):
             while send("SET", "probe", "1") != "OK":  # A gateway has one session, so this write makes the outcome of the INCR final.
                 pass
-            while (out := send("GET", "n")).startswith(("TRYAGAIN", "TIMEOUT", "UNKNOWN")):
+            while (out := send("GET", "n")).startswith(OUTAGES):
                 pass
             if int(out or 0) != expected - 1:
                 break

@@ -10,8 +10,9 @@ import random
 import time
 
 import pytest
+import redis
 
-from hosts import HOSTS
+from hosts import HOSTS, OUTAGES, TAG, ip
 
 LARGEST_VALUE = 8 << 20
 
@@ -80,18 +81,46 @@ def test_the_majority_continues_without_an_isolated_leader_which_then_catches_up
     hosts.increment(others[0], 2, 15)
     hosts.increment(others[1], 3, 15)
     out, _ = hosts.command(victim, "GET", "n")
-    assert "TIMEOUT no majority" in out or "TRYAGAIN no majority" in out, "an isolated host must not answer reads: %s" % out
+    assert out.startswith(OUTAGES), "an isolated host must not answer reads: %s" % out
     out, _ = hosts.command(victim, "SET", "n", "100")
-    assert "may or may not" in out or "was not performed" in out, "an isolated host must not acknowledge writes: %s" % out
+    assert "was not performed" in out, "an isolated host must not acknowledge writes: %s" % out
     # Wait until both sides have closed the connections, because recovery is harder then.
     wait_until(lambda: hosts.logged("lost connection to node") >= lost + 4, "both sides do not detect the cut", 20)
     hosts.heal(victim)
     wait_for(hosts, victim, 30)
     value = int(hosts.command(victim, "GET", "n")[0])
-    assert value in (3, 100), "after healing: %s" % value
+    assert value == 3, "after healing: %s" % value
     for name in HOSTS:
         wait_for(hosts, name, 30)
     wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)
+
+
+def test_commands_at_a_host_that_is_cut_off_never_take_effect(start_hosts):
+    hosts = start_hosts(extra="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:7201"')
+    ip("address", "add", "10.77.0.9/24", "dev", TAG)
+    cut, heal = hosts.fault("cut-off-from-peers")
+    for name in HOSTS:
+        wait_for(hosts, name, 30)
+    victim = hosts.leader()
+    other = next(n for n in HOSTS if n != victim)
+    old, new = (redis.Redis(HOSTS[name], 7201, socket_timeout=30) for name in (victim, other))
+    wait_until(old.sentinel_masters, "the node is not ready", 30)
+    late = {command: old.connection_pool.get_connection("") for command in ("BRPOP jobs 2", "DEL lock", "SET session old")}
+    cut(victim)
+    for command, connection in late.items():
+        connection.send_command(*command.split())
+    for connection in late.values():
+        with pytest.raises(redis.ConnectionError):
+            connection.read_response()
+    wait_until(lambda: new.info("synod")["synod_replica_sessions"] <= 2, "the session is not closed", 30)
+    new.mset({"lock": "second", "session": "new"})
+    new.lpush("jobs", "job")
+    heal(victim)
+    wait_for(hosts, victim, 30)
+    wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 30)
+    cut(other)
+    wait_for(hosts, victim, 30)
+    assert (old.llen("jobs"), old.get("lock"), old.get("session")) == (1, b"second", b"new"), "a late command was performed"
 
 
 def test_all_hosts_serve_while_the_leader_is_cut_off_from_one(hosts):

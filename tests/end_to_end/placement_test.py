@@ -142,20 +142,12 @@ def test_nothing_is_acknowledged_without_a_majority():
         wait_until(lambda: c("SENTINEL", "MASTERS"), "the gateway knows that its node is ready")
         cluster.kill("b")
         cluster.kill("c")
-        try:
+        with pytest.raises((ReplyError, ConnectionError)):
             cluster.client("a")("SET", "k", "w")
-            pytest.fail("acknowledged without a majority")
-        except ReplyError as problem:
-            assert str(problem).startswith(("UNKNOWN", "TRYAGAIN")), str(problem)
-        try:
+        with pytest.raises(ConnectionError):  # A node that is cut off disconnects its clients once.
+            c.read()
+        with pytest.raises(ReplyError, match="^TRYAGAIN no majority"):
             cluster.client("a")("GET", "k")
-            pytest.fail("read without a majority")
-        except ReplyError as problem:
-            assert str(problem).startswith(("TIMEOUT no majority", "TRYAGAIN no majority")), str(problem)
-        try:
-            pytest.fail("an idle client gets %r" % c.read())
-        except ConnectionError:
-            pass  # A node that stays unready disconnects its clients once.
         assert cluster.client("a")("PING") == "PONG", "PING must work without a majority"
         cluster.start("b")
         cluster.wait_for_service("a")

@@ -11,7 +11,6 @@ from backup_test import Restored, succeeds
 from cluster import Cluster, wait_until
 from secure_cluster import SecureCluster
 
-SHORT_SESSIONS = '[replica]\nsession-lifetime = "2s"\n'
 
 
 def figure(client, name):
@@ -50,7 +49,7 @@ def test_only_a_client_that_has_read_its_job_keeps_it(start, has_tls):
 
 
 def test_a_running_job_returns_after_a_kill_and_a_restore_but_not_after_a_stop(serving, scratch):
-    cluster = serving(Cluster(extra=SHORT_SESSIONS))
+    cluster = serving(Cluster())
     client = enqueue(cluster.client("a"), "stopped", "killed", "waiting")
     workers = [start_job(cluster.client("b"))]
     cluster.terminate("b")
@@ -61,7 +60,7 @@ def test_a_running_job_returns_after_a_kill_and_a_restore_but_not_after_a_stop(s
     succeeds("--config-file=" + cluster.config, "backup", backup)
     cluster.kill("c")
     assert jobs_after_settling(client) == [b"killed", b"waiting"]
-    restored = serving(Restored("x", backup, SHORT_SESSIONS)).client("x")
+    restored = serving(Restored("x", backup)).client("x")
     assert jobs_after_settling(restored) == [b"killed", b"waiting"]
     assert restored("CONFIG", "GET", "receipt-keys") == [b"receipt-keys", b"queue:* celery*"]
 

@@ -15,7 +15,7 @@ bool health_history::note(schema::Health::Reader health, time_point now) {
   if (health.getLeader().size() > 0)
     leader_at_ = now;
   // After a start, the other nodes need some time to connect.
-  auto patience = has_majority_ ? health_probes::interval : absence_warning_delay;
+  auto patience = has_majority_ ? 2 * health_probes::interval : absence_warning_delay;
   if (!health.getHasMajority() && now - majority_at_ < patience)
     return false;
   return std::exchange(has_majority_, health.getHasMajority()) != health.getHasMajority();

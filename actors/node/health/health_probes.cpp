@@ -1,6 +1,7 @@
 #include "synod/actors/node/health/health_probes.hpp"
 
 #include "synod/messages/operations.hpp"
+#include "synod/messages/status.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -12,6 +13,11 @@ namespace {
 
 /// The timer may fire slightly less than an interval after the previous probe.
 constexpr auto min_probe_pause = health_probes::interval / 2;
+
+/// After so many rounds without service from the local replica, the other replicas get probes too.
+constexpr unsigned max_failed_rounds = 3;
+/// Leaving a slow replica costs the commands in flight. With `lifetime`, these rounds exceed the default request-timeout.
+constexpr unsigned max_slow_rounds = 15;
 
 /// The round of a probe is the time when it was sent, so a late reply needs no stored state.
 message<schema::AskHighest> acceptor_probe(health_probes::time_point now) {
@@ -76,7 +82,6 @@ std::vector<health_probes::probe> health_probes::due(time_point now) {
       continue;
     replica.in_flight = ++reads_;
     replica.asked = now;
-    replica.silent_since = replica.silent_since.value_or(now);
     all.push_back({replica.handle, caf::make_message(replica_probe(reads_))});
   }
   return all;
@@ -84,7 +89,30 @@ std::vector<health_probes::probe> health_probes::due(time_point now) {
 
 bool health_probes::needs_other_replicas() const {
   auto local = replicas_.find(self_.id);
-  return self_.has("gateway") && (!self_.has("replica") || (local != replicas_.end() && is_quarantined(local->second)));
+  auto has_failed = local != replicas_.end() && local->second.failed_rounds >= max_failed_rounds;
+  return self_.has("gateway") && (!self_.has("replica") || has_failed);
+}
+
+message<schema::Health> health_probes::end_round(const configuration& members, const node_set& active, time_point now) {
+  links_.end_round(active);
+  auto any_serves = std::ranges::any_of(replicas_, [&](auto& entry) { return serves(entry.second, now); });
+  for (auto& [node, replica] : replicas_) {
+    auto has_failed = (node == self_.id || needs_other_replicas()) && !serves(replica, now);
+    replica.failed_rounds = has_failed ? replica.failed_rounds + 1 : 0;
+    replica.slow_rounds = has_failed && any_serves ? replica.slow_rounds + 1 : 0;
+  }
+  builder<schema::Health> health{512};
+  write_health(*health, members, active, now);
+  auto round = health->initRound();
+  round.setNode(self_.id);
+  write_nodes(active, round.initActiveNodes(static_cast<unsigned>(active.size())));
+  round.setHasMajority(members.quorum(phase::promise).satisfied_by(active));
+  round.setMaxSilentRounds(links_.max_silent_rounds());
+  return health.finish();
+}
+
+void health_probes::on_round_of_peer(schema::ProbeRound::Reader round) {
+  links_.on_report(round.getNode(), lists_node(round.getActiveNodes(), self_.id));
 }
 
 void health_probes::on_highest(schema::Highest::Reader highest, time_point now) {
@@ -101,7 +129,6 @@ bool health_probes::on_read(schema::QueryReplies::Reader replies) {
     if (replica.in_flight == 0 || replica.in_flight != replies.getNumber())
       continue;
     replica.in_flight = 0;
-    replica.silent_since.reset();
     if (!replies.getRefused())
       replica.confirmed = replica.asked;
     return true;
@@ -124,7 +151,7 @@ void health_probes::clear() {
 node_set health_probes::answering(const configuration& members, time_point now) const {
   return select_nodes(members.acceptors(), [&](node_id node) {
     auto found = acceptors_.find(node);
-    return found != acceptors_.end() && is_recent(found->second.confirmed, now);
+    return found != acceptors_.end() && is_recent(found->second.confirmed, now) && !links_.is_lost(node);
   });
 }
 
@@ -138,10 +165,29 @@ bool health_probes::is_usable(const replica_state& replica, const configuration&
   return is_recent(replica.confirmed, now) || members.quorum(phase::promise).satisfied_by(answering(members, now));
 }
 
+/// Returns whether the replica answers reads and can pass writes on.
+bool health_probes::serves(const replica_state& replica, time_point now) {
+  return is_recent(replica.confirmed, now) && replica.report && replica.report->getHasLeader() && !is_quarantined(replica);
+}
+
+/// A node without a replica needs no link to acceptors while another node's replica serves it.
+bool health_probes::is_cut_off(const configuration& members, time_point now) const {
+  auto linked = select_nodes(members.acceptors(), [this](node_id node) { return !links_.is_lost(node); });
+  return !members.quorum(phase::promise).satisfied_by(linked) && (self_.has("replica") || !serving_replica(members, now));
+}
+
+/// Requires that the node is unready.
+bool health_probes::is_busy(const configuration& members, time_point now) const {
+  auto may_serve = [this](auto& entry) {
+    return (self_.has("replica") ? entry.first == self_.id : !links_.is_lost(entry.first)) && !is_quarantined(entry.second);
+  };
+  return !is_stopping() && members.find(self_.id) && !is_cut_off(members, now) && std::ranges::any_of(replicas_, may_serve);
+}
+
 /// Returns the local replica, or on a node without one any usable replica. Returns null if there is none.
 const health_probes::replica_state* health_probes::serving_replica(const configuration& members, time_point now) const {
   for (auto& [node, replica] : replicas_)
-    if (self_.has("replica") ? node == self_.id : is_usable(replica, members, now))
+    if (self_.has("replica") ? node == self_.id : is_usable(replica, members, now) && !links_.is_lost(node))
       return &replica;
   return nullptr;
 }
@@ -201,43 +247,53 @@ size_t health_probes::failures_tolerated(const configuration& members, const nod
   return std::min({spare(voters(members, now), quorum_size), spare(members.leaders(), 1), spare(replicas, 1)});
 }
 
-/// The silence of a replica proves something only while another replica answers. The gateway itself decides when to leave a slow
-/// local replica.
-node_set health_probes::unusable_replicas(time_point now) const {
-  auto has_usable =
-    std::any_of(replicas_.begin(), replicas_.end(), [&](auto& entry) { return is_recent(entry.second.confirmed, now); });
-  node_set found;
+/// Writes the advice for the choice of a replica.
+void health_probes::write_replicas(schema::Health::Builder health, time_point now) const {
+  node_set unusable, slow, leaving;
   for (auto& [node, replica] : replicas_) {
-    auto is_silent = has_usable && node != self_.id && replica.silent_since && !is_recent(replica.silent_since, now);
-    if (is_silent || is_quarantined(replica))
-      found.insert(node);
+    auto is_local = node == self_.id;
+    if (links_.is_lost(node) || (is_quarantined(replica) && (is_local || needs_other_replicas())))
+      unusable.insert(node);
+    if (replica.slow_rounds >= max_slow_rounds)
+      slow.insert(node);
+    if (is_local)
+      health.setLocalReplicaLags(!serves(replica, now) || replica.report->getIsCatchingUp() || replica.report->getDisksAreFull());
+    else if (stopping_.contains(node))
+      leaving.insert(node);
   }
-  return found;
+  write_nodes(unusable, health.initUnusableReplicas(static_cast<unsigned>(unusable.size())));
+  write_nodes(slow, health.initSlowReplicas(static_cast<unsigned>(slow.size())));
+  write_nodes(leaving, health.initStoppingReplicas(static_cast<unsigned>(leaving.size())));
 }
 
 message<schema::Health> health_probes::judge(const configuration& members, const node_set& linked, time_point now) const {
   builder<schema::Health> health{512};
-  auto no_reads = why_no_reads(members, now);
-  health->setNoReads(no_reads);
-  health->setNoWrites(no_reads.empty() ? why_no_writes(members, now) : no_reads);
-  auto* replica = serving_replica(members, now);
-  health->setHasMajority(members.quorum(phase::promise).satisfied_by(answering(members, now))
-                         || (replica && !self_.has("replica")));
-  if (replica && replica->report) {
-    health->setMissingSlots(replica->report->getMissing());
-    if (replica->report->getHasLeader())
-      health->setLeader(name_or_id(replica->report->getLeader(), &members));
-  }
-  health->setFailuresTolerated(static_cast<uint32_t>(failures_tolerated(members, linked, now)));
-  health->setAcceptQuorum(static_cast<uint8_t>(members.quorum(phase::accept).needed()));
-  health->setIsStopping(is_stopping());
-  auto staying = select_nodes(voters(members, now), [this](node_id node) { return !stopping_.contains(node); });
-  write_nodes(staying, health->initVoters(static_cast<unsigned>(staying.size())));
-  auto unusable = unusable_replicas(now);
-  write_nodes(unusable, health->initUnusableReplicas(static_cast<unsigned>(unusable.size())));
-  auto leaving = select_nodes(stopping_, [this](node_id node) { return node != self_.id && replicas_.contains(node); });
-  write_nodes(leaving, health->initStoppingReplicas(static_cast<unsigned>(leaving.size())));
+  write_health(*health, members, linked, now);
   return health.finish();
+}
+
+void health_probes::write_health(schema::Health::Builder health, const configuration& members, const node_set& linked,
+                                 time_point now) const {
+  auto no_reads = why_no_reads(members, now);
+  health.setNoReads(no_reads);
+  health.setIsCutOff(is_cut_off(members, now));
+  health.setIsBusy(!no_reads.empty() && is_busy(members, now));
+  health.setNoWrites(no_reads.empty() ? why_no_writes(members, now) : no_reads);
+  auto* replica = serving_replica(members, now);
+  health.setHasMajority(members.quorum(phase::promise).satisfied_by(answering(members, now))
+                        || (replica && !self_.has("replica")));
+  if (replica && replica->report) {
+    health.setLastLeader(replica->report->getLeader());
+    health.setMissingSlots(replica->report->getMissing());
+    if (replica->report->getHasLeader())
+      health.setLeader(name_or_id(replica->report->getLeader(), &members));
+  }
+  health.setFailuresTolerated(static_cast<uint32_t>(failures_tolerated(members, linked, now)));
+  health.setAcceptQuorum(static_cast<uint8_t>(members.quorum(phase::accept).needed()));
+  health.setIsStopping(is_stopping());
+  auto staying = select_nodes(voters(members, now), [this](node_id node) { return !stopping_.contains(node); });
+  write_nodes(staying, health.initVoters(static_cast<unsigned>(staying.size())));
+  write_replicas(health, now);
 }
 
 } // namespace synod

@@ -1,6 +1,7 @@
 // Finds out what a node can serve now.
 #pragma once
 
+#include "synod/actors/node/health/link_watch.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -18,11 +19,13 @@ namespace synod {
 /// - AskHighest to each acceptor. The replies show whether a majority answers, and how many acceptors the cluster can spare. A
 ///   read alone would not show that, because it needs only a quorum, and with a lease no acceptor at all.
 /// - A read at the local replica, which shares its read round with the reads of clients. A node with a gateway also reads at the
-///   other replicas if it has no replica, or a quarantined one.
+///   other replicas if it has no replica, or one that does not serve.
 ///
 /// An answer counts for `lifetime` from the moment when its probe was sent. A node therefore turns unready within that time, and
 /// stays ready during pauses of up to `lifetime - interval`, such as an election. If the cluster file makes elections longer, a
 /// read counts for that much longer, but only while a majority answers.
+///
+/// Late answers only make the node *busy*. The node is *cut off* if its links to a majority are lost (`link_watch`).
 ///
 /// Bounds: one entry for each connected acceptor and replica. A replica gets no further read until it has answered, or until
 /// `retry_pause` has passed.
@@ -30,7 +33,7 @@ class health_probes {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  static constexpr std::chrono::milliseconds interval{400};
+  static constexpr std::chrono::milliseconds interval{200};
   static constexpr std::chrono::milliseconds lifetime{2400};
   static constexpr std::chrono::seconds retry_pause{10};
 
@@ -40,13 +43,21 @@ public:
   };
 
   /// `election_time` is the time after which another leader may replace a silent one.
-  health_probes(node_description self, std::chrono::milliseconds election_time)
-    : self_{std::move(self)}, read_lifetime_{std::max(lifetime, lifetime - default_election_time + election_time)} {}
+  /// `min_timeout` is the part of it without a lease. A link may be silent for twice that time, and at least for a second.
+  health_probes(node_description self, std::chrono::milliseconds election_time, std::chrono::milliseconds min_timeout)
+    : self_{std::move(self)},
+      read_lifetime_{std::max(lifetime, lifetime - default_election_time + election_time)},
+      links_{static_cast<unsigned>(2 * std::max(min_timeout, default_election_time) / interval)} {}
 
   /// Call for each role that becomes reachable or unreachable, including the local ones.
   void on_peer(const peer& change);
   /// Returns the probes to send now. Call it every `interval`, and after `on_peer` and `on_read`.
   std::vector<probe> due(time_point now);
+
+  /// Call it every `interval`. `active` has this node, and those from which bytes have arrived since the previous call.
+  /// Returns the result of `judge`, with the round.
+  message<schema::Health> end_round(const configuration& members, const node_set& active, time_point now);
+  void on_round_of_peer(schema::ProbeRound::Reader round);
 
   void on_highest(schema::Highest::Reader highest, time_point now);
   /// Returns false if the replies belong to no probe in flight.
@@ -82,9 +93,10 @@ private:
     caf::strong_actor_ptr handle;
     uint64_t in_flight = 0; // number of the unanswered read, or 0
     std::optional<time_point> asked{};
-    std::optional<time_point> silent_since{}; // when the first unanswered read was sent
     std::optional<time_point> confirmed{};
     message<schema::Performed> report{}; // may be null
+    unsigned failed_rounds = 0;          // consecutive rounds in which it did not serve
+    unsigned slow_rounds = 0;            // the same, while another replica did
   };
 
   static constexpr std::chrono::milliseconds default_election_time{500};
@@ -92,16 +104,21 @@ private:
   static bool is_recent(const std::optional<time_point>& sent, time_point now) { return sent && now - *sent < lifetime; }
   static bool is_quarantined(const replica_state& replica) { return replica.report && replica.report->getQuarantined(); }
   bool is_usable(const replica_state& replica, const configuration& members, time_point now) const;
+  static bool serves(const replica_state& replica, time_point now);
+  bool is_cut_off(const configuration& members, time_point now) const;
   bool needs_other_replicas() const;
   const replica_state* serving_replica(const configuration& members, time_point now) const;
   node_set voters(const configuration& members, time_point now) const;
   std::string why_no_reads(const configuration& members, time_point now) const;
   std::string why_no_writes(const configuration& members, time_point now) const;
   size_t failures_tolerated(const configuration& members, const node_set& linked, time_point now) const;
-  node_set unusable_replicas(time_point now) const;
+  bool is_busy(const configuration& members, time_point now) const;
+  void write_replicas(schema::Health::Builder health, time_point now) const;
+  void write_health(schema::Health::Builder health, const configuration& members, const node_set& linked, time_point now) const;
 
   node_description self_;
   std::chrono::milliseconds read_lifetime_;
+  link_watch links_;
   std::map<node_id, acceptor_state> acceptors_;
   std::map<node_id, replica_state> replicas_;
   std::set<node_id> stopping_;

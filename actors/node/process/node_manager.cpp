@@ -68,6 +68,11 @@ node_manager::behavior_type node_manager::make_behavior() {
     [this](wake_atom) { on_probe_timer(); },
     [this](const message<schema::Highest>& highest) { probes_.on_highest(*highest, clock().now()); },
     [this](const message<schema::QueryReplies>& replies) { on_probe_read(replies); },
+    [this](const message<schema::Health>& of_peer) {
+      if (!links_.leads_to(of_peer->getRound().getNode(), current_sender()))
+        return events_.ignored("Health", "the sender is not a connected peer");
+      probes_.on_round_of_peer(of_peer->getRound());
+    },
     [this](stopping_atom, node_id stopping) { on_stopping(stopping); },
     [this](backup_atom) {
       on_backup();
@@ -326,11 +331,20 @@ message<schema::Health> node_manager::health() const {
 
 void node_manager::on_probe_timer() {
   delayed_send(this, health_probes::interval, wake_atom_v);
-  history_.on_timer(clock().now());
+  auto now = clock().now();
+  history_.on_timer(now);
   send_probes();
   if (probes_.is_stopping()) // A peer may have connected since the first announcement.
     send_to_peers(stopping_atom_v, options_.self);
-  report_health();
+  // Links round their silence up, and the answers to probes may arrive in the first millisecond.
+  auto active = links_.reachable(std::exchange(round_start_, now) - std::chrono::milliseconds{1}, now);
+  for (auto other : in_process_)
+    active.insert(other);
+  auto judged = probes_.end_round(options_.members.all().latest(), active, now);
+  send_to_peers(judged);
+  if (auto replica = find_role(options_.roles, "replica"))
+    caf::anon_send(replica, judged);
+  report_health(judged);
 }
 
 void node_manager::send_probes() {
@@ -348,8 +362,7 @@ void node_manager::on_probe_read(const message<schema::QueryReplies>& replies) {
 }
 
 /// Passes the health to the gateway, and logs when the majority is lost or back.
-void node_manager::report_health() {
-  auto judged = health();
+void node_manager::report_health(const message<schema::Health>& judged) {
   if (auto gateway = find_role(options_.roles, "gateway"))
     caf::anon_send(gateway, judged);
   if (history_.note(*judged, clock().now()) && options_.connects)
@@ -383,7 +396,7 @@ void node_manager::on_stopping(node_id stopping) {
     events_.changed("unready", "the node is about to stop");
     send_to_peers(stopping_atom_v, options_.self);
   }
-  report_health();
+  report_health(health());
 }
 
 /// The time is stored, because a rolling restart would otherwise raise a false alert. A failure to store it loses nothing else.

@@ -121,7 +121,7 @@ private:
   void on_probe_timer();
   void send_probes();
   void on_probe_read(const message<schema::QueryReplies>& replies);
-  void report_health();
+  void report_health(const message<schema::Health>& judged);
   void log_majority(schema::Health::Reader judged);
   void on_stopping(node_id stopping);
   void on_backup();
@@ -187,7 +187,8 @@ private:
   bool retry_store_ = false;                  // the disk was full; store the members again on the next tick
 
   // health
-  health_probes probes_{self(), config_->election_time()};
+  health_probes probes_{self(), config_->election_time(), config_->options_of("leader").duration("min-timeout")};
+  health_probes::time_point round_start_{};
   health_history history_{self(), clock().now()};
 };
 

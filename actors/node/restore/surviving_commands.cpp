@@ -33,6 +33,7 @@ void surviving_commands::add(const surviving_slot& slot) {
   auto position = slot.number * max_requests;
   for (auto& value : slot.values) {
     auto time = bounded_time(value->getValue().getTime());
+    confirm_closings(*value);
     // In a diverged cluster, a slot has several values. Session ids restart in each value, while positions continue.
     auto id = slot.number * max_requests;
     for (auto request : value->getValue().getRequests()) {
@@ -42,6 +43,8 @@ void surviving_commands::add(const surviving_slot& slot) {
         add_commands(request.getCommands(), position, time, slot);
       if (request.isOpen())
         session_of(id).has_opening = true;
+      if (request.isClose())
+        closings_[ballot_of(value->getBallot())].emplace(slot.number, request.getClose());
       // An opening ends the session that it replaces. But if a deposed leader has proposed this slot, the replicas have
       // probably never performed it. They may then have acknowledged older commands of that session in later slots.
       if (auto replaced = request.isOpen() ? request.getOpen().getReplaces() : 0; replaced != 0) {
@@ -52,6 +55,14 @@ void surviving_commands::add(const surviving_slot& slot) {
       ++id;
     }
   }
+}
+
+/// A gateway continues its session after a closing that was never chosen. A closing therefore counts only after its own leader
+/// has reported the slot as decided.
+void surviving_commands::confirm_closings(schema::Pvalue::Reader later) {
+  auto& pending = closings_[ballot_of(later.getBallot())];
+  for (; !pending.empty() && pending.begin()->first < later.getDecidedBelow(); pending.erase(pending.begin()))
+    session_of(pending.begin()->second).accepts_until = session::ended;
 }
 
 void surviving_commands::expire(const surviving_slot& slot) {

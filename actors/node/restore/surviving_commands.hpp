@@ -84,6 +84,7 @@ private:
   };
 
   session& session_of(uint64_t id);
+  void confirm_closings(schema::Pvalue::Reader later);
   void expire(const surviving_slot& slot);
   void add_commands(schema::Commands::Reader commands, request_position position, int64_t time, const surviving_slot& slot);
   void select(uint64_t id, session& from, selection& to) const;
@@ -98,6 +99,7 @@ private:
   int64_t expired_at_;
   bool follows_doubt_ = false;           // a slot was lost or not trusted since `log_time_` was last set
   std::optional<int64_t> doubt_until_{}; // the log time after the latest such slot
+  std::map<ballot, std::multimap<slot_number, uint64_t>> closings_; // the sessions of unconfirmed closings
 };
 
 } // namespace synod

@@ -74,16 +74,29 @@ void client_table::renew_logins() {
     }
 }
 
-void client_table::dismiss_all(std::optional<time_point> deadline) {
+void client_table::dismiss_all() {
   for (auto& [id, client] : clients_) {
-    if (deadline)
-      client.closes_at = deadline;
     if (client.is_finishing)
       continue;
     sockets_.read(id, false);
     client.state.dismiss();
     mark_dirty(client, id);
   }
+}
+
+size_t client_table::close_now(selection which) {
+  std::vector<uint64_t> selected;
+  for (auto& [id, client] : clients_) {
+    auto has_waiting_input = client.state.is_stalled() && !client.state.client().is_listening();
+    if (which == selection::all || has_waiting_input || client.state.replies().has_in_flight(route::logged))
+      selected.push_back(id);
+  }
+  for (auto id : selected) {
+    send_output(id, clients_.at(id).state);
+    if (clients_.contains(id))
+      sockets_.close(id);
+  }
+  return selected.size();
 }
 
 std::vector<std::string> client_table::unfinished() const {
@@ -296,7 +309,7 @@ void client_table::give_up_waiting(time_point now) {
   }
 }
 
-/// Disconnects clients that are idle, do not read their replies, do not log in, or were dismissed.
+/// Disconnects clients that are idle, do not read their replies, do not log in, or have closed their side.
 void client_table::close_inactive(time_point now) {
   std::vector<uint64_t> silent;
   for (auto& [id, client] : clients_) {

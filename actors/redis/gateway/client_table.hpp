@@ -80,8 +80,12 @@ public:
   /// Call it when the gateway has missed messages.
   void disconnect_subscribers();
 
-  /// Stops reading. Each connection closes after the reply to its last complete command, or at `deadline` if that is set.
-  void dismiss_all(std::optional<time_point> deadline);
+  /// Stops reading. Each connection closes after the reply to its last complete command.
+  void dismiss_all();
+  enum class selection { all, writers };
+  /// Closes connections at once, after the replies that are complete. *Writers* have a command for the log in flight, or input
+  /// that waits and may contain one. Returns the number of closed connections.
+  size_t close_now(selection which);
   /// Confirms the receipts of the clients that are still connected and have received all replies.
   void confirm_delivered();
   /// Returns the addresses of the clients that have not received their last reply.
@@ -105,7 +109,7 @@ private:
     size_t unsent_bytes = 0;                 // at the socket, as of the last `count_unread`
     size_t unread_bytes = 0;                 // counted in unread_bytes_
     std::optional<time_point> waits_since{}; // the first tick that saw a command wait for a full session
-    std::optional<time_point> closes_at{};   // the deadline of `dismiss_all`, or the end of `time_to_reset`
+    std::optional<time_point> closes_at{};   // the end of `time_to_reset`
     time_point checked_use{};                // the last use after which `has_vanished` has asked the socket
   };
 

@@ -10,16 +10,12 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::milliseconds gateway_tick_interval{100};
-constexpr uint64_t majority_probe_number = UINT64_MAX; // The session uses no such number for a query.
+constexpr std::chrono::seconds max_reply_pause{2};  // A replica that has replied within this time counts as answering.
+constexpr std::chrono::seconds max_health_delay{1}; // After this time, `Health` shows that the local replica lags.
 
 // The tickets of the gateway's own operations.
 constexpr uint64_t own_connection = UINT64_MAX;
 enum own_operation : uint64_t { position_read, subscriber_report, first_settlement };
-
-/// The first pause is long enough to try two other replicas.
-backoff make_local_backoff(std::chrono::milliseconds request_timeout) {
-  return {2 * request_timeout, 10 * request_timeout};
-}
 
 std::string error_of(session_failure failure, std::string_view why) {
   switch (failure) {
@@ -65,12 +61,11 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
             .receipts =
               receipt_tracker{hash_for_digest(options_.node_name, static_cast<uint64_t>(environment_->wall_clock_us()))},
             .listening = listeners{static_cast<uint64_t>(environment_->wall_clock_us())},
-            .node{{options_.node, options_.address}, majority_.max_silence()}},
+            .node = readiness{{options_.node, options_.address}}},
     clients_{*sockets_,
              shared_,
              {options_.max_clients, options_.unread_limit_bytes, options_.unread_timeout, options_.idle_timeout,
               options_.request_timeout}},
-    local_backoff_{make_local_backoff(options_.request_timeout)},
     lagging_backoff_{gateway_tick_interval, options_.request_timeout} {
   shared_.statistics.slow.threshold = options_.slowlog_threshold;
   sockets_->events(this);
@@ -109,7 +104,7 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
 void gateway::on_tick() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   auto now = shared_.now = clock().now();
-  check_timeouts(now);
+  session_.on_tick(now, *this);
   rate_.measure(session_.submitted(), now);
   shared_.logged_read_bytes -= std::min(shared_.logged_read_bytes, gateway_state::logged_read_bytes_per_tick);
   shared_.listening.on_tick(now);
@@ -163,9 +158,7 @@ void gateway::on_turn_end() {
 // -- commands -------------------------------------------------------------------
 
 bool gateway::has_majority() const {
-  if (shutdown_ && shutdown_->is_out_of_time)
-    return false;
-  return !majority_.is_in_doubt() || !majority_.is_lost(clock().now()); // The usual case reads no clock.
+  return !shared_.node.is_cut_off() && !(shutdown_ && shutdown_->is_out_of_time);
 }
 
 void gateway::submit(ticket origin, arguments command, route way) {
@@ -197,8 +190,8 @@ void gateway::flush() {
   if (waits_to_leave_ && session_.in_flight() > 0)
     return;
   if (std::exchange(waits_to_leave_, false))
-    if (auto* why = replicas_.reason_to_leave())
-      leave_replica(why, clock().now());
+    if (auto* why = reason_to_leave())
+      leave_replica(why);
   request_notifications();
   report_subscribers();
   settle_receipts();
@@ -210,29 +203,30 @@ void gateway::flush() {
 void gateway::on_opened(const message<schema::Opened>& opened) {
   if (opened->isLagging())
     return on_replica_lagging();
-  if (opened->isSession()) {
-    answered_ = note_reply();
+  shared_.now = clock().now();
+  session_.on_opened(opened, shared_.now, *this);
+  if (opened->isSession() && replicas_.current()) {
+    send(replicas_.current(), session_.alive(options_.node)); // Large commands may delay the next one.
     lagging_backoff_.reset();
-  }
-  session_.on_opened(opened, clock().now(), *this);
-  if (opened->isSession())
     clients_.touch_listeners(); // An attempt may have waited for the session.
+  }
   flush();
 }
 
 void gateway::on_command_replies(const message<schema::CommandReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
   if (replies->getReplyCount() > 0)
-    answered_ = note_reply();
-  if (session_.on_command_replies(replies, clock().now(), *this))
+    answered_ = shared_.now = clock().now();
+  if (replies->getSessionEnded() && replies->getSession() == session_.session())
+    abandon_session(client_table::selection::writers);
+  else if (session_.on_command_replies(replies, clock().now(), *this))
     return;
   auto* cause = replies->getRefused()        ? "the replica refused a write because of full disks or overload"
-                : replies->getSessionEnded() ? "the session expired"
+                : replies->getSessionEnded() ? "the replicas have closed the session"
                                              : "replies are missing";
   events_.changed("without a session", cause);
-  environment_->log().warn("gateway opens a new session: {}; each write in flight gets an error that states whether it may have "
-                           "been performed; replica={}",
-                           cause, name_or_id(replicas_.node(), options_.config.get()));
+  environment_->log().warn("gateway opens a new session: {}; the writes in flight fail; replica={}", cause,
+                           name_or_id(replicas_.node(), options_.config.get()));
   flush();
 }
 
@@ -240,27 +234,9 @@ void gateway::on_query_replies(const message<schema::QueryReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
   if (replies->getNumber() == replica_selector::latency_probe_number)
     return replicas_.on_latency_probe(current_sender(), *replies, clock().now());
-  if (replies->getNumber() != majority_probe_number) {
-    if (replies->getReplyCount() > 0)
-      answered_ = note_reply();
-    session_.on_query_replies(replies, clock().now(), *this);
-  } else if (replies->getReplyCount() > 0) {
-    note_reply();
-  } else if (replies->getRefused()) {
-    events_.delayed("probe", "the replica refused it");
-  }
-}
-
-/// Notes that a majority answers. Returns the present time.
-gateway::time_point gateway::note_reply() {
-  auto now = shared_.now = clock().now();
-  auto was_lost = majority_.is_lost(now);
-  if (majority_.is_in_doubt())
-    events_.changed("in contact with a majority", "a replica answered");
-  majority_.on_reply(now);
-  if (was_lost && has_majority())
-    environment_->log().info("gateway accepts commands again: a majority answers");
-  return now;
+  if (replies->getReplyCount() > 0)
+    answered_ = shared_.now = clock().now();
+  session_.on_query_replies(replies, clock().now(), *this);
 }
 
 void gateway::deliver(ticket origin, schema::Reply::Reader reply) {
@@ -357,25 +333,23 @@ void gateway::on_peer(const peer& change) {
     on_other_gateway(change);
   if (change.role != "replica")
     return; // The node announces every role.
-  if (change.node == options_.node)
-    local_backoff_ = make_local_backoff(options_.request_timeout);
   if (replicas_.renew(change))
     lose_replica("the connection to the replica was lost");
   if (!replicas_.current())
-    choose_replica(clock().now());
+    choose_replica();
   flush();
 }
 
-void gateway::choose_replica(time_point now) {
+void gateway::choose_replica(bool skips_local) {
   auto previous = replicas_.node();
-  auto* why = local_backoff_.due(now) ? replicas_.choose() : replicas_.choose_next();
+  auto* why = skips_local ? replicas_.choose_next() : replicas_.choose();
   if (!why)
     return events_.delayed("commands", "no replica is connected");
   if (replicas_.node() != previous)
     environment_->log().info("gateway now uses the replica of {}",
                              replicas_.is_local() ? "this node" : "node " + name_or_id(replicas_.node(), options_.config.get()));
   events_.changed("using a replica", why, {{"replica", node_ref{replicas_.node()}}});
-  chosen_ = answered_ = now;
+  chosen_ = answered_ = clock().now();
   session_.begin();
   shared_.listening.feed.repeat_request();
 }
@@ -385,18 +359,29 @@ void gateway::lose_replica(const char* why) {
   environment_->log().warn("gateway stopped using a replica: {}; opening a new session; replica={}", why,
                            name_or_id(replicas_.node(), options_.config.get()));
   waits_to_leave_ = false;
+  if (session_.in_flight() > 0)
+    abandon_session(client_table::selection::writers);
   session_.lose_replica(*this);
 }
 
-/// Switches to another replica. Leaving the local replica starts its backoff.
-void gateway::leave_replica(const char* why, time_point now) {
-  auto is_local = replicas_.is_local();
-  if (is_local && answered_ - chosen_ > local_backoff_.pause()) // The replica worked for longer than the pause.
-    local_backoff_.reset();
-  if (is_local)
-    local_backoff_.tried(now);
+/// Returns why another replica is better than the current one, or null if none is.
+const char* gateway::reason_to_leave() const {
+  if (auto* why = replicas_.reason_to_leave())
+    return why;
+  return replicas_.can_return_to_local() && clock().now() - chosen_ >= max_health_delay ? "the local replica is available"
+                                                                                        : nullptr;
+}
+
+void gateway::leave_replica(const char* why) {
   lose_replica(why);
-  choose_replica(now);
+  choose_replica();
+}
+
+/// Unsent writes are dropped too, or the next session would perform them long after their clients have gone.
+void gateway::abandon_session(client_table::selection closed) {
+  if (shared_.node.is_in_service()) // During the start and the shutdown, each command gets an error instead.
+    dropped_connections_ += clients_.close_now(closed);
+  session_.abandon(*this);
 }
 
 /// Leaves a replica that reports that it is lagging. All replicas may be lagging, so each switch waits longer than the last.
@@ -410,51 +395,50 @@ void gateway::on_replica_lagging() {
   if (!lagging_backoff_.due(now))
     return events_.ignored("lag report", "the last switch is too recent", {{"replica", node_ref{replicas_.node()}}});
   lagging_backoff_.tried(now);
-  leave_replica("the replica is lagging", now);
+  lose_replica("the replica is lagging");
+  choose_replica(true);
   flush();
-}
-
-/// Fails the commands that have timed out, leaves a silent replica or returns to the local one, and probes for a majority.
-void gateway::check_timeouts(time_point now) {
-  auto timed_out_before = session_.timed_out();
-  session_.on_tick(now, *this);
-  auto has_timed_out = session_.timed_out() > timed_out_before;
-  auto is_silent = (has_timed_out || !has_majority()) && now - answered_ >= options_.request_timeout;
-  if (replicas_.current() && is_silent && replicas_.size() > 1)
-    leave_replica("the replica did not answer within request-timeout", now);
-  else if (replicas_.can_return_to_local() && local_backoff_.due(now) && session_.idle())
-    leave_replica("the local replica is available", now);
-  if (has_timed_out && !majority_.is_in_doubt()) {
-    majority_.on_timeout(now);
-    events_.changed("probing for a majority", "a command timed out");
-  }
-  if (replicas_.current() && (majority_.is_in_doubt() || !session_.idle()) && majority_.start_probe(now))
-    send(replicas_.current(), replica_selector::make_probe(majority_probe_number));
 }
 
 // -- the node's health, and Sentinel's master ---------------------------------------
 
 void gateway::on_health(const message<schema::Health>& health) {
   auto now = shared_.now = clock().now();
-  auto must_dismiss = shared_.node.on_health(*health, now, environment_->wall_clock_ms());
+  if (shared_.node.on_health(*health))
+    on_majority_changed();
   for (auto& [node, other] : gateways_)
     send(other, status_atom_v);
   announce_master();
-  if (must_dismiss)
-    dismiss_clients(*health);
-  replicas_.on_health(health);
+  replicas_.on_health(health, now - answered_ < max_reply_pause);
   shared_.accept_quorum = health->getAcceptQuorum();
   for (auto& replica : replicas_.start_latency_probes(now))
     send(replica, replica_selector::make_probe(replica_selector::latency_probe_number));
   if (replicas_.must_leave())
-    leave_replica(replicas_.reason_to_leave(), now);
-  waits_to_leave_ = replicas_.reason_to_leave() != nullptr;
+    leave_replica(reason_to_leave());
+  waits_to_leave_ = reason_to_leave() != nullptr;
   flush();
+  if (replicas_.current())
+    send(replicas_.current(), session_.alive(options_.node));
+}
+
+void gateway::on_majority_changed() {
+  if (!shared_.node.is_cut_off()) {
+    events_.changed("in contact with a majority", "the links of the node work again");
+    return environment_->log().info("gateway accepts commands again: a majority answers");
+  }
+  mark_rare<"gateway: gives up commands because its node is cut off">(session_.in_flight() > 0);
+  events_.changed("without a majority", "the node is cut off", {{"clients", clients_.size()}});
+  if (shared_.node.is_in_service() && clients_.size() > 0)
+    environment_->log().warn("gateway disconnects its clients, so that they use another node: this node is cut off from the "
+                             "majority; clients={}",
+                             clients_.size());
+  abandon_session(client_table::selection::all);
+  session_.end(*this);
 }
 
 void gateway::on_other_gateway(const peer& change) {
   gateways_.erase(change.node);
-  shared_.node.masters.on_disconnect(change.node);
+  shared_.node.masters.remove(change.node);
   if (change.handle)
     send(gateways_[change.node] = caf::actor_cast<role_actor>(change.handle), status_atom_v);
   announce_master();
@@ -467,9 +451,11 @@ void gateway::on_gateway_status(const message<schema::RoleStatus>& status) {
     return events_.ignored("status", "the sender is not a connected gateway");
   auto other = status->getGateway();
   endpoint address{other.getHost().cStr(), other.getPort()};
-  if (address.host.empty() || (is_loopback(address.host) && options_.spans_hosts))
-    return; // The gateway serves only the clients on its own host.
-  shared_.node.masters.on_report({sender->first, address, other.getSentinelRank()});
+  auto is_reachable = !address.host.empty() && address.port != 0 && !(is_loopback(address.host) && options_.spans_hosts);
+  if (is_reachable && other.getCanBeMaster())
+    shared_.node.masters.add({sender->first, address}, other.getIsMaster());
+  else
+    shared_.node.masters.remove(sender->first);
   announce_master();
 }
 
@@ -480,28 +466,12 @@ void gateway::announce_master() {
     return;
   shared_.receipts.on_fault(shared_.now);
   auto& [from, to] = *change;
-  events_.changed("naming another master", "it has been ready for the longest time", {{"address", to_string(to)}});
+  events_.changed("naming another master", "the leader or the ready gateways have changed", {{"address", to_string(to)}});
   auto work_left = static_cast<int64_t>(8 * state_machine::work_per_turn); // Patterns come last, and may miss the message.
   for (auto& name : options_.master_names) {                               // node-redis reacts only to +sdown.
     clients_.publish("+sdown", fmt::format("master {} {} {}", name, from.host, from.port), work_left);
     clients_.publish("+switch-master", fmt::format("{} {} {} {} {}", name, from.host, from.port, to.host, to.port), work_left);
   }
-}
-
-/// Closes each connection after the replies to the commands that it has read. Without a majority, these are errors at once.
-void gateway::dismiss_clients(schema::Health::Reader health) {
-  if (clients_.size() > 0)
-    environment_->log().warn("gateway disconnects its clients, so that they use another node: this node stays unready ({}); "
-                             "clients={}",
-                             health.getNoReads().cStr(), clients_.size());
-  clients_.dismiss_all(shared_.now + options_.request_timeout + linger_time);
-  if (health.getHasMajority() || session_.idle())
-    return;
-  majority_.set_lost(shared_.now); // The next commands of a pipeline must not wait again.
-  session_.lose_replica(*this);
-  session_.end(*this);
-  if (replicas_.current())
-    session_.begin();
 }
 
 // -- shutdown ---------------------------------------------------------------------
@@ -530,7 +500,7 @@ void gateway::exit_if_drained() {
     else if (now < *drains_until)
       return;
     drains_until.reset();
-    clients_.dismiss_all(std::nullopt);
+    clients_.dismiss_all();
     on_turn_end();
   }
   if (now >= deadline && !std::exchange(is_out_of_time, true)) {

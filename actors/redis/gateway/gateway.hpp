@@ -3,7 +3,6 @@
 
 #include "synod/actors/client/replica_selector.hpp"
 #include "synod/actors/redis/gateway/client_table.hpp"
-#include "synod/actors/redis/gateway/majority_watch.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/step_observer.hpp"
 
@@ -25,8 +24,9 @@ using redis_gateway_actor = gateway_actor::extend<caf::reacts_to<message<schema:
 ///
 /// A switch of the replica costs the session, and with it the outcome of the commands in flight. The gateway therefore waits for
 /// their replies before it follows the advice of the `replica_selector`. It switches at once if the replica is unusable or
-/// lagging, or answers nothing for `request_timeout`. After leaving the local replica it avoids that replica for twice
-/// `request_timeout`. Repeated failures double this backoff, up to ten times `request_timeout`.
+/// lagging. Clients whose writes are lost in this way are disconnected, because libraries handle that better than an error.
+/// The same happens if the replicas have closed the session (replica/silent_sessions.hpp). If the node is cut off, the gateway
+/// gives up its session, disconnects all clients, and refuses commands until the majority is back.
 ///
 /// Shutdown: after an exit message with the reason `normal`, the gateway stops reading, answers every command that it has read,
 /// and exits. Commands without a reply after `shutdown_timeout` get an error. Clients that have received everything have
@@ -74,6 +74,7 @@ public:
   size_t outstanding_bytes() const { return session_.outstanding_bytes(); }
   size_t read_bytes() const { return session_.read_bytes(); }
   size_t unread_bytes() const { return clients_.unread_bytes(); }
+  uint64_t dropped_connections() const { return dropped_connections_; }
   message<schema::RoleStatus> status() const;
 
 private:
@@ -119,7 +120,6 @@ private:
   void on_opened(const message<schema::Opened>& opened);
   void on_command_replies(const message<schema::CommandReplies>& replies);
   void on_query_replies(const message<schema::QueryReplies>& replies);
-  time_point note_reply();
 
   void request_notifications();
   void on_notifications(const message<schema::Notifications>& page);
@@ -129,17 +129,18 @@ private:
   void on_own_reply(uint64_t operation, std::optional<schema::Reply::Reader> reply);
 
   void on_peer(const peer& change);
-  void choose_replica(time_point now);
+  void choose_replica(bool skips_local = false);
+  const char* reason_to_leave() const;
   void lose_replica(const char* why);
-  void leave_replica(const char* why, time_point now);
+  void leave_replica(const char* why);
   void on_replica_lagging();
-  void check_timeouts(time_point now);
+  void abandon_session(client_table::selection closed);
 
   void on_health(const message<schema::Health>& health);
   void on_other_gateway(const peer& change);
   void on_gateway_status(const message<schema::RoleStatus>& status);
   void announce_master();
-  void dismiss_clients(schema::Health::Reader health);
+  void on_majority_changed();
   void on_exit_message(const caf::exit_msg& exit_message);
   void exit_if_drained();
 
@@ -151,21 +152,20 @@ private:
   event_reporter events_{*environment_, "gateway"};
   std::shared_ptr<sockets> sockets_;
   options options_;
-  majority_watch majority_{options_.request_timeout};
   client_session session_;
   gateway_state shared_;
   client_table clients_;
 
   replica_selector replicas_{options_.node};
   time_point chosen_{};         // when the current replica was chosen
-  time_point answered_{};       // its last reply, except to probes; at least `chosen_`
-  bool waits_to_leave_ = false; // it is stopping or slow, so it gets no further commands
-  backoff local_backoff_;       // until the local replica may be used again
+  time_point answered_{};       // its last reply, except to probes
+  bool waits_to_leave_ = false; // another one is better, so it gets no further commands
   backoff lagging_backoff_;     // limits how often the gateway leaves a lagging replica
 
   node_actor node_;
   std::map<node_id, role_actor> gateways_; // the connected ones of other nodes
   bool is_delivering_ = false;             // a `wake_atom` will continue to deliver messages
+  uint64_t dropped_connections_ = 0;
   command_rate rate_;
   std::optional<shutdown> shutdown_;
 };

@@ -180,7 +180,8 @@ message<schema::RoleStatus> gateway::status() const {
   facts.setHost(options_.address.host);
   facts.setPort(options_.address.port);
   facts.setListeningPort(sockets_->port());
-  facts.setSentinelRank(shared_.node.rank(clock().now()));
+  facts.setCanBeMaster(master != nullptr);
+  facts.setIsMaster(master && master->node == options_.node);
   facts.setClients(clients_.size());
   facts.setCommands(session_.submitted());
   facts.setCommandsTimedOut(session_.timed_out());
@@ -190,8 +191,6 @@ message<schema::RoleStatus> gateway::status() const {
   all.gauge("port", sockets_->port(), "The port for Redis clients")
     .text("address", to_string(options_.address), "The address for Redis clients")
     .text("sentinel master", master ? to_string(master->address) : "-", "The node that SENTINEL names")
-    .gauge("sentinel rank", facts.getSentinelRank(),
-           "SENTINEL names the gateway with the lowest rank; 0 if this one is not ready")
     .gauge("clients", clients_.size(), "Connected clients")
     .gauge("clients limit", options_.max_clients, "Limit for clients that have logged in (max-clients)")
     .gauge("blocked clients", shared_.listening.waiting.blocked(), "Clients that wait in a blocking command")
@@ -199,6 +198,8 @@ message<schema::RoleStatus> gateway::status() const {
     .gauge("subscription bytes", in_bytes(shared_.listening.subscribed.bytes()), "Size of all subscriptions, with their overhead")
     .counter("connections", counted.connections, "Accepted connections")
     .counter("refused connections", counted.refused, "Connections that were refused because of max-clients")
+    .counter("dropped connections", dropped_connections_,
+             "Connections that were closed because the majority or the session was lost")
     .counter("commands", session_.submitted(), "Commands and transactions that were passed to a replica")
     .counter("commands timed out", session_.timed_out(), "Commands without a reply within request-timeout")
     .gauge("commands waiting", session_.waiting(), "Commands that wait for a decision")

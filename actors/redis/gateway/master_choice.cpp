@@ -1,41 +1,60 @@
 #include "synod/actors/redis/gateway/master_choice.hpp"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 namespace synod {
 
-void master_choice::set_ready(int64_t wall_clock_ms) {
-  if (self_.rank != 0)
+void master_choice::on_health(schema::Health::Reader health) {
+  auto was_candidate = std::exchange(is_candidate_, health.getNoReads().size() == 0 || (is_candidate_ && health.getIsBusy()));
+  if (auto reported = health.getLastLeader(); reported != 0 && std::exchange(leader_, reported) != reported)
+    stable_rounds_ = 0;
+  if (health.hasRound())
+    count_round(health.getRound());
+  // During a cut of this node, and for one round after it, the old master only seems to be gone.
+  if ((was_candidate && health.getRound().getHasMajority()) || followed_ == 0)
+    follow_leader();
+}
+
+void master_choice::add(const candidate& other, bool names_itself) {
+  others_[other.node] = {other, names_itself};
+  if (names_itself)
+    follow_leader();
+}
+
+void master_choice::follow_leader() {
+  constexpr unsigned suspicious_rounds = 2; // shorter than an election
+  if (followed_ == leader_)
     return;
-  self_.rank = static_cast<uint64_t>(std::max<int64_t>(wall_clock_ms, 1));
-  for (auto& [node, other] : others_)
-    self_.rank = std::max(self_.rank, other.content.rank + 1);
+  auto old = others_.find(followed_), next = others_.find(leader_);
+  auto old_works = followed_ == self_.node || (old != others_.end() && old->second.silent_rounds < suspicious_rounds);
+  // If the leader's node is no candidate, each gateway waits by itself.
+  auto is_due = next != others_.end() ? next->second.names_itself : stable_rounds_ >= delay_rounds_;
+  if (old_works) {
+    if (!is_due)
+      return;
+    delay_rounds_ = std::min(delay_growth * delay_rounds_, max_delay_rounds);
+  }
+  followed_ = leader_;
+  stable_rounds_ = 0;
 }
 
-void master_choice::on_report(candidate other) {
-  auto node = other.node;
-  if (other.rank == 0)
-    others_.erase(node);
-  else
-    others_[node] = {std::move(other)};
-}
-
-void master_choice::start_round() {
+void master_choice::count_round(schema::ProbeRound::Reader round) {
+  if (++stable_rounds_ >= calm_rounds && followed_ == leader_)
+    delay_rounds_ = min_delay_rounds;
   for (auto& [node, other] : others_)
-    ++other.silent_rounds;
-  std::erase_if(others_, [](auto& entry) { return entry.second.silent_rounds >= max_silent_rounds; });
+    other.silent_rounds = lists_node(round.getActiveNodes(), node) ? 0 : other.silent_rounds + 1;
+  // A node that is cut off notices that one round earlier, and so never replaces the master by itself.
+  std::erase_if(others_, [&](auto& entry) { return entry.second.silent_rounds > round.getMaxSilentRounds(); });
 }
 
 const master_choice::candidate* master_choice::master() const {
-  if (self_.rank == 0)
+  if (!is_candidate_)
     return nullptr;
-  auto* oldest = &self_;
-  for (auto& [node, other] : others_)
-    if (std::tie(other.content.rank, node) < std::tie(oldest->rank, oldest->node))
-      oldest = &other.content;
-  return oldest;
+  if (auto leading = others_.find(followed_); leading != others_.end())
+    return &leading->second.content;
+  auto is_lowest = others_.empty() || self_.node < others_.begin()->first;
+  return followed_ == self_.node || is_lowest ? &self_ : &others_.begin()->second.content;
 }
 
 std::vector<master_choice::candidate> master_choice::others() const {

@@ -93,9 +93,9 @@ std::span<const gateway_command> sentinel_subcommands() {
   return table;
 }
 
-/// A node that stays unready replies like a replica without a master, so that clients ask a sentinel again.
+/// A node that is cut off replies like a replica without a master, so that clients ask a sentinel again.
 void role_command(local_context& caller, arguments, resp::writer out) {
-  if (!caller.shared.node.stays_unready()) {
+  if (!caller.shared.node.is_cut_off()) {
     out.array(3);
     out.bulk("master");
     out.integer(0); // replication offset

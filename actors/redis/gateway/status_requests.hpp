@@ -50,11 +50,6 @@ public:
 
   /// Returns the latest status, which is empty before the first one.
   schema::NodeStatus::Reader latest() const { return latest_ ? *latest_ : schema::NodeStatus::Reader{}; }
-  /// Returns whether that status shows that a read would time out.
-  bool lacks_majority() const {
-    constexpr uint64_t connected_after_ms = 5000; // After a start, the read is worth waiting for.
-    return latest().getUptimeMs() >= connected_after_ms && !latest().getHealth().getHasMajority();
-  }
 
 private:
   message<schema::NodeStatus> latest_;

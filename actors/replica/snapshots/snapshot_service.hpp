@@ -33,6 +33,7 @@ public:
   snapshots& local() { return local_; }
   const snapshots& local() const { return local_; }
   snapshot_copy& copy() { return copy_; }
+  const snapshot_copy& copy() const { return copy_; }
 
   /// Starts a snapshot if one is due. Returns the next disk job, or `nullopt` if there is none.
   std::optional<disk_work> next_write(time_point now);

@@ -113,6 +113,9 @@ bool execution::perform_request(schema::Request::Reader request, replies& to) {
   auto& outcomes = batch_->outcomes;
   if (request.isOpen()) {
     open(request.getOpen(), slot_out() * max_requests + batch_->request, outcomes);
+  } else if (request.isClose()) {
+    close(request.getClose());
+    outcomes.push_back({outcome::kind::ended, request.getClose()});
   } else if (request.isConfiguration()) {
     perform_configuration(request.getConfiguration());
     outcomes.push_back({outcome::kind::configured});
@@ -416,6 +419,8 @@ void execution::query_machine(arguments command, reply result) const {
 bool execution::is_performed(schema::Request::Reader request) const {
   if (request.isOpen())
     return state_.sessions.opened_by(request.getOpen().getNumber()).has_value();
+  if (request.isClose())
+    return !state_.sessions.known(request.getClose());
   if (request.isConfiguration())
     return request.getConfiguration().getNumber() <= state_.members.latest().number();
   auto commands = request.getCommands();

@@ -78,6 +78,8 @@ std::string commands_text(schema::Operations::Reader all) {
 std::string request_text(schema::Request::Reader request) {
   if (request.isConfiguration())
     return fmt::format("configuration {}", request.getConfiguration().getNumber());
+  if (request.isClose())
+    return "the closing of a silent session";
   return request.isCommands() ? commands_text(request.getCommands().getOperations()) : "the opening of a session";
 }
 

@@ -78,6 +78,8 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
       open(request.getOpen(), id);
     else if (request.isCommands())
       perform(request.getCommands());
+    else if (request.isClose())
+      close_silent(request.getClose());
     else
       reconfigure(request.getConfiguration());
   }
@@ -247,6 +249,11 @@ void reference::expire_sessions() {
       end_session(id);
       histories_[id].has_expired = true;
     }
+}
+
+void reference::close_silent(uint64_t id) {
+  histories_[id].was_silent |= sessions_.contains(id);
+  end_session(id);
 }
 
 void reference::end_session(uint64_t id, std::optional<uint64_t> successor) {

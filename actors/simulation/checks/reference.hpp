@@ -163,6 +163,7 @@ public:
     std::vector<slot_number> slots; ///< by cid - 1: the slot in which the operation was performed
     slot_number ended_in = UINT64_MAX;
     bool has_expired = false; ///< at the start of slot `ended_in`
+    bool was_silent = false;  ///< a replica has closed it
   };
   const session_history& history_of(uint64_t session_id) const;
 
@@ -207,6 +208,7 @@ private:
   void apply(const synod::operation& op, uint64_t session_id);
   void apply(arguments command, schema::Reply::Builder output, uint64_t& sum);
   void expire_sessions();
+  void close_silent(uint64_t id);
   void end_session(uint64_t id, std::optional<uint64_t> successor = std::nullopt);
   void evaluate_open_reads();
   void evaluate_read(const std::vector<std::string>& command, std::set<std::string>& reports) const;

@@ -107,6 +107,8 @@ bool restore_checks::shows_end(const reference::session_history& session, const 
   if (session.ended_in >= later->getSlot() + session.has_expired || !is_chosen(session.ended_in))
     return false;
   auto& end = values_.at(session.ended_in);
+  if (session.was_silent) // Only the leader of the closing can show that it was chosen.
+    return ballot_of(later->getBallot()) == ballot_of(end->getBallot()) && later->getDecidedBelow() > session.ended_in;
   // A deposed leader's value would look the same. A command that was proposed no later may then have been acknowledged elsewhere.
   auto overtakes_end = [&](auto& entry) {
     auto time = entry.second->getValue().getTime();

@@ -1,5 +1,6 @@
 synod_sources(synod_simulation
   disk_queue.cpp
+  silence_check.cpp
   simulated_cluster.cpp
   simulated_host.cpp
   simulated_restore.cpp

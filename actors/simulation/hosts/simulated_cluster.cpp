@@ -90,12 +90,14 @@ void simulated_cluster::connect(const std::vector<participant*>& clients) {
   net->on_send = [this](uint32_t from, const caf::message& content) {
     if (from >= hosts.size() || hosts[from]->runs_copy)
       return;
+    silences_.on_send(from, content);
     auto is_leased = content.match_elements<message<schema::Leased>>();
     if (!is_leased || drawn.options.drift_beyond == 0) // Excessive drift must be detected in the clients' histories instead.
       checks->on_send(from, content);
   };
   net->on_unsendable = [this](const std::string& why) { checks->fail("messages", why); };
   net->on_arrival = [this](uint32_t to, const caf::message& content) {
+    silences_.on_arrival(to, content);
     if (to < hosts.size() && !hosts[to]->runs_copy)
       checks->on_arrival(to, content);
   };

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/simulation/hosts/silence_check.hpp"
 #include "synod/actors/simulation/hosts/simulated_host.hpp"
 
 #include <memory>
@@ -48,6 +49,7 @@ private:
   void sample_health();
   std::optional<steps::recorder::place> running_place() const;
 
+  silence_check silences_{context};
   violation_handler previous_handler_;
   duration next_sample_{0};
   uint64_t steps_at_once_ = 0; // since time last passed

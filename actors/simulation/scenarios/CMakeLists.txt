@@ -1,5 +1,6 @@
 synod_sources(synod_simulation
   expiry_scenarios.cpp
+  cut_scenarios.cpp
   health_scenarios.cpp
   limit_scenarios.cpp
   member_scenarios.cpp

@@ -62,6 +62,8 @@ void leader_freezes(scripted_cluster& cluster) {
   cluster.expect(passive, "INCR n", "1", 850ms);
   cluster.wait(10s);
   cluster.host(leader).pause(false);
+  cluster.expect(leader, "GET n", "1", 150ms);
+  cluster.wait(210ms); // The gateway learns that its session was closed.
   cluster.expect(leader, "INCR n", "2", 150ms);
 }
 
@@ -98,9 +100,10 @@ void majority_returns(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   cluster.kill(passive);
   cluster.kill(other);
-  cluster.expect(leader, "SET key value", "UNKNOWN", 5200ms);
+  cluster.expect(leader, "SET key value", "(connection closed)", 1210ms);
+  cluster.wait(4s);
   cluster.start(other);
-  cluster.wait(2100ms); // Nodes retry a connection after 1.5 s at most, and gateways probe every 500 ms.
+  cluster.wait(2100ms); // Nodes retry a connection after 1.5 s at most, and probe every 200 ms.
   cluster.expect(leader, "INCR n", "1", 10ms);
 }
 

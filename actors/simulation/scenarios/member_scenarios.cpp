@@ -218,6 +218,7 @@ void joiner_misses_replacement(scripted_cluster& cluster) {
   auto joiner = joiner_with_outdated_members(cluster);
   cluster.start(joiner);
   cluster.wait_until("the joiner finds b", 7s, [&] { return cluster.host(joiner).members().number() == 1; });
+  cluster.wait(500ms); // The gateway refuses commands until a round of probes has found the majority.
   cluster.expect(joiner, "SET key value", "OK", 3s);
   cluster.ctl("add-node c");
 }

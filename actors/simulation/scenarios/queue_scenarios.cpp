@@ -182,7 +182,7 @@ void receipts_are_restored(scripted_cluster& cluster) {
   cluster.expect(restored, "LRANGE q 0 -1", "1, 2");
 }
 
-constexpr const char* short_times = "[replica]\nsession-lifetime = \"2s\"\n[gateway]\nunread-timeout = \"5s\"";
+constexpr const char* short_times = "[gateway]\nunread-timeout = \"5s\"";
 
 constexpr scenario all[] = {
   {"push-feeds-many-waiters", "one push serves 1,000 waiters in their order, and in at most 20 slots", push_feeds_many_waiters},

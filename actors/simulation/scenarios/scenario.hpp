@@ -36,6 +36,7 @@ struct scenario {
 std::span<const scenario> scenarios();
 
 /// The parts of `scenarios` that have a file of their own.
+std::span<const scenario> cut_scenarios();
 std::span<const scenario> expiry_scenarios();
 std::span<const scenario> health_scenarios();
 std::span<const scenario> limit_scenarios();

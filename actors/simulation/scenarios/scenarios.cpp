@@ -27,7 +27,9 @@ void minority_decides_nothing(scripted_cluster& cluster) {
   cluster.cut(leader, passive);
   cluster.cut(leader, other);
   cluster.expect(passive, "SET key new", "OK", 1s);
-  cluster.expect(leader, "GET key", "TIMEOUT", 5200ms);
+  cluster.expect(leader, "GET key", "(connection closed)", 1210ms);
+  cluster.expect(leader, "GET key", "TRYAGAIN", 10ms);
+  cluster.wait(4s);
   cluster.repair(leader, passive);
   cluster.repair(leader, other);
   cluster.wait(3s);
@@ -131,7 +133,7 @@ std::span<const scenario> scenarios() {
     std::vector<scenario> found;
     for (auto part : {paper_scenarios(), std::span<const scenario>{all_scenarios}, expiry_scenarios(), limit_scenarios(),
                       member_scenarios(), restore_scenarios(), upgrade_scenarios(), health_scenarios(), sentinel_scenarios(),
-                      queue_scenarios(), rare_scenarios()})
+                      cut_scenarios(), queue_scenarios(), rare_scenarios()})
       found.insert(found.end(), part.begin(), part.end());
     return found;
   }();

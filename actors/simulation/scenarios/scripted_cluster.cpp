@@ -11,7 +11,7 @@ std::string set_command(const std::string& key, size_t value_bytes) {
   return fmt::format("*3\r\n$3\r\nSET\r\n${}\r\n{}\r\n${}\r\n{}", key.size(), key, value_bytes, std::string(value_bytes, 'x'));
 }
 
-scripted_cluster::scripted_cluster(simulated_cluster& world) : world_{world} {
+scripted_cluster::scripted_cluster(simulated_cluster& world) : context{world.context}, world_{world} {
   world_.connect({&client_});
   world_.checks->has_expensive_machines = false; // A story makes claims about times and snapshots.
   world_.net->on_send = [this, check_invariants = world_.net->on_send](uint32_t from, const caf::message& content) {

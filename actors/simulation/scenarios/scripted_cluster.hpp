@@ -30,6 +30,9 @@ public:
 
   explicit scripted_cluster(simulated_cluster& world);
 
+  /// For the rare story that needs the network or the timeline directly.
+  run_context& context;
+
   /// Starts all nodes, waits until each has served a write, and runs the script. Then follows the interventions.
   void play(void (*script)(scripted_cluster&));
 

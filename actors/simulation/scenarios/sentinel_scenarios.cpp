@@ -91,36 +91,33 @@ void master_is_killed(scripted_cluster& cluster) {
 
 void master_freezes(scripted_cluster& cluster) {
   expect_switch(
-    cluster, 2810ms, [&](node old) { cluster.freeze(old); }, [&](node old) { cluster.host(old).pause(false); });
+    cluster, 1050ms, [&](node old) { cluster.freeze(old); }, [&](node old) { cluster.host(old).pause(false); });
 }
 
 void master_is_cut_off(scripted_cluster& cluster) {
   expect_switch(
-    cluster, 2810ms, [&](node old) { cut_off(cluster, old); }, [&](node old) { reconnect(cluster, old); });
+    cluster, 1050ms, [&](node old) { cut_off(cluster, old); }, [&](node old) { reconnect(cluster, old); });
 }
 
 void master_stops(scripted_cluster& cluster) {
   expect_switch(
-    cluster, 410ms, [&](node old) { cluster.host(old).announce_stop(); },
+    cluster, 210ms, [&](node old) { cluster.host(old).announce_stop(); },
     [&](node old) {
       cluster.terminate(old);
       cluster.start(old);
     });
 }
 
-void master_survives_elections(scripted_cluster& cluster) {
-  auto master = await_master(cluster)[0];
-  auto subscriber = subscribe(cluster, (master + 1) % 3);
+void master_follows_leader(scripted_cluster& cluster) {
   for (int i = 0; i < 4; ++i) {
-    auto [leader, passive, other] = cluster.nodes();
-    cluster.freeze(leader); // Long enough for an election, and too short to turn unready.
-    for (auto end = cluster.now() + 1500ms; cluster.now() < end; cluster.wait(50ms))
-      expect_named(cluster, {passive, other}, master);
-    cluster.host(leader).pause(false);
+    auto old = cluster.nodes().leader;
+    expect_named(cluster, {a, b, c}, old);
+    cluster.freeze(old);
+    cluster.wait(1500ms);
+    cluster.host(old).pause(false);
     cluster.wait(3s);
-    expect_named(cluster, {a, b, c}, master);
   }
-  cluster.check(cluster.elections() > 0 && !mentions(cluster.received(subscriber), "mymaster"), "elections publish nothing");
+  cluster.check(cluster.elections() > 0, "the leader changes");
 }
 
 void unready_node_dismisses_clients(scripted_cluster& cluster) {
@@ -129,11 +126,10 @@ void unready_node_dismisses_clients(scripted_cluster& cluster) {
   auto waiter = cluster.send(victim, "BLPOP jobs 0");
   cluster.wait(100ms);
   cut_off(cluster, victim);
-  cluster.wait(2810ms);
-  expect_named(cluster, {victim}, std::nullopt);
   auto writer = cluster.send(victim, "INCR n");
-  cluster.check(mentions(cluster.all_replies_to(waiter, 2500ms), "-TRYAGAIN"), "the waiter gets an error");
-  cluster.check(mentions(cluster.all_replies_to(writer, 10ms), "-UNKNOWN"), "the writer gets an error");
+  cluster.check(cluster.all_replies_to(waiter, 1210ms).empty(), "the waiter gets no error");
+  cluster.check(cluster.all_replies_to(writer, 10ms).empty(), "the writer gets no error");
+  expect_named(cluster, {victim}, std::nullopt);
   cluster.check(!mentions(cluster.all_replies_to(subscriber, 10ms), "mymaster"), "the node has never named itself");
   cluster.expect(victim, "PING", "PONG", 10ms);
   cluster.check(mentions(reply_of(cluster, victim, "INFO"), "synod_ready:no"), "the node answers INFO");
@@ -177,11 +173,12 @@ void gateway_prefers_near_replica(scripted_cluster& cluster) {
 
 constexpr scenario all_sentinel_scenarios[] = {
   {"master-is-killed", "the other nodes announce a new master within 100 ms, and keep it", master_is_killed},
-  {"master-freezes", "the other nodes replace a frozen master within 2.8 s, and keep the new one", master_freezes},
-  {"master-is-cut-off", "the other nodes replace a master that is cut off within 2.8 s, and keep the new one", master_is_cut_off},
-  {"master-stops", "the other nodes replace a master that is about to stop within 0.4 s", master_stops},
-  {"master-survives-elections", "elections do not change the node that SENTINEL names", master_survives_elections},
-  {"unready-node-dismisses-clients", "a node that is cut off answers waiting commands and closes all connections within 5.3 s",
+  {"master-freezes", "the other nodes replace a frozen master within 1.05 s, and keep the new one", master_freezes},
+  {"master-is-cut-off", "the other nodes replace a master that is cut off within 1.05 s, and keep the new one",
+   master_is_cut_off},
+  {"master-stops", "the other nodes replace a master that is about to stop within 0.2 s", master_stops},
+  {"master-follows-leader", "SENTINEL names the node of the leader", master_follows_leader},
+  {"unready-node-dismisses-clients", "a node that is cut off closes all connections within 1.2 s, without error replies",
    unready_node_dismisses_clients},
   {"sentinels-follow-members", "SENTINEL follows changes of members within a second", sentinels_follow_members},
   {"gateway-prefers-near-replica",

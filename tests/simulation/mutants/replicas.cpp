@@ -416,6 +416,13 @@ struct drops_forwards {
   }
 };
 
+template <class Schema>
+struct drops_all {
+  std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
+    return part<message<Schema>>(content) ? std::nullopt : std::optional{content};
+  }
+};
+
 /// Opens a session without closing the session that it replaces.
 struct replaces_no_session {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -506,6 +513,10 @@ std::vector<mutant> wrong_replicas() {
      execution_variant<performs_out_of_turn<session_table::turn::too_early>>},
     {"forgets-sessions", "a replica forgets its sessions on restart", "R3", execution_variant<forgets_its_sessions>},
     {"replaces-no-session", "a replica keeps a replaced session open", "session-order", filtered<replaces_no_session>},
+    {"keeps-silent-sessions", "a replica keeps the session of an unreachable gateway open", "late commands",
+     filtered<drops_all<schema::Health>>},
+    {"closes-live-sessions", "a replica closes the sessions of healthy gateways", "scenario", filtered<drops_all<schema::Alive>>,
+     nullptr, nullptr, "calm-with-slow-network"},
     {"snapshot-without-sessions", "a snapshot has no sessions", "R3", replica_that<restores_no_sessions>},
     {"snapshot-of-another-slot", "a replica skips one slot after restoring a snapshot", "R3",
      replica_that<restores_a_slot_too_far>},

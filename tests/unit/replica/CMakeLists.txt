@@ -14,6 +14,7 @@ synod_sources(unit-tests
   replica_test.cpp
   request_service_test.cpp
   request_table_test.cpp
+  silent_sessions_test.cpp
 )
 add_subdirectory(catch_up)
 add_subdirectory(clients)

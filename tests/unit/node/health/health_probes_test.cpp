@@ -50,7 +50,7 @@ struct fixture {
   test::actor_world in;
   test::probe any_role{in};
   configuration members = test::nodes_of({1, 2, 3, 4, 5});
-  health_probes subject{{"node-1", 1, {}, {}, {"acceptor", "leader", "replica", "gateway"}}, 500ms};
+  health_probes subject{{"node-1", 1, {}, {}, {"acceptor", "leader", "replica", "gateway"}}, 500ms, 500ms};
   health_probes::time_point now{1h};
   uint64_t round = 0, read = 0;
 };
@@ -82,6 +82,14 @@ TEST_CASE_FIXTURE(fixture, "an answer counts from the time of its probe, so a la
   CHECK(no_reads().empty());
   now += 1ms;
   CHECK(no_reads().starts_with("no majority"));
+}
+
+TEST_CASE_FIXTURE(fixture, "late answers make a node busy, and only silent links cut it off") {
+  for (int i = 0; i < 50; ++i)
+    CHECK(subject.end_round(members, {1, 2, 3}, now += health_probes::interval)->getIsBusy());
+  for (int i = 1; i <= 5; ++i)
+    CHECK(subject.end_round(members, {1, 2}, now += 1h)->getIsCutOff() == (i == 5));
+  CHECK_FALSE(health()->getIsBusy());
 }
 
 TEST_CASE_FIXTURE(fixture, "reads do not pile up at a replica that cannot answer") {

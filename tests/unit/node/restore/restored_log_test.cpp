@@ -121,6 +121,16 @@ TEST_CASE_FIXTURE(fixture, "each slot gets the pvalue with the highest ballot in
   CHECK(gaps == "");
 }
 
+TEST_CASE_FIXTURE(fixture, "the closing of a silent session counts only if its leader has reported it as decided") {
+  builder<schema::Request> built;
+  built->setClose(first);
+  auto closing = at{2}.with({built.finish()});
+  write("a", {opening(1, 5), closing, appending({3, old_ballot, 2, 3}, first, 1, {"late"})});
+  CHECK(perform() == "");
+  write("b", {opening(1, 5), closing, appending({3, new_ballot, 2, 3}, first, 1, {"acknowledged"})});
+  CHECK(perform() == "acknowledged");
+}
+
 TEST_CASE_FIXTURE(fixture, "a restore reports its progress in bytes") {
   write("a", {opening(1, 5), appending(3, first, 1, {std::string(1000, 'v')})});
   perform();

@@ -9,7 +9,6 @@ synod_sources(unit-tests
   gateway_test.cpp
   gateway_unread_test.cpp
   local_commands_test.cpp
-  majority_watch_test.cpp
   master_choice_test.cpp
   readiness_test.cpp
   reply_queue_test.cpp

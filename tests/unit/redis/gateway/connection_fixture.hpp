@@ -61,7 +61,7 @@ struct test_services : gateway_services {
                       .settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}},
                       .warnings = log_throttle{[this](const std::string& line) { warned += line + "\n"; }},
                       .listening = listeners{1},
-                      .node{{1, {}}, std::chrono::seconds{5}},
+                      .node = readiness{{1, {}}},
                       .now = client_state::time_point{std::chrono::seconds{70}}};
   std::vector<const connection*> connections;
   std::vector<uint64_t> ended;

@@ -39,6 +39,13 @@ struct gateway_fixture {
     caf::anon_send(subject, peer{node, "replica", replica.ptr()});
     in.run();
   }
+  /// Sends the report of a ready node, with the changes that `write` makes.
+  void report_health(const std::function<void(schema::Health::Builder)>& write = [](auto) {}) {
+    builder<schema::Health> health;
+    write(*health);
+    caf::anon_send(subject, health.finish());
+    in.run();
+  }
   /// Answers the request to open a session that the replica received.
   void open(probe& replica, uint64_t session) {
     auto [request] = replica->take<message<schema::Request>>();

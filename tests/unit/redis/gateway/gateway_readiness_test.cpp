@@ -8,22 +8,22 @@ using namespace std::chrono_literals;
 
 struct fixture : test::gateway_fixture {
   /// Sends the node's reports for this time. An empty reason means that the node is ready.
-  void report(const char* no_reads, std::chrono::milliseconds time = 400ms, bool is_stopping = false) {
+  void report(const char* no_reads, std::chrono::milliseconds time = 400ms) {
     for (; time > 0ms; time -= 400ms) {
       builder<schema::Health> health;
       health->setNoReads(no_reads);
-      health->setIsStopping(is_stopping);
+      health->setLastLeader(2);
       caf::anon_send(subject, health.finish());
       in.run();
       in.pass(400ms);
     }
   }
-  void report_other(const char* ip) {
+  void report_other(const char* ip, uint16_t port = 8) {
     caf::anon_send(subject, peer{2, "gateway", other.ptr()});
     builder<schema::RoleStatus> status;
     status->getGateway().setHost(ip);
-    status->getGateway().setPort(8);
-    status->getGateway().setSentinelRank(1);
+    status->getGateway().setPort(port);
+    status->getGateway().setCanBeMaster(true);
     other.send(subject, status.finish());
     in.run();
   }
@@ -65,59 +65,56 @@ TEST_CASE_FIXTURE(fixture, "SENTINEL lists the configured names, accepts any nam
   CHECK(say("SENTINEL MASTER any").starts_with("%9\r\n"));
 }
 
-TEST_CASE_FIXTURE(fixture, "SENTINEL never names the loopback address of another host") {
+TEST_CASE_FIXTURE(fixture, "SENTINEL never names the loopback address of another host, or the port 0") {
   report("");
   clients->connect(5);
   report_other("127.0.0.1");
+  CHECK(say(ask) == own_address);
+  report_other("10.0.0.2", 0);
   CHECK(say(ask) == own_address);
   report_other("10.0.0.2");
   CHECK(say(ask) == "*2\r\n$8\r\n10.0.0.2\r\n$1\r\n8\r\n");
 }
 
-TEST_CASE_FIXTURE(fixture, "a node that stays unready disconnects its clients once") {
+TEST_CASE_FIXTURE(fixture, "a node that is cut off disconnects its clients once, and never sends their commands later") {
   report("");
+  reach(local_replica, 1);
   clients->connect(5);
-  report("no majority", 2400ms);
+  say("SET a 1");
+  report("no recent read", 2s);
   CHECK(clients->closed.empty());
-  report("no majority");
-  CHECK(clients->closed.contains(5));
+  report_health([](auto health) { health.setIsCutOff(true); });
+  CHECK(clients->take(5).empty());
   clients->connect(6);
-  report("no majority", 20s);
-  CHECK_FALSE(clients->closed.contains(6));
+  report_health([](auto health) { health.setIsCutOff(true); });
+  CHECK(clients->closed == std::set<uint64_t>{5});
+  report("");
+  open(local_replica, 77);
+  while (local_replica->has<message<schema::Request>>())
+    CHECK(std::get<0>(local_replica->take<message<schema::Request>>())->isOpen());
 }
 
-TEST_CASE_FIXTURE(fixture, "a node keeps its clients if it has never been ready, or is about to stop") {
+TEST_CASE_FIXTURE(fixture, "the loss of the session disconnects only the clients with writes in flight") {
+  report("");
+  reach(local_replica, 1);
+  open(local_replica, 77);
+  CHECK(std::get<0>(local_replica->take<message<schema::Alive>>())->getSession() == 77);
   clients->connect(5);
-  report("lagging", 20s);
-  report("");
-  report("stopping", 20s, true);
-  CHECK(clients->closed.empty());
-}
-
-TEST_CASE_FIXTURE(fixture, "after a pause of its process, a gateway keeps its clients but gives up its rank") {
-  auto rank = [&] {
-    other.send(subject, status_atom_v);
-    in.run();
-    return std::get<0>(other->take<message<schema::RoleStatus>>())->getGateway().getSentinelRank();
-  };
-  report("");
-  clients->connect(5);
-  CHECK(rank() > 0);
-  in.pass(10s);
-  CHECK(rank() == 0);
-  report("no majority");
-  report("");
-  CHECK(clients->closed.empty());
-}
-
-TEST_CASE_FIXTURE(fixture, "a dismissed client that reads nothing is disconnected after request-timeout") {
-  report("");
-  clients->connect(5);
-  clients->unsent = 1;
-  report("no majority", 7s);
-  CHECK(clients->closed.empty());
-  report("no majority", 2s);
-  CHECK(clients->closed.contains(5));
+  clients->connect(6);
+  say("SET a 1");
+  receive(6, "GET a\r\n");
+  SUBCASE("the replicas close it") {
+    builder<schema::CommandReplies> ended;
+    ended->setSession(77);
+    ended->setSessionEnded(true);
+    local_replica.send(subject, ended.finish());
+  }
+  SUBCASE("the replica is lost") {
+    caf::anon_send(subject, peer{1, "replica", nullptr});
+  }
+  in.run();
+  CHECK(clients->take(5).empty());
+  CHECK(clients->closed == std::set<uint64_t>{5});
 }
 
 } // namespace synod::gateway_readiness_test

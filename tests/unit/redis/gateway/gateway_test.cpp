@@ -66,46 +66,21 @@ TEST_CASE_FIXTURE(fixture, "the gateway switches to another replica when its rep
   CHECK(local_replica->has<message<schema::Request>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "the gateway leaves a replica that answers nothing while commands wait") {
+TEST_CASE_FIXTURE(fixture, "the gateway leaves a silent replica only if its node reports a better one") {
+  auto report_slow = [&] { report_health([](auto health) { health.initSlowReplicas(1).set(0, 1); }); };
   reach(local_replica, 1);
   reach(remote_replica, 2);
   open(local_replica, 77);
   clients->connect(5);
-  in.pass(std::chrono::seconds{20}); // Silence is no failure while nothing is requested.
-  CHECK_FALSE(remote_replica->has<message<schema::Request>>());
-  std::string command = "SET a 1\r\n", error = "-UNKNOWN no majority";
-  SUBCASE("commands") {}
-  SUBCASE("reads") {
-    command = "GET a\r\n";
-    error = "-TIMEOUT no majority";
-  }
-  receive(5, command);
-  in.pass(std::chrono::milliseconds{4800});
-  CHECK_FALSE(remote_replica->has<message<schema::Request>>());
-  in.pass(std::chrono::milliseconds{300});
-  clients->turn_end();
-  CHECK(clients->take(5).starts_with(error));
-  CHECK(environment_->logged().find("the replica did not answer") != std::string::npos);
-  open(remote_replica, 70);
-  while (remote_replica->has<message<schema::Request>>()) // Repeated requests to open a session.
-    remote_replica->take<message<schema::Request>>();
-  receive(5, "SET a 2\r\n");
-  CHECK(std::get<0>(remote_replica->take<message<schema::Request>>())->getCommands().getSession() == 70);
-}
-
-TEST_CASE_FIXTURE(fixture, "the gateway leaves a replica that opens no session, and gives the next one the full timeout") {
-  reach(local_replica, 1);
-  reach(remote_replica, 2);
-  clients->connect(5);
+  receive(5, "SET a 1\r\nSET a 2\r\n");
   in.pass(std::chrono::seconds{20});
-  receive(5, "SET a 1\r\n");
-  in.pass(std::chrono::milliseconds{100});
-  receive(5, "SET a 2\r\n");
-  in.pass(std::chrono::milliseconds{5000});
-  CHECK(remote_replica->has<message<schema::Request>>());
-  auto request = local_replica->count<message<schema::Request>>();
-  in.pass(std::chrono::milliseconds{4500}); // The second command times out unsent, which causes no further switch.
-  CHECK(local_replica->count<message<schema::Request>>() == request);
+  report_health();
+  respond(local_replica, 77, 1, "OK");
+  report_slow();
+  CHECK_FALSE(remote_replica->has<message<schema::Request>>());
+  in.pass(std::chrono::seconds{2});
+  report_slow();
+  open(remote_replica, 70);
 }
 
 TEST_CASE_FIXTURE(fixture, "the gateway leaves a lagging replica and sends the waiting commands to the next one") {
@@ -168,7 +143,8 @@ TEST_CASE_FIXTURE(fixture, "the gateway switches to the local replica when nothi
   clients->connect(5);
   receive(5, "SET a 1\r\n");
   reach(local_replica, 1);
-  in.pass(std::chrono::milliseconds{200});
+  in.pass(std::chrono::seconds{1});
+  report_health();
   CHECK_FALSE(local_replica->has<message<schema::Request>>());
   respond(remote_replica, 70, 1, "OK");
   CHECK(clients->take(5) == "+OK\r\n");
@@ -176,36 +152,14 @@ TEST_CASE_FIXTURE(fixture, "the gateway switches to the local replica when nothi
   open(local_replica, 77);
 }
 
-TEST_CASE_FIXTURE(fixture, "the gateway retries the local replica after a backoff that grows with each failure") {
-  reach(local_replica, 1);
+TEST_CASE_FIXTURE(fixture, "the gateway does not return to a local replica that lags") {
   reach(remote_replica, 2);
+  reach(local_replica, 1);
+  in.pass(std::chrono::seconds{20});
+  report_health([](auto health) { health.setLocalReplicaLags(true); });
+  CHECK_FALSE(local_replica->has<message<schema::Request>>());
+  report_health();
   open(local_replica, 77);
-  auto forget_requests = [](probe& of) {
-    while (of->has<message<schema::Request>>())
-      of->take<message<schema::Request>>();
-  };
-  auto left_for = [&](std::chrono::seconds pause) {
-    forget_requests(remote_replica);
-    clients->connect(5); // Reconnects after an idle timeout.
-    receive(5, "SET a 1\r\n");
-    in.pass(std::chrono::milliseconds{5100});
-    open(remote_replica, 70);
-    forget_requests(local_replica);
-    in.pass(pause - std::chrono::seconds{1});
-    CHECK_FALSE(local_replica->has<message<schema::Request>>());
-    in.pass(std::chrono::seconds{1});
-    open(local_replica, 78);
-  };
-  left_for(std::chrono::seconds{10});
-  in.pass(std::chrono::seconds{45}); // Idle time does not reset the backoff.
-  left_for(std::chrono::seconds{20});
-  for (uint64_t cid = 1; cid <= 45; ++cid) { // Answering for longer than the pause resets it.
-    in.pass(std::chrono::seconds{1});
-    clients->connect(5);
-    receive(5, "SET a 1\r\n");
-    respond(local_replica, 78, cid, "OK");
-  }
-  left_for(std::chrono::seconds{10});
 }
 
 TEST_CASE_FIXTURE(fixture, "repeated warnings about clients are throttled and counted") {
@@ -290,24 +244,7 @@ TEST_CASE_FIXTURE(fixture, "CLIENT KILL disconnects another client of the same g
   CHECK(listed.find("id=6 ") == std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "reads continue after a write has timed out, if probes are answered") {
-  reach(local_replica, 1);
-  open(local_replica, 77);
-  clients->connect(5);
-  receive(5, "SET a 1\r\n");
-  for (int i = 0; i < 52; ++i) {
-    in.pass(std::chrono::milliseconds{100});
-    while (local_replica->has<message<schema::Query>>())
-      answer(local_replica, std::get<0>(local_replica->take<message<schema::Query>>())->getNumber());
-  }
-  clients->turn_end();
-  CHECK(clients->take(5).starts_with("-UNKNOWN"));
-  receive(5, "GET a\r\n");
-  CHECK(clients->take(5).empty());
-  CHECK(local_replica->has<message<schema::Query>>());
-}
-
-TEST_CASE_FIXTURE(fixture, "without a majority clients are refused at once, until a probe is answered") {
+TEST_CASE_FIXTURE(fixture, "reads continue after a write has timed out") {
   reach(local_replica, 1);
   open(local_replica, 77);
   clients->connect(5);
@@ -316,13 +253,18 @@ TEST_CASE_FIXTURE(fixture, "without a majority clients are refused at once, unti
   clients->turn_end();
   CHECK(clients->take(5).starts_with("-UNKNOWN"));
   receive(5, "GET a\r\n");
+  CHECK(clients->take(5).empty());
+  CHECK(local_replica->has<message<schema::Query>>());
+}
+
+TEST_CASE_FIXTURE(fixture, "without a majority clients are refused at once, until the node reports one") {
+  reach(local_replica, 1);
+  report_health([](auto health) { health.setIsCutOff(true); });
+  clients->connect(5);
+  receive(5, "GET a\r\n");
   CHECK(clients->take(5) == "-TRYAGAIN no majority answers: the command was not performed\r\n");
   CHECK(environment_->reported("refused command: no majority answers; client=5"));
-  message<schema::Query> probe;
-  while (local_replica->has<message<schema::Query>>())
-    probe = std::get<0>(local_replica->take<message<schema::Query>>());
-  REQUIRE(probe);
-  answer(local_replica, probe->getNumber());
+  report_health();
   CHECK(environment_->reported("is now in contact with a majority"));
   receive(5, "GET a\r\n");
   CHECK(clients->take(5).empty());

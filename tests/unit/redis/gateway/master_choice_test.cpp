@@ -5,43 +5,61 @@
 namespace synod::master_choice_test {
 
 struct fixture {
+  /// Returns the master after another report, or 0.
+  node_id report() {
+    subject.on_health(health->asReader());
+    return subject.master() ? subject.master()->node : 0;
+  }
+
   master_choice subject{2, {"b", 2}};
+  builder<schema::Health> health;
 };
 
-TEST_CASE_FIXTURE(fixture, "a gateway names no master and announces nothing while it is not ready") {
-  subject.on_report({1, {"a", 1}, 100});
-  CHECK(subject.master() == nullptr);
-  subject.set_ready(200);
+TEST_CASE_FIXTURE(fixture, "a gateway names a master when its node is ready, and continues while the node is only busy") {
+  health->setNoReads("no recent read");
+  health->setIsBusy(true);
+  CHECK(report() == 0);
+  subject.on_health({});
   CHECK_FALSE(subject.take_change()); // The first master replaces none.
-  subject.set_unready();
-  subject.on_disconnect(1);
-  CHECK(subject.master() == nullptr);
+  CHECK(report() == 2);
+  health->setIsBusy(false);
+  CHECK(report() == 0);
   CHECK_FALSE(subject.take_change());
 }
 
-TEST_CASE_FIXTURE(fixture, "the master is the ready gateway with the lowest rank, and then with the lowest id") {
-  subject.set_ready(200);
-  subject.on_report({1, {"a", 1}, 300});
-  subject.on_report({3, {"c", 3}, 0});
-  subject.set_ready(400);
-  CHECK(subject.master()->node == 2);
-  CHECK(subject.others().size() == 1);
-  subject.on_report({1, {"a", 1}, 200});
-  CHECK(subject.master()->node == 1);
+TEST_CASE_FIXTURE(fixture, "the master is the node of the leader, or else the candidate with the lowest id") {
+  subject.add({1, {"a", 1}});
+  subject.add({3, {"c", 3}});
+  health->setLastLeader(3);
+  CHECK(report() == 3);
+  subject.remove(3);
+  CHECK(report() == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "a gateway that turns ready does not become the master, even if its clock is late") {
-  subject.on_report({3, {"c", 3}, 500});
-  subject.set_ready(100);
-  CHECK(subject.master()->node == 3);
+TEST_CASE_FIXTURE(fixture, "a master that works follows the leader after a delay, which grows with each move") {
+  health->initRound().initActiveNodes(1).set(0, 1);
+  health->getRound().setHasMajority(true);
+  auto rounds_to_move = [&] {
+    health->setLastLeader(1);
+    report();
+    subject.add({1, {"a", 1}}, true);
+    CHECK(report() == 1);
+    health->setLastLeader(2);
+    unsigned rounds = 1;
+    while (report() != 2)
+      ++rounds;
+    return rounds;
+  };
+  CHECK(rounds_to_move() == master_choice::min_delay_rounds);
+  CHECK(rounds_to_move() == master_choice::min_delay_rounds * master_choice::delay_growth * master_choice::delay_growth);
 }
 
 TEST_CASE_FIXTURE(fixture, "a silent master is replaced, and the change is reported once") {
-  subject.on_report({1, {"a", 1}, 100});
-  subject.set_ready(200);
-  for (unsigned i = 0; i < master_choice::max_silent_rounds; ++i) {
+  subject.add({1, {"a", 1}});
+  health->initRound().setMaxSilentRounds(5);
+  for (int i = 0; i < 6; ++i) {
     CHECK_FALSE(subject.take_change());
-    subject.start_round();
+    report();
   }
   auto change = subject.take_change();
   REQUIRE(change);

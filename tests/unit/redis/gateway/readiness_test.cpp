@@ -4,21 +4,15 @@
 
 namespace synod::readiness_test {
 
-using namespace std::chrono_literals;
-
-constexpr std::chrono::steady_clock::time_point start{1h};
-
-TEST_CASE("clients are dismissed once when a ready node stays unready") {
-  readiness subject{{1, {}}, 5s};
+TEST_CASE("the loss and the return of the majority are reported once each") {
+  readiness subject{{1, {}}};
   builder<schema::Health> health;
-  health->setNoReads("no majority");
-  auto unready = health.finish();
-  CHECK_FALSE(subject.on_health({}, start, 1));
-  for (auto passed : {1s, 2s, 3s, 4s})
-    CHECK(subject.on_health(*unready, start + passed, 1) == (passed == 3s));
-  CHECK(subject.stays_unready());
-  subject.on_health({}, start + 5s, 1);
-  CHECK_FALSE(subject.stays_unready());
+  health->setIsCutOff(true);
+  CHECK_FALSE(subject.on_health({}));
+  CHECK(subject.on_health(health->asReader()));
+  CHECK_FALSE(subject.on_health(health->asReader()));
+  CHECK(subject.is_cut_off());
+  CHECK(subject.on_health({}));
 }
 
 } // namespace synod::readiness_test

@@ -1,0 +1,58 @@
+#include "synod/actors/simulation/hosts/silence_check.hpp"
+
+namespace synod::simulation {
+
+void silence_check::on_send(uint32_t from, const caf::message& content) {
+  if (content.match_elements<message<schema::Alive>>()) // The gateway is the first sender.
+    hosts_.try_emplace(content.get_as<message<schema::Alive>>(0)->getNumber(), from);
+  else if (auto now = context_.time.now();
+           content.match_elements<message<schema::Health>>() && std::exchange(observers_[from].last_round, now) != now)
+    on_round(from, *content.get_as<message<schema::Health>>(0));
+}
+
+/// The message was delayed, or has come through another replica.
+void silence_check::on_arrival(uint32_t to, const caf::message& content) {
+  if (content.match_elements<message<schema::Alive>>())
+    observers_[to].sessions.erase(content.get_as<message<schema::Alive>>(0)->getNumber());
+}
+
+bool silence_check::is_unreachable(uint64_t number, uint32_t from) const {
+  auto* host = hosts_.contains(number) ? context_.hosts[hosts_.at(number)] : nullptr;
+  return host && (!host->alive() || host->is_paused() || context_.net->between(host->index(), from).cuts > 0);
+}
+
+void silence_check::on_round(uint32_t at, schema::Health::Reader health) {
+  constexpr unsigned max_missed_rounds = 2; // The silence starts within a round, and a snapshot empties the queue.
+  if (!health.hasRound())
+    return;
+  auto round = health.getRound();
+  auto roles = context_.hosts[at]->inspect();
+  auto* proposing = roles.find<replica>();
+  auto before = std::exchange(observers_[at].sessions, {});
+  if (!proposing || !roles.leads() || health.getLastLeader() != round.getNode() || !round.getHasMajority()
+      || health.getNoWrites().size() > 0)
+    return;
+  auto parts = proposing->parts();
+  auto& sessions = proposing->performed().sessions();
+  auto under = roles.find<leader>()->own_ballot();
+  auto has_read_all = const_cast<replica*>(proposing)->mailbox().blocked();
+  auto is_idle = parts.requests.queued() == 0 && parts.proposals.in_flight() == 0;
+  for (auto& [id, session] : sessions.all()) {
+    // Bytes that were in flight may arrive after the start of a fault.
+    if (!is_unreachable(session.number, at)
+        || lists_node(round.getActiveNodes(), context_.hosts[hosts_.at(session.number)]->id()))
+      continue;
+    auto& seen = observers_[at].sessions[session.number] =
+      before[session.number].under == under ? before[session.number] : silence{under};
+    if (!has_read_all)
+      continue;
+    if (++seen.rounds <= round.getMaxSilentRounds() + 1)
+      seen.closed_below = parts.proposals.slot_in() + parts.limits.window + sessions.size();
+    else if ((is_idle || proposing->slot_out() > seen.closed_below) && ++seen.missed_rounds > max_missed_rounds)
+      context_.checks->fail("late commands",
+                            fmt::format("replica {} keeps session {} open, whose gateway has been unreachable for {} rounds",
+                                        context_.hosts[at]->name(), id, seen.rounds));
+  }
+}
+
+} // namespace synod::simulation

@@ -1,0 +1,404 @@
+// Scenarios about nodes that are cut off, and about slow nodes that must not be mistaken for them.
+#include "synod/actors/client/client.hpp"
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+namespace synod::simulation {
+
+namespace cut_stories {
+
+using namespace std::chrono_literals;
+using node = scripted_cluster::node;
+using request = scripted_cluster::request;
+
+constexpr node a = 0, b = 1, c = 2, d = 3;
+constexpr auto closed = "(connection closed)";
+
+enum class direction { both, outgoing, incoming };
+
+/// As with TCP, the messages arrive after the repair.
+void cut_off(scripted_cluster& cluster, node victim, direction blocked = direction::both) {
+  for (node other = 0; other < cluster.context.drawn.initial_config->nodes.size(); ++other)
+    if (other != victim && blocked == direction::both)
+      cluster.cut(victim, other, true);
+    else if (other != victim)
+      blocked == direction::outgoing ? cluster.context.net->cut(victim, other, true)
+                                     : cluster.context.net->cut(other, victim, true);
+}
+
+void heal(scripted_cluster& cluster, node victim) {
+  for (node other = 0; other < cluster.context.drawn.initial_config->nodes.size(); ++other)
+    if (other != victim)
+      cluster.repair(victim, other);
+}
+
+std::set<uint64_t> sessions_at(scripted_cluster& cluster, node at) {
+  std::set<uint64_t> ids;
+  for (auto& [id, session] : cluster.host(at).inspect().find<replica>()->performed().sessions().all())
+    ids.insert(id);
+  return ids;
+}
+
+node master_at(scripted_cluster& cluster, node at) {
+  auto reply = cluster.reply_to(cluster.send(at, "SENTINEL GET-MASTER-ADDR-BY-NAME any"));
+  auto port = reply.find("720");
+  cluster.check(port != reply.npos, "the node names a master");
+  return static_cast<node>(reply[port + 3] - '1');
+}
+
+// -- late commands ----------------------------------------------------------------
+
+/// Call it at the start of a fault. The cluster stays idle at first, so that no new slot displaces the victim's pvalues.
+void expect_no_late_commands(scripted_cluster& cluster, node victim, duration length, const std::function<void()>& repair) {
+  auto other = (victim + 1) % 3;
+  auto end = cluster.now() + length;
+  std::vector<request> late;
+  for (auto* command : {"BRPOP jobs 2", "DEL lock", "SET session old"}) {
+    late.push_back(cluster.send(victim, command));
+    cluster.wait(10ms); // A leader proposes each one for another slot.
+  }
+  cluster.wait(end - cluster.now() - 30ms);
+  cluster.expect(other, "MSET lock second session new", "OK", 30ms);
+  cluster.expect(other, "LPUSH jobs job", "1", 30ms);
+  repair();
+  cluster.wait(4s);
+  cluster.expect(victim, "GET lock", "second");
+  cluster.expect(victim, "GET session", "new");
+  cluster.expect(victim, "LPOP jobs", "job");
+  for (auto sent : late)
+    cluster.check(cluster.all_replies_to(sent, 0s).empty(), "the clients are disconnected without an error");
+}
+
+void cut_with_commands(scripted_cluster& cluster, node victim, duration length, direction blocked = direction::both) {
+  cut_off(cluster, victim, blocked);
+  expect_no_late_commands(cluster, victim, length, [&] { heal(cluster, victim); });
+}
+
+void late_commands_of_follower(scripted_cluster& cluster) {
+  for (auto length : {1500ms, 3000ms, 5000ms})
+    cut_with_commands(cluster, cluster.nodes().passive, length);
+}
+
+void late_commands_of_leader(scripted_cluster& cluster) {
+  for (auto length : {1500ms, 3000ms, 5000ms})
+    cut_with_commands(cluster, cluster.nodes().leader, length);
+}
+
+void late_commands_of_gateway(scripted_cluster& cluster) {
+  cut_with_commands(cluster, d, 2s);
+}
+
+void late_commands_one_way(scripted_cluster& cluster) {
+  cut_with_commands(cluster, cluster.nodes().passive, 2500ms, direction::outgoing);
+  cut_with_commands(cluster, cluster.nodes().leader, 2500ms, direction::outgoing);
+  for (auto blocked : {direction::outgoing, direction::incoming}) {
+    auto victim = cluster.nodes().passive;
+    cut_off(cluster, victim, blocked);
+    cluster.expect(victim, "GET key", closed, 1410ms);
+    cluster.expect(victim, "SET key late", "TRYAGAIN", 10ms);
+    heal(cluster, victim);
+    cluster.wait(2s);
+  }
+}
+
+void late_pvalues_are_adopted(scripted_cluster& cluster) {
+  auto old = cluster.nodes().leader, other = (old + 1) % 3;
+  cut_off(cluster, old);
+  for (int i = 0; i < 8; ++i) {
+    cluster.send(old, "INCR n");
+    cluster.wait(10ms);
+  }
+  cluster.wait(2s);
+  auto next = cluster.host(other).inspect().leads() ? std::exchange(other, (old + 2) % 3) : (old + 2) % 3;
+  cluster.kill(next); // The third leader needs the acceptor of the first one.
+  heal(cluster, old);
+  cluster.wait(4s);
+  cluster.expect(other, "INCR n", "1");
+  cluster.check(cluster.host(other).inspect().find<replica>()->performed().commands_skipped() > 0, "late commands are decided");
+}
+
+void sessions_of_killed_gateways(scripted_cluster& cluster) {
+  auto expect_sessions = [&](node at, size_t count) {
+    cluster.wait(1500ms);
+    cluster.check(sessions_at(cluster, at).size() == count, "only running gateways have sessions");
+  };
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.kill(leader);
+  expect_sessions(other, 2);
+  cluster.start(leader);
+  expect_sessions(other, 3);
+  for (auto at : {a, b, c})
+    cluster.kill(at);
+  for (auto at : {a, b, c})
+    cluster.start(at);
+  expect_sessions(other, 3);
+}
+
+void old_opening_is_repeated(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  std::vector<caf::message> sent;
+  cluster.on_message = [&, victim = passive](node from, const caf::message& content) {
+    if (from == victim && content.match_elements<message<schema::Request>>())
+      sent.push_back(content);
+  };
+  cluster.kill(passive);
+  cluster.start(passive);
+  cluster.expect(passive, "INCR n", "1");
+  cut_off(cluster, passive);
+  cluster.send(passive, "INCR n");
+  cluster.wait(500ms);
+  cluster.kill(passive);
+  cluster.wait(1s);
+  for (auto& again : sent)
+    cluster.host(leader).ask(again, [](auto&) {});
+  cluster.wait(100ms);
+  cluster.check(sessions_at(cluster, leader).size() == 3, "the repetition opens another session");
+  cluster.wait(1400ms);
+  cluster.check(sessions_at(cluster, leader).size() == 2, "that session is closed too");
+  cluster.expect(other, "GET n", "1");
+}
+
+// -- failover -----------------------------------------------------------------------
+
+/// Acts like a client that asks the other sentinels when its connection is closed.
+void expect_failover(scripted_cluster& cluster, duration limit) {
+  auto old = master_at(cluster, a);
+  auto sentinel = old == a ? b : a;
+  auto end = cluster.now() + limit;
+  cut_off(cluster, old);
+  cluster.expect(old, "SET key old", closed, 1210ms);
+  for (; master_at(cluster, sentinel) == old; cluster.wait(10ms))
+    cluster.check(cluster.now() < end, "another master is named in time");
+  cluster.expect(master_at(cluster, sentinel), "SET key new", "OK", end - cluster.now());
+  cluster.wait(5s);
+  heal(cluster, old);
+}
+
+void clients_leave_master(scripted_cluster& cluster) {
+  expect_failover(cluster, 1250ms);
+}
+
+void clients_leave_master_without_leader(scripted_cluster& cluster) {
+  expect_failover(cluster, 1450ms);
+}
+
+void clients_leave_lease_holder(scripted_cluster& cluster) {
+  expect_failover(cluster, 2900ms);
+}
+
+void second_node_is_cut_off(scripted_cluster& cluster) {
+  for (auto second : {b, c}) {
+    cut_off(cluster, a);
+    for (int i = 0; i < 20; ++i) {
+      cluster.send(a, "SET key old");
+      cluster.expect(second, set_command("large", 16 << 10), "OK");
+      cluster.wait(400ms);
+    }
+    heal(cluster, a);
+    for (int i = 0; i < 250; ++i) { // The gateway is busy while it returns to its own replica.
+      cluster.send(a, "SET key busy");
+      cluster.wait(20ms);
+    }
+    cut_off(cluster, second);
+    cluster.expect(a, "SET key new", "OK", 1s);
+    heal(cluster, second);
+    cluster.wait(5s);
+  }
+}
+
+void client_leaves_stopping_replica(scripted_cluster& cluster) {
+  auto nodes = cluster.nodes();
+  auto& home = cluster.host(nodes.leader);
+  auto& time = cluster.context.time;
+  using handles = std::vector<caf::strong_actor_ptr>;
+  handles others; // Node actors pass the requests of a client on to their replicas.
+  home.ask_now(home.roles().back().handle, caf::make_message(peers_atom_v),
+               [&](const caf::message& reply) { others = reply.get_as<handles>(0); });
+  caf::actor subject;
+  time.as(*home.roles().front().on, [&] {
+    environment_ptr borrowed{environment_ptr{}, &home.process_environment()};
+    subject = caf::actor_cast<caf::actor>(time.system().spawn<client>(borrowed, client::options{}));
+    time.pin(subject, *home.roles().front().on);
+    for (node_id id : {1u, 2u}) // The client starts with the first one, which is `nodes.passive`.
+      for (auto* role : {"node", "replica"})
+        caf::anon_send(subject, peer{id, role, others.at(id - 1)});
+  });
+  auto increment = [&] {
+    auto is_answered = std::make_shared<bool>();
+    home.ask_now(subject, caf::make_message(perform_atom_v, command({"INCR", "n"})),
+                 [is_answered](auto&) { *is_answered = true; });
+    cluster.wait_until("the client answers within 150 ms", 150ms, [&] { return *is_answered; });
+  };
+  increment();
+  cluster.host(nodes.passive).announce_stop();
+  cluster.wait(460ms);
+  cluster.freeze(nodes.passive);
+  increment();
+  cluster.expect(nodes.leader, "GET n", "2");
+  time.as(*home.roles().front().on, [&] { caf::anon_send_exit(subject, caf::exit_reason::user_shutdown); });
+  cluster.wait(10ms);
+}
+
+// -- no false alarms ----------------------------------------------------------------
+
+/// Repeats `step` for 20 s. Checks that no session and no connection is closed, and that no node announces more than
+/// `max_moves` other masters.
+void expect_calm(scripted_cluster& cluster, const std::function<void()>& step, long max_moves = 0) {
+  std::map<node, request> subscribers;
+  for (auto at : {a, b, c, d})
+    subscribers[at] = cluster.send(at, "SUBSCRIBE +switch-master");
+  cluster.wait(100ms);
+  auto sessions = sessions_at(cluster, a);
+  for (auto end = cluster.now() + 20s; cluster.now() < end;)
+    step();
+  cluster.wait(3s);
+  for (auto [at, subscriber] : subscribers) {
+    auto moves = std::ranges::count(cluster.received(subscriber), '*') - 1;
+    cluster.check(moves <= max_moves,
+                  fmt::format("the master stays (it has moved {} times in {} elections)", moves, cluster.elections()));
+    cluster.check(cluster.host(at).inspect().find<gateway>()->dropped_connections() == 0, "no client is disconnected");
+  }
+  // The gateway-only node may move to a faster replica, which replaces its session without a loss.
+  auto open = sessions_at(cluster, a);
+  cluster.check(std::ranges::count_if(sessions, [&](auto id) { return open.contains(id); }) >= 3, "the sessions stay open");
+  for (auto id : sessions)
+    cluster.check(!cluster.context.checks->expected().history_of(id).was_silent, "no session counts as silent");
+}
+
+void write_everywhere(scripted_cluster& cluster) {
+  for (auto at : {a, b, c, d})
+    cluster.send(at, "INCR n");
+  cluster.wait(500ms);
+}
+
+// The victim wins an election when it returns, and loses the next one.
+void calm_with_short_cuts(scripted_cluster& cluster) {
+  auto victim = cluster.nodes().passive;
+  expect_calm(
+    cluster,
+    [&] {
+      for (auto length : {500ms, 800ms}) {
+        cut_off(cluster, victim);
+        auto write = cluster.send(victim, "SET key value");
+        cluster.wait(length);
+        heal(cluster, victim);
+        cluster.check(cluster.reply_to(write) == "OK", "the write only waits");
+        cluster.wait(730ms);
+      }
+    },
+    2);
+}
+
+void calm_with_slow_network(scripted_cluster& cluster) {
+  expect_calm(cluster, [&] {
+    cluster.set_latency(100ms);
+    write_everywhere(cluster);
+  });
+}
+
+void calm_with_congested_link(scripted_cluster& cluster) {
+  auto leader = cluster.nodes().leader;
+  expect_calm(cluster, [&] {
+    for (auto to : {a, b, c})
+      cluster.context.net->between(d, to).bytes_per_second = 20'000;
+    cluster.expect(d, set_command("large", 60'000), "OK");
+    cluster.expect(leader, "DEL large", "1");
+  });
+}
+
+void calm_with_slow_disks(scripted_cluster& cluster) {
+  expect_calm(cluster, [&] {
+    for (auto at : {a, b, c})
+      cluster.host(at).slow_down_disk(400ms);
+    write_everywhere(cluster);
+  });
+}
+
+// Leaders without progress replace each other again and again.
+void calm_with_stalled_disks(scripted_cluster& cluster) {
+  expect_calm(
+    cluster,
+    [&] {
+      for (auto at : {a, b, c})
+        cluster.host(at).slow_down_disk(7s);
+      write_everywhere(cluster);
+    },
+    1);
+}
+
+/// Each burst keeps all replicas busy for 6 s, while their loops run.
+void calm_with_overload(scripted_cluster& cluster) {
+  cluster.slow_down({"INCR", 30ms, 30'000'000});
+  expect_calm(cluster, [&] {
+    auto master = master_at(cluster, d);
+    for (int i = 0; i < 200; ++i)
+      cluster.send(master, "INCR n");
+    cluster.wait(7s);
+  });
+}
+
+// The load exceeds the capacity of any node. The moves wait for 2 s and 16 s, and a third one would wait for 128 s.
+void calm_with_slow_master(scripted_cluster& cluster) {
+  expect_calm(
+    cluster,
+    [&] {
+      auto master = master_at(cluster, d);
+      for (auto at : {a, b, c})
+        cluster.host(at).slow_down(at == master ? 3ms : 0ms);
+      for (int i = 0; i < 20; ++i)
+        cluster.send(master, "INCR n");
+      cluster.wait(500ms);
+    },
+    2);
+  cluster.check(cluster.elections() > 0, "the load causes an election");
+}
+
+constexpr scenario_cluster with_gateway{.gateways = 1};
+
+constexpr scenario all_cut_scenarios[] = {
+  {"late-commands-of-follower", "the commands of a node that is cut off for 1.5 s or more never take effect",
+   late_commands_of_follower},
+  {"late-commands-of-leader", "the commands of a leader that is cut off for 1.5 s or more never take effect",
+   late_commands_of_leader},
+  {"late-commands-of-gateway", "the commands of a gateway-only node that is cut off never take effect", late_commands_of_gateway,
+   with_gateway},
+  {"late-commands-one-way", "a node whose links work in one direction counts as cut off within 1.4 s", late_commands_one_way},
+  {"late-pvalues-are-adopted", "replicas skip the late commands that a later leader adopts", late_pvalues_are_adopted},
+  {"sessions-of-killed-gateways", "the session of a killed gateway ends within 1.5 s, also after a restart of all nodes",
+   sessions_of_killed_gateways},
+  {"old-opening-is-repeated", "a repeated opening does not revive a closed session", old_opening_is_repeated},
+  {"clients-leave-master", "the clients of a master that is cut off are served again within 1.25 s", clients_leave_master},
+  {"clients-leave-master-without-leader",
+   "clients leave a master that is cut off within 1.45 s if a witness leads",
+   clients_leave_master_without_leader,
+   {.full_nodes = 2, .witnesses = 3, .full_nodes_lead = false}},
+  {"clients-leave-lease-holder",
+   "a lease of 2 s delays the failover of clients to at most 2.9 s",
+   clients_leave_lease_holder,
+   {.options = "[leader]\nlease = \"2s\""}},
+  {"second-node-is-cut-off",
+   "5 s after its own cut, a node serves while another one is cut off",
+   second_node_is_cut_off,
+   {.options = "[replica]\nsnapshot-after = \"64KiB\""}},
+  {"client-leaves-stopping-replica", "a client actor leaves the replica of a stopping node within 460 ms",
+   client_leaves_stopping_replica},
+  {"calm-with-short-cuts", "repeated cuts of up to 0.8 s close nothing, and move the master at most twice", calm_with_short_cuts,
+   with_gateway},
+  {"calm-with-slow-network", "a latency of 100 ms closes nothing, and keeps the master", calm_with_slow_network, with_gateway},
+  {"calm-with-congested-link", "values that block a link for 3 s close nothing, and keep the master", calm_with_congested_link,
+   with_gateway},
+  {"calm-with-slow-disks", "slow disks close nothing, and keep the master", calm_with_slow_disks, with_gateway},
+  {"calm-with-stalled-disks", "disks that stall for 7 s close nothing, and move the master at most once", calm_with_stalled_disks,
+   with_gateway},
+  {"calm-with-overload", "replicas that are busy for 6 s close nothing, and keep the master", calm_with_overload, with_gateway},
+  {"calm-with-slow-master", "load that follows the master closes nothing, and moves it at most twice in 20 s",
+   calm_with_slow_master, with_gateway},
+};
+
+} // namespace cut_stories
+
+std::span<const scenario> cut_scenarios() {
+  return cut_stories::all_cut_scenarios;
+}
+
+} // namespace synod::simulation
