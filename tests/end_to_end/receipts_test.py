@@ -18,7 +18,7 @@ def figure(client, name):
 
 
 def enqueue(client, *jobs):
-    client("CONFIG", "SET", "receipt-keys", "queue:* celery*")
+    client("CONFIG", "SET", "synod-receipt-keys", "queue:* celery*")
     client("RPUSH", "queue:a", *jobs)
     return client
 
@@ -62,7 +62,7 @@ def test_a_running_job_returns_after_a_kill_and_a_restore_but_not_after_a_stop(s
     assert jobs_after_settling(client) == [b"killed", b"waiting"]
     restored = serving(Restored("x", backup)).client("x")
     assert jobs_after_settling(restored) == [b"killed", b"waiting"]
-    assert restored("CONFIG", "GET", "receipt-keys") == [b"receipt-keys", b"queue:* celery*"]
+    assert restored("CONFIG", "GET", "synod-receipt-keys") == [b"synod-receipt-keys", b"queue:* celery*"]
 
 
 def test_one_push_serves_many_waiters_in_few_slots(cluster):

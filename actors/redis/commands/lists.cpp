@@ -292,7 +292,7 @@ void pop_with_receipt(machine& m, arguments args, reply result) {
   if (!m.receipts().covers(*key, m.budget()))
     return pop_elements(m, list, is_left, single_element, array_writer{result, 2}.field(*key));
   if (!m.receipts().has_space_for(name.session))
-    refuse("TRYAGAIN the clients of this node hold too many receipts (receipt-keys): the command was not performed");
+    refuse("TRYAGAIN the clients of this node hold too many receipts (synod-receipt-keys): the command was not performed");
   auto rank = is_left ? 0 : list->size() - 1;
   const receipt popped{m.selected(), is_left, *key, (*list)[rank].value};
   write_receipt(m, popped, result);

@@ -32,7 +32,7 @@ constexpr size_t database_count = 16;
 
 /// The settings of CONFIG that are replicated state.
 constexpr std::string_view decided_setting_names[] = {"maxmemory",          "notify-keyspace-events", "synod-change-feed",
-                                                      "synod-script-limit", "synod-script-memory",    "receipt-keys"};
+                                                      "synod-script-limit", "synod-script-memory",    "synod-receipt-keys"};
 
 /// The keys and the timeout of a blocking command. The views refer to the command's arguments.
 struct wait_condition {
@@ -70,8 +70,9 @@ constexpr const char* retry = "gateway|retry";
 constexpr const char* restrict = "gateway|restrict";
 /// `gateway|subscribers NODE START [KIND NAME COUNT]...` calls `subscriber_counts::report`, and returns its result.
 constexpr const char* subscribers = "gateway|subscribers";
-/// `gateway|pop NUMBER COMMAND...` is the command within an attempt of BLPOP or BRPOP. If the popped key matches receipt-keys,
-/// the store keeps the element as the session's receipt NUMBER. The reply is then an array of the usual reply and a checksum.
+/// `gateway|pop NUMBER COMMAND...` is the command within an attempt of BLPOP or BRPOP. If the popped key matches
+/// synod-receipt-keys, the store keeps the element as the session's receipt NUMBER. The reply is then an array of the usual reply
+/// and a checksum.
 constexpr const char* pop = "gateway|pop";
 /// `gateway|recover NUMBER COMMAND...` repeats a `pop` whose reply was lost. It fails if that may have lost an element.
 constexpr const char* recover = "gateway|recover";

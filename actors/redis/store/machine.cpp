@@ -370,7 +370,7 @@ void machine::describe(status_entries& to) const {
     .gauge("store limit bytes", in_bytes(limits_.store_bytes), "Above this size, commands that add data fail (maxmemory)")
     .gauge("change feed bytes", in_bytes(changes_.feed.items().bytes()), "Size of the change feed")
     .gauge("scripts", known_scripts_.size(), "Scripts in the cache")
-    .gauge("receipts", receipts_.size(), "Popped elements that are not confirmed (receipt-keys)")
+    .gauge("receipts", receipts_.size(), "Popped elements that are not confirmed (synod-receipt-keys)")
     .gauge("receipt bytes", in_bytes(receipts_.items().bytes()), "Size of all receipts")
     .counter("returned receipts", receipts_.returned, "Popped elements that have returned to their lists")
     .counter("dropped receipts", receipts_.dropped, "Popped elements that could not return, because their keys had another type")

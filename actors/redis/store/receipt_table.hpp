@@ -14,9 +14,9 @@ struct receipt {
   std::string_view element;
 };
 
-/// The receipts of all sessions, and the setting receipt-keys. A gateway *confirms* a receipt when its client has the element.
-/// Otherwise the element *returns* to its list, at the latest when the session ends. A timer would either repeat long jobs or
-/// confirm lost ones. One tree holds all of this, so a copy takes constant time. Views are valid until the table changes.
+/// The receipts of all sessions, and the setting synod-receipt-keys. A gateway *confirms* a receipt when its client has the
+/// element. Otherwise the element *returns* to its list, at the latest when the session ends. A timer would either repeat long
+/// jobs or confirm lost ones. One tree holds all of this, so a copy takes constant time. Views are valid until the table changes.
 ///
 /// Bounds: `max_count` and `max_bytes` for each session, which limit the time of its end. All receipts count towards maxmemory.
 class receipt_table {

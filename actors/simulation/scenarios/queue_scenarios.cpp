@@ -66,7 +66,7 @@ void waiters_share_keys(scripted_cluster& cluster) {
 
 scripted_cluster::assignment prepare(scripted_cluster& cluster, int jobs) {
   auto nodes = cluster.nodes();
-  cluster.expect(nodes.leader, "CONFIG SET receipt-keys q*", "OK");
+  cluster.expect(nodes.leader, "CONFIG SET synod-receipt-keys q*", "OK");
   cluster.expect(nodes.leader, push("q", 0, jobs), std::to_string(jobs));
   return nodes;
 }

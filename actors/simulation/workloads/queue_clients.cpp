@@ -36,7 +36,7 @@ void queue_clients::produce() {
   for (auto left = random_.between(1, 4); left > 0; --left)
     sent.push_back(fmt::format("job-{}", ++jobs_));
   if (!has_receipts_)
-    sent = {"CONFIG", "SET", "receipt-keys", "job*"};
+    sent = {"CONFIG", "SET", "synod-receipt-keys", "job*"};
   producer_.call(some_gateway(), {sent}, std::chrono::seconds{3}, [this, sent](auto& reply) {
     if (reply == "OK")
       has_receipts_ = true;

@@ -40,7 +40,7 @@ const isPerformed = exports.isPerformed = async call => {
     return true;
   } catch (error) {
     assert.match(error.message, /nothing was changed/);
-    assert.match(error.message, /script-work-limit|script-memory-limit|command-limit/);
+    assert.match(error.message, /synod-script-limit|synod-script-memory|command-limit/);
     assert.deepEqual(await state(), before);
     return false;
   }
@@ -49,9 +49,9 @@ const isPerformed = exports.isPerformed = async call => {
 // Checks that a low limit refuses the call, and then repeats it with the default. Redis has no such limit.
 exports.refuseAndRepeat = async call => {
   if (process.env.LOW_WORK_LIMIT) {
-    const usual = Object.values(await redis.config('GET', 'script-work-limit')).at(-1);
-    await redis.config('SET', 'script-work-limit', process.env.LOW_WORK_LIMIT);
-    assert(!await isPerformed(call).finally(() => redis.config('SET', 'script-work-limit', usual)), 'a low limit refuses the call');
+    const usual = Object.values(await redis.config('GET', 'synod-script-limit')).at(-1);
+    await redis.config('SET', 'synod-script-limit', process.env.LOW_WORK_LIMIT);
+    assert(!await isPerformed(call).finally(() => redis.config('SET', 'synod-script-limit', usual)), 'a low limit refuses the call');
   }
   await call();
 };

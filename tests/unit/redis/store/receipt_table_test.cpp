@@ -10,7 +10,7 @@ namespace {
 struct fixture : test::collections_fixture {
   fixture() {
     subject.use_session(7);
-    say("CONFIG|SET receipt-keys 'other  q*'");
+    say("CONFIG|SET synod-receipt-keys 'other  q*'");
     say("RPUSH q a b c d");
   }
   std::string say(const std::string& line) { return (*this)(line); }
@@ -28,7 +28,7 @@ TEST_CASE_FIXTURE(fixture, "only a gateway's pop from a matching key gets a rece
   say("RPUSH mutex x");
   CHECK(say("gateway|pop 1 BLPOP mutex q 0") == "*$mutex $x ");
   CHECK(say("BLPOP q 0") == "*$q $a ");
-  say("CONFIG|SET receipt-keys ''");
+  say("CONFIG|SET synod-receipt-keys ''");
   CHECK(say("gateway|pop 2 BLPOP q 0") == "*$q $b ");
   CHECK(subject.receipts().items().empty());
 }
