@@ -137,6 +137,8 @@ struct ProbeRound {
   activeNodes @1 :List(UInt32); # this node, and the nodes from which bytes have arrived
   hasMajority @2 :Bool;      # they include a quorum of acceptors
   maxSilentRounds @3 :UInt32; # a peer is lost after so many silent rounds
+  isReplicaPaused @4 :Bool;  # the replica of this node is within a long command
+  pausedMs @5 :UInt32;       # how long the commands of this node's clients have waited for a long command in this round
 }
 
 struct LastBackup {

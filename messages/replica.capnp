@@ -48,6 +48,7 @@ struct Performed {
   machineIsFull @10 :Bool;   # the state machine refuses commands that add data
   isBehind @11 :Bool;        # the replica has lagged for some seconds, and at least WINDOW slots are missing
   isCatchingUp @12 :Bool;    # the replica sends new sessions to other replicas
+  isPaused @13 :Bool;        # the replica is within a long command
 }
 
 struct Raise {

@@ -142,6 +142,8 @@ public:
   void abandon(recipient& to);
   /// Fails operations that have timed out, and keeps an idle session alive.
   void on_tick(time_point now, recipient& to);
+  /// Gives all operations that wait now more time.
+  void extend_timeouts(std::chrono::milliseconds by) { extension_ += by; }
 
   // -- status
 
@@ -202,6 +204,7 @@ private:
   bool has_replica_ = false;
   uint64_t submitted_ = 0;
   uint64_t timed_out_ = 0;
+  std::chrono::milliseconds extension_{0}; // Deadlines use a clock that lags by this time.
 
   // the session
   uint64_t session_ = 0;

@@ -339,7 +339,7 @@ void leader::on_recovered(active& leading, adopted& result) {
 void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
   if (report->getNode() == options_.node)
-    elections_.transfer().set_local_progress(below);
+    elections_.transfer().set_local_progress(below, report->getIsPaused());
   auto list = report->getConfigurations().getList();
   if (list.size() == 0)
     return events_.ignored("Performed", "it contains no configuration", {{"replica", node_ref{report->getNode()}}});

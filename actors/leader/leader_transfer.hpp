@@ -26,7 +26,11 @@ public:
   leader_transfer(uint64_t window, std::chrono::milliseconds ping_interval)
     : window_{window}, max_report_age_{5 * ping_interval} {}
 
-  void set_local_progress(slot_number below) { local_below_ = below; }
+  /// A replica that is paused in a long command does not lag because of its own proposals, which may fill the window.
+  void set_local_progress(slot_number below, bool is_paused = false) {
+    local_below_ = below;
+    is_paused_ = is_paused;
+  }
   slot_number local_progress() const { return local_below_; }
   /// Records the progress of the replica on the node of another leader.
   void set_remote_progress(node_id other, slot_number below, time_point now) { others_[other] = {below, now}; }
@@ -36,7 +40,7 @@ public:
   void on_proposal(time_point now) { last_healthy_ = now; }
   /// Returns the connected leader with the most advanced replica, or `nullopt` if a transfer is unnecessary or would not help.
   std::optional<node_id> successor(slot_number decided_below, const node_set& connected, time_point now) {
-    if (local_below_ == 0 || is_within_window(local_below_, decided_below))
+    if (local_below_ == 0 || is_within_window(local_below_ + is_paused_, decided_below))
       last_healthy_ = now;
     if (now - last_healthy_ < grace_period)
       return std::nullopt;
@@ -69,6 +73,7 @@ private:
   uint64_t window_;
   std::chrono::milliseconds max_report_age_;
   slot_number local_below_ = 0;
+  bool is_paused_ = false;
   std::map<node_id, progress_report> others_;
   time_point last_healthy_{}; // start of the grace period
 };

@@ -346,6 +346,7 @@ message<schema::Performed> replica::progress_report() const {
   performed->setBelow(slot_out());
   performed->setMissing(gap().missing());
   performed->setIsCatchingUp(is_catching_up(now));
+  performed->setIsPaused(execution_->is_paused());
   performed->setIsBehind(catch_up_.is_behind(gap(), now));
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());
@@ -379,9 +380,11 @@ void replica::on_tick() {
   requests_.table().forget_unknown();
   for (auto& idle : outbox_.forget_idle())
     demonitor(idle->address());
-  report_performed(); // The leader needs the new slot_out before it can decide the next range again.
-  if (execution_->is_in_batch())
+  if (execution_->is_in_batch()) {
     catch_up_.note_busy();
+    progress_.repeat(progress_reports::news::progress); // A pause may have started or ended.
+  }
+  report_performed(); // The leader needs the new slot_out before it can decide the next range again.
   ask(catch_up_.on_tick(slot_out(), gap().target, connected_acceptors_, now));
   take_snapshot();
   fetch_snapshot();

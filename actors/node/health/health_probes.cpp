@@ -108,11 +108,28 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
   write_nodes(active, round.initActiveNodes(static_cast<unsigned>(active.size())));
   round.setHasMajority(members.quorum(phase::promise).satisfied_by(active));
   round.setMaxSilentRounds(links_.max_silent_rounds());
+  count_pauses(active, *health, now);
   return health.finish();
+}
+
+/// Commands wait for the replica that their gateway uses, and for the one that proposes.
+void health_probes::count_pauses(const node_set& active, schema::Health::Builder health, time_point now) {
+  for (auto& [node, replica] : replicas_) {
+    if (!replica.is_paused || !active.contains(node))
+      continue;
+    if (replica.confirmed)
+      replica.confirmed = std::min(now, *replica.confirmed + interval);
+    if (node == self_.id)
+      health.getRound().setIsReplicaPaused(true);
+    if (node == self_.id || node == health.getLastLeader() || !self_.has("replica"))
+      health.getRound().setPausedMs(interval.count());
+  }
 }
 
 void health_probes::on_round_of_peer(schema::ProbeRound::Reader round) {
   links_.on_report(round.getNode(), lists_node(round.getActiveNodes(), self_.id));
+  if (auto found = replicas_.find(round.getNode()); found != replicas_.end())
+    found->second.is_paused = round.getIsReplicaPaused();
 }
 
 void health_probes::on_highest(schema::Highest::Reader highest, time_point now) {
@@ -130,15 +147,17 @@ bool health_probes::on_read(schema::QueryReplies::Reader replies) {
       continue;
     replica.in_flight = 0;
     if (!replies.getRefused())
-      replica.confirmed = replica.asked;
+      replica.confirmed = std::max(replica.confirmed, replica.answered = replica.asked);
     return true;
   }
   return false;
 }
 
 void health_probes::on_report(const message<schema::Performed>& report) {
-  if (auto found = replicas_.find(report->getNode()); found != replicas_.end())
+  if (auto found = replicas_.find(report->getNode()); found != replicas_.end()) {
     found->second.report = report;
+    found->second.is_paused = report->getIsPaused();
+  }
 }
 
 void health_probes::clear() {

@@ -23,7 +23,8 @@ namespace synod {
 ///
 /// An answer counts for `lifetime` from the moment when its probe was sent. A node therefore turns unready within that time, and
 /// stays ready during pauses of up to `lifetime - interval`, such as an election. If the cluster file makes elections longer, a
-/// read counts for that much longer, but only while a majority answers.
+/// read counts for that much longer, but only while a majority answers. A read does not age during a long command, or one
+/// script would make all nodes unready.
 ///
 /// Late answers only make the node *busy*. The node is *cut off* if its links to a majority are lost (`link_watch`).
 ///
@@ -69,7 +70,7 @@ public:
 
   /// Returns when the latest read that the local replica has answered was sent, or `nullopt` if there is none.
   std::optional<time_point> last_read() const {
-    return replicas_.contains(self_.id) ? replicas_.at(self_.id).confirmed : std::nullopt;
+    return replicas_.contains(self_.id) ? replicas_.at(self_.id).answered : std::nullopt;
   }
 
   /// Returns the acceptors of `members` that have answered recently.
@@ -93,7 +94,9 @@ private:
     caf::strong_actor_ptr handle;
     uint64_t in_flight = 0; // number of the unanswered read, or 0
     std::optional<time_point> asked{};
-    std::optional<time_point> confirmed{};
+    std::optional<time_point> answered{};  // when the latest answered read was sent
+    std::optional<time_point> confirmed{}; // the same, plus the pauses since
+    bool is_paused = false;
     message<schema::Performed> report{}; // may be null
     unsigned failed_rounds = 0;          // consecutive rounds in which it did not serve
     unsigned slow_rounds = 0;            // the same, while another replica did
@@ -107,6 +110,7 @@ private:
   static bool serves(const replica_state& replica, time_point now);
   bool is_cut_off(const configuration& members, time_point now) const;
   bool needs_other_replicas() const;
+  void count_pauses(const node_set& active, schema::Health::Builder health, time_point now);
   const replica_state* serving_replica(const configuration& members, time_point now) const;
   node_set voters(const configuration& members, time_point now) const;
   std::string why_no_reads(const configuration& members, time_point now) const;

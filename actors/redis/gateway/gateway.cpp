@@ -409,6 +409,7 @@ void gateway::on_health(const message<schema::Health>& health) {
   for (auto& [node, other] : gateways_)
     send(other, status_atom_v);
   announce_master();
+  session_.extend_timeouts(std::chrono::milliseconds{health->getRound().getPausedMs()}); // Celery exits at an error reply.
   replicas_.on_health(health, now - answered_ < max_reply_pause);
   shared_.accept_quorum = health->getAcceptQuorum();
   for (auto& replica : replicas_.start_latency_probes(now))

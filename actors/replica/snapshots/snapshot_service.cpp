@@ -122,6 +122,8 @@ std::pair<node_id, message<schema::AskSnapshot>> snapshot_service::next_request(
                                                                                 const node_set& replicas,
                                                                                 std::optional<node_id> leading, time_point now) {
   auto was_wanted = copy_.wanted();
+  if (!was_wanted && execution_.is_paused())
+    return {}; // The client of the long command would lose its result.
   if (learning.needs_snapshot(execution_.slot_out()) && !comparison_.is_quarantined())
     copy_.want(execution_.slot_out());
   else if (copy_.wanted())

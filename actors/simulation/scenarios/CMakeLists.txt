@@ -1,7 +1,8 @@
 synod_sources(synod_simulation
-  expiry_scenarios.cpp
   cut_scenarios.cpp
+  expiry_scenarios.cpp
   health_scenarios.cpp
+  library_client.cpp
   limit_scenarios.cpp
   member_scenarios.cpp
   paper_scenarios.cpp
@@ -10,6 +11,7 @@ synod_sources(synod_simulation
   restore_scenarios.cpp
   scenario.cpp
   scenarios.cpp
+  script_scenarios.cpp
   scripted_client.cpp
   scripted_cluster.cpp
   scripted_interventions.cpp

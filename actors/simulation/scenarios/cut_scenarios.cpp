@@ -1,5 +1,5 @@
 // Scenarios about nodes that are cut off, and about slow nodes that must not be mistaken for them.
-#include "synod/actors/client/client.hpp"
+#include "synod/actors/simulation/scenarios/library_client.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
@@ -208,35 +208,13 @@ void second_node_is_cut_off(scripted_cluster& cluster) {
 
 void client_leaves_stopping_replica(scripted_cluster& cluster) {
   auto nodes = cluster.nodes();
-  auto& home = cluster.host(nodes.leader);
-  auto& time = cluster.context.time;
-  using handles = std::vector<caf::strong_actor_ptr>;
-  handles others; // Node actors pass the requests of a client on to their replicas.
-  home.ask_now(home.roles().back().handle, caf::make_message(peers_atom_v),
-               [&](const caf::message& reply) { others = reply.get_as<handles>(0); });
-  caf::actor subject;
-  time.as(*home.roles().front().on, [&] {
-    environment_ptr borrowed{environment_ptr{}, &home.process_environment()};
-    subject = caf::actor_cast<caf::actor>(time.system().spawn<client>(borrowed, client::options{}));
-    time.pin(subject, *home.roles().front().on);
-    for (node_id id : {1u, 2u}) // The client starts with the first one, which is `nodes.passive`.
-      for (auto* role : {"node", "replica"})
-        caf::anon_send(subject, peer{id, role, others.at(id - 1)});
-  });
-  auto increment = [&] {
-    auto is_answered = std::make_shared<bool>();
-    home.ask_now(subject, caf::make_message(perform_atom_v, command({"INCR", "n"})),
-                 [is_answered](auto&) { *is_answered = true; });
-    cluster.wait_until("the client answers within 150 ms", 150ms, [&] { return *is_answered; });
-  };
-  increment();
+  library_client subject{cluster};
+  subject.expect({"INCR", "n"}, "1", 150ms);
   cluster.host(nodes.passive).announce_stop();
   cluster.wait(460ms);
   cluster.freeze(nodes.passive);
-  increment();
-  cluster.expect(nodes.leader, "GET n", "2");
-  time.as(*home.roles().front().on, [&] { caf::anon_send_exit(subject, caf::exit_reason::user_shutdown); });
-  cluster.wait(10ms);
+  subject.expect({"INCR", "n"}, "2", 150ms);
+  subject.stop();
 }
 
 // -- no false alarms ----------------------------------------------------------------

@@ -253,7 +253,7 @@ void pipeline_of(scripted_cluster& cluster, const std::string& increment) {
   cluster.check(cluster.elections() == 0, "there is no election");
 }
 
-// The slowest known scripts take 350 ms at the default synod-script-limit.
+// The slowest known steps of a script take 350 ms, and cannot pause.
 void pipeline_of_long_scripts(scripted_cluster& cluster) {
   cluster.slow_down({"EVAL", 350ms, 150'000'000});
   pipeline_of(cluster, "EVAL \"redis.call('incr', 'n')\" 0");

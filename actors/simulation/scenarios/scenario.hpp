@@ -45,6 +45,7 @@ std::span<const scenario> paper_scenarios();
 std::span<const scenario> queue_scenarios();
 std::span<const scenario> rare_scenarios();
 std::span<const scenario> restore_scenarios();
+std::span<const scenario> script_scenarios();
 std::span<const scenario> sentinel_scenarios();
 std::span<const scenario> upgrade_scenarios();
 

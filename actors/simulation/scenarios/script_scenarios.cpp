@@ -1,0 +1,172 @@
+// Scenarios about scripts that take seconds.
+#include "synod/actors/simulation/scenarios/library_client.hpp"
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+namespace synod::simulation {
+
+namespace script_stories {
+
+using namespace std::chrono_literals;
+using node = scripted_cluster::node;
+
+constexpr int near_limit = 950, endless = INT32_MAX;
+
+/// Returns a script that increments n before and after its steps. A step counts 2 million units, but needs little real time.
+std::string source_of(int steps) {
+  return fmt::format("redis.call('incr', 'n') local s = ('x'):rep(2e6) for i = 1, {} do s:find('y', 1, true) end "
+                     "return redis.call('incr', 'n')",
+                     steps);
+}
+
+std::string eval_of(int steps) {
+  return "EVAL \"" + source_of(steps) + "\" 0";
+}
+
+/// Sets the time of a unit of work, and returns the nodes.
+scripted_cluster::assignment with_speeds(scripted_cluster& cluster, duration leader, duration passive, duration other) {
+  auto nodes = cluster.nodes();
+  cluster.context.checks->time_per_work = {{nodes.leader, leader}, {nodes.passive, passive}, {nodes.other_passive, other}};
+  return nodes;
+}
+
+const execution& execution_at(scripted_cluster& cluster, node at) {
+  return cluster.host(at).inspect().find<replica>()->performed();
+}
+
+void wait_for_pause(scripted_cluster& cluster, node at) {
+  cluster.wait_until("the replica is within the script", 3s, [&] { return execution_at(cluster, at).is_paused(); });
+}
+
+/// Runs a script near the limit, while all four nodes have writers, readers and waiters.
+void expect_only_waits(scripted_cluster& cluster, duration length) {
+  constexpr node all[] = {0, 1, 2, 3};
+  auto [leader, passive, other] = cluster.nodes();
+  std::vector<std::pair<scripted_cluster::request, std::string>> expected;
+  for (auto at : all)
+    expected.emplace_back(cluster.send(at, "BLMOVE jobs done LEFT LEFT 0"), "job");
+  cluster.wait(100ms);
+  auto sessions = execution_at(cluster, leader).sessions().all();
+  for (auto at : {leader, passive, other})
+    cluster.host(at).slow_down_disk(30ms); // The following writes fill the window.
+  expected.emplace_back(cluster.send(passive, eval_of(near_limit)), "2");
+  for (int i = 0; i < 30; ++i) {
+    cluster.wait(2ms);
+    expected.emplace_back(cluster.send(leader, "SET key value"), "OK");
+  }
+  for (auto end = cluster.now() + length; cluster.now() < end; cluster.wait(300ms))
+    for (auto at : all) {
+      expected.emplace_back(cluster.send(at, "SET key value"), "OK");
+      expected.emplace_back(cluster.send(at, "GET started"), "yes");
+      auto state = cluster.readiness(at);
+      cluster.check(state == "ok" || (at == other && state.starts_with("lagging")), "the node is ready: " + state);
+    }
+  cluster.expect(leader, "RPUSH jobs job job job job", "4");
+  for (auto& [sent, reply] : expected)
+    cluster.check(cluster.reply_to(sent, length + 2s) == reply, "each command only waits: " + cluster.received(sent));
+  cluster.check(cluster.elections() == 0, "there is no election");
+  for (auto& [id, session] : sessions)
+    cluster.check(execution_at(cluster, leader).sessions().known(id), "all sessions stay open");
+}
+
+void long_script(scripted_cluster& cluster) {
+  with_speeds(cluster, 1ns, 1ns, 1ns);
+  expect_only_waits(cluster, 2s);
+}
+
+void long_script_on_slow_hosts(scripted_cluster& cluster) {
+  with_speeds(cluster, 4ns, 1ns, 8ns);
+  expect_only_waits(cluster, 16s);
+}
+
+void election_during_script(scripted_cluster& cluster) {
+  auto [leader, passive, other] = with_speeds(cluster, 1ns, 1ns, 1ns);
+  auto script = cluster.send(passive, eval_of(near_limit));
+  wait_for_pause(cluster, passive);
+  cluster.wait(500ms);
+  cluster.kill(leader);
+  cluster.check(cluster.reply_to(script, 2100ms) == "2", "the client gets the result");
+  cluster.expect(other, "INCR n", "3");
+}
+
+void endless_script(scripted_cluster& cluster) {
+  auto [leader, passive, other] = with_speeds(cluster, 1ns, 1ns, 1ns);
+  auto script = cluster.send(passive, eval_of(endless));
+  wait_for_pause(cluster, other);
+  cluster.terminate(other);
+  cluster.check(cluster.reply_to(script, 2200ms).ends_with("synod-script-limit; nothing was changed"), "the script ends");
+  cluster.expect(leader, "INCR n", "1");
+  cluster.kill(leader);
+  cluster.kill(passive);
+  for (auto stopped : {leader, passive, other})
+    cluster.start(stopped);
+  for (auto restarted : {leader, passive, other})
+    cluster.expect(restarted, "GET n", "1");
+}
+
+void truncate_log(scripted_cluster& cluster, node at) {
+  for (int i = 0; i < 6; ++i) {
+    cluster.expect(at, set_command("filler", 8000), "OK");
+    cluster.wait(30ms);
+  }
+}
+
+void truncation_during_script(scripted_cluster& cluster) {
+  auto [leader, passive, other] = with_speeds(cluster, 0ns, 3ns, 0ns);
+  auto script = cluster.send(passive, eval_of(near_limit));
+  wait_for_pause(cluster, passive);
+  truncate_log(cluster, leader);
+  cluster.check(cluster.reply_to(script) == "2", "the client gets the result");
+}
+
+// While the passive node reads the fetched file, the decision of the script arrives after all.
+void snapshot_overtakes_script(scripted_cluster& cluster) {
+  auto [leader, passive, other] = with_speeds(cluster, 0ns, 3ns, 0ns);
+  cluster.cut(leader, passive, true);
+  cluster.cut(other, passive, true);
+  cluster.expect(leader, eval_of(near_limit), "2");
+  truncate_log(cluster, leader);
+  cluster.host(passive).slow_down_disk(40ms);
+  cluster.repair(other, passive);
+  auto read = cluster.send(passive, "GET n");
+  cluster.wait_until_sent(other, "snapshot chunk");
+  cluster.wait(60ms);
+  cluster.repair(leader, passive);
+  wait_for_pause(cluster, passive);
+  cluster.check(cluster.reply_to(read, 3s) == "2", "the node has the whole effect, before it could have finished the script");
+}
+
+void client_switches_during_script(scripted_cluster& cluster) {
+  with_speeds(cluster, 2ns, 2ns, 2ns);
+  library_client subject{cluster};
+  subject.expect({"EVAL", source_of(near_limit), "0"}, "2", 4s);
+  subject.expect({"INCR", "n"}, "3", 100ms);
+  subject.stop();
+}
+
+constexpr scenario_cluster with_snapshots{.options = "[replica]\nsnapshot-after = \"4KiB\"", .needs_scripts = true};
+constexpr scenario_cluster with_scripts{.needs_scripts = true};
+constexpr scenario_cluster with_small_window{.options = "[replica]\nwindow = 4", .gateways = 1, .needs_scripts = true};
+
+constexpr scenario all_script_scenarios[] = {
+  {"long-script", "a script of 2 s only makes other commands wait", long_script, with_small_window},
+  {"long-script-on-slow-hosts", "a script that takes 2, 8 and 15 s on three hosts causes no error, election or closed session",
+   long_script_on_slow_hosts, with_small_window},
+  {"election-during-script", "a script's client gets its result although the leader is killed meanwhile", election_during_script,
+   with_scripts},
+  {"endless-script", "an endless script ends within 2.2 s and changes nothing, also in a replay", endless_script, with_scripts},
+  {"snapshot-overtakes-script", "a slow replica abandons a script for a fetched snapshot", snapshot_overtakes_script,
+   with_snapshots},
+  {"truncation-during-script", "a slow replica finishes a script whose slot the others have truncated", truncation_during_script,
+   with_snapshots},
+  {"client-switches-during-script", "a library client that tries other replicas during its script gets one result",
+   client_switches_during_script, with_scripts},
+};
+
+} // namespace script_stories
+
+std::span<const scenario> script_scenarios() {
+  return script_stories::all_script_scenarios;
+}
+
+} // namespace synod::simulation
