@@ -83,7 +83,7 @@ def test_the_majority_continues_without_an_isolated_leader_which_then_catches_up
     out, _ = hosts.command(victim, "GET", "n")
     assert out.startswith(OUTAGES), "an isolated host must not answer reads: %s" % out
     out, _ = hosts.command(victim, "SET", "n", "100")
-    assert "was not performed" in out, "an isolated host must not acknowledge writes: %s" % out
+    assert out.startswith(OUTAGES), "an isolated host must not acknowledge writes: %s" % out
     # Wait until both sides have closed the connections, because recovery is harder then.
     wait_until(lambda: hosts.logged("lost connection to node") >= lost + 4, "both sides do not detect the cut", 20)
     hosts.heal(victim)

@@ -144,8 +144,10 @@ def test_nothing_is_acknowledged_without_a_majority():
         cluster.kill("c")
         with pytest.raises((ReplyError, ConnectionError)):
             cluster.client("a")("SET", "k", "w")
-        with pytest.raises(ConnectionError):  # A node that is cut off disconnects its clients once.
+        with pytest.raises(ConnectionError):  # A node that is cut off disconnects its clients.
             c.read()
+        with pytest.raises((ReplyError, ConnectionError)):  # The node disconnects returning clients once more.
+            cluster.client("a")("GET", "k")
         with pytest.raises(ReplyError, match="^TRYAGAIN no majority"):
             cluster.client("a")("GET", "k")
         assert cluster.client("a")("PING") == "PONG", "PING must work without a majority"

@@ -93,6 +93,8 @@ def expect_unready(name, subscriber, settings):
         pytest.fail("the subscriber of a node that is cut off gets %s" % subscriber.read_response())
     except redis.ConnectionError:
         pass
+    with pytest.raises(redis.RedisError):  # The node disconnects returning clients once more, and then refuses commands.
+        connect(name, settings).get("key")
     client = connect(name, settings)
     assert client.ping() and client.info("replication")["synod_ready"] == "no", "an unready node answers PING and INFO"
     assert client.sentinel_get_master_addr_by_name("mymaster") is None and not client.sentinel_masters(), "an unready node names a master"

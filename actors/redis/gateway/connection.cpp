@@ -448,7 +448,8 @@ connection::plan connection::plan_command(const gateway_command& command, argume
 }
 
 connection::plan connection::plan_submission(const gateway_command& command, arguments args) {
-  if (command.how == gateway_command::kind::info && (!services_.has_majority() || needs_no_state_machine(args.subspan(1))))
+  if (command.how == gateway_command::kind::info
+      && (!services_.has_majority() || shared_.node.is_cut_off() || needs_no_state_machine(args.subspan(1))))
     return {action::answer_locally};
   if (!services_.has_majority())
     return command.how == gateway_command::kind::settings ? plan{action::answer_settings} : plan::without_majority();

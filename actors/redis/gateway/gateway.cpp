@@ -158,7 +158,7 @@ void gateway::on_turn_end() {
 // -- commands -------------------------------------------------------------------
 
 bool gateway::has_majority() const {
-  return !shared_.node.is_cut_off() && !(shutdown_ && shutdown_->is_out_of_time);
+  return !shared_.node.refuses_commands() && !(shutdown_ && shutdown_->is_out_of_time);
 }
 
 void gateway::submit(ticket origin, arguments command, route way) {
@@ -404,8 +404,7 @@ void gateway::on_replica_lagging() {
 
 void gateway::on_health(const message<schema::Health>& health) {
   auto now = shared_.now = clock().now();
-  if (shared_.node.on_health(*health))
-    on_majority_changed();
+  follow_readiness(shared_.node.on_health(*health));
   for (auto& [node, other] : gateways_)
     send(other, status_atom_v);
   announce_master();
@@ -422,8 +421,12 @@ void gateway::on_health(const message<schema::Health>& health) {
     send(replicas_.current(), session_.alive(options_.node));
 }
 
-void gateway::on_majority_changed() {
-  if (!shared_.node.is_cut_off()) {
+void gateway::follow_readiness(readiness::action next) {
+  if (next == readiness::action::none)
+    return;
+  if (next == readiness::action::disconnect_writers)
+    return abandon_session(client_table::selection::writers);
+  if (next == readiness::action::resume) {
     events_.changed("in contact with a majority", "the links of the node work again");
     return environment_->log().info("gateway accepts commands again: a majority answers");
   }
@@ -435,6 +438,8 @@ void gateway::on_majority_changed() {
                              clients_.size());
   abandon_session(client_table::selection::all);
   session_.end(*this);
+  for (auto& [node, other] : gateways_) // The links may still work in this direction.
+    send(caf::actor_cast<redis_gateway_actor>(other), status());
 }
 
 void gateway::on_other_gateway(const peer& change) {

@@ -140,7 +140,7 @@ private:
   void on_other_gateway(const peer& change);
   void on_gateway_status(const message<schema::RoleStatus>& status);
   void announce_master();
-  void on_majority_changed();
+  void follow_readiness(readiness::action next);
   void on_exit_message(const caf::exit_msg& exit_message);
   void exit_if_drained();
 

@@ -65,6 +65,7 @@ private:
 
   candidate self_;
   bool is_candidate_ = false;
+  bool has_majority_ = false; // in the latest round
   node_id leader_ = 0;
   node_id followed_ = 0;       // the leader that determines the master
   uint64_t stable_rounds_ = 0; // since one of the two has changed

@@ -10,6 +10,9 @@ namespace synod {
 
 /// Follows the health reports of the gateway's node. They are the gateway's only knowledge about the majority.
 ///
+/// A gateway that is cut off disconnects its clients twice, because the other sentinels may send them back for two more rounds.
+/// Commands are refused only after the second time. A library that gets an error would stay connected, or exit.
+///
 /// Bound: that of `master_choice`.
 class readiness {
 public:
@@ -17,30 +20,38 @@ public:
 
   static constexpr std::chrono::milliseconds startup_time{1300};
 
+  static constexpr uint64_t reports_until_refusal = 4;
+
+  enum class action { none, disconnect_all, disconnect_writers, resume };
+
   explicit readiness(master_choice choice) : masters{std::move(choice)} {}
 
   master_choice masters;
 
   void start(time_point now) { started_ = now; }
   void shut_down() { is_shutting_down_ = true; }
-  /// Returns whether `is_cut_off` has changed.
-  bool on_health(schema::Health::Reader health) {
+  action on_health(schema::Health::Reader health) {
     masters.on_health(health);
     was_ready_ |= health.getNoReads().size() == 0;
-    return std::exchange(is_cut_off_, health.getIsCutOff()) != health.getIsCutOff();
+    if (!health.getIsCutOff())
+      return std::exchange(cut_off_reports_, 0) > 0 ? action::resume : action::none;
+    if (++cut_off_reports_ == 1 || cut_off_reports_ == reports_until_refusal)
+      return action::disconnect_all;
+    return refuses_commands() ? action::none : action::disconnect_writers;
   }
 
   /// Returns whether the node has just started and may turn ready in a moment.
   bool is_starting(time_point now) const { return !was_ready_ && !is_shutting_down_ && now - started_ < startup_time; }
   /// Returns whether the node has been ready, and is not shutting down.
   bool is_in_service() const { return was_ready_ && !is_shutting_down_; }
-  bool is_cut_off() const { return is_cut_off_; }
+  bool is_cut_off() const { return cut_off_reports_ > 0; }
+  bool refuses_commands() const { return cut_off_reports_ >= reports_until_refusal; }
   time_point started() const { return started_; }
 
 private:
   time_point started_{};
   bool was_ready_ = false;
-  bool is_cut_off_ = false;
+  uint64_t cut_off_reports_ = 0; // consecutive ones
   bool is_shutting_down_ = false;
 };
 

@@ -32,10 +32,11 @@ void silence_check::on_round(uint32_t at, schema::Health::Reader health) {
   if (!proposing || !roles.leads() || health.getLastLeader() != round.getNode() || !round.getHasMajority()
       || health.getNoWrites().size() > 0)
     return;
+  if (context_.hosts[at]->roles().front().on->cost > duration{0})
+    return; // The replica of a slow host may receive the rounds seconds later.
   auto parts = proposing->parts();
   auto& sessions = proposing->performed().sessions();
   auto under = roles.find<leader>()->own_ballot();
-  auto has_read_all = const_cast<replica*>(proposing)->mailbox().blocked();
   auto is_idle = parts.requests.queued() == 0 && parts.proposals.in_flight() == 0;
   for (auto& [id, session] : sessions.all()) {
     // Bytes that were in flight may arrive after the start of a fault.
@@ -44,8 +45,6 @@ void silence_check::on_round(uint32_t at, schema::Health::Reader health) {
       continue;
     auto& seen = observers_[at].sessions[session.number] =
       before[session.number].under == under ? before[session.number] : silence{under};
-    if (!has_read_all)
-      continue;
     if (++seen.rounds <= round.getMaxSilentRounds() + 1)
       seen.closed_below = parts.proposals.slot_in() + parts.limits.window + sessions.size();
     else if ((is_idle || proposing->slot_out() > seen.closed_below) && ++seen.missed_rounds > max_missed_rounds)

@@ -95,6 +95,7 @@ void late_commands_one_way(scripted_cluster& cluster) {
     auto victim = cluster.nodes().passive;
     cut_off(cluster, victim, blocked);
     cluster.expect(victim, "GET key", closed, 1410ms);
+    cluster.wait(610ms);
     cluster.expect(victim, "SET key late", "TRYAGAIN", 10ms);
     heal(cluster, victim);
     cluster.wait(2s);
@@ -167,8 +168,10 @@ void expect_failover(scripted_cluster& cluster, duration limit) {
   auto end = cluster.now() + limit;
   cut_off(cluster, old);
   cluster.expect(old, "SET key old", closed, 1210ms);
-  for (; master_at(cluster, sentinel) == old; cluster.wait(10ms))
+  while (master_at(cluster, sentinel) == old) {
     cluster.check(cluster.now() < end, "another master is named in time");
+    cluster.expect(old, "SET key old", closed, 210ms);
+  }
   cluster.expect(master_at(cluster, sentinel), "SET key new", "OK", end - cluster.now());
   cluster.wait(5s);
   heal(cluster, old);

@@ -232,7 +232,7 @@ void write_after_large_value(scripted_cluster& cluster) {
   cluster.check(cluster.elections() == 0, "there is no election");
 }
 
-// Reads wait for the commands, so the node turns unready and disconnects the client, which then sends the rest again.
+// Reads wait for the commands, so the node turns unready. The client sends the commands again that were not performed.
 void pipeline_of(scripted_cluster& cluster, const std::string& increment) {
   constexpr int commands = 100;
   auto [leader, passive, other] = cluster.nodes();

@@ -76,7 +76,7 @@ TEST_CASE_FIXTURE(fixture, "SENTINEL never names the loopback address of another
   CHECK(say(ask) == "*2\r\n$8\r\n10.0.0.2\r\n$1\r\n8\r\n");
 }
 
-TEST_CASE_FIXTURE(fixture, "a node that is cut off disconnects its clients once, and never sends their commands later") {
+TEST_CASE_FIXTURE(fixture, "a node that is cut off disconnects its clients, and never sends their commands later") {
   report("");
   reach(local_replica, 1);
   clients->connect(5);

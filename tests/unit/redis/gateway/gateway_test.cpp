@@ -259,7 +259,8 @@ TEST_CASE_FIXTURE(fixture, "reads continue after a write has timed out") {
 
 TEST_CASE_FIXTURE(fixture, "without a majority clients are refused at once, until the node reports one") {
   reach(local_replica, 1);
-  report_health([](auto health) { health.setIsCutOff(true); });
+  for (uint64_t i = 0; i < readiness::reports_until_refusal; ++i)
+    report_health([](auto health) { health.setIsCutOff(true); });
   clients->connect(5);
   receive(5, "GET a\r\n");
   CHECK(clients->take(5) == "-TRYAGAIN no majority answers: the command was not performed\r\n");

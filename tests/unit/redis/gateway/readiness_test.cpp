@@ -4,15 +4,19 @@
 
 namespace synod::readiness_test {
 
-TEST_CASE("the loss and the return of the majority are reported once each") {
+TEST_CASE("a gateway that is cut off disconnects its clients twice, and then refuses commands") {
   readiness subject{{1, {}}};
   builder<schema::Health> health;
   health->setIsCutOff(true);
-  CHECK_FALSE(subject.on_health({}));
-  CHECK(subject.on_health(health->asReader()));
-  CHECK_FALSE(subject.on_health(health->asReader()));
-  CHECK(subject.is_cut_off());
-  CHECK(subject.on_health({}));
+  using action = readiness::action;
+  CHECK(subject.on_health({}) == action::none);
+  for (auto expected : {action::disconnect_all, action::disconnect_writers, action::disconnect_writers, action::disconnect_all}) {
+    CHECK_FALSE(subject.refuses_commands());
+    CHECK(subject.on_health(health->asReader()) == expected);
+  }
+  CHECK(subject.refuses_commands());
+  CHECK(subject.on_health(health->asReader()) == action::none);
+  CHECK(subject.on_health({}) == action::resume);
 }
 
 } // namespace synod::readiness_test
