@@ -82,6 +82,8 @@ message<schema::Query> replica_selector::make_probe(uint64_t number) {
 }
 
 std::vector<replica_actor> replica_selector::start_latency_probes(time_point now) {
+  if (health_ && health_->getRound().getPausedMs() > 0)
+    latencies_.forget_samples(node_); // A long command is no lasting difference.
   std::vector<replica_actor> due;
   for (auto& [id, replica] : connected_)
     if (!has_local() && size() > 1 && latencies_.start_probe(id, now))

@@ -74,7 +74,7 @@ public:
     if (auto found = checks_.time_per_work.find(node_); found != checks_.time_per_work.end())
       checks_.timeline_.occupy_current(found->second * static_cast<int64_t>(units));
     else if (checks_.has_expensive_machines && units >= long_work)
-      checks_.timeline_.occupy_current(std::chrono::milliseconds{4 * (machine_id_ % 3)});
+      checks_.timeline_.delay_next_step(std::chrono::milliseconds{4 * (machine_id_ % 3)});
   }
 
 private:

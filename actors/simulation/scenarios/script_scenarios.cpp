@@ -14,7 +14,7 @@ constexpr int near_limit = 950, endless = INT32_MAX;
 
 /// Returns a script that increments n before and after its steps. A step counts 2 million units, but needs little real time.
 std::string source_of(int steps) {
-  return fmt::format("redis.call('incr', 'n') local s = ('x'):rep(2e6) for i = 1, {} do s:find('y', 1, true) end "
+  return fmt::format("redis.call('incr', 'n') local s = ('x'):rep(5e5) for i = 1, {} do s:find('y', 1, true) end "
                      "return redis.call('incr', 'n')",
                      steps);
 }

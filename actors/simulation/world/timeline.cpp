@@ -100,8 +100,12 @@ bool timeline::step(duration end) {
   return true;
 }
 
-void timeline::occupy_current(duration length) {
+void timeline::delay_next_step(duration length) {
   current_->free_at = std::max(current_->free_at, now_) + length;
+}
+
+void timeline::occupy_current(duration length) {
+  delay_next_step(length);
   coordinator_.clock().current_time += length;
 }
 

@@ -74,6 +74,8 @@ public:
 
   /// Makes the running job take `length` longer. For the rest of the job, the actors' clock is that much later.
   void occupy_current(duration length);
+  /// Like `occupy_current`, but the clock stays. The messages of this step then carry no time from the future.
+  void delay_next_step(duration length);
 
   /// Runs the actors of these strands until they are idle, even if the strands are held or busy. Discards queued calls.
   void settle(const std::vector<strand*>& on);
