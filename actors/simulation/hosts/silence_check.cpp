@@ -12,8 +12,10 @@ void silence_check::on_send(uint32_t from, const caf::message& content) {
 
 /// The message was delayed, or has come through another replica.
 void silence_check::on_arrival(uint32_t to, const caf::message& content) {
-  if (content.match_elements<message<schema::Alive>>())
-    observers_[to].sessions.erase(content.get_as<message<schema::Alive>>(0)->getNumber());
+  if (!content.match_elements<message<schema::Alive>>())
+    return;
+  auto gateway = content.get_as<message<schema::Alive>>(0)->getNode();
+  std::erase_if(observers_[to].sessions, [&](auto& seen) { return context_.hosts[hosts_.at(seen.first)]->id() == gateway; });
 }
 
 bool silence_check::is_unreachable(uint64_t number, uint32_t from) const {

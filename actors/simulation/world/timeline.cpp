@@ -148,12 +148,12 @@ void timeline::pass_time(duration to) {
 }
 
 void timeline::settle(const std::vector<strand*>& on) {
-  for (auto* waiting : on) {
-    waiting->held = false;
-    waiting->free_at = duration{0};
-    wake(*waiting);
-  }
   auto take = [&]() -> job {
+    for (auto* waiting : on) { // Each step may have occupied its strand again.
+      waiting->held = false;
+      waiting->free_at = duration{0};
+      wake(*waiting);
+    }
     for (auto i = ready_.begin(); i != ready_.end(); ++i)
       if (std::find(on.begin(), on.end(), i->on) != on.end()) {
         auto found = std::move(*i);
