@@ -45,6 +45,7 @@ void transfer(machine& m, const entry& source, size_t database, std::string_view
   auto copied = source.copy(source.value().size(), false);
   auto expires = source.expires();
   if (!removal_action.empty()) {
+    m.data().count_renamed(source);
     m.data().erase(copied->key());
     m.notify(change_class::generic, removal_action, copied->key());
   }

@@ -130,7 +130,7 @@ struct value_reader {
   void push_next(int depth = 0) {
     constexpr int max_depth = 1000;
     if (depth > max_depth)
-      luaL_error(lua, "Too many nested values in input.");
+      stop("ERR Too many nested values in the input of cmsgpack");
     luaL_checkstack(lua, 3, "in cmsgpack.unpack");
     auto first = number(1);
     auto is_from = [&](tag lowest, uint64_t count) { return first - lowest < count; };

@@ -144,7 +144,7 @@ template <class Set>
 layout::value* charge_growth(layout::table& table, const layout::value& key, Set set) {
   constexpr uint8_t harmless_table_bits = 6;
   if (table.node_bits > harmless_table_bits && is_full_for(table, key))
-    charge(collisions_of_rebuild(table) * price::collision);
+    charge((table.node_count() + collisions_of_rebuild(table)) * price::collision);
   auto before = table;
   auto* slot = set();
   if (table.nodes != before.nodes || table.array_size != before.array_size)

@@ -151,11 +151,11 @@ int call_command(lua_State* lua) {
   if (error) {
     push_wrapped(lua, "err", error);
   } else {
-    reply_budget reply_bytes{running->budget.command_limit()
-                             / cost::reply_byte}; // MGET can name a large value thousands of times.
+    // MGET can name a large value thousands of times.
+    reply_budget reply_bytes{work_budget::reply_discount * reply_limit_bytes};
     perform_words(*running, reply_bytes);
     if (reply_bytes.exceeded() || running->target->transaction().is_aborted())
-      stop(work_budget::transaction_error); // An earlier error takes precedence.
+      stop(work_budget::exceeded_error); // An earlier error takes precedence.
     if ((*running->answer)->isError())
       charge(2 * price::error);
     push_reply(lua, (*running->answer)->asReader());

@@ -205,7 +205,7 @@ void machine::perform_whole(const command& found, arguments args, reply result) 
   try {
     if (!whole.is_aborted())
       result.measure(whole.reply_bytes(), [&](reply measured) { perform_in_transaction(found, args, measured); });
-  } catch (const std::logic_error&) { // The replica continues after this, so the transaction must end.
+  } catch (const std::exception&) { // The replica may continue after this, so the transaction must end.
     whole.abort(command_failed_error);
     failure = std::current_exception();
   }
@@ -225,7 +225,7 @@ void machine::perform_in_transaction(const command& found, arguments args, reply
     reply_or_refuse(
       result, budget_, [&] { perform(found, args, result); }, &*transaction_);
   };
-  found.is_scripting&& found.apply ? perform_or_abort() : budget_.limit_command(perform_or_abort);
+  found.is_scripting&& found.apply ? perform_or_abort() : budget_.limit_command(!found.apply, perform_or_abort);
   if (found.apply)
     transaction_->check_memory(*this);
 }

@@ -92,6 +92,7 @@ public:
   /// Keeps the following changes in an `undo_log`, until `commit` or `roll_back`.
   void begin_transaction() { undo_.open(version_); }
   size_t undo_bytes() const { return undo_.bytes(); }
+  void count_renamed(const entry& original) { undo_.count_renamed(original); }
   void commit(work_budget& budget);
   /// Restores all keys, values and deadlines. The entries get new versions, or a snapshot in progress would write them twice.
   void roll_back(work_budget& budget);

@@ -10,8 +10,8 @@
 
 namespace synod::redis {
 
-/// The changes of one database, in their order. No value is copied: a removed entry moves here, and the copy of a collection
-/// shares its tree.
+/// The changes of one database, in their order. No whole value is copied: a removed entry moves here, and the copy of a
+/// collection shares its tree.
 ///
 /// Bound: `store_transaction` limits `bytes`.
 class undo_log {
@@ -63,6 +63,13 @@ public:
   }
   /// Counts the change of an item, which may copy a leaf of a shared tree.
   void count_tree_change() { node_bytes_ += 1024; }
+  /// Counts an entry that gets another name. The log keeps the original, although the database does not grow.
+  void count_renamed(const entry& original) {
+    constexpr size_t path_bytes = 4096; // The next change of the tree copies a path.
+    auto shared_bytes = original.is_string() ? 0 : original.items().bytes();
+    tree_bytes_ += shared_bytes;
+    bytes_ += original.key().size() + original.value().size() + std::min(shared_bytes, path_bytes);
+  }
   /// Returns an estimate of the retained memory, which is the same on all replicas.
   size_t bytes() const { return bytes_ + std::min(tree_bytes_, node_bytes_); }
 

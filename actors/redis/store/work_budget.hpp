@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 namespace synod::redis {
 
@@ -28,6 +29,7 @@ constexpr uint64_t reply_element = 48 * reply_byte;
 class work_budget {
 public:
   static constexpr uint64_t limit = reply_limit_bytes * cost::reply_byte;
+  static constexpr uint64_t reply_discount = 4; ///< a divisor
   static constexpr const char* exceeded_error = "ERR the command exceeds the work limit; read or change fewer elements at once";
   static constexpr const char* transaction_error =
     "ERR the script or transaction exceeds the work limit; split it, or raise synod-script-limit";
@@ -42,21 +44,24 @@ public:
   void begin_transaction(uint64_t units) {
     renew();
     left_ = units;
-    command_limit_ = std::clamp(units / 8, limit, 4 * limit);
     pause_at_ = total_ + work_between_pauses;
     ++transactions_;
   }
-  void end_transaction() { pause_at_ = never; }
+  void end_transaction() {
+    pause_at_ = never;
+    has_reply_discount_ = false;
+  }
   /// Identifies the current script or transaction.
   uint64_t transactions() const { return transactions_; }
-  /// Returns the limit for each of its commands, which cannot pause.
-  uint64_t command_limit() const { return command_limit_; }
-  /// Calls `perform` with a budget of at most `command_limit`.
-  void limit_command(auto perform) {
-    auto reserved = left_ - std::min(left_, command_limit_);
-    left_ -= reserved;
+  /// Calls `perform` with a budget of at most `limit`, because a command cannot pause. The reply of a read has a discount, since
+  /// it stays in the process or is limited separately.
+  void limit_command(bool is_read, auto perform) {
+    reserved_ = left_ - std::min(left_, limit);
+    left_ -= reserved_;
+    has_reply_discount_ = is_read;
     perform();
-    left_ += reserved;
+    has_reply_discount_ = false;
+    left_ += std::exchange(reserved_, 0);
   }
   bool is_pause_due() const { return total_ >= pause_at_; }
   /// Call only between two commands, because a snapshot reads the store during the pause.
@@ -71,7 +76,7 @@ public:
   void spend(uint64_t count, uint64_t price) {
     uint64_t units = 0;
     if (!try_spend(__builtin_mul_overflow(count, price, &units) ? UINT64_MAX : units))
-      refuse_at_limit(pause_at_ == never ? exceeded_error : transaction_error);
+      refuse_at_limit(pause_at_ == never || reserved_ > 0 ? exceeded_error : transaction_error);
   }
   /// Like `spend`, but returns false instead of throwing.
   bool try_spend(uint64_t units) {
@@ -86,7 +91,10 @@ public:
     return is_paid;
   }
   /// Pays for a reply with this number of elements and this much content.
-  void spend_on_reply(uint64_t elements, uint64_t bytes) { spend(elements * cost::reply_element + bytes * cost::reply_byte, 1); }
+  void spend_on_reply(uint64_t elements, uint64_t bytes) {
+    auto units = elements * cost::reply_element + bytes * cost::reply_byte;
+    spend(has_reply_discount_ ? units / reply_discount : units, 1);
+  }
   uint64_t left() const { return left_; }
 
   /// A second budget, for work that a command can leave out instead of failing. Requires `units <= spare_left()`.
@@ -108,7 +116,8 @@ private:
   uint64_t spare_left_ = 0;
   uint64_t total_ = 0;
   uint64_t pause_at_ = never; // a value of `total_`
-  uint64_t command_limit_ = limit;
+  uint64_t reserved_ = 0;     // for the later commands of the transaction
+  bool has_reply_discount_ = false;
   uint64_t transactions_ = 0;
 };
 

@@ -23,6 +23,7 @@ TEST_CASE_FIXTURE(scripts_fixture, "the work limit stops every kind of long work
          "local t = {} for i = 1, 1e5 do t[i] = i end for i = 1, 1e5 do t[i] = nil end while true do next(t) end",
          "local t = {} for i = 1, 1e6 do t[2 ^ 52 + i * (2 ^ 32 - 1)] = 1 end",
          "local t = {} for i = 1, 1e6 do table.insert(t, 1, i) end",
+         "local t = {} for i = 1, 2 ^ 16 do t[i * 16 + 99] = 1 end while true do pcall(rawset, t, nil, 1) end",
          "table.insert({}, -2 ^ 31, 1)",
          "local t = {a = 1} for i = 1, 2 ^ 17 do t[i] = 1 end for i = 1, 1e9 do t[-i] = 1 t[-i] = nil end",
          "local f = loadstring('local a, c if a then ' .. ('c = -c '):rep(1e4) .. ' end c()') for i = 1, 1e3 do xpcall(f, f) end",
@@ -85,7 +86,7 @@ TEST_CASE_FIXTURE(scripts_fixture, "a command builds no reply that is far larger
   run({"SET", "k", std::string(8'000'000, 'x')});
   std::string source = "local t = {} for i = 1, ARGV[1] do t[i] = 'k' end return #redis.pcall('mget', unpack(t))[#t]";
   CHECK(run({"EVAL", source, "0", "3"}) == ":8000000");
-  CHECK(run({"EVAL", source, "0", "7000"}).starts_with(work_error)); // 56 GB
+  CHECK(run({"EVAL", source, "0", "7000"}).starts_with("-ERR the command exceeds")); // 56 GB
 }
 
 TEST_CASE_FIXTURE(scripts_fixture, "keys that collide only after their table has grown stop the script before it grows") {
@@ -102,7 +103,7 @@ TEST_CASE_FIXTURE(scripts_fixture, "long strings that differ in a few bytes do n
 TEST_CASE_FIXTURE(scripts_fixture, "a step that cannot pause has the limit of a single command") {
   subject.bounds() = {};
   CHECK(eval("loadstring('local a return a' .. (' or a'):rep(2e4))").starts_with("-ERR a single step"));
-  CHECK(eval("redis.call('sadd', 's', 1) redis.call('srandmember', 's', -1e6)").starts_with(work_error));
+  CHECK(eval("redis.call('sadd', 's', 1) redis.call('srandmember', 's', -1e6)").starts_with("-ERR the command exceeds"));
 }
 
 TEST_CASE_FIXTURE(scripts_fixture, "a script counts as work, so that the replica yields after a long one") {

@@ -21,7 +21,8 @@ const std::string all_changes = R"(local r = redis.call
 struct fixture : test::scripts_fixture, notification_sink {
   fixture() {
     subject.emit_to(this);
-    for (auto* line : {"CONFIG|SET notify-keyspace-events KEA", "CONFIG|SET synod-change-feed 1000", "SET number 1",
+    for (auto* line : {"CONFIG|SET notify-keyspace-events KEA", "CONFIG|SET synod-change-feed 1000",
+                       "CONFIG|SET synod-receipt-keys jobs", "RPUSH jobs job", "gateway|pop 1 BLPOP jobs 0", "SET number 1",
                        "SET text xxxxx PX 5000", "HSET hash f v", "ZADD ranked 1 m", "XADD stream * f v"})
       (*this)(line);
     with_numbers({"RPUSH", "list"}, 0, 300);
@@ -32,7 +33,8 @@ struct fixture : test::scripts_fixture, notification_sink {
 
   /// Returns all that a client can observe.
   std::string content() {
-    auto all = std::to_string(notifications) + ' ' + std::to_string(subject.next_deadline().value_or(0));
+    auto all = std::to_string(notifications) + ' ' + std::to_string(subject.receipts().size()) + ' '
+               + std::to_string(subject.next_deadline().value_or(0));
     for (auto* line : {"MGET new number text", "PTTL text", "PTTL list", "LRANGE list 0 -1", "HGETALL hash", "ZRANGE ranked 0 -1",
                        "XINFO STREAM stream FULL", "XRANGE __synod_changes__ - +", "INFO keyspace",
                        "CONFIG|GET notify* maxmemory synod-change-feed"})
@@ -98,6 +100,8 @@ TEST_CASE_FIXTURE(fixture, "each limit undoes a script or transaction, and names
          {"for i = 1, 2000 do redis.pcall('copy', 'hash', i) end", "synod-script-memory"},
          {"local s = ('x'):rep(1e5) for i = 1, 99 do redis.pcall('publish', 'c', s) end", "synod-script-memory"},
          {"local s = ('x'):rep(1e5) for i = 1, 99 do redis.pcall('set', 'k', s) end", "synod-script-memory"},
+         {"r('setrange', 0, 1e5, 'x') for i = 1, 99 do r('rename', i - 1, i) end", "synod-script-memory"},
+         {"r('rename', 'hash', 0) for i = 1, 2000 do r('rename', i - 1, i) r('lset', i, 9, i) end", "synod-script-memory"},
          {"local s, t = ('x'):rep(1e6), {} for i = 1, 63 do t[i] = s end return t", "60 MiB"},
          {"redis.pcall('setrange', 'k', 1e8, 'x')", "value-limit"},
          {"redis.pcall('setbit', 'k', 1e9, 1)", "value-limit"},
