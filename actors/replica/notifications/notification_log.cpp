@@ -4,10 +4,22 @@
 
 namespace synod {
 
+void notification_log::begin_batch(uint64_t slot, int64_t log_time) {
+  next_ = {slot, 1};
+  log_time_ = log_time;
+  batch_offset_ = end_offset_;
+  if (log_time - burst_time_ > burst_ms)
+    burst_bytes_ = 0;
+}
+
 position notification_log::emit(std::string_view content) {
   next_.checksum = checksum_of(next_, content);
   append({next_, content});
   ++next_.index;
+  if (auto bytes = end_offset_ - batch_offset_; bytes >= min_burst_bytes) {
+    burst_bytes_ = std::clamp(bytes, burst_bytes_, max_burst_bytes);
+    burst_time_ = log_time_;
+  }
   keep(max_kept_bytes_);
   return last_;
 }
@@ -37,7 +49,8 @@ void notification_log::keep(size_t bytes) {
     last_dropped_ = dropped.at;
     kept_offset_ += packed_notification::header_bytes + dropped.content.size();
   }
-  while (segments_.size() > 1 && segments_[1].offset <= kept_offset_ && end_offset_ - segments_[1].offset >= buffer_bytes) {
+  while (segments_.size() > 1 && segments_[1].offset <= kept_offset_
+         && end_offset_ - segments_[1].offset >= buffer_bytes + burst_bytes_) {
     mark_rare<"notifications: a segment leaves the buffer">();
     segments_.pop_front();
   }

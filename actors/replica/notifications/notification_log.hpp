@@ -16,13 +16,17 @@ namespace synod {
 /// costs no memory.
 ///
 /// Bounds: `state_machine::kept_notification_bytes` or `buffer_bytes`, whichever is more. The oldest notifications are dropped.
+/// Subscribers cannot read during a batch. A batch with many notifications therefore enlarges the buffer by their size, up to
+/// `max_burst_bytes` and for `burst_ms` of log time.
 class notification_log final : public notification_sink {
 public:
   static constexpr auto& buffer_bytes = shrinkable<"notifications: buffered bytes", 16u << 20, 256, affects::results>();
   static constexpr auto& page_bytes = shrinkable<"notifications: bytes of a page", 256u << 10, 128>();
+  static constexpr uint64_t min_burst_bytes = 4u << 20, max_burst_bytes = 512u << 20;
+  static constexpr int64_t burst_ms = 60'000;
 
   /// Sets the slot of the following notifications.
-  void begin_batch(uint64_t slot) { next_ = {slot, 1}; }
+  void begin_batch(uint64_t slot, int64_t log_time = 0);
   /// Sets the size of the kept notifications, and drops those beyond it.
   void keep(size_t bytes);
   position emit(std::string_view content) override;
@@ -81,6 +85,10 @@ private:
   uint64_t kept_offset_ = 0;
   uint64_t end_offset_ = 0;
   size_t max_kept_bytes_ = 0;
+  int64_t log_time_ = 0;
+  uint64_t batch_offset_ = 0;
+  uint64_t burst_bytes_ = 0;
+  int64_t burst_time_ = 0;
 };
 
 } // namespace synod

@@ -88,7 +88,7 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   check_invariant(requests <= max_requests, "batch", "slot {} has {} requests", slot_out, requests);
   adopt_version(batch);
   log_time = std::max(log_time, bounded_time(batch.getTime()));
-  notifications.begin_batch(slot_out);
+  notifications.begin_batch(slot_out, log_time);
   notifications.keep(machine->kept_notification_bytes());
   machine->emit_to(&notifications);
   machine->begin_batch(log_time, slot_out);

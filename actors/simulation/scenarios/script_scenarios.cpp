@@ -104,6 +104,17 @@ void endless_script(scripted_cluster& cluster) {
     cluster.expect(restarted, "GET n", "1");
 }
 
+void script_publishes_much(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  auto subscriber = cluster.send(passive, "SUBSCRIBE quiet");
+  cluster.reply_to(subscriber);
+  cluster.expect(leader, "EVAL \"local s = ('x'):rep(1e5) for i = 1, 500 do redis.call('publish', 'loud', s) end return 1\" 0",
+                 "1");
+  cluster.send(other, "PUBLISH quiet hello");
+  cluster.wait_until("the subscriber gets the next message", 1s,
+                     [&] { return cluster.received(subscriber).ends_with("hello\r\n"); });
+}
+
 void truncate_log(scripted_cluster& cluster, node at) {
   for (int i = 0; i < 6; ++i) {
     cluster.expect(at, set_command("filler", 8000), "OK");
@@ -155,6 +166,8 @@ constexpr scenario all_script_scenarios[] = {
   {"election-during-script", "a script's client gets its result although the leader is killed meanwhile", election_during_script,
    with_scripts},
   {"endless-script", "an endless script ends within 2.2 s and changes nothing, also in a replay", endless_script, with_scripts},
+  {"script-publishes-much", "a script that publishes 50 MB disconnects no subscriber of another channel", script_publishes_much,
+   with_scripts},
   {"snapshot-overtakes-script", "a slow replica abandons a script for a fetched snapshot", snapshot_overtakes_script,
    with_snapshots},
   {"truncation-during-script", "a slow replica finishes a script whose slot the others have truncated", truncation_during_script,
