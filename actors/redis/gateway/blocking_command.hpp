@@ -14,7 +14,7 @@ namespace synod {
 /// 3. A push through any node makes the state machine emit a notification. `listeners::on_page` receives it from the gateway's
 ///    replica, and wakes the first waiter of the key. `client_table::serve_all` resumes that connection.
 /// 4. The next attempt pops the element, and its reply is the reply to BRPOP. If another client was faster, step 3 repeats.
-/// 5. `connection::end_command` removes the client from the `waiters`, which wakes the next two.
+/// 5. `connection::end_command` removes the client from the `waiters`, which wakes the next four.
 ///
 /// WAIT and WAITAOF use only the deadline, and make no attempt.
 ///

@@ -33,7 +33,7 @@ void waiters::remove(uint64_t client) {
     if (has_unused_turn && !queue->first.is_shared())
       wake_queue(*queue);
     if (has_used_turn && !queue->first.is_shared())
-      wake_next_two(queue->second);
+      wake_next_four(queue->second);
     if (queue->second.empty())
       queues_.erase(queue);
   }
@@ -82,9 +82,9 @@ void waiters::wake_queue(queue_map::value_type& queue) {
   }
 }
 
-void waiters::wake_next_two(std::list<queue_entry>& queue) {
+void waiters::wake_next_four(std::list<queue_entry>& queue) {
   size_t visited = 0, woken = 0;
-  for (auto next = queue.begin(); next != queue.end() && woken < 2 && visited < max_turns; ++next, ++visited)
+  for (auto next = queue.begin(); next != queue.end() && woken < 4 && visited < max_turns; ++next, ++visited)
     if (!next->is_woken && !next->is_attempting) {
       give_turn(*next);
       ++woken;

@@ -16,7 +16,7 @@ namespace synod {
 /// would then swallow an element.
 ///
 /// The waiters that compete for the elements of a key form a queue, in the order of their arrival. A notification gives the first
-/// one a *turn*, even during its attempt. A waiter that was served passes its turn to the next two, so that n elements take
+/// one a *turn*, even during its attempt. A waiter that was served passes its turn to the next four, so that n elements take
 /// log(n) slots. Waking all would waste n attempts on one element. An unused turn goes back to the first waiter. A turn ends only
 /// when an attempt has found nothing, after which the next element causes a new notification. The waiters of XREAD remove
 /// nothing, so they all get a turn.
@@ -80,7 +80,7 @@ private:
   };
 
   void wake_queue(queue_map::value_type& queue);
-  void wake_next_two(std::list<queue_entry>& queue);
+  void wake_next_four(std::list<queue_entry>& queue);
   void give_turn(queue_entry& entry);
   void release_watchers();
 

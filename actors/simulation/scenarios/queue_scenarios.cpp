@@ -42,6 +42,9 @@ void push_feeds_many_waiters(scripted_cluster& cluster) {
   expect_slots(cluster, leader, push("q", 1, 1001), 20);
   for (size_t i = 0; i < waiters.size(); ++i)
     cluster.check(cluster.reply_to(waiters[i]) == fmt::format("q, {}", i), "the waiters are served in their order");
+  for (auto at : {leader, passive, other})
+    block(cluster, at, "BLPOP q 0", 334);
+  expect_slots(cluster, leader, push("q", 0, 1000), 20);
 }
 
 void waiters_share_keys(scripted_cluster& cluster) {

@@ -58,8 +58,8 @@ TEST_CASE_FIXTURE(fixture, "a notification during an attempt, and an attempt tha
   CHECK(subject.take_ready() == ids{2});
 }
 
-TEST_CASE_FIXTURE(fixture, "a served waiter wakes the next two without a turn, but an unused turn goes to the first") {
-  for (uint64_t client = 1; client <= 7; ++client)
+TEST_CASE_FIXTURE(fixture, "a served waiter wakes the next four without a turn, but an unused turn goes to the first") {
+  for (uint64_t client = 1; client <= 11; ++client)
     add(client, {"q"});
   auto woken_after = [&](uint64_t served) {
     subject.end_attempt(served, waiters::outcome::served);
@@ -68,10 +68,10 @@ TEST_CASE_FIXTURE(fixture, "a served waiter wakes the next two without a turn, b
   };
   woken_by("q");
   subject.begin_attempt(1);
-  CHECK(woken_after(1) == ids{2, 3});
+  CHECK(woken_after(1) == ids{2, 3, 4, 5});
   subject.begin_attempt(2);
   subject.begin_attempt(3);
-  CHECK(woken_after(2) == ids{4, 5});
+  CHECK(woken_after(2) == ids{6, 7, 8, 9});
   subject.remove(4);
   CHECK(subject.take_ready() == ids{3}); // Its attempt may have preceded the element.
 }
