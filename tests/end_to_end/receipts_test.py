@@ -3,6 +3,7 @@
 import os
 import re
 import select
+import signal
 import socket
 
 import pytest
@@ -74,3 +75,22 @@ def test_one_push_serves_many_waiters_in_few_slots(cluster):
     client("RPUSH", "q", *range(len(waiters)))
     assert sorted(int(waiter.read()[1]) for waiter in waiters) == list(range(len(waiters)))
     assert figure(client, "replica_slot_out") - before <= 20
+
+
+def test_commands_for_a_frozen_node_never_take_effect(serving):
+    cluster = serving(Cluster())
+    other = cluster.leader()
+    victim = next(name for name in "abc" if name != other)
+    wait_until(lambda: cluster.client(victim)("SENTINEL", "MASTERS"), "the node is ready")
+    client = cluster.client(other, timeout=60)
+    cluster.signal(victim, signal.SIGSTOP)
+    for _ in range(200):  # These connections wait in the kernel.
+        late = cluster.client(victim)
+        late.send(("LPOP", "jobs"))
+        late.close()
+    wait_until(lambda: b"synod_replica_sessions:2" in client("INFO", "synod"), "the session is closed", 60)
+    client("RPUSH", "jobs", "job")
+    cluster.signal(victim, signal.SIGCONT)
+    wait_until(lambda: b"synod_replica_sessions:3" in client("INFO", "synod"), "the node opens a session", 60)
+    cluster.wait_for_service()
+    assert client("LLEN", "jobs") == 1

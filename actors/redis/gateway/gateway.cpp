@@ -104,6 +104,7 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
 void gateway::on_tick() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   auto now = shared_.now = clock().now();
+  shared_.node.on_tick(now);
   session_.on_tick(now, *this);
   rate_.measure(session_.submitted(), now);
   shared_.logged_read_bytes -= std::min(shared_.logged_read_bytes, gateway_state::logged_read_bytes_per_tick);
@@ -217,6 +218,8 @@ void gateway::on_command_replies(const message<schema::CommandReplies>& replies)
   replicas_.note_ack_offset(*this, replies->getAckOffset());
   if (replies->getReplyCount() > 0)
     answered_ = shared_.now = clock().now();
+  if (replies->getSessionEnded() && shared_.node.is_resuming(clock().now())) // The next Alive gets the same reply.
+    return events_.delayed("opening a session", "the commands from the time of a freeze must go to the closed session");
   if (replies->getSessionEnded() && replies->getSession() == session_.session())
     abandon_session(client_table::selection::writers);
   else if (session_.on_command_replies(replies, clock().now(), *this))

@@ -19,6 +19,7 @@ public:
   using time_point = std::chrono::steady_clock::time_point;
 
   static constexpr std::chrono::milliseconds startup_time{1300};
+  static constexpr std::chrono::milliseconds min_freeze{800}, resume_time{150};
 
   static constexpr uint64_t reports_until_refusal = 4;
 
@@ -28,7 +29,13 @@ public:
 
   master_choice masters;
 
-  void start(time_point now) { started_ = now; }
+  void start(time_point now) { started_ = ticked_ = now; }
+  void on_tick(time_point now) {
+    if (now - std::exchange(ticked_, now) >= min_freeze)
+      resumed_ = now;
+  }
+  /// Returns whether the process was frozen until a moment ago. Its sockets may then have commands whose clients have given up.
+  bool is_resuming(time_point now) const { return now - ticked_ >= min_freeze || (resumed_ && now - *resumed_ < resume_time); }
   void shut_down() { is_shutting_down_ = true; }
   action on_health(schema::Health::Reader health) {
     masters.on_health(health);
@@ -50,6 +57,8 @@ public:
 
 private:
   time_point started_{};
+  time_point ticked_{};
+  std::optional<time_point> resumed_;
   bool was_ready_ = false;
   uint64_t cut_off_reports_ = 0; // consecutive ones
   bool is_shutting_down_ = false;

@@ -30,7 +30,7 @@ void notification_feed::note_need(bool is_needed, time_point now) {
 }
 
 message<schema::Subscribe> notification_feed::next_request(time_point now) {
-  if (!is_running() || now < repeat_at_)
+  if (!is_running() || now < repeat_at_ || queued_bytes_ > max_queued_bytes)
     return {};
   repeat_at_ = now + max_silence;
   ++unanswered_;
@@ -45,7 +45,7 @@ notification_feed::progress notification_feed::on_reply(const message<schema::No
   using outcome = schema::Notifications::Outcome;
   if (!is_running() || reply->getNumber() != number_)
     return progress::none; // The request was repeated, and answered twice.
-  if (reply->getOutcome() == outcome::TRUNCATED || reply->getOutcome() == outcome::UNKNOWN || queued_bytes_ > max_queued_bytes) {
+  if (reply->getOutcome() == outcome::TRUNCATED || reply->getOutcome() == outcome::UNKNOWN) {
     stop();
     return progress::gap;
   }

@@ -13,7 +13,7 @@ namespace synod {
 ///
 /// Pages are requested even while earlier messages await delivery, because waiters must not wait for slow patterns.
 ///
-/// Bound: `max_queued_bytes` of pages, and one message. Beyond that, the feed stops as at a gap.
+/// Bound: `max_queued_bytes` of pages, and one message. Beyond that, the feed requests no page, and may meet a gap later.
 class notification_feed {
 public:
   using time_point = std::chrono::steady_clock::time_point;
