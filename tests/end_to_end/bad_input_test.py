@@ -256,7 +256,7 @@ def test_bad_bytes_from_a_client_get_an_error_and_harm_no_other_client(cluster):
             (b"PING\r\n", b"+PONG", False),
             (b"SET inline \"a b\"\r\nGET inline\r\n", b"+OK\r\n$3\r\na b\r\n", False),
             (b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9000000\r\n" + b"x" * 9000000 + b"\r\nPING\r\n", b"-ERR string exceeds maximum", False),
-            (b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$10000000\r\n" + b"x" * 10000000 + b"\r\nPING\r\n", b"larger than the limit", False)]:
+            (b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$34000000\r\n" + b"x" * 34000000 + b"\r\nPING\r\n", b"larger than the limit", False)]:
         got, closed = raw(port, data, expected, closes)
         assert expected in got, "%r: got %r" % (data[:60], got[:200])
         assert closed == closes, "%r: closed %s" % (data[:60], closed)

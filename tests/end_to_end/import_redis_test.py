@@ -230,7 +230,7 @@ def test_a_key_that_is_created_in_synod_meanwhile_is_not_overwritten(importer, t
 
 
 def test_everything_that_is_not_copied_is_listed(importer, source, target):
-    source("MSET", "small", 1, "__synod_changes__", 1, b"\xff\n", "x" * (17 << 19), "k" * (10 << 20), 1)
+    source("MSET", "small", 1, "__synod_changes__", 1, b"\xff\n", "x" * (17 << 19), "k" * (33 << 20), 1)
     source("SETRANGE", "huge", 40 << 20, "x")
     source("RPUSH", "element", *range(2000), "x" * (10 << 20), "last")
     source("FUNCTION", "LOAD", "#!lua name=library\nredis.register_function('f', function() return 1 end)")

@@ -49,7 +49,7 @@ def test_a_reply_above_the_limit_is_refused_with_bounded_memory(cluster):
     c("MULTI")
     for _ in range(60):
         c("GET", "big")
-    assert "performed" in error_of(c, "EXEC"), "EXEC of 60 large values"
+    assert "nothing was changed" in error_of(c, "EXEC"), "EXEC of 60 large values"
     assert c("GET", "other") == b"1", "the connection must stay usable"
     c.close()
     grown = peak_bytes(cluster, "a") - before

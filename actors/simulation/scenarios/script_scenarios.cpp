@@ -107,7 +107,7 @@ void endless_script(scripted_cluster& cluster) {
 void script_publishes_much(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   auto subscriber = cluster.send(passive, "SUBSCRIBE quiet");
-  cluster.reply_to(subscriber);
+  cluster.wait(10ms);
   cluster.expect(leader, "EVAL \"local s = ('x'):rep(1e5) for i = 1, 500 do redis.call('publish', 'loud', s) end return 1\" 0",
                  "1");
   cluster.send(other, "PUBLISH quiet hello");

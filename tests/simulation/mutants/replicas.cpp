@@ -183,8 +183,8 @@ struct commits_at_pauses : execution {
 
   std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
     redis::work_budget unlimited;
-    auto& observed = dynamic_cast<simulation::observed_machine&>(*state().machine);
-    if (auto* store = dynamic_cast<redis::machine*>(&observed.inner()); store && is_paused()) // Some runs wrap the store.
+    auto* observed = dynamic_cast<simulation::observed_machine*>(state().machine.get());
+    if (auto* store = observed && is_paused() ? dynamic_cast<redis::machine*>(&observed->inner()) : nullptr)
       store->for_each_database([&](redis::store& data) { data.commit(unlimited); });
     return execution::perform(decided, to);
   }
