@@ -47,7 +47,7 @@ struct Alive {
   # Gateway to its replica, in each round of probes: the session is in use. The replica passes it on to the other replicas.
   # A session without `keepResults` needs these messages to stay open.
   node @0 :UInt32;           # of the gateway
-  number @1 :UInt64;         # of the gateway's latest Open; 0 if it has given that session up
+  number @1 :UInt64;         # of the gateway's latest Open, or 0; its previous session counts as in use until this one is open
   session @2 :UInt64;        # 0 until the session is open; the replica reports it if this session has ended
 }
 

@@ -38,6 +38,10 @@ public:
                 other_ = std::move(first);
                 for (after_switch(nullptr); !is_ending_; swap())
                   run();
+                if (tsan_fiber_) { // For this sanitizer, the function was entered on the first stack.
+                  __tsan_switch_to_fiber(std::exchange(tsan_fiber_, __tsan_get_current_fiber()), 0);
+                  __tsan_destroy_fiber(std::exchange(tsan_fiber_, nullptr));
+                }
                 before_switch(nullptr);
                 return std::move(other_);
               }};
@@ -45,8 +49,6 @@ public:
   ~contexts() {
     is_ending_ = true;
     swap();
-    if (tsan_fiber_)
-      __tsan_destroy_fiber(tsan_fiber_);
   }
 
   void swap() {

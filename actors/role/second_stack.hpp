@@ -1,6 +1,7 @@
 // Runs a function that can be paused.
 #pragma once
 
+#include <exception>
 #include <functional>
 #include <memory>
 

@@ -343,7 +343,7 @@ public:
   virtual std::optional<std::string> restore(const std::function<std::string()>& read) = 0;
 
 protected:
-  /// Sends a notification to the subscribers of every replica, and returns its position. Call it in `apply` or `begin_batch`. The
+  /// Sends a notification to the subscribers of every replica, and returns its position. Call it only within a batch. The
   /// content must be deterministic. Throws `std::length_error` above `max_notification_bytes`. Does nothing in a cluster whose
   /// rules are older than version 3.
   position emit(std::string_view content);
