@@ -15,7 +15,7 @@ void silence_check::on_arrival(uint32_t to, const caf::message& content) {
   if (!content.match_elements<message<schema::Alive>>())
     return;
   auto gateway = content.get_as<message<schema::Alive>>(0)->getNode();
-  std::erase_if(observers_[to].sessions, [&](auto& seen) { return context_.hosts[hosts_.at(seen.first)]->id() == gateway; });
+  std::erase_if(observers_[to].sessions, [&](auto& seen) { return seen.second.gateway == gateway; });
 }
 
 bool silence_check::is_unreachable(uint64_t number, uint32_t from) const {
@@ -41,12 +41,12 @@ void silence_check::on_round(uint32_t at, schema::Health::Reader health) {
   auto under = roles.find<leader>()->own_ballot();
   auto is_idle = parts.requests.queued() == 0 && parts.proposals.in_flight() == 0;
   for (auto& [id, session] : sessions.all()) {
-    // Bytes that were in flight may arrive after the start of a fault.
-    if (!is_unreachable(session.number, at)
-        || lists_node(round.getActiveNodes(), context_.hosts[hosts_.at(session.number)]->id()))
+    if (!is_unreachable(session.number, at))
       continue;
-    auto& seen = observers_[at].sessions[session.number] =
-      before[session.number].under == under ? before[session.number] : silence{under};
+    auto gateway = context_.hosts[hosts_.at(session.number)]->id();
+    if (lists_node(round.getActiveNodes(), gateway))
+      continue; // Bytes that were in flight may arrive after the start of a fault.
+    auto& seen = observers_[at].sessions[id] = before[id].under == under ? before[id] : silence{under, gateway};
     if (++seen.rounds <= round.getMaxSilentRounds() + 1)
       seen.closed_below = parts.proposals.slot_in() + parts.limits.window + sessions.size();
     else if ((is_idle || proposing->slot_out() > seen.closed_below) && ++seen.missed_rounds > max_missed_rounds)

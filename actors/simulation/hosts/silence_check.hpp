@@ -20,13 +20,14 @@ public:
 private:
   struct silence {
     ballot under{};
+    node_id gateway = 0;
     unsigned rounds = 0;
     slot_number closed_below = 0;
     unsigned missed_rounds = 0;
   };
   struct observer {
     duration last_round{-1};
-    std::map<uint64_t, silence> sessions{}; // by the number of their Open
+    std::map<uint64_t, silence> sessions{}; // by id, because a repeated Open starts another session
   };
 
   void on_round(uint32_t at, schema::Health::Reader health);

@@ -74,7 +74,7 @@ void cut_with_commands(scripted_cluster& cluster, node victim, duration length, 
   expect_no_late_commands(cluster, victim, length, [&] { heal(cluster, victim); });
 }
 
-void late_commands_of_follower(scripted_cluster& cluster) {
+void late_commands_of_passive_node(scripted_cluster& cluster) {
   for (auto length : {1500ms, 3000ms, 5000ms})
     cut_with_commands(cluster, cluster.nodes().passive, length);
 }
@@ -337,8 +337,8 @@ void calm_with_slow_master(scripted_cluster& cluster) {
 constexpr scenario_cluster with_gateway{.gateways = 1};
 
 constexpr scenario all_cut_scenarios[] = {
-  {"late-commands-of-follower", "the commands of a node that is cut off for 1.5 s or more never take effect",
-   late_commands_of_follower},
+  {"late-commands-of-passive-node", "the commands of a node that is cut off for 1.5 s or more never take effect",
+   late_commands_of_passive_node},
   {"late-commands-of-leader", "the commands of a leader that is cut off for 1.5 s or more never take effect",
    late_commands_of_leader},
   {"late-commands-of-gateway", "the commands of a gateway-only node that is cut off never take effect", late_commands_of_gateway,
