@@ -9,6 +9,7 @@ void master_choice::on_health(schema::Health::Reader health) {
   auto was_candidate = std::exchange(is_candidate_, health.getNoReads().size() == 0 || (is_candidate_ && health.getIsBusy()));
   if (auto reported = health.getLastLeader(); reported != 0 && std::exchange(leader_, reported) != reported)
     stable_rounds_ = 0;
+  may_be_replaced_ = followed_ == self_.node && (may_be_replaced_ || health.getIsCutOff());
   if (health.hasRound())
     count_round(health.getRound());
   // During a cut of this node, and for one round after it, the old master only seems to be gone.
@@ -18,8 +19,12 @@ void master_choice::on_health(schema::Health::Reader health) {
 
 void master_choice::add(const candidate& other, bool names_itself) {
   others_[other.node] = {other, names_itself};
-  if (names_itself)
-    follow_leader();
+  if (!names_itself)
+    return;
+  // The successor may not lead any longer. This gateway would then name itself until the next move, which can take minutes.
+  if (may_be_replaced_ && followed_ == self_.node && leader_ != self_.node)
+    followed_ = other.node;
+  follow_leader();
 }
 
 void master_choice::follow_leader() {

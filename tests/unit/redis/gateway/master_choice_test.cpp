@@ -54,6 +54,19 @@ TEST_CASE_FIXTURE(fixture, "a master that works follows the leader after a delay
   CHECK(rounds_to_move() == master_choice::min_delay_rounds * master_choice::delay_growth * master_choice::delay_growth);
 }
 
+TEST_CASE_FIXTURE(fixture, "a master that returns from a cut names its successor, even if a third node leads") {
+  health->setLastLeader(2);
+  CHECK(report() == 2);
+  health->setIsCutOff(true);
+  report();
+  health->setIsCutOff(false);
+  health->setLastLeader(1);
+  report();
+  subject.add({1, {"a", 1}});
+  subject.add({3, {"c", 3}}, true);
+  CHECK(report() == 3);
+}
+
 TEST_CASE_FIXTURE(fixture, "a silent master is replaced, and the change is reported once") {
   subject.add({1, {"a", 1}});
   health->initRound().setMaxSilentRounds(5);
