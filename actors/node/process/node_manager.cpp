@@ -255,7 +255,8 @@ void node_manager::on_performed(const message<schema::Performed>& reported) {
       events_.ignored("performed", "the sender is neither the local replica nor a known peer", {{"peer", node_ref{from}}});
     return;
   }
-  last_report_ = reported;
+  if (std::exchange(last_report_, reported)->getLeader() != reported->getLeader())
+    report_health(health()); // Sentinel's master follows the leader, and would otherwise move one round later.
   learn(configurations_of(reported->getConfigurations()));
   if (!options_.members.is_member(options_.self)) // add-node waits until a joiner has caught up.
     send_to_peers(reported);

@@ -7,8 +7,11 @@ namespace synod {
 
 void master_choice::on_health(schema::Health::Reader health) {
   auto was_candidate = std::exchange(is_candidate_, health.getNoReads().size() == 0 || (is_candidate_ && health.getIsBusy()));
-  if (auto reported = health.getLastLeader(); reported != 0 && std::exchange(leader_, reported) != reported)
+  if (auto reported = health.getLastLeader(); reported != 0 && std::exchange(leader_, reported) != reported) {
     stable_rounds_ = 0;
+    for (auto& [node, other] : others_) // A claim from before the election would bring the old master back without a delay.
+      other.names_itself = false;
+  }
   may_be_replaced_ = followed_ == self_.node && (may_be_replaced_ || health.getIsCutOff());
   if (health.hasRound())
     count_round(health.getRound());
