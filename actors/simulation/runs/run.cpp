@@ -229,6 +229,7 @@ private:
         nodes.push_back(i);
     if (members.replicas() != members.acceptors() || members.leaders() != members.acceptors() || !settled)
       return nodes;
+    std::erase_if(nodes, [&](auto node) { return !members.acceptors().contains(hosts[node]->id()); });
     random_stream random{drawn.options.seed, "some majority"};
     while (nodes.size() > members.acceptors().size() / 2 + 1)
       nodes.erase(nodes.begin() + static_cast<long>(random.below(nodes.size())));
