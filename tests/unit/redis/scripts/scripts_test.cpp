@@ -33,7 +33,7 @@ TEST_CASE_FIXTURE(scripts_fixture, "results and work are the same with every com
        "local u = cmsgpack.unpack(cmsgpack.pack(cjson.decode(cjson.encode(t)))) local names = {} "
        "for name in pairs(u) do table.insert(names, name) end table.sort(names) pcall(error) "
        "return redis.call('rpush', 'l', unpack(names)) + tonumber('1.5') ^ 3");
-  CHECK(subject.bounds().script_work - subject.budget().left() == 3810686);
+  CHECK(subject.bounds().script_work - subject.budget().left() == 3819902);
   CHECK(eval("return ('%.17g %.17g %.17g %.17g'):format(3 ^ 1.7, math.exp(0.3), math.log(10), math.sin(1e22))")
         == "$6.4730078399237794 1.3498588075760032 2.3025850929940459 -0.85220084976718879");
   CHECK(eval("return 0 / 0 .. ' ' .. -(0 / 0) .. (' %d %x %d'):format(2 ^ 63, -1, 0 / 0) .. ('abc'):sub(2 ^ 64)")

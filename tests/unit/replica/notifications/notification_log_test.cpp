@@ -50,10 +50,23 @@ TEST_CASE("a new subscriber can resume only within the kept notifications, and a
   CHECK(log.read(all[19], 11, false).packed.size() == 1000);
   CHECK(log.read(all[18], 11, false).outcome == outcome::TRUNCATED);
   CHECK(log.read(all[0], 11, true).outcome == outcome::DELIVERED);
-  log.begin_batch(11);
-  for (int i = 0; i < 17; ++i)
+  for (uint64_t slot = 11; slot < 28; ++slot) {
+    log.begin_batch(slot);
     log.emit(std::string(max_notification_bytes, 'x'));
-  CHECK(log.read(all[0], 12, true).outcome == outcome::TRUNCATED);
+  }
+  CHECK(log.read(all[0], 28, true).outcome == outcome::TRUNCATED);
+}
+
+TEST_CASE("one large batch enlarges the buffer for a limited time") {
+  notification_log log;
+  auto before = fill(log, 1, 2).back();
+  log.begin_batch(2);
+  for (int i = 0; i < 20; ++i)
+    log.emit(std::string(max_notification_bytes, 'x'));
+  CHECK(log.read(before, 3, true).outcome == outcome::DELIVERED);
+  log.begin_batch(3, notification_log::burst_ms + 1);
+  log.emit("later");
+  CHECK(log.read(before, 4, true).outcome == outcome::TRUNCATED);
 }
 
 TEST_CASE("a snapshot has the notifications that were kept at its start, and a position of another history is refused") {
