@@ -12,6 +12,7 @@ import time
 import pytest
 import redis
 
+from cluster import LONG_SILENCE
 from hosts import HOSTS, OUTAGES, TAG, ip
 
 LARGEST_VALUE = 8 << 20
@@ -32,8 +33,8 @@ def wait_until(condition, text, limit):
 
 
 @pytest.fixture
-def hosts(start_hosts):
-    hosts = start_hosts()
+def hosts(start_hosts, request):
+    hosts = start_hosts(extra=getattr(request, "param", ""))
     for name in HOSTS:
         wait_for(hosts, name, 30)
     wait_until(lambda: hosts.logged("connected with node") >= 6, "the hosts do not connect", 30)
@@ -41,6 +42,7 @@ def hosts(start_hosts):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("hosts", [LONG_SILENCE], indirect=True, ids=["patient"])
 def test_a_link_that_needs_seconds_for_one_message_stays_open(hosts):
     lost = hosts.logged("lost connection to node")
     value = os.path.join(hosts.dir, "value")

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -161,8 +162,8 @@ def test_a_restore_passes_a_gap_only_on_request():
 
 def hide_openings(cluster):
     """Node c accepts values that are never chosen. Nodes a and b restart, and open their sessions in the same slots."""
-    def highest_slot():
-        return json.loads(ctl(cluster, "--node=c", "--json", "status")[1])[0]["roles"]["acceptor"]["highest slot"]
+    def highest_slot():  # synod-ctl would wait for the frozen nodes, until node c refuses writes.
+        return int(re.search(rb"synod_acceptor_highest_slot:(\d+)", cluster.client("c")("INFO", "synod"))[1])
 
     wait_until(lambda: ctl(cluster, "move-leader", "c")[0] == 0, "node c leads")
     cluster.wait_for_service()
@@ -171,10 +172,10 @@ def hide_openings(cluster):
     for name in "ab":
         cluster.signal(name, signal.SIGSTOP)
     for client in clients:
-        before = highest_slot()
-        client.send(["SET", "in flight", "never chosen"])
-        with contextlib.suppress(Failure):  # On a busy machine, c may notice the outage first. The caller then finds no gap.
-            wait_until(lambda: highest_slot() > before, "only node c accepts a write")
+        with contextlib.suppress(Failure, OSError):  # On a busy machine, c may notice the outage first. The caller then finds no gap.
+            before = highest_slot()
+            client.send(["SET", "in flight", "never chosen"])
+            wait_until(lambda: highest_slot() > before, "only node c accepts a write", 3)
     cluster.kill("a", "b", "c")
     cluster.start("a", "b")
     cluster.wait_for_service(["a", "b"])
