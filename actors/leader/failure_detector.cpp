@@ -84,6 +84,10 @@ void failure_detector::on_pong(schema::Pong::Reader pong, const node_set& connec
   } else if (higher && reported.leader != self_) {
     watched_ = reported; // An indirect report does not restart the timeout.
     clear_suspicion();
+    // A candidate may win before the next ping. Without time for that pong, a second election would follow the first.
+    if (reported.leader == pong.getNode())
+      jittered_timeout_ =
+        std::max(jittered_timeout_, std::chrono::ceil<milliseconds>(now - last_alive_) + 2 * limits_.ping_interval);
   }
 }
 
