@@ -71,6 +71,9 @@ struct cluster {
   bool http_tls = false;                               ///< the HTTP ports use the certificate of `resp_tls`
   bool metrics_open = false;                           ///< other hosts may read the metrics without a login
   std::optional<std::chrono::milliseconds> drain_time; ///< how long a stopping node keeps serving; `nullopt`: the default
+  bool self_healing = true;                            ///< false: only an operator replaces a member or its data directory
+  /// The minimum time between two automatic replacements of one name.
+  std::chrono::milliseconds healing_interval = std::chrono::minutes{10};
 
   /// Describes the source from which `synod-ctl restore` created the cluster. Empty if the cluster was not restored.
   std::string origin;

@@ -89,8 +89,9 @@ private:
   }
 
   void read_document(const toml::table& document) {
-    std::vector<std::string> tables{"cluster",  "allow-plain-traffic", "secret-file", "users-file",    "[resp-tls]",
-                                    "http-tls", "metrics-open",        "drain-time",  "state-machine", "node"};
+    std::vector<std::string> tables{
+      "cluster",      "allow-plain-traffic", "secret-file",  "users-file",       "[resp-tls]",    "http-tls",
+      "metrics-open", "drain-time",          "self-healing", "healing-interval", "state-machine", "node"};
     for (auto& [name, role] : known_.roles()) {
       tables.push_back("[" + name + "]");
       result_.role_options.emplace(name, option_values{role.options});
@@ -106,7 +107,11 @@ private:
       else if (name == "metrics-open")
         result_.metrics_open = flag(value, name);
       else if (name == "drain-time")
-        result_.drain_time = read_drain_time(value);
+        result_.drain_time = read_duration(value, name, std::chrono::minutes{10});
+      else if (name == "self-healing")
+        result_.self_healing = flag(value, name);
+      else if (name == "healing-interval")
+        result_.healing_interval = read_duration(value, name, std::chrono::hours{24});
       else if (name == "secret-file")
         read_named_secret(value);
       else if (name == "users-file")
@@ -134,11 +139,11 @@ private:
                                                   + std::to_string(max_name_bytes) + " bytes, found '" + result_.name + "'");
   }
 
-  std::chrono::milliseconds read_drain_time(const toml::node& value) const {
-    const option_spec spec{"drain-time", option_spec::kind::duration, "", "", 0, 600'000};
+  std::chrono::milliseconds read_duration(const toml::node& value, const std::string& key, std::chrono::milliseconds max) const {
+    const option_spec spec{key, option_spec::kind::duration, "", "", 0, max.count()};
     std::variant<int64_t, std::string> parsed;
     if (auto problem = option_values::parse(spec, text(value, spec.name), parsed))
-      refuse(value.source(), "key 'drain-time': " + *problem);
+      refuse(value.source(), "key '" + key + "': " + *problem);
     return std::chrono::milliseconds{std::get<int64_t>(parsed)};
   }
 
