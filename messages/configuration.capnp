@@ -15,7 +15,6 @@ struct Configuration {
     port @3 :UInt16;
     roles @4 :List(Text);
     since @5 :UInt64;        # number of the configuration that added the node
-    token @6 :UInt64;        # identifies the data directory with which the node was added; 0 for initial members
   }
   removed @2 :List(UInt32);  # ids of former members, which must not be reused
 }

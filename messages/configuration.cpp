@@ -59,8 +59,8 @@ std::optional<std::string> check_successor(const configuration& next, const conf
 configuration configuration_of(schema::Configuration::Reader source) {
   std::vector<member> nodes;
   for (auto source_node : source.getNodes()) {
-    member node{source_node.getId(),    source_node.getName().cStr(), source_node.getHost().cStr(), source_node.getPort(), {},
-                source_node.getSince(), source_node.getToken()};
+    member node{source_node.getId(),   source_node.getName().cStr(), source_node.getHost().cStr(), source_node.getPort(), {},
+                source_node.getSince()};
     for (auto role : source_node.getRoles())
       node.roles.emplace_back(role.cStr());
     nodes.push_back(std::move(node));
@@ -84,7 +84,6 @@ void write(const configuration& source, schema::Configuration::Builder to) {
     for (unsigned j = 0; j < roles.size(); ++j)
       roles.set(j, node.roles[j]);
     list[i].setSince(node.since);
-    list[i].setToken(node.token);
   }
   auto removed = to.initRemoved(static_cast<unsigned>(source.removed().size()));
   unsigned i = 0;

@@ -85,7 +85,6 @@ struct member {
   uint16_t port = 0;
   std::vector<std::string> roles;
   uint64_t since = 0; ///< number of the configuration that added the node
-  uint64_t token = 0; ///< identifies the data directory with which the node was added; 0 for initial members
 
   bool has(std::string_view role) const { return std::find(roles.begin(), roles.end(), role) != roles.end(); }
   bool operator==(const member&) const = default;

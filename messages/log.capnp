@@ -40,10 +40,17 @@ struct Identity {
   formatVersion @0 :UInt32;
   cluster @1 :Text;
   node @2 :Text;
-  id @3 :UInt32;             # the node id, as used in votes, ballots and messages
-  token @4 :UInt64;          # random id of this data directory; never 0
+  id @3 :UInt32;             # the random id of the node, and so of this directory; used in votes, ballots and messages
+  clusterId @4 :UInt64;      # 0 until the node has founded or found its cluster; never changes afterwards
   requiredEntries @5 :List(Text); # the directory's entries at the last start; the directory is incomplete if one is missing
-  sharedSettings @6 :Text;   # the shared settings, one per line; only the members may change
+  sharedSettings @6 :Text;   # one per line
+  state @7 :State;
+  enum State {
+    empty @0;                # no role has run with this id
+    inUse @1;
+    olderCopy @2;            # a member knows a later state of this directory
+    moving @3;               # `id` is new, and `requiredEntries` are being moved into the folder previous
+  }
 }
 
 struct KnownNodes {
@@ -51,13 +58,12 @@ struct KnownNodes {
   nodes @0 :List(Known);
   struct Known {
     node @0 :Text;           # the name, for messages; a later node may have the same name
-    token @1 :UInt64;
-    start @2 :UInt64;        # number of the latest start in which the writer has accepted that node; 0: none
-    record @3 :UInt64;       # the last record of the node's log that is known to be durable since then
-    id @4 :UInt32;
-    reported @5 :Start;      # the latest other start in which a third node has accepted it, with its last durable record
-    hasVotedAsCopy @6 :Bool; # an older copy of the directory has taken part in the protocol
-    address @7 :UInt64;      # XXH3 of the "HOST:PORT" that the node announced in `start`; 0: unknown
+    start @1 :UInt64;        # number of the latest start in which the writer has accepted that node; 0: none
+    record @2 :UInt64;       # the last record of the node's log that is known to be durable since then
+    id @3 :UInt32;
+    reported @4 :Start;      # the latest other start in which a third node has accepted it, with its last durable record
+    hasVotedAsCopy @5 :Bool; # an older copy of the directory has taken part in the protocol
+    address @6 :UInt64;      # XXH3 of the "HOST:PORT" that the node announced in `start`; 0: unknown
   }
 }
 

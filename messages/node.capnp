@@ -8,6 +8,14 @@ using Log = import "log.capnp";
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("synod::schema");
 
+enum Standing {
+  # Whether the roles of a node run, or why the node waits (admission.hpp).
+  running @0;
+  empty @1;                  # the node has no data
+  emptyMayNotFound @2;       # likewise, but it has belonged to a cluster, or its cluster file has may-found = false
+  unusable @3;               # the data directory is an older copy, is incomplete, or belongs to a removed node
+}
+
 struct Hello {
   # Node to node, answered with a Hello. In the first exchange, the nodes check each other. In the second, they accept each other
   # and attach the handles of their roles. Roles therefore see only peers that have passed both checks.
@@ -16,7 +24,7 @@ struct Hello {
   node @2 :Text;
   roles @3 :List(Text);      # role names, in the order of the handles
   refusal @4 :Text;          # why the sender refuses the receiver; empty otherwise
-  token @5 :UInt64;          # of the sender's data directory
+  clusterId @5 :UInt64;      # random, from the founding or a restore; 0 while the sender has no cluster
   sharedSettings @6 :Text;   # the settings that must be equal on all nodes, one per line
   known @7 :Log.KnownNodes;  # the other nodes' data directories, as the sender knows them
   accepts @8 :Bool;          # the sender has checked the receiver's Hello and accepts it; the handles are attached
@@ -35,6 +43,10 @@ struct Hello {
     description @0 :Text;    # name, arity and kind
     since @1 :UInt16;        # the version of the state machine that introduced the command
   }
+  # A node also returns its Hello for `get_atom`. Only that reply has the following fields.
+  standing @20 :Standing;    # unless running, the Hello has only the sender's description and its settings
+  health @21 :Health;
+  isSelfSufficient @22 :Bool; # the latest configuration needs no data of removed nodes
 }
 
 struct Change {
@@ -172,4 +184,6 @@ struct NodeStatus {
   own @9 :List(RoleStatus);  # the entries of the node actor and of the process
   health @10 :Health;
   members @11 :Configuration; # the latest configuration
+  standing @12 :Standing;    # unless running, the status has no roles, connections and members
+  waitsFor @13 :List(Text);  # names of the nodes for which a node without roles waits
 }

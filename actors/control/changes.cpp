@@ -5,7 +5,6 @@
 
 #include "synod/actors/node/members/change.hpp"
 #include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/node/process/join.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
 #include "synod/messages/roles.hpp"

@@ -39,6 +39,15 @@ message<schema::NodeStatus> node_connection::status() {
   return got;
 }
 
+caf::expected<message<schema::Hello>> request_hello(caf::scoped_actor& self, const cluster& file, const endpoint& where) {
+  node_connection connection{self, file, where};
+  caf::expected<message<schema::Hello>> hello{connection.problem()};
+  if (connection.node())
+    self->request(caf::actor_cast<node_actor>(connection.node()), reply_timeout, caf::get_atom_v)
+      .receive([&](const message<schema::Hello>& found) { hello = found; }, [&](const caf::error& why) { hello = why; });
+  return hello;
+}
+
 uint64_t random_number() {
   static std::random_device device;
   return (uint64_t{device()} << 32) | device();

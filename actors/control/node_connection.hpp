@@ -38,6 +38,9 @@ private:
   caf::error problem_;
 };
 
+/// Fetches the hello of the node at `where` without becoming its peer. Blocks.
+caf::expected<message<schema::Hello>> request_hello(caf::scoped_actor& self, const cluster& file, const endpoint& where);
+
 /// Returns 64 random bits, for use as the unique id of a request, a change or a file.
 uint64_t random_number();
 

@@ -31,10 +31,11 @@ struct local_tools {
                       [this](const fs::path& directory) { return locks.emplace_back().acquire(directory); }};
 };
 
-void print_created(const fs::path& directory, const std::string& node, const cluster& config) {
-  std::cout << fmt::format("{}: node {} of cluster '{}' was restored from {}", directory.string(), node, config.name,
-                           config.origin)
-            << std::endl;
+void print_created(const fs::path& directory, const cluster& file, const std::string& source) {
+  std::cout << fmt::format("{}: node {} of cluster '{}' was restored from {}\n", directory.string(), file.founder().name,
+                           file.name, source);
+  if (file.nodes.size() > 1)
+    std::cout << "It is the only member. Start it, start the other nodes with empty data directories, and run synod-ctl apply.\n";
 }
 
 /// Prints what an operator must know before using the new cluster.
@@ -83,22 +84,21 @@ bool is_within(const fs::path& path, const fs::path& parent) {
 
 } // namespace
 
-int restore_backup(const registry& known, const cluster& file, const std::string& only, const fs::path& backup,
-                   const fs::path& directory, bool json) {
+int restore_backup(const registry& known, const cluster& file, const fs::path& backup, const fs::path& directory, bool json) {
   local_tools local{known};
-  auto done = nlohmann::json::array();
-  auto problem = restore_from_backup(local.tools, file, only, backup, directory, [&](const restored_directory& created) {
-    local.shown.clear();
-    if (json)
-      done.push_back({{"node", created.node}, {"directory", created.path.string()}, {"slot_out", created.slot_out}});
-    else
-      print_created(created.path, created.node, created.config);
-  });
+  auto restored = restore_from_backup(local.tools, file, backup, directory);
   local.shown.clear();
-  if (problem)
-    return failure(synod::text_of(problem));
+  if (!restored)
+    return failure(synod::text_of(restored.error()));
+  auto& info = restored->info;
   if (json)
-    std::cout << done.dump(2) << std::endl;
+    std::cout
+      << nlohmann::json{{"node", file.founder().name}, {"directory", directory.string()}, {"slot_out", info.slot_out}}.dump(2)
+      << std::endl;
+  else
+    print_created(
+      directory, file,
+      fmt::format("backup {:016x} of cluster '{}', every slot below {}", info.token, restored->origin.cluster, info.slot_out));
   return exit_status::clean;
 }
 
@@ -119,13 +119,13 @@ int restore_survivors(const registry& known, const cluster& file, const survivor
   });
   local.shown.clear();
   if (created)
-    summary.update({{"node", options.node}, {"directory", directory.string()}});
+    summary.update({{"node", file.founder().name}, {"directory", directory.string()}});
   if (json && !summary.is_null()) // A program needs the gaps that have stopped the restore.
     std::cout << summary.dump(2) << std::endl;
   if (!created)
     return failure(synod::text_of(created.error()));
   if (!json)
-    print_created(directory, options.node, *created);
+    print_created(directory, file, "surviving data");
   return exit_status::clean;
 }
 

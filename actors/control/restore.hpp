@@ -8,7 +8,7 @@ namespace synod::ctl {
 
 // These functions run the restores of actors/node/restore/ on the local disk. They print the result and return the exit status.
 
-int restore_backup(const registry& known, const cluster& file, const std::string& only, const std::filesystem::path& backup,
+int restore_backup(const registry& known, const cluster& file, const std::filesystem::path& backup,
                    const std::filesystem::path& directory, bool json);
 
 int restore_survivors(const registry& known, const cluster& file, const survivor_options& options,

@@ -83,20 +83,23 @@ int show_directory(const synod::registry& known, const std::string& directory, b
 /// `paths`: a backup or data directories, then the directory to create.
 int restore_from(const synod::registry& known, const synod::cluster& config, const std::string& node,
                  const std::vector<std::string>& paths, synod::survivor_options& options, bool json) {
+  auto& first = config.founder();
+  if (!node.empty() && node != first.name)
+    return synod::bad_arguments("restore creates only node '" + first.name
+                                + "', the first of the cluster file; start the other "
+                                  "nodes with empty data directories, and run synod-ctl apply");
+  for (auto* role : {"acceptor", "leader", "replica"})
+    if (!first.has(role))
+      return synod::bad_arguments("node '" + first.name + "' has no role " + role
+                                  + ": for a restore, the first node of the cluster file needs it");
   options.directories.assign(paths.begin(), paths.end() - 1);
   std::error_code none;
   if (!std::filesystem::is_directory(options.directories.front(), none)) {
     if (options.directories.size() > 1 || options.past_gaps || options.failed_slot)
       return synod::bad_arguments(options.directories.front().string()
                                   + ": is not a data directory, and restore takes one backup at a time");
-    return synod::ctl::restore_backup(known, config, node, options.directories.front(), paths.back(), json);
+    return synod::ctl::restore_backup(known, config, options.directories.front(), paths.back(), json);
   }
-  if (node.empty())
-    return synod::bad_arguments("--node is required: the first node of the new cluster");
-  for (auto* role : {"acceptor", "leader", "replica"})
-    if (!config.find(node)->has(role))
-      return synod::bad_arguments("node '" + node + "' has no role " + role + ": the first node of a new cluster needs it");
-  options.node = node;
   return synod::ctl::restore_survivors(known, config, options, paths.back(), json);
 }
 
@@ -166,13 +169,10 @@ int run(const synod::registry& known, int argc, char** argv) {
                  "written to standard output")
     ->required();
   auto* restore = app.add_subcommand(
-    "restore", "Creates the data directories of a new cluster that starts with a backup: for --node, or for all nodes of the "
-               "cluster file in DIR/NAME. After the loss of a majority of disks, give the surviving data directories instead of "
-               "a backup: the new cluster then has --node as its only member");
+    "restore", "Creates a new cluster from a backup, or from the data directories that have survived the loss of a majority. "
+               "Its only member is the first node of the cluster file; apply adds the others");
   std::vector<std::string> paths;
-  restore
-    ->add_option("PATH", paths,
-                 "The backup or the surviving data directories, then the new data directory (without --node, its parent)")
+  restore->add_option("PATH", paths, "The backup or the surviving data directories, then the new data directory")
     ->required()
     ->expected(-1);
   synod::survivor_options survivors;
@@ -233,8 +233,6 @@ int run(const synod::registry& known, int argc, char** argv) {
   auto config = synod::read_cluster(config_file, synod::registry{known}.accept_unknown());
   if (!config)
     return synod::bad_arguments(synod::text_of(config.error()));
-  if (restore->parsed() && !node.empty() && !config->find(node)) // A running cluster may have members that the file lacks.
-    return synod::bad_arguments("unknown node '" + node + "'");
   if (import_command->parsed())
     return synod::ctl::import_redis(import_options, &*config, node, json);
   if (backup->parsed())

@@ -2,7 +2,6 @@
 
 #include "synod/actors/node/links/hello_exchange.hpp"
 #include "synod/actors/node/storage/membership.hpp"
-#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/actors/transport/system_config.hpp"
@@ -78,20 +77,13 @@ public:
         all.push_back({target.node, {}, target.problem});
       else if (std::string name = found->second->getNode().cStr(); name != target.node.name)
         all.push_back({target.node, {}, "its address is used by node " + name});
-      else if (checked_ids.contains(target.node.id) && target.node.id != found->second->getId())
-        all.push_back({target.node,
-                       {},
-                       fmt::format("its address is used by another node of that name; if that node was started "
-                                   "with --join, run synod-ctl replace-node {}",
-                                   name)});
       else
         all.emplace_back(node_report{target.node, found->second, {}}).node.id = found->second->getId();
     }
     return all;
   }
 
-  std::map<node_id, std::string> origins; ///< of the nodes that have sent a hello
-  node_set checked_ids;                   ///< the selected nodes that must report their id; for the others, the name suffices
+  std::map<node_id, uint64_t> cluster_ids; ///< of the nodes that have sent a hello
 
 private:
   struct target {
@@ -116,37 +108,27 @@ private:
   std::vector<size_t> selected_; // indexes into `targets_`
 };
 
-/// Returns the members of the latest configuration that a node reports, or the nodes of the cluster file if no change was
-/// decided. Adds other running nodes of the file, which are about to join or leave. A non-empty `only` selects the node with that
+/// Returns the members of the latest configuration that a node reports, or the nodes of the cluster file if none
+/// does. Adds other running nodes of the file, which are about to join or leave. A non-empty `only` selects the node with that
 /// name.
 std::vector<node_description> nodes_to_ask(node_group& group, const cluster& file, const std::string& only) {
   group.select(file.nodes);
   membership latest;
   std::vector<node_description> running;
-  std::set<std::string> joining;
   std::map<node_id, endpoint> announced;
   group.ask<message<schema::Hello>>(
     [&](const node_description& from, const message<schema::Hello>& reported) {
       auto members = configurations_of(reported->getConfigurations());
       latest.learn(members);
       announced[reported->getId()] = address_of(*reported);
-      group.origins[reported->getId()] = origin_in(reported->getSharedSettings().cStr());
+      group.cluster_ids[reported->getId()] = reported->getClusterId();
       running.push_back(from);
       running.back().name = reported->getNode().cStr(); // The file may be older than the node.
       running.back().id = reported->getId();
-      if (reported->getJoins())
-        joining.insert(running.back().name);
     },
     caf::get_atom_v);
-  auto nodes = latest.number() == 0 ? file.nodes : std::vector<node_description>{};
-  for (auto& node : nodes)
-    if (auto* replaced = joining.contains(node.name) && !latest.empty() ? latest.all().latest().find(node.name) : nullptr)
-      group.checked_ids.insert(node.id = replaced->id);
-  if (!latest.empty() && latest.number() == 0) // The file may name only some members.
-    for (auto& node : latest.all().latest().nodes())
-      if (!file.find(node.name) && node.port != 0)
-        nodes.push_back({node.name, node.id, {node.host, node.port}, {}, node.roles});
-  if (latest.number() > 0) {
+  auto nodes = latest.empty() ? file.nodes : std::vector<node_description>{};
+  if (!latest.empty()) {
     for (auto& node : latest.all().latest().nodes()) {
       // Like a node that has moved, prefer the file: the stored addresses may be those of the cluster from which this one was
       // copied.
@@ -155,8 +137,9 @@ std::vector<node_description> nodes_to_ask(node_group& group, const cluster& fil
       });
       auto found = std::find_if(running.begin(), running.end(), [&](auto& other) { return other.id == node.id; });
       auto* listed = found != running.end() ? &*found : any_has_moved ? file.find(node.name) : nullptr;
-      group.checked_ids.insert(node.id);
-      nodes.push_back({node.name, node.id, listed ? listed->address : endpoint{node.host, node.port}, {}, node.roles});
+      nodes.push_back(description_of(node, file));
+      if (listed)
+        nodes.back().address = listed->address;
       if (!listed && any_has_moved)
         group.exclude(nodes.back(),
                       "nodes have moved, so only the addresses of the cluster file are tried, and it lacks this node");
@@ -190,8 +173,8 @@ std::vector<node_report> ask_nodes(const cluster& config, const std::string& onl
     group.ask<message<schema::NodeStatus>>(on_reply, status_atom_v);
   auto reports = group.reports(reported);
   for (auto& report : reports)
-    if (auto found = group.origins.find(report.node.id); found != group.origins.end())
-      report.origin = found->second;
+    if (auto found = group.cluster_ids.find(report.node.id); found != group.cluster_ids.end())
+      report.cluster_id = found->second;
   return reports;
 }
 

@@ -168,7 +168,7 @@ void monitor_actor::start_checks() {
       http::response verdict;
       for (auto& name : check.nodes) {
         auto found = healths.find(name);
-        std::string reason = !started_.contains(name) ? "starting: the node reads its data directory, or waits to join"
+        std::string reason = !started_.contains(name) ? "starting: the node reads its data directory"
                              : started_.at(name)      ? "stopping: the node does not answer"
                                                       : "stopped: start the node on the page";
         if (found != healths.end())

@@ -119,7 +119,9 @@ std::vector<node_report> health_page::reports_of(const std::vector<message<schem
     }
   std::vector<node_report> reports;
   for (auto& node : nodes) {
-    auto found = std::find_if(answers.begin(), answers.end(), [&](auto& status) { return status->getId() == node.id; });
+    auto found = std::find_if(answers.begin(), answers.end(), [&](auto& status) {
+      return latest ? status->getId() == node.id : status->getNode() == node.name.c_str();
+    });
     reports.push_back(found == answers.end() ? node_report{node, {}, "it does not answer"} : node_report{node, *found, {}});
   }
   return reports;

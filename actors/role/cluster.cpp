@@ -63,6 +63,10 @@ node_set cluster::nodes_with(const std::string& role) const {
   return found;
 }
 
+const node_description& cluster::founder() const {
+  return *std::ranges::find_if(nodes, &node_description::has_paxos_role);
+}
+
 configurations cluster::members() const {
   if (!decided.empty())
     return decided;

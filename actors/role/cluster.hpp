@@ -46,7 +46,7 @@ struct node_description {
   const endpoint& client_port() const { return resp_listen ? *resp_listen : *resp; }
 };
 
-/// Returns the default id of a node: a non-zero hash of its name, so that the id does not depend on the other nodes.
+/// Returns a non-zero hash of the name. It stands in for a node's id until a data directory or a configuration provides that.
 node_id id_of_name(const std::string& name);
 
 /// The table `[resp-tls]`, which names PEM files.
@@ -58,7 +58,7 @@ struct tls_files {
 };
 
 /// A validated cluster file (read by node/process/cluster_file.hpp), plus the membership known when the node started. Node names
-/// and ids are unique. The order of nodes is irrelevant.
+/// and ids are unique. The order of nodes only determines the `founder`.
 struct cluster {
   std::string name;
   std::vector<node_description> nodes;
@@ -74,10 +74,11 @@ struct cluster {
   bool self_healing = true;                            ///< false: only an operator replaces a member or its data directory
   /// The minimum time between two automatic replacements of one name.
   std::chrono::milliseconds healing_interval = std::chrono::minutes{10};
+  bool may_found = true;      ///< empty nodes may form a new cluster
+  std::filesystem::path path; ///< of the cluster file; empty if there is none
 
-  /// Describes the source from which `synod-ctl restore` created the cluster. Empty if the cluster was not restored.
-  std::string origin;
-  /// The decided configurations that the node knew when it started. If empty, the cluster file defines the members.
+  uint64_t id = 0; ///< random, from the founding or a restore; 0 in a cluster file
+  /// The configurations that the node knew when it started. Empty in a cluster file.
   configurations decided;
   /// The cluster's first configuration, for use when `decided` is set. Empty if this node joined later and must get its state
   /// from other nodes.
@@ -92,6 +93,8 @@ struct cluster {
   /// Returns the node, or null if the cluster has no such node.
   const node_description* find(node_id id) const;
   const node_description* find(const std::string& node) const;
+  /// Returns the first node with a Paxos role. Only this node creates a cluster, by founding or from a restore.
+  const node_description& founder() const;
   /// Throws `std::out_of_range` if the role is not registered.
   const option_values& options_of(const std::string& role) const { return role_options.at(role); }
   /// Returns the time after which another leader may replace a silent one.

@@ -77,8 +77,9 @@ public:
   static constexpr size_t block_bytes = 4096;
   /// Creates an empty file for sequential writes, or empties an existing one. The name is durable after `sync_directory`.
   virtual caf::expected<std::unique_ptr<file>> create(const std::filesystem::path& path) = 0;
-  /// Renames a file, replacing `to` if it exists. Durable after `sync_directory`.
+  /// Renames a file or a folder. Replaces an existing file `to`. Durable after `sync_directory`.
   virtual caf::error rename(const std::filesystem::path& from, const std::filesystem::path& to) = 0;
+  /// Removes a file, or a folder with its content.
   virtual caf::error remove(const std::filesystem::path& path) = 0;
   /// Makes the directory's entries durable.
   virtual caf::error sync_directory(const std::filesystem::path& directory) = 0;

@@ -62,6 +62,7 @@ uint64_t find(const mutant& variant, uint64_t first_seed) {
   auto workload = jobs::workload();
   options.user_workload = variant.runs_scheduler ? &workload : nullptr;
   options.tamper = variant.tamper;
+  options.tamper_with_waiting = variant.tamper_with_waiting;
   options.tamper_with_restore = variant.tamper_with_restore;
   for (auto& story : simulation::scenarios())
     if (variant.scenario && std::string_view{story.name} == variant.scenario)
@@ -123,7 +124,7 @@ int main(int argc, char** argv) {
   std::vector<std::string_view> names(argv + 1, argv + argc);
   if (names.size() > 1 && names[0] == "--run") {
     auto* variant = mutant_of(names[1]);
-    if (variant && (variant->tamper || variant->tamper_with_restore)) {
+    if (variant && (variant->tamper || variant->tamper_with_waiting || variant->tamper_with_restore)) {
       fmt::print(stderr, "error: --run supports only mutants of roles; run find-mutants {}\n", names[1]);
       return 2;
     }

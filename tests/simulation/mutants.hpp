@@ -8,7 +8,8 @@
 
 namespace synod {
 struct survivor_options;
-}
+struct waiting_options;
+} // namespace synod
 
 namespace synod::test {
 
@@ -22,6 +23,7 @@ struct mutant {
   const char* scenario = nullptr;                           ///< runs instead of random faults; may be null
   void (*tamper_with_restore)(survivor_options&) = nullptr; ///< instead of `role`
   bool runs_scheduler = false;                              ///< simulates the example in apps/examples/scheduler
+  void (*tamper_with_waiting)(waiting_options&) = nullptr;  ///< instead of `role`
 };
 
 const std::vector<mutant>& mutants();

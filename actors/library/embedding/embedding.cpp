@@ -81,8 +81,8 @@ process::options embedding::library_options() {
       }
       note_end(why);
     };
-  made.spawn_client = [this](const role_context& context) {
-    return queue_of(context.self.self().name)->attach(context.environment, *context.self.config, context.self.node);
+  made.spawn_client = [this](const std::string& node, const environment_ptr& host, const cluster& config, node_id id) {
+    return queue_of(node)->attach(host, config, id);
   };
   made.service.leave = [this] { note_end(std::nullopt); };
   return made;
@@ -108,9 +108,9 @@ cluster embedding::without_ports(size_t size, const std::vector<std::string>& ro
     throw start_error{fmt::format("expected 1 to {} nodes, found {}", max_size, size), true};
   auto text = "cluster = \"local\"\n" + settings + "\n";
   for (size_t i = 0; i < size; ++i)
-    text += fmt::format(
-      "[[node]]\nname = \"{}\"\nid = {}\naddress = \"127.0.0.1:{}\"\nroles = [\"replica\", \"leader\", \"acceptor\"{}]\n",
-      static_cast<char>('a' + i), i + 1, i + 1, roles.empty() ? "" : fmt::format(", \"{}\"", fmt::join(roles, "\", \"")));
+    text +=
+      fmt::format("[[node]]\nname = \"{}\"\naddress = \"127.0.0.1:{}\"\nroles = [\"replica\", \"leader\", \"acceptor\"{}]\n",
+                  static_cast<char>('a' + i), i + 1, roles.empty() ? "" : fmt::format(", \"{}\"", fmt::join(roles, "\", \"")));
   auto config = checked(parse_cluster(text, "the settings of the cluster", *known_));
   for (auto& node : config.nodes)
     node.address.port = 0;

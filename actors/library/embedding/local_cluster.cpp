@@ -4,26 +4,57 @@
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 
+#include <deque>
+
 namespace synod {
 
 namespace {
 
-/// Sets the origin and the first values of options from the nodes' data directories. Throws if their origins differ.
-void read_stored_settings(cluster& config, const std::filesystem::path& all) {
+/// Returns the cluster of any node that has one. Otherwise applies the rule for founding, without a network.
+found_cluster cluster_of_nodes(const std::map<std::string, startup>& nodes, const cluster& file) {
+  for (auto& [name, node] : nodes)
+    if (!node.must_wait())
+      return {node.config()->id, node.members().all(), shared_settings_of(*node.config())};
+  auto founder = nodes.at(file.founder().name).rule();
+  admission::answers all;
+  for (auto& other : founder.peers())
+    all[other.name] = {nodes.at(other.name).rule().hello()};
+  for (int round = 0; round < 2; ++round)
+    if (auto founded = founder.on_poll(all))
+      return *founded;
+  throw start_error{"cannot found the cluster: " + founder.reason(), true};
+}
+
+/// Gives all data directories one cluster, and `file` the ids of its nodes. Nodes in one process cannot change their members.
+void prepare_directories(cluster& file, const std::filesystem::path& parent) {
   local_disk files;
-  const node_description* first = nullptr;
-  for (auto& node : config.nodes) {
-    auto settings = data_directory::shared_settings_in(files, all / node.name);
-    adopt_first_values(config, settings);
-    auto origin = origin_in(settings);
-    if (first && origin != config.origin)
-      throw start_error{
-        fmt::format("{}: node '{}' was restored from {}, node '{}' from {}: all nodes must be restored from the same backup",
-                    all.string(), first->name, config.origin.empty() ? "nothing" : config.origin, node.name,
-                    origin.empty() ? "nothing" : origin),
-        true};
-    first = &node;
-    config.origin = origin;
+  std::deque<directory_lock> locks;
+  std::map<std::string, startup> nodes;
+  auto next_id = random_node_id() / 2; // Ascending ids list the nodes in the order of the file.
+  for (auto& described : file.nodes) {
+    auto& node = nodes.try_emplace(described.name, std::make_shared<const cluster>(file), described.name, parent / described.name)
+                   .first->second;
+    throw_start_error(node.load(files));
+    if (auto defect = node.defect())
+      throw start_error{*defect, true};
+    throw_start_error(locks.emplace_back().acquire(node.path()));
+    throw_start_error(node.open(
+      files, [&] { return ++next_id; }, uint64_t{random_node_id()} << 32 | random_node_id()));
+  }
+  auto found = cluster_of_nodes(nodes, file);
+  for (auto& described : file.nodes) {
+    auto& node = nodes.at(described.name);
+    if ((described.has_paxos_role() && !found.members.latest().find(node.self().id))
+        || (!node.must_wait() && node.config()->id != found.id))
+      throw start_error{node.path().string()
+                          + ": is new, was wiped, or belongs to another cluster than the other directories. Nodes "
+                            "in one process cannot change their members: use the original nodes and directories",
+                        true};
+    if (node.must_wait())
+      throw_start_error(node.enter(files, found));
+    if (auto differs = node.members().contradiction(file))
+      throw start_error{node.path().string() + ": " + *differs, true};
+    described.id = node.self().id;
   }
 }
 
@@ -41,7 +72,12 @@ basic_local_cluster::basic_local_cluster(const registry* known, const basic_mach
                                               : process_->read(options.config_file);
   if (options.data_directory.empty())
     process_->own_directory(options.data_directory = make_temporary_directory("synod-local"));
-  read_stored_settings(config, options.data_directory);
+  try {
+    prepare_directories(config, options.data_directory);
+  } catch (...) {
+    process_->stop(); // Deletes a temporary directory.
+    throw;
+  }
   for (auto& node : config.nodes)
     names_.push_back(node.name);
   auto shared = std::make_shared<const cluster>(std::move(config));

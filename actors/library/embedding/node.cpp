@@ -2,19 +2,13 @@
 
 #include "synod/actors/library/embedding/embedding.hpp"
 #include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/node/process/join.hpp"
 #include "synod/actors/node/process/logging.hpp"
 #include "synod/actors/node/process/program_options.hpp"
-#include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/role/error_text.hpp"
-
-#include <random>
 
 namespace synod {
 
 namespace {
-
-constexpr std::chrono::seconds join_warning_interval{10};
 
 cluster cluster_of(const embedding& host, const node_options& options) {
   if (options.data_directory.empty())
@@ -33,41 +27,13 @@ cluster cluster_of(const embedding& host, const node_options& options) {
   throw start_error{"unknown node '" + options.name + "': " + options.config_file.string() + " has " + names, true};
 }
 
-/// Waits until a member answers.
-caf::expected<message<schema::Hello>> wait_to_join(const embedding& host, const cluster& file, const std::string& name) {
-  std::map<std::string, std::chrono::steady_clock::time_point> next_warnings; // by member
-  return wait_for_hello(file, name, [&](const node_description& member, const std::string& why) {
-    auto text = fmt::format("waiting to join: cannot reach node {} at {}: {}", member.name, to_string(member.address), why);
-    if (host.hooks().on_waiting)
-      host.hooks().on_waiting(text);
-    if (auto now = std::chrono::steady_clock::now(); now >= next_warnings[member.name]) {
-      next_warnings[member.name] = now + join_warning_interval;
-      text += "; peer=" + member.name;
-      host.hooks().warn ? host.hooks().warn(text) : host.log_of(name)->warn("{}", text);
-    }
-  });
-}
-
-/// Reads the data directory. A node that joins then waits for a member.
-caf::error prepare(const embedding& host, startup& start, bool joins) {
-  local_disk files;
-  if (auto problem = start.load(files, joins))
-    return problem;
-  if (start.members().has_left())
-    return invalid_input(removed_node_error(start.self().name, start.path()));
-  if (!start.must_join())
-    return caf::none;
-  auto hello = wait_to_join(host, *start.config(), start.self().name);
-  return hello ? start.join(**hello, std::random_device{}()) : hello.error();
-}
-
 } // namespace
 
 node_options node_options::parse(int argc, char** argv) {
   node_program_options given;
   if (auto problem = parse_embedding_options(given, argc, argv))
     std::exit(report_error(problem));
-  node_options options{{}, given.config_file, given.node, given.data_directory, given.secret_file, given.joins};
+  node_options options{{}, given.config_file, given.node, given.data_directory, given.secret_file};
   if (!given.log_level.empty() || given.log_json)
     options.logger = make_logger(given.node, given.log_level.empty() ? "info" : given.log_level, given.log_json);
   return options;
@@ -99,12 +65,6 @@ basic_node::basic_node(const registry* known, const basic_machine* described, no
     hooks->adjust(config);
   startup start{std::make_shared<const cluster>(std::move(config)), name_, options.data_directory};
   process_->start(start.config(), [&](process& running) {
-    // Health checks are answered during a long start. `start` tries again and reports a failure, after it has checked that no
-    // other process runs as this node.
-    if (auto where = start.self().http)
-      std::ignore = running.open_http(*where, {name_}, true);
-    if (auto problem = prepare(*process_, start, options.joins))
-      return invalid_input(text_of(problem));
     auto problem = running.start(std::move(start), connects);
     return problem ? problem : running.publish();
   });

@@ -34,10 +34,8 @@ struct node_options : embedding_options {
   std::string name{};                     ///< of this node in the cluster file
   std::filesystem::path data_directory{}; ///< required; created if necessary
   std::filesystem::path secret_file{};    ///< overrides `secret-file` of the cluster file
-  /// Joins a running cluster as a new node. The constructor then waits until a member answers.
-  bool joins = false;
 
-  /// Reads --config-file, --node, --data-dir, --secret-file, --join, --log-level and --log-json, as synod-node does. Without the
+  /// Reads --config-file, --node, --data-dir, --secret-file, --log-level and --log-json, as synod-node does. Without the
   /// last two, there is no log. After --help or a wrong option, prints a text and exits the process with status 0 or 2.
   static node_options parse(int argc, char** argv);
 };
@@ -85,8 +83,10 @@ public:
   void stop();
 };
 
-/// A node of a cluster, in the caller's process. The constructor returns when the roles run and the ports are open, which needs
-/// no other node. Calls then wait for a majority. The destructor calls `stop`.
+/// A node of a cluster, in the caller's process. The constructor needs no other node, so one thread can start several. Calls wait
+/// for a majority, and in a new cluster until all nodes have started once. The destructor calls `stop`.
+///
+/// With an empty or unusable data directory, the roles start after the constructor has returned. Their errors go to `on_fatal`.
 ///
 /// A node installs no signal handler and prints nothing. Each node has its own threads and its own actor system, so a process can
 /// have several nodes, and an actor system of its own. A crash of the process loses no acknowledged write.

@@ -11,9 +11,7 @@ struct program_hooks {
   std::function<void(cluster&)> adjust{};                       ///< changes the cluster file's content for a node
   std::optional<cluster> config{};                              ///< the nodes of a local cluster
   std::function<void(process&, const cluster&)> before_start{}; ///< the process stays valid until the node is destroyed
-  std::function<void(const std::string& text)> on_waiting{};    ///< after each failed attempt to join
-  std::function<void(const std::string& text)> warn{};
-  std::function<void(const std::exception_ptr&)> on_failure{}; ///< exits instead of cleaning up after a failed start
+  std::function<void(const std::exception_ptr&)> on_failure{};  ///< exits instead of cleaning up after a failed start
 };
 
 } // namespace synod

@@ -92,10 +92,12 @@ private:
     auto machine = machine_in(hello.getSharedSettings().cStr());
     if (!options_->machine.empty() && machine != options_->machine)
       return on_failure(key, invalid_input("it has the state machine '" + machine + "', expected '" + options_->machine + "'"));
-    auto origin = origin_in(hello.getSharedSettings().cStr());
-    origin_ = origin_.value_or(origin);
-    targets_.at(key).is_replaced =
-      origin != origin_ || tokens_.try_emplace(hello.getId(), hello.getToken()).first->second != hello.getToken();
+    if (hello.getStanding() != schema::Standing::RUNNING) {
+      remote_link::close_of(node);
+      return on_failure(key, runtime_failure("it waits for other nodes"));
+    }
+    cluster_id_ = cluster_id_.value_or(hello.getClusterId());
+    targets_.at(key).is_replaced = hello.getClusterId() != cluster_id_;
     if (targets_.at(key).is_replaced)
       return on_replaced(key);
     auto& to = targets_.at(key);
@@ -182,8 +184,7 @@ private:
   std::shared_ptr<const replica_finder_options> options_;
   std::shared_ptr<cluster_keys> keys_;
   std::map<std::string, target> targets_; // by address
-  std::optional<std::string> origin_;     // of the first node that has answered
-  std::map<node_id, uint64_t> tokens_;    // of the data directories that the nodes had at first
+  std::optional<uint64_t> cluster_id_;    // of the first node that has answered
   node_id last_number_ = 0;
   uint64_t configuration_ = 0;
   uint64_t ticks_ = 0;

@@ -51,6 +51,7 @@ std::string describe_options(const registry& known) {
   std::string text = "Options of the cluster file, with their defaults:\n"
                      "drain-time = \"2s\"  # after SIGTERM, a node is unready and keeps serving for this time; without the key "
                      "http, the default is 0\n"
+                     "may-found = true  # empty nodes may form a new cluster; set it to false after the first start\n"
                      "http-tls = false  # the HTTP ports use the certificate of [resp-tls]\n"
                      "metrics-open = false  # other hosts may read /metrics without a login\n";
   auto list = [&](const std::string& name, const std::string& help, const std::vector<option_spec>& options) {
@@ -287,7 +288,6 @@ program_hooks hooks_for(const common_program_options& options) {
   program_hooks hooks;
   hooks.process_options.make_log = [options](auto& node) { return make_logger(node, options.log_level, options.log_json); };
   hooks.process_options.before_exit = [](auto&) { remove_temporary_directory(); };
-  hooks.warn = print_warning;
   hooks.on_failure = exit_after;
   return hooks;
 }
@@ -311,8 +311,10 @@ int run_node(const registry& known, int argc, char** argv) try {
   membership stored;
   if (local_disk files; auto problem = stored.read(files, options.data_directory))
     return bad_arguments(text_of(problem));
-  if (stored.has_left()) // The cluster file may no longer name this node.
-    return report_removed(name, options.data_directory);
+  if (stored.has_left()) // A node that its cluster file still names joins again.
+    if (auto file = read_cluster(options.config_file, known, options.secret_file);
+        !file || !file->find(name) || !file->self_healing)
+      return report_removed(name, options.data_directory);
   process* running = nullptr;
   std::chrono::milliseconds drain_time{0};
   auto hooks = hooks_for(options);
@@ -325,12 +327,11 @@ int run_node(const registry& known, int argc, char** argv) try {
     raise_descriptor_limit(config, 1, self.has("gateway"), self.http.has_value());
   };
   hooks.before_start = [&](process& created, const cluster&) { running = &created; };
-  hooks.on_waiting = [](const std::string& text) { // The service counts as started, because the boot would otherwise wait too.
-    notify_service_manager("READY=1\nSTATUS=" + text);
-    feed_watchdog();
-  };
-  basic_node node{
-    &known, nullptr, {{}, options.config_file, name, options.data_directory, options.secret_file, options.joins}, &hooks};
+  basic_node node{&known, nullptr, {{}, options.config_file, name, options.data_directory, options.secret_file}, &hooks};
+  if (running->has_waited()) { // The service counts as started, because the boot would otherwise wait too.
+    notify_service_manager("READY=1");
+    running->await_roles();
+  }
   signal.mark_started(*running, drain_time);
   std::cout << "ready node=" << name;
   if (auto clients = running->clients_at(name))

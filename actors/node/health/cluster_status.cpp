@@ -8,7 +8,7 @@
 namespace synod {
 
 std::vector<std::string> silent_roles(const node_report& from) {
-  auto silent = from.node.roles;
+  auto silent = from.status->getStanding() == schema::Standing::RUNNING ? from.node.roles : std::vector<std::string>{};
   for (auto role : from.status->getRoles())
     std::erase(silent, std::string{role.getRole().cStr()});
   return silent;
@@ -129,11 +129,11 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
   for (auto* option : {"secret-file", "users-file", "resp-tls"})
     if (auto difference = difference_in(reports, option))
       all.push_back(std::move(*difference));
-  auto reached = std::find_if(reports.begin(), reports.end(), [](auto& report) { return static_cast<bool>(report.status); });
-  auto is_foreign = [&](auto& report) { return report.status && report.origin != reached->origin; };
+  auto reached = std::find_if(reports.begin(), reports.end(), [](auto& report) { return report.cluster_id != 0; });
+  auto is_foreign = [&](auto& report) { return report.cluster_id != 0 && report.cluster_id != reached->cluster_id; };
   if (auto other = std::find_if(reached, reports.end(), is_foreign); other != reports.end())
     all.push_back({"different-clusters", "",
-                   fmt::format("nodes {} and {} belong to different clusters, because their data comes from different restores; "
+                   fmt::format("nodes {} and {} belong to different clusters, because they were founded or restored separately; "
                                "keep one cluster, and let the other nodes join it with empty data directories",
                                reached->node.name, other->node.name)});
   if (auto kept = highest(reports, [](auto& report) { return report.acceptor().getFirstKept(); });

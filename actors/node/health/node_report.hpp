@@ -14,7 +14,7 @@ struct node_report {
   node_description node;
   message<schema::NodeStatus> status; ///< null if the node is unreachable
   std::string problem;                ///< why `status` is null
-  std::string origin{};               ///< see `cluster::origin`
+  uint64_t cluster_id = 0;            ///< 0 if it is unknown, or if the node has no cluster
 
   /// Returns whether the node has this role and the role has answered.
   bool answers(const char* role) const { return status_of(role).hasRole(); }

@@ -1,4 +1,5 @@
 synod_sources(synod
+  admission.cpp
   hello_exchange.cpp
   link_table.cpp
   peer_link.cpp

@@ -17,20 +17,19 @@ namespace synod {
 
 /// Builds this node's hellos (schema::Hello) and checks those of its peers. Sends and stores nothing.
 ///
-/// A peer is accepted if it has the same shared settings (shared_settings.hpp), the same commands (release.hpp) and its original
-/// data directory (peer_identities.hpp). Both nodes must also agree on the data directory of every member. Nodes are identified
-/// by their ids, because a name may be used again.
-///
-/// Members are compared only between nodes that know the same configuration; otherwise the lagging node first learns the later
-/// one. Joining nodes, and removed nodes that have not left, are also accepted although they are not members.
+/// A peer is accepted if it has the same cluster id, the same shared settings (shared_settings.hpp), the same commands
+/// (release.hpp) and its latest data directory (peer_identities.hpp). Nodes are identified by their ids, because a name may be
+/// used again. Joining nodes, and removed nodes that have not left, are also accepted although they are not members.
 class hello_exchange {
 public:
-  /// `config` is the cluster as this node currently knows it. `token` identifies this node's data directory.
-  hello_exchange(std::shared_ptr<const cluster> config, node_id self, uint64_t token,
-                 std::shared_ptr<const peer_identities> known, release own_release = {});
+  /// `config` is the cluster as this node currently knows it.
+  hello_exchange(std::shared_ptr<const cluster> config, node_id self, std::shared_ptr<const peer_identities> known,
+                 release own_release = {});
 
   /// Returns the hello of step 1, which describes this node and comes without role handles.
   message<schema::Hello> opening() const;
+  /// Returns the reply to `get_atom`.
+  message<schema::Hello> describing(schema::Health::Reader health, bool is_self_sufficient) const;
   /// Returns the hello of step 2, which accepts the peer. Send it together with the handles of `roles`, in the same order.
   message<schema::Hello> accepting(const std::vector<std::string>& roles) const;
   /// Returns a hello that refuses the peer.
@@ -41,7 +40,7 @@ public:
   /// Returns why this node refuses the sender, or `nullopt`.
   std::optional<std::string> check(schema::Hello::Reader hello) const;
 
-  /// Returns why the sender may belong to a copy of this cluster, or `nullopt`. A clone has the right token, so only its address
+  /// Returns why the sender may belong to a copy of this cluster, or `nullopt`. A clone has the right id, so only its address
   /// distinguishes it. A present or former member must announce its stored address, its previous one, or the one in `file`.
   std::optional<std::string> check_address(schema::Hello::Reader hello, const cluster& file) const;
 
@@ -53,12 +52,10 @@ public:
   peer_identities::entries reports_in(schema::Hello::Reader hello) const;
 
 private:
-  message<schema::Hello> make(const std::vector<std::string>* roles, const std::string& refusal,
-                              bool has_voted_as_copy = false) const;
+  message<schema::Hello> make(const std::function<void(schema::Hello::Builder)>& complete) const;
   bool is_expected(const member& stored, const endpoint& address, const cluster& file) const;
   std::optional<std::string> check_moves(schema::Hello::Reader hello, const cluster& file) const;
   std::optional<std::string> check_members(schema::Hello::Reader hello) const;
-  std::optional<std::string> check_directories(schema::Hello::Reader hello) const;
   const configuration& latest() const { return members_.latest(); }
   bool was_member(node_id node) const {
     return !latest().find(node) && (members_.knows(node) || latest().removed().contains(node));
@@ -67,12 +64,18 @@ private:
 
   std::shared_ptr<const cluster> config_;
   node_id self_;
-  uint64_t token_;
   std::shared_ptr<const peer_identities> known_;
   std::string shared_settings_;
   configurations members_;
   release release_;
 };
+
+/// Writes the fields that a node has even before its roles run.
+void write_sender(const cluster& config, const node_description& self, schema::Hello::Builder to);
+void write_roles(const std::vector<std::string>& roles, schema::Hello::Builder to);
+
+/// Returns the first difference between these settings and those of the sender, or `nullopt`.
+std::optional<std::string> check_settings(const std::string& own, schema::Hello::Reader hello);
 
 /// Returns the address that the sender announces.
 endpoint address_of(schema::Hello::Reader hello);

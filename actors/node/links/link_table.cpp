@@ -48,7 +48,7 @@ std::vector<member> link_table::joiners_named(const std::string& name) const {
       auto roles = up->roles;
       std::erase_if(roles, [](auto& role) { return role == actor_directory_name || role == embedded_client_name; });
       std::sort(roles.begin(), roles.end());
-      found.push_back({other, name, up->announced.host, up->announced.port, roles, 0, up->token});
+      found.push_back({other, name, up->announced.host, up->announced.port, roles, 0});
     }
   return found;
 }
@@ -152,7 +152,7 @@ connector_actor link_table::set_up(schema::Hello::Reader hello, caf::strong_acto
   check_invariant(hello.getId() != self_.id, "own node", "node {} has the id of this node", hello.getNode().cStr());
   auto& link = links_.at(hello.getId());
   auto* as_member = members_.all().latest().find(hello.getId());
-  peer_link::up established{std::move(sender), hello.getToken(), start_of(hello), address_of(hello), cluster_version::of(hello)};
+  peer_link::up established{std::move(sender), start_of(hello), address_of(hello), cluster_version::of(hello)};
   for (auto role : hello.getRoles())
     established.roles.emplace_back(role.cStr());
   established.is_joiner = !as_member;

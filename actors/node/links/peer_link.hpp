@@ -28,7 +28,6 @@ public:
   /// Both nodes have accepted the hello, from which the fields come.
   struct up {
     caf::strong_actor_ptr actor; ///< the peer's node actor
-    uint64_t token = 0;          ///< identifies the peer's data directory
     uint64_t start = 0;          ///< the number of the peer's current start
     endpoint announced{};
     cluster_version newest{}; ///< the newest version that the peer supports

@@ -19,8 +19,8 @@ synod_headers(synod
 
 set(SYNOD_GROUP members) # The node actor shares most templates with its parts.
 synod_sources(synod
-  join.cpp
   node_manager.cpp
   node_manager_links.cpp
   startup.cpp
+  waiting_node.cpp
 )

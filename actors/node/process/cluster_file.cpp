@@ -89,9 +89,9 @@ private:
   }
 
   void read_document(const toml::table& document) {
-    std::vector<std::string> tables{
-      "cluster",      "allow-plain-traffic", "secret-file",  "users-file",       "[resp-tls]",    "http-tls",
-      "metrics-open", "drain-time",          "self-healing", "healing-interval", "state-machine", "node"};
+    std::vector<std::string> tables{"cluster",          "allow-plain-traffic", "secret-file", "users-file", "[resp-tls]",
+                                    "http-tls",         "metrics-open",        "may-found",   "drain-time", "self-healing",
+                                    "healing-interval", "state-machine",       "node"};
     for (auto& [name, role] : known_.roles()) {
       tables.push_back("[" + name + "]");
       result_.role_options.emplace(name, option_values{role.options});
@@ -104,6 +104,8 @@ private:
         result_.allow_plain_traffic = flag(value, name);
       else if (name == "http-tls")
         result_.http_tls = flag(value, name);
+      else if (name == "may-found")
+        result_.may_found = flag(value, name);
       else if (name == "metrics-open")
         result_.metrics_open = flag(value, name);
       else if (name == "drain-time")
@@ -297,10 +299,7 @@ private:
     for (auto&& [key, value] : table) {
       std::string name{key.str()};
       if (name == "id") {
-        auto* number = value.as_integer();
-        if (!number || number->get() < 1 || number->get() > UINT32_MAX)
-          refuse(value.source(), "key 'id': expected a whole number from 1 to " + std::to_string(UINT32_MAX));
-        node.id = static_cast<node_id>(number->get());
+        refuse(key.source(), "key 'id' no longer exists: delete it; each data directory gets a random id at its first start");
       } else if (name == "name") {
         node.name = text(value, name);
         if (!is_name(node.name))
@@ -321,7 +320,7 @@ private:
       } else if (name == "roles") {
         read_roles(value, node);
       } else if (name != "listen" && name != "resp-listen") {
-        unknown_key(key.source(), name, "[[node]]", {"name", "id", "address", "listen", "resp", "resp-listen", "http", "roles"});
+        unknown_key(key.source(), name, "[[node]]", {"name", "address", "listen", "resp", "resp-listen", "http", "roles"});
       }
     }
     for (auto* needed : {"name", "address", "roles"})
@@ -332,11 +331,9 @@ private:
     };
     if (auto* other = result_.find(node.name))
       refuse(table.source(), "node '" + node.name + "' is a duplicate: first defined in line " + line_of(*other));
-    if (node.id == 0)
-      node.id = id_of_name(node.name);
-    if (auto* other = result_.find(node.id))
-      refuse(table.source(), "node '" + node.name + "' has the id of node '" + other->name + "' in line " + line_of(*other) + ", "
-                               + std::to_string(node.id) + ": expected a unique 'id' (the default is derived from the name)");
+    node.id = id_of_name(node.name);
+    while (result_.find(node.id))
+      ++node.id;
     if (node.has("gateway") && !node.resp)
       refuse(table.source(), "node '" + node.name + "' has a gateway and no 'resp': expected resp = \"HOST:PORT\"");
     if (auto* given = table.get("listen"))
@@ -478,7 +475,10 @@ caf::expected<cluster> read_cluster(const std::filesystem::path& file, const reg
   auto text = read_config_file(file, others_may::read);
   if (!text)
     return text.error();
-  return reader{file.string(), known, secret_file}.read(*text);
+  auto config = reader{file.string(), known, secret_file}.read(*text);
+  if (config)
+    config->path = file;
+  return config;
 }
 
 cluster dev_cluster(size_t count, uint16_t first_port, const registry& known) {

@@ -2,7 +2,9 @@
 
 #include "synod/actors/leader/leader.hpp"
 #include "synod/actors/node/process/boot_clock.hpp"
+#include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/waiting_node.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
@@ -186,7 +188,7 @@ public:
 
 private:
   options options_;
-  const node_description& self_ = start.self();
+  const node_description self_ = start.self();
   std::shared_ptr<spdlog::logger> log_ = options_.log;
   std::mutex lost_mutex_;
   std::string last_loss_;
@@ -208,10 +210,44 @@ std::optional<endpoint> hosted_node::clients_at() const {
 
 // -- starting -------------------------------------------------------------------
 
-caf::error hosted_node::start() {
+caf::error hosted_node::start(std::function<void(const found_cluster&)> on_found) {
+  auto& start = environment_->start;
+  loop_scheduler::of(options_.system).on_warning([log = options_.log](const std::string& what) { log->warn("{}", what); });
+  if (auto problem = claim())
+    return problem;
+  if (auto problem = start.open(environment_->files(), random_node_id, environment_->random()))
+    return problem;
+  if (is_waiting() && !options_.connects)
+    return invalid_input(start.defect().value_or(start.path().string() + ": was wiped"));
+  if (options_.spawn_client) // Calls wait in the client until the node actor gives it a replica.
+    add_role({embedded_client_name, options_.spawn_client(self().name, environment_, *start.config(), start.next_id())});
+  if (!is_waiting())
+    return start_roles();
+  actor_ = spawn_waiting_node({start.rule(), transport(), environment_, options_.service, std::move(on_found)});
+  options_.on_spawned(actor_);
+  return caf::none;
+}
+
+bool hosted_node::is_waiting() const {
+  return environment_->start.must_wait();
+}
+
+caf::error hosted_node::enter(const found_cluster& found) {
+  peer_listener_->close();
+  auto entered = environment_->start;
+  if (auto defect = entered.defect())
+    log().warn("{}; a majority serves, so this node moves its data into the folder {}, and joins with a new id", *defect,
+               data_directory::previous_folder);
+  if (auto problem = entered.enter(environment_->files(), found))
+    return problem;
+  run_in_loop(options_.system, [&] { environment_->start = std::move(entered); }); // The client already uses the environment.
+  auto problem = start_roles();
+  return problem ? problem : publish();
+}
+
+caf::error hosted_node::start_roles() {
   auto& start = environment_->start;
   auto& loop = loop_scheduler::of(options_.system);
-  loop.on_warning([log = options_.log](const std::string& what) { log->warn("{}", what); });
   if (auto problem = start.start_roles(options_.known, environment_, *environment_->make_state_machine(), *this))
     return problem;
   log().info("started Synod {}: node={} id={} cluster={} incarnation={} roles={} data-dir={}", release_version, self().name,
@@ -223,14 +259,12 @@ caf::error hosted_node::start() {
   }});
   for (auto& warning : start.warnings())
     log().warn("{}", warning);
-  if (options_.spawn_client)
-    add_role({embedded_client_name, options_.spawn_client({start.own_identity(), {}, environment_})});
   spawn_node();
   return caf::none;
 }
 
 caf::error hosted_node::claim() {
-  if (auto problem = environment_->start.check(environment_->files()))
+  if (auto problem = environment_->start.load(environment_->files()))
     return problem;
   if (auto problem = environment_->lock->acquire(environment_->start.path()))
     return problem;
@@ -286,13 +320,20 @@ void hosted_node::add_role(local_role role) {
   roles_.push_back(std::move(role));
 }
 
+link_table::transport hosted_node::transport() const {
+  return {[&system = options_.system, &secrets = options_.secrets, name = self().name](auto& peer) {
+    return spawn_connector(system, secrets.keys(), name, peer);
+  }};
+}
+
 void hosted_node::spawn_node() {
   auto options = environment_->start.node_options(*environment_);
   options.service = options_.service;
   options.roles = roles_;
   options.connects = options_.connects;
-  options.links.make_connector = [&system = options_.system, &secrets = options_.secrets, name = self().name](auto& peer) {
-    return spawn_connector(system, secrets.keys(), name, peer);
+  options.links = transport();
+  options.read_file = [&known = options_.known, file = options.file] {
+    return read_cluster(file->path, known, file->secret_file);
   };
   options.log = options_.log;
   options.describe_process = [&loop = loop_scheduler::of(options_.system), &secrets = options_.secrets](auto status,
@@ -305,7 +346,13 @@ void hosted_node::spawn_node() {
     secrets.describe(status, entries);
   };
   options.fatal = [exit = options_.exit](const std::string& why) { exit(why, exit_status::failed); };
-  options.refuse_directory = [exit = options_.exit](const std::string& why) { exit(why, exit_status::bad_arguments); };
+  options.refuse_directory = [exit = options_.exit](const std::string& why, bool heals) {
+    if (heals) // systemd does not restart a node after `bad_arguments`.
+      exit(why + ". Start the node again: it then sets this data aside, once a majority serves without it", exit_status::failed);
+    else
+      exit(why + ". Put the latest directory back, or see the runbook", exit_status::bad_arguments);
+  };
+  caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown); // The waiting node, if any, has served the HTTP port until now.
   actor_ = caf::actor_cast<caf::actor>(options_.system.spawn<node_manager>(options));
   options_.on_spawned(actor_);
 }
@@ -339,16 +386,15 @@ caf::error hosted_node::check_identity_of(const hosted_node& other) {
   if (!is_remembered(other.self()))
     return caf::none;
   auto& known = environment_->start.known();
-  auto token = other.environment_->start.directory().token();
   caf::error problem;
   std::function<caf::error()> store;
   uint64_t revision = 0;
   run_in_loop(options_.system, [&] {
     auto& history = other.environment_->start.known().own;
-    if (auto why = known.check(other.self().id, other.self().name, token, history)) {
-      problem = invalid_input(*why);
+    if (known.is_older_copy(other.self().id, history)) {
+      problem = invalid_input(older_copy_error(other.self().name));
     } else {
-      known.accept(other.self().id, other.self().name, token, history.current());
+      known.accept(other.self().id, other.self().name, history.current());
       store = known.store(environment_->files());
       revision = known.revision();
     }

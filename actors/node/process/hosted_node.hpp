@@ -14,6 +14,9 @@
 
 namespace synod {
 
+/// Spawns the client of an embedded node.
+using client_factory = std::function<caf::actor(const std::string& node, const environment_ptr&, const cluster&, node_id)>;
+
 /// Owns the data directory, the roles, the node actor and the ports of a node, from `start` to `stop`. A node that starts again
 /// is a new object. All functions may block, so they must not run in the loop. They are not thread-safe.
 class hosted_node : startup::launcher {
@@ -30,19 +33,23 @@ public:
     std::function<caf::error()> open_http;                        ///< called when the node has locked its directory
     std::function<void(const std::string& why, int status)> exit; ///< after a fatal error
     service_hooks service;
-    std::function<caf::actor(const role_context&)> spawn_client; ///< may be empty; the actor gets `peer` messages and drains
-    std::function<void(const caf::actor&)> on_spawned;           ///< called for each role and for the node actor
+    client_factory spawn_client;                       ///< may be empty; the actor gets `peer` messages and drains
+    std::function<void(const caf::actor&)> on_spawned; ///< called for each role and for the node actor
   };
 
   hosted_node(startup prepared, options opts);
 
-  /// Opens the data directory, and starts the roles and the node actor. After an error, only `stop` may be called.
-  caf::error start();
+  /// Opens the data directory, and starts the roles and the node actor. If the node must wait for its cluster, `on_found` is
+  /// later called in the loop instead. After an error, only `stop` may be called.
+  caf::error start(std::function<void(const found_cluster&)> on_found);
+  bool is_waiting() const;
+  /// Ends the wait: stores the cluster, and starts and publishes the roles.
+  caf::error enter(const found_cluster& found);
   /// Lets other nodes, and synod-ctl, connect.
   caf::error publish();
 
   /// Checks and stores the identity of a node of the same process, as the hello does between processes. Fails if its data
-  /// directory was wiped or is an older copy.
+  /// directory is an older copy.
   caf::error check_identity_of(const hosted_node& other);
   /// Notifies the roles that a node of the same process has started or stopped.
   void update_peer(const hosted_node& other);
@@ -70,7 +77,9 @@ public:
 private:
   class local_environment;
 
-  caf::error claim() override;
+  caf::error claim();
+  caf::error start_roles();
+  link_table::transport transport() const;
   remote_actors start_actor_directory() override;
   caf::error start_role(const std::string& name, const spawn_function& spawn) override;
   caf::expected<uint64_t> last_record() override;

@@ -1,6 +1,7 @@
 #include "synod/actors/node/process/node_manager.hpp"
 
 #include "synod/actors/node/health/node_report.hpp"
+#include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/error_handlers.hpp"
@@ -28,7 +29,7 @@ node_manager::node_manager(caf::actor_config& config, options opts)
     options_{std::move(opts)},
     events_{*options_.host, "node"},
     config_{std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self))},
-    hello_{config_, options_.self, options_.token, options_.known, options_.own_release},
+    hello_{config_, options_.self, options_.known, options_.own_release},
     links_{self(), options_.members, options_.links, options_.seed, *options_.log} {
   // Each connector needs a thread. Create them in the constructor, so that a failure prevents the node from starting.
   if (options_.connects)
@@ -61,7 +62,7 @@ node_manager::behavior_type node_manager::make_behavior() {
     [this](const message<schema::Subscribe>& request) { forward_to_replica(caf::make_message(request)); },
     [this](const message<schema::AskSnapshot>& request) { forward_to_replica(caf::make_message(request)); },
     [this](const message<schema::Compare>& request) { forward_to_replica(caf::make_message(request)); },
-    [this](caf::get_atom) { return hello_.opening(); },
+    [this](caf::get_atom) { return hello_.describing(*health(), options_.members.is_self_sufficient()); },
     [this](status_atom) { return ask_roles(std::nullopt); },
     [this](explain_atom, uint64_t slot) { return ask_roles(slot); },
     [this](const peer& change) { on_peer_in_process(change); },
@@ -111,6 +112,7 @@ void node_manager::on_tick() {
     connect_instead(other);
   search_members();
   leave_if_not_needed();
+  check_files();
   send_record_number();
   store_record_numbers();
 }
@@ -182,11 +184,7 @@ bool node_manager::learn(const configurations& reported) {
   config_ = std::make_shared<const cluster>(options_.members.now(*options_.file, options_.self));
   check_invariant(config_->find(options_.self) != nullptr, "own node", "this node has no description in configuration {}",
                   options_.members.number());
-  hello_ = hello_exchange{config_, options_.self, options_.token, options_.known, options_.own_release};
-  if (auto* own = reported.latest().find(options_.self); own && own->token != 0 && own->token != options_.token) {
-    options_.fatal("node: " + replaced_directory_error(own->name, options_.token, own->token));
-    return true;
-  }
+  hello_ = hello_exchange{config_, options_.self, options_.known, options_.own_release};
   update_links();
   store_identities([] {});
   store_members();
@@ -199,7 +197,11 @@ void node_manager::store_members() {
   options_.files->submit(disk::lane::background, options_.members.remember(*options_.files, options_.directory),
                          when_stored(
                            [this] {
-                             if (options_.members.has_left())
+                             auto& all = options_.members.all();
+                             auto* successor = options_.members.has_left() ? all.latest().find(self().name) : nullptr;
+                             if (successor && config_->self_healing && !has_moved(all, successor->id, self().address))
+                               options_.refuse_directory("this node was replaced while it had another data directory", true);
+                             else if (options_.members.has_left())
                                options_.service.leave();
                              repeat_hellos();
                            },
@@ -216,7 +218,7 @@ void node_manager::update_links() {
     connect(other);
   for (auto& other : options_.members.all().latest().nodes()) // A connected member may have been a joiner until now.
     if (auto* up = links_.connection_to(other.id); up && other.name != self().name && is_remembered(other))
-      options_.known->accept(other.id, other.name, up->token, up->start, up->announced);
+      options_.known->accept(other.id, other.name, up->start, up->announced);
 }
 
 /// A removed node is needed until the next configuration applies, because its acceptor still votes on the earlier slots.
@@ -289,6 +291,33 @@ void node_manager::leave_if_not_needed() {
                      members.number());
   members.leave();
   store_members();
+}
+
+/// Deletes data that was set aside, and looks whether the operator has corrected a cluster file that differs from the members.
+void node_manager::check_files() {
+  auto& members = options_.members;
+  auto& files = *options_.files;
+  if (!members.is_member(options_.self))
+    return;
+  if ((members.is_self_sufficient() || !self().has_paxos_role()) && std::exchange(options_.has_previous, false))
+    files.submit(disk::lane::bulk,
+                 [&files, path = options_.directory / data_directory::previous_folder] { return files.remove(path); },
+                 {caf::actor_cast<caf::actor>(this), [this](const caf::error& failure) {
+                    failure ? options_.log->warn("cannot delete the data that was set aside: {}", text_of(failure))
+                            : options_.log->info("deleted the data that was set aside, because this node is a member again");
+                  }});
+  if (!options_.read_file || !members.contradiction(*next_file_) || std::exchange(is_reading_file_, true))
+    return;
+  auto found = std::make_shared<cluster>(*next_file_);
+  auto read = [found, read_file = options_.read_file] {
+    if (auto file = read_file()) // An unreadable file corrects nothing.
+      *found = std::move(*file);
+    return caf::error{};
+  };
+  files.submit(disk::lane::bulk, read, when_stored([this, found] {
+                 next_file_ = found;
+                 is_reading_file_ = false;
+               }));
 }
 
 /// Sends the last durable record of the acceptor's log to the other nodes. They store it to detect an older copy of this
@@ -467,7 +496,7 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
   auto of_node = history_.describe(*judged, latest, probes_.answering(latest, now).size(), now);
   of_node.gauge("last backup timestamp ms", std::chrono::milliseconds{options_.last_backup_ms},
                 "When synod-ctl backup last succeeded while this node was running, since 1970; 0 means never");
-  for (auto* code : {"role-silent", "node-refused", "not-connected", "older-copy-voted"}) // Each code needs a series.
+  for (auto* code : {"role-silent", "node-refused", "not-connected", "older-copy-voted", "waiting"}) // Each code needs a series.
     of_node.problem(code, false, {});
   for (auto& role : replies.silent_roles)
     of_node.problem("role-silent", true,
@@ -476,6 +505,15 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
   for (auto& [other, known] : options_.known->all())
     if (known.has_voted_as_copy && options_.members.is_member(other))
       of_node.problem("older-copy-voted", true, voting_copy_error(known.name));
+  auto is_member = options_.members.is_member(options_.self);
+  auto difference = options_.members.contradiction(*next_file_);
+  of_node.problem("file-differs", is_member && difference,
+                  "on this node, " + difference.value_or("") + "; correct the file, or run synod-ctl apply to add a node");
+  of_node.problem(
+    "data-lost",
+    !is_member && latest.find(self().name) && !judged->getHasMajority() && history_.uptime(now) >= absence_warning_delay,
+    "this node has lost its data, and no majority of the members answers to replace it; start the members that have "
+    "their data, or else run synod-ctl restore with the surviving data directories");
   status_entries of_process;
   if (options_.describe_process)
     options_.describe_process(*built, of_process);

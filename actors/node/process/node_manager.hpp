@@ -55,17 +55,20 @@ public:
     std::filesystem::path directory;     ///< the data directory
     node_id self = 0;
     std::vector<local_role> roles;
-    bool connects = true; ///< false if all nodes are in this process (see `process::introduce`)
-    uint64_t seed = 1;    ///< for jitter
-    uint64_t token = 0;   ///< identifies this node's data directory
+    bool connects = true;      ///< false if all nodes are in this process (see `process::introduce`)
+    uint64_t seed = 1;         ///< for jitter
+    bool has_previous = false; ///< the data directory holds data that was set aside
     link_table::transport links;
     std::shared_ptr<peer_identities> known;
     release own_release;         ///< the versions and commands of this program
     environment* host = nullptr; ///< receives the events; required, must outlive the node
     disk* files = nullptr;       ///< stores `known` and `members`; must outlive the node
     std::shared_ptr<spdlog::logger> log;
-    std::function<void(const std::string& why)> fatal;            ///< exits the process, e.g. after a role or the disk failed
-    std::function<void(const std::string& why)> refuse_directory; ///< exits the process because its directory is an older copy
+    std::function<void(const std::string& why)> fatal; ///< exits the process, e.g. after a role or the disk failed
+    /// Exits the process because its directory is unusable. With `heals`, the next start will set the data aside.
+    std::function<void(const std::string& why, bool heals)> refuse_directory;
+    std::function<caf::error()> mark_as_older_copy;    ///< blocks
+    std::function<caf::expected<cluster>()> read_file; ///< reads the cluster file again, and blocks; may be empty
     service_hooks service;
     /// Adds memory, credentials and the entries of the process to a status. May be empty.
     std::function<void(schema::NodeStatus::Builder, status_entries&)> describe_process;
@@ -82,8 +85,6 @@ public:
 
   const membership& members() const { return options_.members; }
 
-  /// Returns the reply to `get_atom`.
-  message<schema::Hello> opening() const { return hello_.opening(); }
   /// Returns the reply to `status_atom`, given those of the roles. The simulator uses it, because messages would change a run.
   message<schema::NodeStatus> status(const role_replies& replies) const;
 
@@ -113,6 +114,7 @@ private:
   void on_performed(const message<schema::Performed>& reported);
   void on_durable(const message<schema::Durable>& reported);
   void leave_if_not_needed();
+  void check_files();
   void send_record_number();
   void store_record_numbers();
 
@@ -182,9 +184,11 @@ private:
 
   // members
   change_requests changes_;
-  message<schema::Performed> last_report_;    // the local replica's latest report
-  caf::actor_clock::time_point learned_at_{}; // when this node learned the latest configuration
-  bool retry_store_ = false;                  // the disk was full; store the members again on the next tick
+  message<schema::Performed> last_report_;                   // the local replica's latest report
+  caf::actor_clock::time_point learned_at_{};                // when this node learned the latest configuration
+  bool retry_store_ = false;                                 // the disk was full; store the members again on the next tick
+  std::shared_ptr<const cluster> next_file_ = options_.file; // the cluster file as the next start will find it
+  bool is_reading_file_ = false;
 
   // health
   health_probes probes_{self(), config_->election_time(), config_->options_of("leader").duration("min-timeout")};

@@ -305,8 +305,9 @@ std::optional<std::string> node_manager::check(schema::Hello::Reader hello) cons
 std::optional<std::string> node_manager::examine(schema::Hello::Reader hello, const handle& from) {
   if (is_voting_copy_)
     return older_copy_error(self().name);
-  if (hello.getHasVotedAsCopy() && !check_address(hello) && !links_.is_second_process(hello)) {
-    options_.known->note_voting_copy(hello.getId(), hello.getToken());
+  if (hello.getHasVotedAsCopy() && hello.getClusterId() == config_->id && !check_address(hello)
+      && !links_.is_second_process(hello)) {
+    options_.known->note_voting_copy(hello.getId());
     store_identities([] {});
   }
   if (auto why = check(hello))
@@ -333,8 +334,9 @@ std::optional<std::string> node_manager::examine(schema::Hello::Reader hello, co
 void node_manager::exit_as_older_copy(const std::string& witness, const handle& from, directory_history::start missing) {
   auto text = fmt::format("{} (directory {}; node {} knows the later state)", older_copy_error(self().name),
                           options_.directory.string(), witness);
+  // The mark blocks the loop on purpose: no role may take another step.
   if (!has_met_member_ && !options_.known->own.has_written_without(missing))
-    return options_.refuse_directory(text);
+    return options_.refuse_directory(text, config_->self_healing && !options_.mark_as_older_copy());
   is_voting_copy_ = true;
   options_.log->error("{}", voting_copy_error(self().name));
   handles peers{from};
@@ -345,7 +347,7 @@ void node_manager::exit_as_older_copy(const std::string& witness, const handle& 
     }
   auto on_reply = [this, text, waiting = std::make_shared<size_t>(peers.size())] {
     if (--*waiting == 0)
-      options_.refuse_directory(text);
+      options_.refuse_directory(text, false);
   };
   for (auto& to : peers)
     request(caf::actor_cast<node_actor>(to), process_probe_timeout,
@@ -357,7 +359,7 @@ void node_manager::exit_as_older_copy(const std::string& witness, const handle& 
 /// Notes what an accepted hello says about data directories. A connected peer is asked to prove each start that is new here.
 void node_manager::take_evidence(schema::Hello::Reader hello) {
   if (auto* sender = last_description(options_.members.all(), hello.getId()); sender && is_remembered(*sender)) {
-    options_.known->accept(sender->id, sender->name, hello.getToken(), start_of(hello), address_of(hello));
+    options_.known->accept(sender->id, sender->name, start_of(hello), address_of(hello));
     options_.known->note_record(sender->id, {start_of(hello), hello.getRecord()});
   }
   for (auto& [other, reported] : hello_.reports_in(hello))

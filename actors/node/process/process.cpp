@@ -156,13 +156,11 @@ std::unique_ptr<hosted_node> process::make_node(startup prepared, bool connects)
 
 caf::error process::start(startup prepared, bool connects) {
   std::lock_guard guard{mutex_};
-  if (nodes_.empty())
-    config_ = prepared.config();
   if (auto problem = load_credentials(prepared.self().name, connects))
     return problem;
   directories_[prepared.self().name] = prepared.path();
   auto& started = *nodes_.emplace_back(make_node(std::move(prepared), connects));
-  if (auto problem = started.start())
+  if (auto problem = started.start([this](auto& found) { end_wait(found); }))
     return problem;
   announce_to_http(started);
   return caf::none;
@@ -180,7 +178,34 @@ caf::error process::publish() {
     if (auto problem = node->publish())
       return problem;
   is_running_ = true;
+  if (nodes_.front()->is_waiting())
+    starter_ = std::thread{[this] { enter_cluster(); }};
   return caf::none;
+}
+
+void process::end_wait(std::optional<found_cluster> found) {
+  std::call_once(wait_end_, [&] { found_.set_value(std::move(found)); });
+}
+
+void process::enter_cluster() {
+  auto found = found_.get_future().get();
+  if (!found)
+    return;
+  std::lock_guard guard{mutex_};
+  auto& node = *nodes_.front();
+  try {
+    if (auto problem = node.enter(*found))
+      fail(node.log(), text_of(problem),
+           problem == caf::sec::invalid_argument ? exit_status::bad_arguments : exit_status::failed);
+  } catch (...) { // From the user's state machine, or for lack of threads.
+    fail(node.log(), text_of(std::current_exception()), exit_status::failed);
+  }
+  announce_to_http(node);
+}
+
+void process::await_roles() {
+  if (starter_.joinable())
+    starter_.join();
 }
 
 caf::error process::introduce() {
@@ -247,7 +272,7 @@ caf::error process::set_running(const std::string& name, bool runs) {
   caf::error problem;
   try {
     node = make_node({config_, name, directories_.at(name)}, false);
-    problem = node->start();
+    problem = node->start({});
   } catch (const std::system_error& failure) { // There are no threads for the disk.
     problem = runtime_failure(failure.what());
   }
@@ -312,6 +337,8 @@ bool process::await_other_actors() {
 }
 
 bool process::stop() {
+  end_wait(std::nullopt);
+  await_roles();
   std::lock_guard guard{mutex_};
   is_running_ = false;
   auto is_running = !nodes_.empty() && nodes_.front()->actor();

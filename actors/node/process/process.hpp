@@ -8,10 +8,12 @@
 
 #include <filesystem>
 #include <functional>
+#include <future>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <thread>
 #include <vector>
 
 namespace synod {
@@ -28,27 +30,27 @@ public:
     std::function<void(const std::string& why)> before_exit{};
     /// If set, a fatal error stops all roles and calls this function once, in the loop. The process then does not exit.
     std::function<void(const std::string& why)> on_fatal{};
-    std::function<caf::actor(const role_context&)> spawn_client{}; ///< see `hosted_node::options`
+    client_factory spawn_client{}; ///< see `hosted_node::options`
     service_hooks service{};
   };
 
   process(const registry& known, std::shared_ptr<const cluster> config, options opts);
 
-  /// Opens the data directory and starts the node's roles. `connects` is false if all nodes are in this process. The first
-  /// node's cluster replaces the constructor's `config`, and further nodes must have the same one.
+  /// Opens the data directory and starts the node's roles. `connects` is false if all nodes are in this process. Otherwise
+  /// the node may have to wait for its cluster. A thread then starts the roles later, and treats an error as fatal.
   caf::error start(startup prepared, bool connects);
 
-  /// Serves health and metrics of these nodes, also before they have started. Returns the bound address. `start` opens a node's
-  /// own port, unless this function has done so. The default `page` is `page_factory::for_one_node`.
-  caf::expected<endpoint> open_http(const endpoint& where, const std::vector<std::string>& nodes, bool connects,
-                                    std::shared_ptr<http::page_source> page = nullptr);
   /// Opens a port on loopback for all nodes, with `page_factory::for_all_nodes`. Call it before `start`. The process must then
   /// never be destroyed, because the page's threads use it.
   caf::expected<endpoint> open_dev_http(uint16_t port);
 
   /// Lets other nodes, and synod-ctl, connect to the nodes of this process. Called last.
   caf::error publish();
-  /// Gives the nodes of this process each other's role handles. Fails if a data directory was wiped or is an older copy.
+  /// Returns whether `publish` has left the start of the roles to a thread. Not thread-safe.
+  bool has_waited() const { return starter_.joinable(); }
+  /// Waits without a limit until the roles run, after `publish`. Not thread-safe.
+  void await_roles();
+  /// Gives the nodes of this process each other's role handles. Fails if a data directory is an older copy.
   caf::error introduce();
   /// Returns the address of the node's gateway with the port actually bound, or `nullopt` if no gateway runs there.
   std::optional<endpoint> clients_at(const std::string& node) const;
@@ -69,11 +71,15 @@ public:
 
 private:
   caf::error load_credentials(const std::string& node, bool connects);
+  caf::expected<endpoint> open_http(const endpoint& where, const std::vector<std::string>& nodes, bool connects,
+                                    std::shared_ptr<http::page_source> page = nullptr);
   uint64_t open_files_of_node(bool connects) const;
   void fail(spdlog::logger& log, const std::string& why, int status);
   void halt(const std::string& why);
   void note_spawned(const caf::actor& spawned);
   std::unique_ptr<hosted_node> make_node(startup prepared, bool connects);
+  void end_wait(std::optional<found_cluster> found);
+  void enter_cluster();
   void announce_to_http(const hosted_node& changed);
   caf::error introduce(const std::function<bool(const hosted_node&)>& is_new);
   void stop_alone(hosted_node& stopping);
@@ -88,6 +94,9 @@ private:
   std::mutex halt_mutex_;                    // for the next two members
   std::vector<caf::weak_actor_ptr> spawned_; // roles and node actors
   bool has_failed_ = false;
+  std::promise<std::optional<found_cluster>> found_; // `nullopt` if the process stops first
+  std::once_flag wait_end_;
+  std::thread starter_; // waits for `found_`
   system_config system_config_{known_};
   caf::actor_system system_{system_config_};
   mutable std::timed_mutex mutex_; // for the members below

@@ -35,9 +35,11 @@ void add_node_options(CLI::App& app, node_program_options& options) {
   app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->required();
   app.add_option("--secret-file", options.secret_file,
                  "Overrides secret-file of the cluster file, unless the given file has no content");
-  app.add_flag("--join", options.joins,
-               "Join a running cluster as a new node. The cluster file must list at least one running member. The node "
-               "becomes a member after synod-ctl add-node or replace-node. Ignored if the data directory is already in use");
+  auto refuse_join = [] {
+    throw CLI::ValidationError{"--join no longer exists: leave it out. A node with an empty data directory finds its cluster "
+                               "by itself, and synod-ctl apply adds a new node"};
+  };
+  app.add_flag_callback("--join", refuse_join)->group(""); // An empty group hides the option.
 }
 
 } // namespace

@@ -21,7 +21,6 @@ struct common_program_options {
 struct node_program_options : common_program_options {
   std::string node;
   std::string secret_file;
-  bool joins = false;
 };
 
 struct dev_program_options : common_program_options {

@@ -1,6 +1,7 @@
 // The steps in which a node reads and updates its data directory before it takes part.
 #pragma once
 
+#include "synod/actors/node/links/admission.hpp"
 #include "synod/actors/node/process/node_manager.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/registry.hpp"
@@ -8,7 +9,7 @@
 namespace synod {
 
 /// Takes one start of a node through its steps, in a real process and in the simulator:
-/// `load`, `join` if `must_join`, and `start_roles`. The caller then spawns the node actor with `node_options`.
+/// `open`, `enter` if `must_wait`, and `start_roles`. The caller then spawns the node actor with `node_options`.
 ///
 /// The data directory overrides the cluster file: it determines the node's id and the members. The file provides the node's own
 /// address and roles, and further addresses for its peers. All steps block. Errors in the file or directory are `invalid_input`.
@@ -20,8 +21,6 @@ public:
     using spawn_function = std::function<caf::expected<caf::actor>()>;
 
     virtual ~launcher() = default;
-    /// Keeps other processes from running as this node. Is called before the first write to the directory.
-    virtual caf::error claim() { return caf::none; }
     virtual remote_actors start_actor_directory() = 0;
     /// Calls `spawn`, and returns when the role has initialized itself.
     virtual caf::error start_role(const std::string& name, const spawn_function& spawn) = 0;
@@ -29,23 +28,26 @@ public:
     virtual caf::expected<uint64_t> last_record() = 0;
   };
 
-  /// `file` must name the node. Without `load`, the node has the id and the members of the file.
+  /// `file` must name the node.
   startup(std::shared_ptr<const cluster> file, std::string name, std::filesystem::path directory);
 
-  /// Reads the node's id, origin, members and first values of options. `joins` matters only for a directory that has never been
-  /// used.
-  caf::error load(disk& files, bool joins);
+  /// Reads the ids, the members and the first values of options. Writes no file, so the caller needs no lock.
+  caf::error load(disk& files);
+  /// Calls `load`, and gives an empty directory its id. A node without peers founds its cluster at once. `random` becomes the id
+  /// of a new cluster.
+  caf::error open(disk& files, const std::function<node_id()>& draw_id, uint64_t random);
 
-  bool must_join() const { return members_.empty(); }
+  /// Returns whether the directory is empty or unusable. The caller must then poll the peers of `rule`.
+  bool must_wait() const { return directory_.is_empty() || defect(); }
+  admission rule() const { return admission{{*file_, name_, random_, defect(), members_.has_left()}}; }
+  /// Sets unusable data aside, and stores the cluster.
+  caf::error enter(disk& files, const found_cluster& found);
+  /// Returns why no role may use the directory, or `nullopt`.
+  std::optional<std::string> defect() const;
+  /// Returns the id with which the node's Paxos roles will run, after `open`.
+  node_id next_id() const { return next_id_; }
 
-  /// Adopts the members and the origin from a running node's hello. This node gets the first unused id from `random_id` on. It is
-  /// then a joiner: only synod-ctl add-node or replace-node makes it a member.
-  caf::error join(schema::Hello::Reader hello, node_id random_id);
-
-  /// Checks the directory without writing to it, so the caller needs no lock.
-  caf::error check(disk& files) const;
-
-  /// Opens the directory, checks the commands of `machine`, starts the roles in order, and stores this start in the directory's
+  /// Counts the start, checks the commands of `machine`, starts the roles in order, and stores this start in the directory's
   /// history. Stops at the first error.
   caf::error start_roles(const registry& definitions, const environment_ptr& host, const state_machine& machine, launcher& steps);
 
@@ -60,30 +62,29 @@ public:
   const node_description& self() const { return *config_->find(id_); }
   identity own_identity() const { return {config_, id_, directory_.incarnation()}; }
   const membership& members() const { return members_; }
-  const std::filesystem::path& path() const { return path_; }
+  const std::filesystem::path& path() const { return directory_.path(); }
   const data_directory& directory() const { return directory_; }
   peer_identities& known() const { return *known_; }
 
 private:
-  data_directory::owner owner() const;
-  caf::error open(disk& files, uint64_t random_token);
+  caf::error count_start(disk& files);
   caf::error seal(disk& files, uint64_t random, uint64_t record_number);
-  void set_id(cluster& file, node_id id);
-  void use_initial_members(cluster& file, const std::vector<member>& stored);
-  void use(cluster file);
+  cluster file_with(node_id id, uint64_t cluster_id, const std::string& shared_settings) const;
 
   std::shared_ptr<const cluster> file_;
   std::shared_ptr<const cluster> config_;
   std::string name_;
-  std::filesystem::path path_;
   node_id id_;
-  bool has_stored_id_ = false;
+  node_id next_id_ = 0;
+  uint64_t random_ = 0;
   int64_t last_backup_ms_ = 0;
   release release_;
   membership members_;
   data_directory directory_;
   std::shared_ptr<peer_identities> known_ = std::make_shared<peer_identities>();
-  std::vector<std::string> warnings_;
 };
+
+/// Returns a random id for a real node.
+node_id random_node_id();
 
 } // namespace synod

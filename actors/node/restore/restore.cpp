@@ -2,9 +2,8 @@
 
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/membership.hpp"
-#include "synod/actors/node/storage/peer_identities.hpp"
-#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -35,10 +34,18 @@ public:
   }
 };
 
+/// Returns whether a node has started in the directory, but has never found a cluster.
+bool has_only_waited(disk& files, const fs::path& directory) {
+  auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);
+  return identity && (*identity)->getClusterId() == 0;
+}
+
 caf::error check_empty(disk& files, const fs::path& directory) {
   auto names = files.list(directory);
   if (!names)
     return names.error();
+  if (has_only_waited(files, directory))
+    std::erase(*names, data_directory::identity_file);
   auto other = std::find_if(names->begin(), names->end(), [](auto& name) { return name != "lost+found"; });
   if (other != names->end())
     return cannot_restore(directory,
@@ -48,21 +55,23 @@ caf::error check_empty(disk& files, const fs::path& directory) {
 }
 
 caf::error write_directory(const restore_tools& tools, const fs::path& directory, const cluster& config,
-                           const node_description& self, const initial_state& from) {
+                           const initial_state& from) {
   auto& files = tools.files;
+  auto& self = config.founder();
+  if (has_only_waited(files, directory)) // Otherwise an interrupted restore would look like an empty directory.
+    for (auto& failure : {files.remove(directory / data_directory::identity_file), files.sync_directory(directory)})
+      if (failure)
+        return failure;
   for (auto& name : self.roles)
     if (auto* role = tools.known.role(name); role && role->restore) // Roles without this hook start empty.
       if (auto failure = role->restore(
             {files, directory, config, self.name, from.snapshot, from.slot_out, tools.random, tools.progress_of, from.decided}))
         return failure;
-  if (auto failure = peer_identities{}.open(files, directory))
-    return failure;
   membership members;
-  members.begin(config);
-  if (auto failure = members.needs_storing() ? members.remember(files, directory)() : caf::error{})
+  members.begin(config.members(), self.id);
+  if (auto failure = members.remember(files, directory)())
     return failure;
-  return data_directory{}.make(files, directory, {config.name, self.name, self.id, shared_settings_of(config)}, tools.random(),
-                               self.roles);
+  return data_directory{directory, config.name, self.name}.enter(files, config, self.id);
 }
 
 } // namespace
@@ -91,13 +100,16 @@ caf::expected<replicated_state> read_state(const restore_tools& tools, const fs:
   return state;
 }
 
-std::string origin_of(const snapshot_description& backup) {
-  return fmt::format("backup {:016x} of cluster '{}', every slot below {}", backup.info.token, backup.origin.cluster,
-                     backup.info.slot_out);
+cluster restored_cluster(const restore_tools& tools, const cluster& file) {
+  auto config = file;
+  config.id = tools.random() | 1;
+  config.nodes = {file.founder()};
+  config.nodes.front().id = static_cast<node_id>(tools.random() | 1);
+  return config;
 }
 
 caf::error restore_data_directory(const restore_tools& tools, const fs::path& directory, const cluster& config,
-                                  const node_description& self, const initial_state& from) {
+                                  const initial_state& from) {
   auto failure = tools.files.make_directory(directory);
   if (!failure)
     failure = tools.lock(directory);
@@ -105,36 +117,27 @@ caf::error restore_data_directory(const restore_tools& tools, const fs::path& di
     failure = check_empty(tools.files, directory);
   if (failure)
     return failure;
-  failure = write_directory(tools, directory, config, self, from);
+  failure = write_directory(tools, directory, config, from);
   return failure ? runtime_failure(text_of(failure) + " (the restore is incomplete: repeat it with another target directory)")
                  : failure;
 }
 
-caf::error restore_from_backup(const restore_tools& tools, const cluster& file, const std::string& only, const fs::path& backup,
-                               const fs::path& directory, const std::function<void(const restored_directory&)>& on_created) {
+caf::expected<snapshot_description> restore_from_backup(const restore_tools& tools, const cluster& file, const fs::path& backup,
+                                                        const fs::path& directory) {
   auto described = describe_snapshot(tools.files, backup);
   if (!described)
     return described.error();
-  auto config = file;
-  config.origin = origin_of(*described);
-  std::vector<std::pair<const node_description*, fs::path>> nodes;
-  for (auto& node : config.nodes)
-    if (only.empty() || node.name == only)
-      nodes.emplace_back(&node, only.empty() ? directory / node.name : directory);
-  for (auto& [node, path] : nodes)
-    if (auto problem = check_target(tools.files, path))
-      return problem;
+  auto config = restored_cluster(tools, file);
+  if (auto problem = check_target(tools.files, directory))
+    return problem;
   if (described->origin.machine != config.state_machine)
     return cannot_restore(backup, fmt::format("was written by state machine '{}', but the cluster file says '{}'",
                                               described->origin.machine, config.state_machine));
   if (auto state = read_state(tools, backup, config); !state)
     return state.error();
-  for (auto& [node, path] : nodes) {
-    if (auto failure = restore_data_directory(tools, path, config, *node, {backup, described->info.slot_out}))
-      return failure;
-    on_created({path, node->name, config, described->info.slot_out});
-  }
-  return caf::none;
+  if (auto failure = restore_data_directory(tools, directory, config, {backup, described->info.slot_out}))
+    return failure;
+  return described;
 }
 
 } // namespace synod

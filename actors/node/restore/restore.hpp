@@ -1,4 +1,4 @@
-// Creates the data directories of a new cluster from a backup.
+// Creates the data directory of a new cluster from a backup.
 #pragma once
 
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
@@ -23,23 +23,17 @@ struct restore_tools {
 
 // All functions below that use the disk block.
 
-struct restored_directory {
-  const std::filesystem::path& path;
-  const std::string& node;
-  const cluster& config;
-  slot_number slot_out;
-};
+/// Creates the data directory of a new cluster that starts with this backup (see `restored_cluster`). Returns the backup's
+/// description.
+caf::expected<snapshot_description> restore_from_backup(const restore_tools& tools, const cluster& file,
+                                                        const std::filesystem::path& backup,
+                                                        const std::filesystem::path& directory);
 
-/// Creates the data directory of node `only` for a new cluster that starts with this backup. If `only` is empty, creates one for
-/// each node of the cluster file, in `directory`/NAME. Calls `on_created` after each directory.
-caf::error restore_from_backup(const restore_tools& tools, const cluster& file, const std::string& only,
-                               const std::filesystem::path& backup, const std::filesystem::path& directory,
-                               const std::function<void(const restored_directory&)>& on_created);
+/// Returns a cluster with new ids, whose only member is the founder of `file`. That node must have the three Paxos roles.
+cluster restored_cluster(const restore_tools& tools, const cluster& file);
 
-/// Returns the `cluster::origin` of a cluster restored from this backup. Nodes store and compare the text, so it must not change.
-std::string origin_of(const snapshot_description& backup);
-
-/// Returns an error if the directory exists and contains anything except `lost+found`.
+/// Returns an error if the directory exists and contains anything except `lost+found` and the identity of a node that has never
+/// found a cluster.
 caf::error check_target(disk& files, const std::filesystem::path& directory);
 
 /// Returns the state before slot 1. If the registry lacks the state machine, the state's machine discards what it restores.
@@ -56,10 +50,9 @@ struct initial_state {
 };
 
 /// Creates the data directory of a node that has never started; its roles store their initial state (`role_definition::restore`).
-/// The node belongs to a new cluster, with its own members, ballots and origin (`config.origin`). If `config` contains decided
-/// members, they are stored, and replace those of the cluster file. The directory must be empty and unused. After an error or a
-/// crash it is not a data directory, and must be emptied.
+/// `config` comes from `restored_cluster`. The directory must be empty and unused. After an error or a crash it is not a data
+/// directory, and must be emptied.
 caf::error restore_data_directory(const restore_tools& tools, const std::filesystem::path& directory, const cluster& config,
-                                  const node_description& self, const initial_state& from);
+                                  const initial_state& from);
 
 } // namespace synod

@@ -10,30 +10,22 @@
 
 namespace synod {
 
-/// The identity of a stopped node, and its knowledge of the other nodes.
+/// The identity of a stopped node.
 struct surviving_node {
-  struct known_directory {
-    node_id id;
-    std::string name;
-    uint64_t token;
-  };
-
   std::filesystem::path directory;
   std::string name;
   node_id id = 0;
-  std::string shared_settings;
-  membership members{};                  ///< empty if no change of members was stored
-  std::vector<known_directory> known{};  ///< including its own
+  uint64_t cluster_id = 0; ///< 0 if the node has never found its cluster
+  membership members{};
   std::vector<std::string> unreadable{}; ///< errors about files that a restore can do without
   std::vector<std::string> missing{};    ///< entries that the directory had at the node's last start
-  bool has_started = true; ///< false after a crash during the first start, when a joiner may have stored no configuration
 };
 
 /// Returns an error if the directory is not a data directory, or has other shared settings than `file`. Blocks.
 caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesystem::path& directory, const cluster& file);
 
 /// Returns an error if two of the nodes would refuse each other as members of different clusters. Otherwise returns warnings
-/// about nodes that were removed, or whose cluster cannot be confirmed.
+/// about nodes that were removed.
 caf::expected<std::vector<std::string>> check_one_cluster(std::span<const surviving_node> nodes);
 
 } // namespace synod

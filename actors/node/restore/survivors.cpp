@@ -25,10 +25,7 @@ constexpr slot_number max_lost_slots = 10'000'000; // Each lost slot needs a rec
 /// The new cluster may perform the old log from its first slot, so it needs the options with which the old cluster started.
 cluster with_first_values(disk& files, cluster file, const survivor_options& options) {
   for (auto& directory : options.directories)
-    if (files.list(directory / "acceptor") || files.list(directory / "replica")) { // A gateway may have other values.
-      adopt_first_values(file, data_directory::shared_settings_in(files, directory));
-      break;
-    }
+    adopt_first_values(file, data_directory::shared_settings_in(files, directory));
   return file;
 }
 
@@ -67,13 +64,12 @@ public:
     auto first = report_.snapshot.empty() ? 1 : slots_.first().value_or(report_.slot_out);
     if (auto lost = slots_.end() - first - slots_.size(); lost > max_lost_slots)
       return runtime_failure(fmt::format("cannot restore: {} slots are lost, and the limit is {}", lost, max_lost_slots));
-    auto config = new_cluster();
-    auto& self = config.nodes.front();
-    restored_log_options log{self.id, config.decided.latest().number(), first, options_.failed_slot, state_.sessions};
+    auto config = restored_cluster(tools_, file_);
+    restored_log_options log{config.founder().id, 0, first, options_.failed_slot, state_.sessions};
     auto decided = [&](const restore_context::append& append) {
       return write_restored_log(slots_, pieces_, log, append, tools_.progress_of("writing the accepted slots"));
     };
-    if (auto failure = restore_data_directory(tools_, directory, config, self, {report_.snapshot, first, decided}))
+    if (auto failure = restore_data_directory(tools_, directory, config, {report_.snapshot, first, decided}))
       return failure;
     return config;
   }
@@ -176,20 +172,6 @@ private:
                                              "versions, so such a transaction may have no effect although it was acknowledged",
                                              selected.watching));
     return caf::none;
-  }
-
-  /// The configuration is decided, so other nodes of a cluster file are not members.
-  cluster new_cluster() const {
-    auto config = file_;
-    std::erase_if(config.nodes, [&](auto& node) { return node.name != options_.node; });
-    auto members = config.members().latest().nodes();
-    members.front().since = 1;
-    config.decided = config.first_members = configurations{configuration{1, members}};
-    std::vector<std::string> names;
-    for (auto& node : nodes_)
-      names.push_back(node.name);
-    config.origin = fmt::format("surviving data of {}, {:016x}", fmt::join(names, ", "), tools_.random());
-    return config;
   }
 
   const restore_tools& tools_;

@@ -10,7 +10,6 @@ namespace synod {
 
 struct survivor_options {
   std::vector<std::filesystem::path> directories; ///< of stopped nodes of one cluster
-  std::string node;                               ///< the only member of the new cluster; has the three Paxos roles
   bool past_gaps = false;                         ///< continue after gaps, instead of refusing
   std::optional<slot_number> failed_slot{};       ///< the commands of this slot count as failed
   /// Optional. Creates a variant of the selection, for mutants.

@@ -33,11 +33,6 @@ bool is_ignored_entry(const std::string& name) {
   return name == "lost+found" || name.ends_with(unfinished_suffix);
 }
 
-/// Returns whether a newly created data directory cannot contain this entry.
-bool is_foreign(const std::string& name) {
-  return name != data_directory::identity_file && !is_ignored_entry(name);
-}
-
 /// Returns whether a required entry is a file. All others are folders of roles.
 bool is_file(const std::string& name) {
   return name == data_directory::incarnation_file || name == peer_identities::file_name || name == membership::file_name;
@@ -56,41 +51,25 @@ caf::error data_directory::wrong_directory(const std::string& problem) const {
   return invalid_input(path_.string() + ": " + problem);
 }
 
-caf::error data_directory::check(disk& files, const fs::path& path, const owner& expected_owner) {
-  path_ = path;
-  owner_ = expected_owner;
+// -- reading ------------------------------------------------------------------
+
+caf::error data_directory::read(disk& files) {
+  *this = {path_, cluster_name_, node_name_};
   if (auto problem = files.make_directory(path_))
     return problem;
   auto names = files.list(path_);
   if (!names)
     return names.error();
-  if (auto problem = check_identity(files, *names))
-    return problem;
-  return check_complete(files, *names);
-}
-
-caf::error data_directory::open(disk& files, const fs::path& path, const owner& expected_owner, uint64_t fresh_token) {
-  if (auto problem = check(files, path, expected_owner))
-    return problem;
-  auto names = files.list(path_);
-  if (!names)
-    return names.error();
   if (!has(*names, identity_file)) {
-    token_ = fresh_token | 1; // Never 0.
-    if (auto problem = write_identity(files))
-      return problem;
+    auto other = std::find_if_not(names->begin(), names->end(), is_ignored_entry);
+    if (other == names->end())
+      return caf::none;
+    return wrong_directory("is not empty and not a data directory (it has no file 'identity', but '" + *other + "')");
   }
-  return increment_incarnation(files, *names);
-}
-
-caf::error data_directory::make(disk& files, const fs::path& path, const owner& expected_owner, uint64_t fresh_token,
-                                const std::vector<std::string>& roles) {
-  path_ = path;
-  owner_ = expected_owner;
-  token_ = fresh_token | 1;
-  if (auto problem = write_incarnation(files))
+  has_previous_ = has(*names, previous_folder);
+  if (auto problem = read_identity(files))
     return problem;
-  return seal(files, roles);
+  return is_empty() ? caf::error{} : find_missing(files, *names);
 }
 
 std::optional<std::string> data_directory::check_format(schema::Identity::Reader identity) {
@@ -103,53 +82,32 @@ std::optional<std::string> data_directory::check_format(schema::Identity::Reader
 
 std::string data_directory::shared_settings_in(disk& files, const fs::path& path) {
   auto found = read_message<schema::Identity>(files, path / identity_file);
-  return found ? (*found)->getSharedSettings().cStr() : ""; // `check` reports the error.
+  return found ? (*found)->getSharedSettings().cStr() : ""; // `read` reports the error.
 }
 
-bool data_directory::is_sealed(disk& files, const fs::path& path) {
-  auto found = read_message<schema::Identity>(files, path / identity_file);
-  return found && (*found)->getRequiredEntries().size() > 0;
-}
-
-caf::error data_directory::check_identity(disk& files, const std::vector<std::string>& names) {
-  if (!has(names, identity_file)) {
-    auto other = std::find_if(names.begin(), names.end(), is_foreign);
-    if (other == names.end())
-      return caf::none;
-    return wrong_directory("is not empty and not a data directory (it has no file 'identity', but '" + *other + "')");
-  }
+caf::error data_directory::read_identity(disk& files) {
   auto found = read_message<schema::Identity>(files, path_ / identity_file);
   if (!found)
     return found.error();
   auto& known = **found;
   if (auto reason = check_format(known))
     return wrong_directory(*reason);
-  if (known.getCluster() != owner_.cluster.c_str() || known.getNode() != owner_.node.c_str())
+  if (known.getCluster() != cluster_name_.c_str() || known.getNode() != node_name_.c_str())
     return wrong_directory(std::string{"belongs to node '"} + known.getNode().cStr() + "' of cluster '"
-                           + known.getCluster().cStr() + "', not to node '" + owner_.node + "' of cluster '" + owner_.cluster
+                           + known.getCluster().cStr() + "', not to node '" + node_name_ + "' of cluster '" + cluster_name_
                            + "'");
-  if (known.getId() != owner_.id) // Under a second id, the node's votes could count twice.
-    return wrong_directory("belongs to the node with id " + std::to_string(known.getId()) + ", and '" + owner_.node + "' has id "
-                           + std::to_string(owner_.id) + " in the cluster file");
-  std::string original = known.getSharedSettings().cStr(), now = owner_.shared_settings;
-  if (owner_.decided) {
-    original = without_members(original);
-    now = without_members(now);
-  }
-  if (auto differs = disagreement(original, now))
-    return wrong_directory(
-      "was created with \"" + differs->first + "\", but the cluster file says \"" + differs->second
-      + "\". Undo this edit: leases, window, session lifetime and state machine options are fixed. To change the "
-        "roles acceptor, leader or replica, replace the node (synod-ctl replace-node)");
-  is_identity_current_ = known.getSharedSettings() == owner_.shared_settings.c_str();
-  token_ = known.getToken();
+  state_ = known.getState();
+  id_ = known.getId();
+  cluster_id_ = known.getClusterId();
+  shared_settings_ = known.getSharedSettings().cStr();
+  if (state_ == state::EMPTY && known.getRequiredEntries().size() > 0) // Such a directory must never count for a founding.
+    return damaged_message(path_ / identity_file);
   for (auto name : known.getRequiredEntries())
     required_entries_.emplace(name.cStr());
   return caf::none;
 }
 
-caf::error data_directory::check_complete(disk& files, const std::vector<std::string>& names) const {
-  std::vector<std::string> missing;
+caf::error data_directory::find_missing(disk& files, const std::vector<std::string>& names) {
   for (auto& required_entry : required_entries_) {
     caf::expected<bool> there{has(names, required_entry)};
     if (*there && !is_file(required_entry))
@@ -157,44 +115,99 @@ caf::error data_directory::check_complete(disk& files, const std::vector<std::st
     if (!there)
       return there.error();
     if (!*there)
-      missing.push_back(required_entry);
+      missing_entries_.push_back(required_entry);
   }
-  if (missing.empty())
-    return caf::none;
-  return wrong_directory(fmt::format("is incomplete: missing {} (present at the last start). Without its promises and votes, "
-                                     "the node could lose acknowledged writes: bring back the missing files, or replace the "
-                                     "node (synod-ctl replace-node)",
-                                     fmt::join(missing, ", ")));
+  return caf::none;
 }
 
-caf::error data_directory::write_identity(disk& files) const {
+std::optional<std::string> data_directory::defect() const {
+  if (state_ == state::OLDER_COPY)
+    return path_.string() + ": " + older_copy_error(node_name_);
+  if (missing_entries_.empty())
+    return std::nullopt;
+  return fmt::format("{}: is incomplete: missing {} (present at the last start)", path_.string(),
+                     fmt::join(missing_entries_, ", "));
+}
+
+// -- changing the state -------------------------------------------------------
+
+caf::error data_directory::open(disk& files, const std::function<node_id()>& draw_id) {
+  if (id_ == 0)
+    id_ = draw_id();
+  if (auto problem = write_identity(files, path_)) // An earlier process may have been killed before it had synced the file.
+    return problem;
+  return state_ == state::MOVING ? move_entries(files) : caf::error{};
+}
+
+caf::error data_directory::enter(disk& files, const cluster& config, node_id id) {
+  state_ = state::IN_USE;
+  id_ = id;
+  cluster_id_ = config.id;
+  if (auto problem = write_incarnation(files))
+    return problem;
+  return seal(files, config);
+}
+
+caf::error data_directory::mark_as_older_copy(disk& files) {
+  state_ = state::OLDER_COPY;
+  return write_identity(files, path_);
+}
+
+/// Moves only entries that a node creates, because the folder is deleted later.
+caf::error data_directory::set_aside(disk& files, node_id next_id, const std::vector<std::string>& roles) {
+  auto previous = path_ / previous_folder;
+  auto problem = has_previous_ ? files.remove(previous) : caf::error{};
+  if (!problem)
+    problem = files.make_directory(previous);
+  if (!problem)
+    problem = write_identity(files, previous);
+  if (problem)
+    return problem;
+  state_ = state::MOVING;
+  id_ = next_id;
+  required_entries_.insert(roles.begin(), roles.end());
+  required_entries_.insert(peer_identities::file_name);
+  return open(files, {});
+}
+
+caf::error data_directory::move_entries(disk& files) {
+  auto names = files.list(path_);
+  if (!names)
+    return names.error();
+  for (auto& name : std::exchange(required_entries_, {}))
+    if (auto problem = has(*names, name) ? files.rename(path_ / name, path_ / previous_folder / name) : caf::error{})
+      return problem;
+  for (auto& folder : {path_ / previous_folder, path_})
+    if (auto problem = files.sync_directory(folder))
+      return problem;
+  state_ = state::EMPTY;
+  return write_identity(files, path_);
+}
+
+caf::error data_directory::write_identity(disk& files, const fs::path& folder) const {
   builder<schema::Identity> identity;
   identity->setFormatVersion(format_version);
-  identity->setCluster(owner_.cluster);
-  identity->setNode(owner_.node);
-  identity->setId(owner_.id);
-  identity->setToken(token_);
-  identity->setSharedSettings(owner_.shared_settings);
+  identity->setCluster(cluster_name_);
+  identity->setNode(node_name_);
+  identity->setId(id_);
+  identity->setClusterId(cluster_id_);
+  identity->setState(state_);
+  identity->setSharedSettings(shared_settings_);
   auto list = identity->initRequiredEntries(static_cast<unsigned>(required_entries_.size()));
   unsigned i = 0;
   for (auto& required_entry : required_entries_)
     list.set(i++, required_entry);
-  return write_in_place(files, path_ / identity_file, identity.finish().content());
+  return write_in_place(files, folder / identity_file, identity.finish().content());
 }
 
-caf::error data_directory::increment_incarnation(disk& files, const std::vector<std::string>& names) {
-  auto file = path_ / incarnation_file;
-  if (has(names, incarnation_file)) {
-    auto found = read_message<schema::Incarnation>(files, file);
-    if (!found)
-      return found.error();
-    incarnation_ = (*found)->getNumber();
-    history_ = history_of((*found)->getStarts(), 0);
-  } else if (auto other = std::find_if(names.begin(), names.end(), is_foreign); other != names.end()) {
-    // The file is written before any role stores data. Counting from 1 again would reuse ballots (C1).
-    return invalid_input(file.string() + ": is missing, although '" + *other + "' exists: the data directory is damaged");
-  }
-  ++incarnation_;
+// -- starts -------------------------------------------------------------------
+
+caf::error data_directory::count_start(disk& files) {
+  auto found = read_message<schema::Incarnation>(files, path_ / incarnation_file);
+  if (!found)
+    return found.error();
+  incarnation_ = (*found)->getNumber() + 1;
+  history_ = history_of((*found)->getStarts(), 0);
   return write_incarnation(files);
 }
 
@@ -214,15 +227,15 @@ caf::error data_directory::write_incarnation(disk& files) const {
   return write_in_place(files, path_ / incarnation_file, known.finish().content());
 }
 
-caf::error data_directory::seal(disk& files, const std::vector<std::string>& roles) {
+caf::error data_directory::seal(disk& files, const cluster& config) {
   auto before = required_entries_.size(); // Entries of roles that the node no longer has stay, because a role may return.
-  required_entries_.insert({incarnation_file, peer_identities::file_name});
   auto names = files.list(path_);
   if (!names)
     return names.error();
-  if (has(*names, membership::file_name))
-    required_entries_.insert(membership::file_name);
-  for (auto& role : roles)
+  for (auto& name : *names)
+    if (is_file(name))
+      required_entries_.insert(name);
+  for (auto& role : config.find(id_)->roles)
     if (has(*names, role)) {
       auto stored = contains_data(files, path_ / role);
       if (!stored)
@@ -230,7 +243,8 @@ caf::error data_directory::seal(disk& files, const std::vector<std::string>& rol
       if (*stored)
         required_entries_.insert(role);
     }
-  return required_entries_.size() == before && is_identity_current_ ? caf::error{} : write_identity(files);
+  auto earlier_settings = std::exchange(shared_settings_, shared_settings_of(config)); // A release may add an option.
+  return required_entries_.size() == before && earlier_settings == shared_settings_ ? caf::error{} : write_identity(files, path_);
 }
 
 // -- lock ---------------------------------------------------------------------

@@ -15,73 +15,86 @@
 
 namespace synod {
 
-/// Opens and checks the directory that holds one node's durable state. A node that lost part of this state could vote twice or
-/// reuse a ballot, so a foreign or incomplete directory is refused.
+/// The directory that holds one node's durable state. A node that lost part of this state could vote twice or reuse a ballot. Its
+/// id therefore lives and ends with the directory's content.
 ///
 /// The files are `identity` (schema::Identity), `incarnation` (schema::Incarnation), `nodes` (peer_identities) and
-/// `configurations` (membership). The first three are written in place, so that a node can start on a full disk. Each role that
-/// stores data has a folder with the role's name.
+/// `configurations` (membership). They are written in place, so that a node can start on a full disk. Each role that stores data
+/// has a folder with the role's name. `identity` lists the entries of the last start, so that a missing one is not created again.
 ///
-/// `identity` contains a random token, by which peers detect a wiped directory. It also lists the entries that existed at the
-/// last start, so that a missing entry is detected instead of being created again.
+///     no identity --open--> empty --enter--> in use --set_aside--> empty, with a new id and the same cluster id
 ///
-/// A start calls `open`, starts the roles, then calls `seal` and `add_start`. The error for a foreign, damaged or
-/// incomplete directory is `invalid_argument`. Other errors mean that the directory is unreadable, unwritable or in use.
+/// One write of `identity` decides each of these steps. All functions with a `disk` block. The error for a foreign or damaged
+/// directory is `invalid_argument`. Other errors mean that the directory is unreadable or unwritable.
 class data_directory {
 public:
-  struct owner {
-    std::string cluster;
-    std::string node;
-    node_id id;
-    std::string shared_settings; ///< must match the stored ones (shared_settings.hpp)
-    bool decided = false;        ///< decided members override the cluster file, so members are not compared
-  };
-
   static constexpr uint32_t format_version = 7;
   static constexpr const char* identity_file = "identity";
   static constexpr const char* incarnation_file = "incarnation";
+  static constexpr const char* previous_folder = "previous";
 
-  /// Checks owner and completeness. Creates a missing directory but writes no file, so the caller needs no lock. Blocks.
-  caf::error check(disk& files, const std::filesystem::path& path, const owner& expected_owner);
-  /// Checks the directory, initializes an empty one with `fresh_token`, and increments the incarnation. Blocks.
-  caf::error open(disk& files, const std::filesystem::path& path, const owner& expected_owner, uint64_t fresh_token);
-  /// Turns a directory into which `roles` have restored their state into a data directory. Writes `identity` last, so that an
-  /// interrupted restore leaves no valid data directory. Blocks.
-  caf::error make(disk& files, const std::filesystem::path& path, const owner& expected_owner, uint64_t fresh_token,
-                  const std::vector<std::string>& roles);
+  data_directory(std::filesystem::path path, std::string cluster_name, std::string node_name)
+    : path_{std::move(path)}, cluster_name_{std::move(cluster_name)}, node_name_{std::move(node_name)} {}
+
+  /// Reads the directory and checks its owner. Creates a missing directory but writes no file, so the caller needs no lock.
+  caf::error read(disk& files);
+  /// Makes the identity durable, after `read`. Draws an id if there is none, and completes an interrupted `set_aside`.
+  caf::error open(disk& files, const std::function<node_id()>& draw_id);
+  /// Makes an empty directory that of node `id` in `config`. Call it after the configurations and restored data are durable.
+  caf::error enter(disk& files, const cluster& config, node_id id);
+  /// Moves the files and the folders of `roles` into `previous_folder`, which replaces an earlier one and is a data directory.
+  caf::error set_aside(disk& files, node_id next_id, const std::vector<std::string>& roles);
+  /// Gives the directory a `defect`.
+  caf::error mark_as_older_copy(disk& files);
+
+  /// Increments the incarnation. Call it before the roles start.
+  caf::error count_start(disk& files);
+  /// Records the settings, and the existing entries as required for later starts. Call it after the roles have started and before
+  /// they talk to other nodes.
+  caf::error seal(disk& files, const cluster& config);
+  /// Records this start, after `seal`. `number` is random, `record_number` the last record of the acceptor's log.
+  caf::error add_start(disk& files, uint64_t number, uint64_t record_number);
+
   /// Returns why this program cannot use the format of a directory, or `nullopt` if it can.
   static std::optional<std::string> check_format(schema::Identity::Reader identity);
-  /// Returns the stored shared settings, or an empty string if `identity` is missing or unreadable. Blocks.
+  /// Returns the stored shared settings, or an empty string if `identity` is missing or unreadable.
   static std::string shared_settings_in(disk& files, const std::filesystem::path& path);
-  /// Returns whether a start or a restore has completed in this directory.
-  static bool is_sealed(disk& files, const std::filesystem::path& path);
-  /// Records the existing entries as required for later starts. Call it after the roles have started and before they talk to
-  /// other nodes. Blocks.
-  caf::error seal(disk& files, const std::vector<std::string>& roles);
-  /// Records this start, after `seal`. `number` is random, `record_number` the last record of the acceptor's log. Blocks.
-  caf::error add_start(disk& files, uint64_t number, uint64_t record_number);
-  const directory_history& history() const { return history_; }
 
+  bool is_empty() const { return state_ == state::EMPTY || state_ == state::MOVING; }
+  /// Returns why no role may use the content, which is incomplete or an older copy, or `nullopt`.
+  std::optional<std::string> defect() const;
   /// Returns whether `seal` has ever found data of this role.
   bool has_stored(const std::string& role) const { return required_entries_.contains(role); }
+  /// Returns whether `read` has found `previous_folder`.
+  bool has_previous() const { return has_previous_; }
 
   const std::filesystem::path& path() const { return path_; }
-  uint64_t token() const { return token_; }
+  node_id id() const { return id_; }                  ///< 0 without an identity
+  uint64_t cluster_id() const { return cluster_id_; } ///< 0 before the first `enter`
+  const std::string& shared_settings() const { return shared_settings_; }
   uint32_t incarnation() const { return incarnation_; }
+  const directory_history& history() const { return history_; }
 
 private:
-  caf::error check_identity(disk& files, const std::vector<std::string>& names);
-  caf::error check_complete(disk& files, const std::vector<std::string>& names) const;
-  caf::error increment_incarnation(disk& files, const std::vector<std::string>& names);
+  using state = schema::Identity::State;
+
+  caf::error read_identity(disk& files);
+  caf::error find_missing(disk& files, const std::vector<std::string>& names);
+  caf::error move_entries(disk& files);
   caf::error write_incarnation(disk& files) const;
-  caf::error write_identity(disk& files) const;
+  caf::error write_identity(disk& files, const std::filesystem::path& folder) const;
   caf::error wrong_directory(const std::string& problem) const;
 
   std::filesystem::path path_;
-  owner owner_;
-  uint64_t token_ = 0;
+  std::string cluster_name_;
+  std::string node_name_;
+  state state_ = state::EMPTY;
+  node_id id_ = 0;
+  uint64_t cluster_id_ = 0;
+  std::string shared_settings_;
   std::set<std::string> required_entries_; // files and folders that must exist
-  bool is_identity_current_ = true;        // the stored shared settings are up to date
+  std::vector<std::string> missing_entries_;
+  bool has_previous_ = false;
   uint32_t incarnation_ = 0;
   directory_history history_;
 };

@@ -83,7 +83,10 @@ caf::error local_disk::rename(const fs::path& from, const fs::path& to) {
 }
 
 caf::error local_disk::remove(const fs::path& path) {
-  return ::unlink(path.c_str()) == 0 ? caf::error{} : file_problem(path, "cannot remove");
+  std::error_code failure{::unlink(path.c_str()) == 0 ? 0 : errno, std::generic_category()};
+  if (failure == std::errc::is_a_directory)
+    fs::remove_all(path, failure);
+  return failure ? file_problem(path, "cannot remove", failure.value()) : caf::error{};
 }
 
 caf::error local_disk::sync_directory(const fs::path& directory) {

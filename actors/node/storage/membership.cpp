@@ -1,6 +1,5 @@
 #include "synod/actors/node/storage/membership.hpp"
 
-#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -11,11 +10,8 @@ namespace synod {
 
 namespace {
 
-node_description description_of(const member& node, const cluster& file) {
-  node_description found{node.name, node.id, {node.host, node.port}, {}, node.roles};
-  if (auto* known = file.find(node.name))
-    found.resp = known->resp;
-  return found;
+bool is_paxos_role(const std::string& role) {
+  return role == "acceptor" || role == "leader" || role == "replica";
 }
 
 /// Returns the number of the latest configuration in the list that changes the node's address, or 0 if none does.
@@ -44,15 +40,20 @@ caf::error membership::read(disk& files, const std::filesystem::path& directory)
   all_ = std::move(reported);
   initial_ = std::move(initial);
   left_ = (*found)->getLeft();
-  is_stored_ = true;
   return caf::none;
+}
+
+void membership::begin(const configurations& reported, node_id self) {
+  *this = {};
+  all_ = reported;
+  if (auto* first = all_.find(0); first && first->find(self))
+    initial_ = configurations{*first};
 }
 
 bool membership::learn(const configurations& reported) {
   if (reported.empty() || (!all_.empty() && reported.latest().number() <= number()))
     return false;
   all_ = reported;
-  is_stored_ = false;
   std::erase_if(snapshots_, [this](auto& entry) { return !is_member(entry.first); });
   return true;
 }
@@ -80,7 +81,19 @@ std::function<caf::error()> membership::remember(disk& files, const std::filesys
   write(all_, known->initLast());
   known->setLeft(left_);
   return
-    [&files, path = directory / file_name, content = known.finish().content()] { return write_message(files, path, content); };
+    [&files, path = directory / file_name, content = known.finish().content()] { return write_in_place(files, path, content); };
+}
+
+node_description description_of(const member& node, const cluster& file) {
+  auto* listed = file.find(node.name);
+  auto found = listed ? *listed : node_description{node.name, 0, {}, {}, node.roles};
+  found.id = node.id;
+  found.address = {node.host, node.port};
+  std::erase_if(found.roles, [&](auto& role) { return is_paxos_role(role) && !node.has(role); });
+  for (auto& role : node.roles)
+    if (is_paxos_role(role) && !found.has(role))
+      found.roles.push_back(role);
+  return found;
 }
 
 const member* last_description(const configurations& all, node_id node) {
@@ -102,52 +115,43 @@ bool trusts_stored_address(const configurations& all, node_id self, const endpoi
 }
 
 bool contradict(const configurations& first, const configurations& second) {
-  // Configuration 0 was not decided: each node takes it from its own cluster file.
-  for (auto number = first.empty() ? 0 : first.latest().number(); number > 0 && first.find(number); --number)
+  for (auto number = first.empty() ? 0 : first.latest().number(); first.find(number); --number)
     if (auto* other = second.find(number); other && *other != *first.find(number))
       return true;
   return false;
-}
-
-bool follows(const configurations& later, const configurations& earlier) {
-  auto from = earlier.latest_from();
-  if (later.first_slot() > from)
-    return true; // `later` no longer contains that configuration, so there is nothing to compare.
-  return member_lines(later.for_slot(from)) == member_lines(earlier.latest());
 }
 
 cluster membership::now(const cluster& file, node_id self) const {
   auto current = file;
   current.decided = all_;
   current.first_members = initial_;
-  if (number() == 0 && !initial_.empty())
-    return current; // Until the first change, the addresses of the cluster file apply.
   current.nodes.clear();
   for (auto& node : all_.latest().nodes())
     if (node.id != self)
       current.nodes.push_back(description_of(node, file));
   if (auto* own = file.find(self))
     current.nodes.push_back(*own);
+  auto file_position = [&](auto& node) { return std::ranges::find(file.nodes, node.name, &node_description::name); };
+  std::stable_sort(current.nodes.begin(), current.nodes.end(),
+                   [&](auto& a, auto& b) { return file_position(a) < file_position(b); });
   return current;
 }
 
 std::optional<std::string> membership::role_mismatch(const cluster& file, node_id self) const {
-  auto* known = all_.empty() || number() == 0 ? nullptr : all_.latest().find(self);
+  auto* known = all_.empty() ? nullptr : all_.latest().find(self);
   auto* own = file.find(self);
   if (!known || !own)
     return std::nullopt;
   for (auto* role : {"acceptor", "leader", "replica"})
     if (known->has(role) != own->has(role))
       return fmt::format("node '{}' has {}role {} in the cluster file, unlike in configuration {}: to change the roles acceptor, "
-                         "leader or replica, replace the node (synod-ctl replace-node)",
+                         "leader or replica, start the node with an empty data directory, and run synod-ctl apply",
                          own->name, own->has(role) ? "" : "no ", role, number());
   return std::nullopt;
 }
 
 std::vector<std::string> membership::address_mismatches(const cluster& file, node_id self) const {
   std::vector<std::string> all;
-  if (number() == 0) // Until the first change, the addresses of the cluster file apply.
-    return all;
   for (auto& node : file.nodes) {
     auto* known = node.id == self ? all_.latest().find(self) : all_.latest().find(node.name);
     auto here = to_string(node.address);
@@ -157,22 +161,20 @@ std::vector<std::string> membership::address_mismatches(const cluster& file, nod
     all.push_back(
       node.id == self
         ? fmt::format("this node listens at {} (cluster file), but other nodes first try {}, so it connects only to the "
-                      "addresses in its cluster file; to update the configuration, run synod-ctl set-address {} {}",
-                      here, decided, node.name, here)
+                      "addresses in its cluster file; to update the configuration, run synod-ctl apply",
+                      here, decided)
         : fmt::format("node {} is at {} in the cluster file, and at {} in configuration {}", node.name, here, decided, number()));
   }
   return all;
 }
 
 std::optional<std::string> membership::contradiction(const cluster& file) const {
-  if (number() == 0)
-    return std::nullopt;
   auto& now = all_.latest();
   for (auto& node : file.nodes)
-    if (!now.find(node.name))
+    if (node.has_paxos_role() && !now.find(node.name))
       return fmt::format("the cluster file names node '{}', which is not in configuration {}", node.name, now.number());
   for (auto& node : now.nodes())
-    if (!file.find(node.name))
+    if (std::ranges::any_of(node.roles, is_paxos_role) && !file.find(node.name))
       return fmt::format("configuration {} has node '{}', which the cluster file does not name", now.number(), node.name);
   return std::nullopt;
 }
@@ -180,7 +182,7 @@ std::optional<std::string> membership::contradiction(const cluster& file) const 
 std::string removed_node_error(const std::string& name, const std::filesystem::path& directory) {
   return directory.string() + ": node '" + name
          + "' was removed from the cluster and has left. To add this host again, start the node with an empty data directory and "
-           "--join";
+           "run synod-ctl apply";
 }
 
 } // namespace synod

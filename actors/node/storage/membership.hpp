@@ -12,8 +12,7 @@
 
 namespace synod {
 
-/// The decided configurations that a node knows. The cluster file only defines the initial members; decided configurations
-/// override it, so they must survive a restart. An initial member stores nothing until the first change is decided.
+/// The configurations that a node knows. They override the cluster file.
 ///
 /// Stored in the file `configurations` of the data directory, as a durable message (schema::KnownConfigurations).
 class membership {
@@ -23,21 +22,14 @@ public:
   /// Loads the stored configurations. Leaves this object unchanged if the directory or the file does not exist. Blocks.
   caf::error read(disk& files, const std::filesystem::path& directory);
 
-  /// Initializes a joining node with the configurations that it received from a member.
-  void join(configurations reported) {
-    all_ = std::move(reported);
-    initial_ = {};
-  }
-  /// Initializes an initial member with the members of the cluster file.
-  void begin(const cluster& file) { all_ = initial_ = file.members(); }
+  /// Starts with the configurations from the founding, a restore or a peer.
+  void begin(const configurations& reported, node_id self);
 
   bool empty() const { return all_.empty(); }
   const configurations& all() const { return all_; }
   /// Returns the number of the latest configuration; 0 is the initial one.
   uint64_t number() const { return all_.empty() ? 0 : all_.latest().number(); }
-  /// Returns the cluster's initial configuration, or an empty list if this node joined later.
-  const configurations& beginning() const { return initial_; }
-  /// Returns whether this node was removed and has left. Such a node must not start again.
+  /// Returns whether this node was removed and has left. Its roles must not start again.
   bool has_left() const { return left_; }
 
   bool is_member(node_id node) const { return !all_.empty() && all_.latest().find(node) != nullptr; }
@@ -58,14 +50,7 @@ public:
 
   bool may_leave(node_id node) const { return was_removed(node) && is_self_sufficient(); }
 
-  void leave() {
-    left_ = true;
-    is_stored_ = false;
-  }
-  /// Returns whether the members come from a decided change or from joining, instead of from the cluster file.
-  bool overrides_file() const { return number() > 0 || initial_.empty(); }
-  /// Returns whether the state overrides the cluster file and differs from what `read` loaded.
-  bool needs_storing() const { return overrides_file() && !is_stored_; }
+  void leave() { left_ = true; }
   /// Returns a disk job that stores the current state. The job may outlive this object. Run jobs in the order of their creation.
   std::function<caf::error()> remember(disk& files, const std::filesystem::path& directory) const;
 
@@ -73,7 +58,7 @@ public:
   cluster now(const cluster& file, node_id self) const;
   /// Returns a warning for each node whose address in the cluster file differs from the decided one.
   std::vector<std::string> address_mismatches(const cluster& file, node_id self) const;
-  /// Returns the first difference in node names between the file and the decided configuration, or `nullopt`.
+  /// Returns the first node with a Paxos role that only the file or only the configuration names, or `nullopt`.
   std::optional<std::string> contradiction(const cluster& file) const;
   /// Returns an error text if the file gives `self` other Paxos roles than the decided configuration, or `nullopt`. The
   /// node must not start with such a file.
@@ -81,11 +66,13 @@ public:
 
 private:
   configurations all_;
-  configurations initial_;
+  configurations initial_; // empty if this node joined later
   bool left_ = false;
-  bool is_stored_ = false;                   // unchanged since `read`
   std::map<node_id, slot_number> snapshots_; // by replica: slot_out of its latest durable snapshot
 };
+
+/// Returns the member with its stored address and Paxos roles. The rest comes from `file`, if that names the node.
+node_description description_of(const member& node, const cluster& file);
 
 /// Returns the node as the latest configuration that contains it describes it, or null if none does.
 const member* last_description(const configurations& all, node_id node);
@@ -97,12 +84,8 @@ bool has_moved(const configurations& all, node_id node, const endpoint& runs_at)
 /// may be a copy, so it trusts only addresses that were decided with or after its own move.
 bool trusts_stored_address(const configurations& all, node_id self, const endpoint& runs_at, node_id other);
 
-/// Returns whether the lists have different decided configurations with the same number.
+/// Returns whether the lists have different configurations with the same number.
 bool contradict(const configurations& first, const configurations& second);
-
-/// Returns whether `later` continues the history of `earlier`: it contains the latest configuration of `earlier`, or has already
-/// dropped it. Ignores addresses, because each node takes the initial ones from its own cluster file.
-bool follows(const configurations& later, const configurations& earlier);
 
 /// Returns the reason why a node that has left cannot start.
 std::string removed_node_error(const std::string& name, const std::filesystem::path& directory);

@@ -46,7 +46,7 @@ caf::error peer_identities::open(disk& files, const std::filesystem::path& direc
     if (!found)
       return found.error();
     for (auto node : (*found)->getNodes())
-      if (node.getNode().size() == 0 || node.getToken() == 0)
+      if (node.getNode().size() == 0)
         return damaged_message(path_);
     peers_ = entries_of(**found);
   }
@@ -66,13 +66,6 @@ bool peer_identities::is_older_copy(node_id node, const directory_history& histo
   return known && (lacks(known->seen) || lacks(known->reported));
 }
 
-std::optional<std::string> peer_identities::check(node_id node, const std::string& name, uint64_t token,
-                                                  const directory_history& history) const {
-  if (auto* known = find(node); known && known->token != token)
-    return replaced_directory_error(name, token, known->token);
-  return is_older_copy(node, history) ? std::optional{older_copy_error(name)} : std::nullopt;
-}
-
 // -- learning -----------------------------------------------------------------
 
 void peer_identities::add_revision() {
@@ -80,18 +73,18 @@ void peer_identities::add_revision() {
   has_changed_ = true;
 }
 
-/// Returns null if the node is known with another token, or if the entry would be invalid.
-peer_identities::entry* peer_identities::find_or_add(node_id node, const std::string& name, uint64_t token) {
-  if (token == 0 || name.empty())
+/// Returns null if the entry would be invalid.
+peer_identities::entry* peer_identities::find_or_add(node_id node, const std::string& name) {
+  if (name.empty())
     return nullptr;
-  auto [found, is_new] = peers_.try_emplace(node, entry{name, token});
+  auto [found, is_new] = peers_.try_emplace(node, entry{name});
   if (is_new)
     add_revision();
-  return found->second.token == token ? &found->second : nullptr;
+  return &found->second;
 }
 
-void peer_identities::accept(node_id node, const std::string& name, uint64_t token, uint64_t start, const endpoint& announced) {
-  if (auto* known = find_or_add(node, name, token); known && start > known->seen.number) {
+void peer_identities::accept(node_id node, const std::string& name, uint64_t start, const endpoint& announced) {
+  if (auto* known = find_or_add(node, name); known && start > known->seen.number) {
     known->seen = {start, 0};
     known->address = hash_of_address(announced);
     add_revision();
@@ -99,11 +92,11 @@ void peer_identities::accept(node_id node, const std::string& name, uint64_t tok
 }
 
 bool peer_identities::add_report(node_id node, const entry& reported) {
-  auto* known = find_or_add(node, reported.name, reported.token);
+  auto* known = find_or_add(node, reported.name);
   if (!known)
     return false;
   if (reported.has_voted_as_copy)
-    note_voting_copy(node, reported.token);
+    note_voting_copy(node);
   note_record(node, reported.seen);
   if (reported.seen.number == known->seen.number || reported.seen <= known->reported)
     return false;
@@ -120,9 +113,9 @@ void peer_identities::note_record(node_id node, directory_history::start latest)
   has_changed_ = true;
 }
 
-void peer_identities::note_voting_copy(node_id node, uint64_t token) {
+void peer_identities::note_voting_copy(node_id node) {
   auto found = peers_.find(node);
-  if (found != peers_.end() && found->second.token == token && !std::exchange(found->second.has_voted_as_copy, true))
+  if (found != peers_.end() && !std::exchange(found->second.has_voted_as_copy, true))
     add_revision();
 }
 
@@ -149,7 +142,6 @@ void peer_identities::write(schema::KnownNodes::Builder to) const {
     auto written = list[i++];
     written.setId(node);
     written.setNode(known.name);
-    written.setToken(known.token);
     written.setStart(known.seen.number);
     written.setRecord(known.seen.record_number);
     written.initReported().setNumber(known.reported.number);
@@ -163,7 +155,6 @@ peer_identities::entries entries_of(schema::KnownNodes::Reader source) {
   peer_identities::entries all;
   for (auto node : source.getNodes())
     all[node.getId()] = {node.getNode().cStr(),
-                         node.getToken(),
                          {node.getStart(), node.getRecord()},
                          {node.getReported().getNumber(), node.getReported().getRecord()},
                          node.getHasVotedAsCopy(),
@@ -187,26 +178,16 @@ void write(const directory_history& source, capnp::List<schema::Start>::Builder 
   }
 }
 
-std::string replaced_directory_error(const std::string& node, uint64_t found_token, uint64_t expected_token) {
-  return fmt::format("the data directory of node '{0}' was wiped or replaced (token={1:016x} expected={2:016x}). The node has "
-                     "lost its promises and votes, so acknowledged writes could be lost if it took part. Put its original data "
-                     "directory back unchanged (not a backup), or replace the node: start it with an empty directory and --join, "
-                     "then run synod-ctl replace-node {0}",
-                     node, found_token, expected_token);
-}
-
 std::string older_copy_error(const std::string& node) {
   return fmt::format(
-    "the data directory of node '{0}' is an older copy: the node has run with another copy since. Acknowledged "
-    "writes could be lost if it took part. Put the latest directory back. If that is lost and a majority still "
-    "runs, start the node with an empty directory and --join, then run synod-ctl replace-node {0}. Without a "
-    "majority, keep all directories, stop all nodes, and run synod-ctl restore with the directories of all nodes",
+    "the data directory of node '{}' is an older copy: the node has run with another copy since, so acknowledged "
+    "writes could be lost if it took part",
     node);
 }
 
 std::string voting_copy_error(const std::string& node) {
   return fmt::format("node {0} has taken part with an older copy of its data directory, so acknowledged writes may have been "
-                     "lost; run synod-ctl compare-states, check the data, and replace the node (synod-ctl replace-node {0})",
+                     "lost; run synod-ctl compare-states, check the data, and then start the node with an empty directory",
                      node);
 }
 

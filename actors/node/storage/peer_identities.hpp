@@ -1,4 +1,4 @@
-// Detects peers whose data directory was wiped, replaced or rolled back.
+// Detects peers whose data directory is an older copy.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -41,14 +41,14 @@ struct directory_history {
   bool has_written_without(start missing) const;
 };
 
-/// Durably remembers the data directories of other nodes, by node id. A peer that presents another token has lost its promises
-/// and votes. Such a peer must be refused, because otherwise a majority could decide a slot a second time.
+/// Durably remembers the data directories of other nodes, by node id. A peer with an older copy of its directory has lost
+/// promises and votes. Such a peer must be refused, because otherwise a majority could decide a slot a second time.
 ///
-/// An older copy of a directory has the right token, but its history lacks a start or a record that some node has seen. A peer's
+/// An older copy has the right id, but its history lacks a start or a record that some node has seen. A peer's
 /// start is stored before any of its messages is accepted. The last durable record of its log is stored every second. Reports of
 /// third nodes are kept apart from this node's own evidence, because a third node may have accepted a copy.
 ///
-/// Two cases go undetected: a copy that lacks only the last second, and a wiped or older directory while all nodes that know
+/// Two cases go undetected: a copy that lacks only the last second, and a copy that starts while all nodes that know
 /// better are down.
 ///
 /// Stored in the file `nodes` of the data directory, as a durable message (schema::KnownNodes) that is written in place. The file
@@ -59,7 +59,6 @@ public:
 
   struct entry {
     std::string name;
-    uint64_t token = 0;
     directory_history::start seen{};     ///< the latest start that this node has accepted, with its last known durable record
     directory_history::start reported{}; ///< the latest other start that a third node has accepted
     bool has_voted_as_copy = false;      ///< an older copy has taken part, so acknowledged writes may have been lost
@@ -83,13 +82,10 @@ public:
   /// records of its current start, because they may advance while a hello is in flight.
   bool is_older_copy(node_id node, const directory_history& history) const;
 
-  /// Returns why a node that presents this token and history must be refused, or `nullopt`.
-  std::optional<std::string> check(node_id node, const std::string& name, uint64_t token, const directory_history& history) const;
-
-  // -- learning: a known token never changes, and calls with another token do nothing ----------------------------------------
+  // -- learning -------------------------------------------------------------------
 
   /// Notes a start that the node itself has presented. Requires that its history is no older copy.
-  void accept(node_id node, const std::string& name, uint64_t token, uint64_t start, const endpoint& announced = {});
+  void accept(node_id node, const std::string& name, uint64_t start, const endpoint& announced = {});
 
   /// Notes a third node's entry. Returns whether it has a start or a record that the node must still be checked against.
   bool add_report(node_id node, const entry& reported);
@@ -97,7 +93,7 @@ public:
   /// Notes the last durable record of the peer's log. Does nothing unless this node has accepted the start `latest.number`.
   void note_record(node_id node, directory_history::start latest);
 
-  void note_voting_copy(node_id node, uint64_t token);
+  void note_voting_copy(node_id node);
 
   // -- storing --------------------------------------------------------------------
 
@@ -122,7 +118,7 @@ public:
   directory_history own; ///< this node's own history, for its hellos
 
 private:
-  entry* find_or_add(node_id node, const std::string& name, uint64_t token);
+  entry* find_or_add(node_id node, const std::string& name);
   void add_revision();
 
   std::filesystem::path path_;
@@ -142,9 +138,6 @@ peer_identities::entries entries_of(schema::KnownNodes::Reader source);
 
 directory_history history_of(capnp::List<schema::Start>::Reader starts, uint64_t record_number);
 void write(const directory_history& source, capnp::List<schema::Start>::Builder to);
-
-/// The error text for a node whose data directory was wiped or replaced.
-std::string replaced_directory_error(const std::string& node, uint64_t found_token, uint64_t expected_token);
 
 /// The error text for a node with an older copy of its data directory.
 std::string older_copy_error(const std::string& node);

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
-#include <iomanip>
+#include <set>
 #include <sstream>
 #include <string_view>
 
@@ -15,8 +15,6 @@ namespace {
 // Data directories store these lines and peers compare them, so their wording must never change.
 constexpr std::string_view option_line_begin = "state machine's ";
 constexpr std::string_view machine_line_begin = "state machine ";
-constexpr std::string_view member_line_begin = "node ";
-constexpr std::string_view origin_line_begin = "restored from ";
 
 std::string option_line_start(const std::string& name) {
   return fmt::format("{}{} ", option_line_begin, name);
@@ -55,9 +53,6 @@ std::set<std::string> all_lines(const cluster& config) {
     lines.insert(fmt::format("lease {} ms, clocks {} millionths wrong", lease.count(), leader.number("lease-clock-drift")));
   for (auto& [name, value] : config.machine_options.all())
     lines.insert(option_line_start(name) + value);
-  if (!config.origin.empty())
-    lines.insert(std::string{origin_line_begin} + config.origin);
-  lines.merge(member_lines(config.members().latest()));
   return lines;
 }
 
@@ -81,46 +76,18 @@ std::string joined(const std::set<std::string>& lines) {
 
 } // namespace
 
-std::set<std::string> member_lines(const configuration& members) {
-  std::set<std::string> lines;
-  for (auto& node : members.nodes()) {
-    std::string roles;
-    for (auto* role : {"acceptor", "leader", "replica"})
-      if (node.has(role))
-        roles.append(" ").append(role);
-    if (!roles.empty())
-      lines.insert(fmt::format("node {} is '{}' with{}", node.id, node.name, roles));
-  }
-  return lines;
-}
-
 std::string shared_settings_of(const cluster& config) {
   return joined(all_lines(config));
 }
 
-std::string without_members(const std::string& shared_settings) {
-  auto lines = lines_of(shared_settings);
-  std::erase_if(lines, [](auto& line) { return line.starts_with(member_line_begin); });
+std::string founding_terms_of(const cluster& file) {
+  auto lines = all_lines(file);
+  lines.insert("the first node is " + file.founder().name);
+  for (auto& node : file.nodes)
+    for (auto* role : {"acceptor", "leader", "replica"})
+      if (node.has(role))
+        lines.insert(fmt::format("node {} has role {}", node.name, role));
   return joined(lines);
-}
-
-std::vector<member> members_in(const std::string& shared_settings) {
-  std::vector<member> all;
-  for (auto& line : lines_of(shared_settings)) {
-    std::istringstream words{line};
-    member node;
-    if (std::string word;
-        line.starts_with(member_line_begin) && words >> word >> node.id >> word >> std::quoted(node.name, '\'') >> word) {
-      while (words >> word)
-        node.roles.push_back(word);
-      all.push_back(std::move(node));
-    }
-  }
-  return all;
-}
-
-std::string origin_in(const std::string& shared_settings) {
-  return rest_of_line(shared_settings, origin_line_begin);
 }
 
 std::string machine_in(const std::string& shared_settings) {
@@ -138,13 +105,6 @@ void adopt_first_values(cluster& file, const std::string& shared_settings) {
       file.ignored_machine_options.try_emplace(name, file.machine_options.number(name));
       file.machine_options.set(name, value);
     }
-}
-
-std::string without_first_values(const std::string& shared_settings, const cluster& file) {
-  auto lines = lines_of(shared_settings);
-  for (auto& name : file.machine_options.first_values())
-    std::erase_if(lines, [&](auto& line) { return line.starts_with(option_line_start(name)); });
-  return joined(lines);
 }
 
 std::optional<std::pair<std::string, std::string>> disagreement(const std::string& here, const std::string& there) {

@@ -3,7 +3,6 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/node/storage/peer_identities.hpp"
-#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/messages/log.capnp.h"
@@ -21,17 +20,13 @@ namespace {
 /// Checks owner and completeness. Returns false if the format is not supported, so that further checks are meaningless.
 bool verify_identity(disk& files, const fs::path& directory, const message<schema::Identity>& found,
                      const std::function<void(const finding&)>& on_finding) {
-  data_directory checked;
-  auto wrong = checked.check(
-    files, directory, {found->getCluster().cStr(), found->getNode().cStr(), found->getId(), found->getSharedSettings().cStr()});
-  if (wrong) {
-    on_finding({"identity", text_of(wrong), true});
+  data_directory checked{directory, found->getCluster().cStr(), found->getNode().cStr()};
+  if (auto wrong = checked.read(files); wrong || checked.defect()) {
+    on_finding({"identity", wrong ? text_of(wrong) : *checked.defect(), true});
     return !data_directory::check_format(*found);
   }
-  auto origin = origin_in(found->getSharedSettings().cStr());
-  on_finding({"identity", fmt::format("belongs to node '{}' (id {}) of cluster '{}', data directory {:016x}{}",
-                                      found->getNode().cStr(), found->getId(), found->getCluster().cStr(), found->getToken(),
-                                      origin.empty() ? "" : "; restored from " + origin)});
+  on_finding({"identity", fmt::format("belongs to node '{}' (id {}) of cluster '{}' (id {:016x})", found->getNode().cStr(),
+                                      found->getId(), found->getCluster().cStr(), found->getClusterId())});
   return true;
 }
 

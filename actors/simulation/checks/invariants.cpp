@@ -105,6 +105,8 @@ bool invariants::is_majority(const configuration& members, uint64_t voters) cons
   size_t count = 0;
   for (size_t i = 0; i < ids_.size(); ++i)
     count += (voters >> i & 1) != 0 && members.acceptors().contains(ids_[i]);
+  for (auto& former : former_ids_)
+    count += (voters >> former.node & 1) != 0 && members.acceptors().contains(former.id);
   return 2 * count > members.acceptors().size();
 }
 
@@ -117,6 +119,8 @@ size_t invariants::holders(const configuration& members, slot_number below) cons
   size_t count = 0;
   for (size_t i = 0; i < ids_.size(); ++i)
     count += durable_[i] >= below && members.replicas().contains(ids_[i]);
+  for (auto& former : former_ids_)
+    count += former.durable >= below && members.replicas().contains(former.id);
   return count;
 }
 
@@ -173,6 +177,13 @@ void invariants::on_stop(uint32_t node) {
   leaders_[node] = {};
   replicas_[node] = {};
   gateways_[node] = nullptr;
+}
+
+void invariants::on_id(uint32_t node, node_id id) {
+  if (id == ids_[node])
+    return;
+  former_ids_.push_back({node, std::exchange(ids_[node], id), std::exchange(durable_[node], 1)});
+  acceptors_[node] = {};
 }
 
 void invariants::lost_disk(uint32_t node) {
@@ -330,6 +341,9 @@ void invariants::check_promises(uint32_t from, const message<schema::Pvalue>& pv
   for (size_t i = 0; i < ids_.size(); ++i)
     if (auto found = candidate.next_p1b_slot.find(ids_[i]); found != candidate.next_p1b_slot.end() && found->second == 0)
       promisers |= uint64_t{1} << i;
+  for (auto& former : former_ids_)
+    if (auto found = candidate.next_p1b_slot.find(former.id); found != candidate.next_p1b_slot.end() && found->second == 0)
+      promisers |= uint64_t{1} << former.node;
   if (!is_majority(members, promisers))
     fail("adopted", fmt::format("leader {} proposed {} without a complete p1b from a majority of configuration {}", name(from),
                                 describe(*pvalue), members.number()));

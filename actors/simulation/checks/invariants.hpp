@@ -52,6 +52,8 @@ public:
   void on_stop(uint32_t node);
   /// Forgets the promises and votes of the node's acceptor, and excludes the node from `check_end`.
   void lost_disk(uint32_t node);
+  /// Call it before the roles start. With another id, the node has neither promises nor votes nor snapshots.
+  void on_id(uint32_t node, node_id id);
   /// Checks that a removed node may leave the cluster now.
   void leaves(uint32_t node);
 
@@ -196,6 +198,12 @@ private:
   trace& trace_;
   std::vector<std::string> names_;
   std::vector<node_id> ids_; // by node
+  struct former_id {
+    uint32_t node;
+    node_id id;
+    slot_number durable;
+  };
+  std::vector<former_id> former_ids_; // their votes and reports may still be in flight
   reference reference_;
   std::vector<acceptor_view> acceptors_;
   std::set<ballot> active_under_; // all ballots under which a leader has been active

@@ -9,7 +9,7 @@ void nemesis::start_copies() {
   every(fault::rollback, seconds{8}, [this](auto& random) {
     auto node = random_victim(random);
     auto& host = *hosts_[node];
-    if (!host.alive() || host.is_impostor())
+    if (!host.has_roles() || host.is_impostor())
       return;
     auto copy = host.disk().copy();
     auto copied_start = host.start_number();
@@ -24,7 +24,8 @@ void nemesis::roll_back(random_stream& random, uint32_t node, const simulated_di
   auto& host = *hosts_[node];
   auto would_notice = [&](auto* other) {
     auto* evidence = other->evidence_of(host);
-    return !other->is_impostor() && (other == &host || (evidence && evidence->seen.number > copied_start));
+    return !other->is_impostor() && !other->has_lost_its_disk()
+           && (other == &host || (evidence && evidence->seen.number > copied_start));
   };
   if (!std::all_of(hosts_.begin(), hosts_.end(), would_notice))
     return;

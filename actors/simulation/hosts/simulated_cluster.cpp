@@ -46,7 +46,7 @@ simulated_cluster::simulated_cluster(plan given, const registry& known, tracing 
     context.hosts.push_back(hosts.emplace_back(std::make_unique<simulated_host>(context, i, config.nodes[i].name)).get());
     hosts.back()->installed = drawn.first_release;
     if (i < config.nodes.size() - drawn.idle_hosts)
-      hosts.back()->assign(drawn.joins(i) ? drawn.config : drawn.initial_config, config.nodes[i].name, drawn.joins(i));
+      hosts.back()->assign(drawn.joins(i) ? drawn.config : drawn.initial_config, config.nodes[i].name);
   }
 }
 
@@ -103,7 +103,7 @@ void simulated_cluster::connect(const std::vector<participant*>& clients) {
   };
   time.on_step([this](strand& on) {
     for (uint32_t i = 0; i < hosts.size(); ++i)
-      if (hosts[i]->runs_on(on) && hosts[i]->alive()) {
+      if (hosts[i]->runs_on(on) && hosts[i]->alive() && !hosts[i]->is_waiting()) {
         checks->check_roles(i);
         checks->check_snapshot(i, hosts[i]->process_environment().files(), [&] { return hosts[i]->make_machine(0); });
         if (drawn.options.user_workload)

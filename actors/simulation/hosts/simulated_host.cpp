@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/hosts/simulated_host.hpp"
 
 #include "synod/actors/acceptor/log/log_recovery.hpp"
+#include "synod/actors/node/process/waiting_node.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
 #include "synod/actors/simulation/hosts/simulated_transport.hpp"
@@ -47,10 +48,9 @@ simulated_host::simulated_host(run_context& context, uint32_t index, std::string
 
 simulated_host::~simulated_host() = default;
 
-void simulated_host::assign(std::shared_ptr<const cluster> file, std::string node_name, bool joins) {
+void simulated_host::assign(std::shared_ptr<const cluster> file, std::string node_name) {
   file_ = std::move(file);
   node_name_ = std::move(node_name);
-  joins_ = joins;
 }
 
 void simulated_host::assign_successor_of(const simulated_host& old, bool takes_address) {
@@ -62,7 +62,7 @@ void simulated_host::assign_successor_of(const simulated_host& old, bool takes_a
   std::erase_if(file.nodes, [&](auto& node) { return node.name == own.name || node.name == name_; });
   file.nodes.push_back(own);
   context_.tracer.record(context_.time.now(), "{} TAKES THE NAME {}", name(), own.name);
-  assign(std::make_shared<const cluster>(std::move(file)), own.name, true);
+  assign(std::make_shared<const cluster>(std::move(file)), own.name);
 }
 
 bool simulated_host::listens_at(const endpoint& where) const {
@@ -123,24 +123,17 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   alive_ = true;
   exit_reason_.clear();
   context_.tracer.record(time.now(), "{} STARTS (start {})", name(), ++starts_);
-  if (recorder())
-    recorder()->on_start(name(), description().roles);
   environment_ = std::make_shared<simulated_environment>(*this);
   if (operations)
     disk_.unplug_after(*operations);
   main_ = strand{};
   main_.process = ++context_.processes;
   disk_jobs.attach(main_);
-  if (auto problem = start_roles(); problem && disk_.plugged())
-    die(text_of(problem));
-  if (alive_ && !disk_.plugged()) {
-    stop(stop_mode::power);
-    if (on_end)
-      on_end();
-  }
-  if (!alive_)
+  if (!survives(start_roles()))
     return;
-  disk_.cancel_unplug();
+  is_id_used_ = true;
+  if (waits_)
+    return wait_for_cluster(operations);
   has_started_ = true;
   start_number_ = start_->known().own.current();
   auto* found = inspect().find<acceptor>();
@@ -152,6 +145,51 @@ void simulated_host::start(std::optional<uint64_t> operations) {
     context_.checks->on_start(index_, found, inspect().find<leader>(), inspect().find<replica>(), inspect().find<gateway>());
   context_.net->on_start(index_);
   spawn_node();
+}
+
+/// Stops the process if a step of its start has failed, or the power has failed during the step.
+bool simulated_host::survives(const caf::error& problem) {
+  if (problem && disk_.plugged())
+    die(text_of(problem));
+  if (alive_ && !disk_.plugged()) {
+    stop(stop_mode::power);
+    if (on_end)
+      on_end();
+  }
+  disk_.cancel_unplug();
+  return alive_;
+}
+
+node_id simulated_host::draw_id() {
+  return is_id_used_ || runs_copy ? static_cast<node_id>(random_.next() | 1) : id_;
+}
+
+void simulated_host::wait_for_cluster(std::optional<uint64_t> operations) {
+  auto on_found = [this, operations, process = main_.process](const found_cluster& found) {
+    context_.time.after(duration{0}, [=, this] {
+      if (alive_ && main_.process == process)
+        enter(found, operations);
+    });
+  };
+  waiting_options options{start_->rule(), transport_of(context_, *this), environment_, {}, on_found};
+  if (auto* tamper = context_.drawn.options.tamper_with_waiting)
+    tamper(options);
+  context_.time.as(main_, [&] {
+    roles_.push_back({"node", spawn_waiting_node(std::move(options)), &main_});
+    context_.time.pin(roles_.back().handle, main_);
+  });
+}
+
+/// A real process continues with the directory as `startup::enter` has read it again. A restart has the same effect.
+void simulated_host::enter(const found_cluster& found, std::optional<uint64_t> operations) {
+  context_.tracer.record(context_.time.now(), "{} ENTERS cluster {:016x}", name(), found.id);
+  has_started_ = false;
+  if (operations)
+    disk_.unplug_after(*operations);
+  if (!survives(start_->enter(environment_->files(), found)))
+    return;
+  stop(stop_mode::clean);
+  start(operations);
 }
 
 /// Remains of a torn write could continue the log after a further crash. That needs records of equal sizes, which few runs have.
@@ -169,21 +207,25 @@ void simulated_host::check_repaired_log() {
 }
 
 caf::error simulated_host::start_roles() {
-  start_.emplace(file_, node_name_, directory);
-  if (auto problem = start_->load(environment_->files(), joins_))
-    return problem;
-  if (start_->members().has_left()) {
+  auto file = std::make_shared<cluster>(*file_);
+  file->self_healing &= !runs_copy || heals_copy;
+  start_.emplace(file, node_name_, directory);
+  waits_ = true;
+  auto problem = start_->open(
+    environment_->files(), [this] { return draw_id(); }, random_.next());
+  if (start_->members().has_left() && !heals_copy)
     leave();
-    return caf::none;
+  if (problem || start_->must_wait() || !disk_.plugged())
+    return problem;
+  waits_ = false;
+  runs_copy &= !(heals_copy && start_->directory().has_previous());
+  if (!runs_copy) {
+    context_.checks->on_id(index_, id_ = start_->self().id);
+    if (auto first = std::exchange(context_.cluster_id, cluster_id()); first != 0 && first != cluster_id())
+      context_.checks->fail("founding", fmt::format("node {} belongs to a second cluster", name()));
   }
-  if (start_->must_join()) {
-    auto running = context_.hosts;
-    std::erase_if(running, [](auto* host) { return !host->alive_ || !host->node_ || host->is_impostor(); });
-    if (running.empty())
-      return runtime_failure("cannot join: no member is running (simulated)");
-    if (auto problem = start_->join(*running[random_.below(running.size())]->node_->opening(), id()))
-      return problem;
-  }
+  if (recorder())
+    recorder()->on_start(name(), description().roles);
   return start_->start_roles(context_.known, environment_, *make_machine(0), *this);
 }
 
@@ -232,11 +274,14 @@ void simulated_host::spawn_node() {
   options.links = transport_of(context_, *this);
   options.log = log_;
   options.fatal = [this](const std::string& why) { die(why); };
-  options.refuse_directory = [this](const std::string& why) {
+  options.refuse_directory = [this](const std::string& why, bool) {
+    if (members().has_left() && !heals_copy)
+      return leave();
     if (alive_ && !runs_copy)
       context_.checks->fail("identities", fmt::format("node {} exited although its directory is the latest: {}", name(), why));
     exit(why);
   };
+  options.read_file = [this] { return *file_; };
   options.service.leave = [this] { leave(); };
   context_.time.as(main_, [&] {
     auto actor = caf::actor_cast<caf::actor>(context_.time.system().spawn<node_manager>(std::move(options)));
@@ -247,7 +292,7 @@ void simulated_host::spawn_node() {
 }
 
 void simulated_host::ask(caf::message request, std::function<void(const caf::message&)> on_reply) {
-  if (alive_ && node_)
+  if (has_roles() || is_waiting())
     ask(roles_.back().handle, std::move(request), std::move(on_reply));
 }
 

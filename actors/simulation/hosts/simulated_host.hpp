@@ -32,6 +32,7 @@ struct run_context {
   invariants* checks = nullptr;
   uint64_t processes = 0;               ///< number of node and client processes started so far
   std::vector<simulated_host*> hosts{}; ///< including those for clones
+  uint64_t cluster_id = 0;              ///< of the first node whose roles have started
 };
 
 /// A host that runs the real roles and the real node actor. Its process can be killed and restarted; its disk and clocks persist.
@@ -50,16 +51,18 @@ public:
   /// Returns the roles of the running process. The node actor is last.
   const std::vector<role>& roles() const override { return roles_; }
   bool is_paused() const override { return main_.held; }
-  bool is_impostor() const override { return runs_copy || lost_its_disk_; }
+  bool is_impostor() const override { return runs_copy; }
   uint32_t index() const { return index_; }
 
-  /// Sets the cluster file and the options of the following starts. A node that joins draws the id that the plan has for this
-  /// host.
-  void assign(std::shared_ptr<const cluster> file, std::string node_name, bool joins = false);
+  /// Sets the cluster file and the name for the following starts.
+  void assign(std::shared_ptr<const cluster> file, std::string node_name);
 
   /// Lets the host join under the name of another node, and at its address if `takes_address` is set.
   void assign_successor_of(const simulated_host& old, bool takes_address);
 
+  bool has_roles() const { return alive_ && node_; }
+  /// Returns whether the process runs without roles, because its directory is empty or unusable.
+  bool is_waiting() const { return alive_ && waits_; }
   bool is_idle() const { return !file_; }
   const std::shared_ptr<const cluster>& file() const { return file_; }
   const std::string& node_name() const { return node_name_; }
@@ -71,6 +74,9 @@ public:
   /// Whether the disk holds a copy that must not take part. The checks then ignore the roles. Change it only while no process
   /// runs.
   bool runs_copy = false;
+
+  /// Whether the node sets a copy or a removed directory aside. `runs_copy` then ends. Otherwise such a node only exits.
+  bool heals_copy = false;
 
   /// Whether the process announces the address of its cluster file although that address leads to another host.
   bool is_hidden = false;
@@ -89,6 +95,7 @@ public:
   };
 
   /// Starts the process. If startup needs more than `operations` modifying disk operations, the power fails at that point.
+  /// A node that must wait counts again when it stores its cluster, and when it starts its roles.
   void start(std::optional<uint64_t> operations = std::nullopt);
   void stop(stop_mode how);
   /// Makes the node unready, as a process does after SIGTERM.
@@ -115,8 +122,10 @@ public:
   /// Returns the members as the node knows them, or knew them when it stopped.
   const membership& members() const { return node_ ? node_->members() : last_members_; }
 
-  /// Returns the id that the plan has for this host. Not for clones.
-  node_id id() const { return context_.drawn.config->nodes[index_].id; }
+  /// Returns the id with which the roles have last started, or the one that the plan has for this host. Ignores copies.
+  node_id id() const { return id_; }
+  /// Returns the cluster id that the latest process has found in its directory, or 0.
+  uint64_t cluster_id() const { return start_ ? start_->directory().cluster_id() : 0; }
 
   /// Returns why the latest process has exited by itself, or an empty string.
   const std::string& exit_reason() const { return exit_reason_; }
@@ -153,7 +162,9 @@ public:
   bool runs() const { return main_.process != 0; }
   bool runs_on(const strand& owner) const { return &owner == &main_; }
   /// Returns null if the run is not recorded. Clones never are, because they have the names and ids of real nodes.
-  steps::recorder* recorder() const { return index_ < context_.drawn.config->nodes.size() ? context_.tracer.recorder : nullptr; }
+  steps::recorder* recorder() const {
+    return index_ < context_.drawn.config->nodes.size() && !waits_ ? context_.tracer.recorder : nullptr;
+  }
   /// Returns the role that the process is spawning, or an empty string.
   const std::string& spawning() const { return spawning_; }
   /// Returns the status of the built-in roles, without changing the run. A frozen process does not answer.
@@ -164,6 +175,10 @@ private:
   class simulated_environment;
 
   caf::error start_roles();
+  node_id draw_id();
+  bool survives(const caf::error& problem);
+  void wait_for_cluster(std::optional<uint64_t> operations);
+  void enter(const found_cluster& found, std::optional<uint64_t> operations);
   remote_actors start_actor_directory() override;
   caf::error start_role(const std::string& name, const spawn_function& spawn) override;
   caf::expected<uint64_t> last_record() override;
@@ -179,7 +194,9 @@ private:
   std::string name_;
   std::shared_ptr<const cluster> file_;
   std::string node_name_;
-  bool joins_ = false;
+  node_id id_ = index_ < context_.drawn.config->nodes.size() ? context_.drawn.config->nodes[index_].id : 0;
+  bool is_id_used_ = false; // other nodes may know the id of the plan
+  bool waits_ = false;      // the latest process has started no roles
   simulated_disk disk_;
   environment_ptr environment_; // of the current process
   std::string spawning_;        // name of the role being spawned

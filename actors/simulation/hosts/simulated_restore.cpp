@@ -15,7 +15,7 @@ simulated_restore::simulated_restore(const run_context& context, std::span<const
     file.nodes.front().resp = {"127.0.0.9", 6000};
   }
   file_ = std::make_shared<const cluster>(std::move(file));
-  survivor_options options{{}, file_->nodes.front().name, past_gaps};
+  survivor_options options{{}, past_gaps};
   if (auto& tamper = context.drawn.options.tamper_with_restore)
     tamper(options);
   simulated_disk::image all;

@@ -111,16 +111,6 @@ void remove_gateways(std::vector<std::vector<std::string>>& nodes) {
   std::erase(nodes, std::vector<std::string>{});
 }
 
-/// Returns a random permutation of node ids, or an empty list for the default ids.
-std::vector<uint64_t> draw_ids(random_stream& random, size_t count) {
-  std::vector<uint64_t> ids;
-  if (random.below(2) == 0)
-    return ids;
-  for (size_t i = 0; i < count; ++i)
-    ids.insert(ids.begin() + static_cast<long>(random.below(ids.size() + 1)), i + 1);
-  return ids;
-}
-
 /// Adds a role to at least one node.
 void assign_role(random_stream random, const std::string& role, std::vector<std::vector<std::string>>& nodes) {
   nodes[random.below(nodes.size())].push_back(role);
@@ -178,7 +168,6 @@ std::string write_cluster(random_stream& random, const plan& plan, const std::ve
     text += "\n[gateway]\n";
     add_option("request-timeout", random.of<int>({1000, 5000}), "ms");
   }
-  auto ids = draw_ids(random, nodes.size());
   if (auto* user = plan.options.user_workload) {
     text += fmt::format("\n[state-machine]\nname = \"{}\"\n", user->machine);
     for (auto& [name, value] : user->options)
@@ -195,8 +184,6 @@ std::string write_cluster(random_stream& random, const plan& plan, const std::ve
       roles += (roles.empty() ? "\"" : ", \"") + node + "\"";
     text += fmt::format("\n[[node]]\nname = \"{}\"\naddress = \"127.0.0.1:{}\"\nroles = [{}]\n", static_cast<char>('a' + i),
                         7001 + i, roles);
-    if (!ids.empty())
-      text += fmt::format("id = {}\n", ids[i]);
     if (std::find(nodes[i].begin(), nodes[i].end(), "gateway") != nodes[i].end())
       text += fmt::format("resp = \"127.0.0.1:{}\"\n", 6001 + i);
   }
@@ -293,6 +280,8 @@ plan draw(const run_options& options, const registry& known) {
     std::fputs((text_of(config.error()) + "\n" + plan.cluster_file).c_str(), stderr);
     std::_Exit(exit_status::bad_arguments);
   }
+  for (auto& node : config->nodes) // Each host draws this id at its first start.
+    node.id = static_cast<node_id>(shape.next() | 1);
   random_stream load{options.seed, "load"};
   auto drawn_clients = static_cast<unsigned>(load.between(1, 12));
   plan.clients = options.clients.value_or(drawn_clients);

@@ -21,6 +21,7 @@ class message;
 
 namespace synod {
 class registry;
+struct waiting_options;
 struct survivor_options;
 } // namespace synod
 
@@ -90,6 +91,7 @@ struct run_options {
   unsigned drift_beyond = 0;
   std::function<void(caf::message&)> tamper;                ///< for tests only: changes the messages between node actors
   void (*tamper_with_restore)(survivor_options&) = nullptr; ///< for tests only
+  void (*tamper_with_waiting)(waiting_options&) = nullptr;  ///< for tests only
   std::vector<intervention> interventions{};                ///< for a recorded scenario, in order; the first one ends its script
   std::chrono::seconds virtual_time{60};                    ///< length of the phase with faults and load
 };

@@ -88,6 +88,7 @@ public:
     nemesis_->stop();
     for (auto& client : clients_)
       client->finish();
+    wait_for_founding();
     wait_until_idle("operations are still pending");
     wait_for_operator();
     check_listeners();
@@ -122,6 +123,12 @@ private:
 
   bool idle() const {
     return std::all_of(clients_.begin(), clients_.end(), [](auto& client) { return client->describe_pending().empty(); });
+  }
+
+  void wait_for_founding() {
+    auto has_entered = [this](auto& host) { return drawn.joins(host->index()) || host->has_left() || !host->members().empty(); };
+    if (!run_until(time.now() + liveness_limit, [&] { return std::ranges::all_of(hosts, has_entered); }))
+      checks->fail("liveness", "all nodes run without faults, but have not founded the cluster");
   }
 
   void wait_until_idle(const char* what) {

@@ -1,6 +1,7 @@
 synod_sources(synod_simulation
   cut_scenarios.cpp
   expiry_scenarios.cpp
+  founding_scenarios.cpp
   health_scenarios.cpp
   library_client.cpp
   limit_scenarios.cpp

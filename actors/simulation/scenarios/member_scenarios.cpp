@@ -133,7 +133,7 @@ void name_is_used_again(scripted_cluster& cluster) {
   cluster.ctl("add-node c");
   cluster.wait(3s);
   for (auto member : {a, b, d, new_c})
-    cluster.check(cluster.problems(member).empty(), "all members are connected");
+    cluster.check(!contains(cluster.problems(member), "not connected"), "all members are connected");
   cluster.kill(a);
   cluster.expect(b, "SET key value", "OK", 1s); // The three remaining nodes are a minimal majority.
 }

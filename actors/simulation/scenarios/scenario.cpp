@@ -15,7 +15,10 @@ plan plan_of_scenario(const run_options& options, const registry& known) {
   auto& shape = options.story->cluster;
   auto members = shape.members();
   auto parse = [&] {
-    return std::make_shared<const cluster>(parse_cluster(fixed.cluster_file, options.story->name, known).value());
+    auto file = parse_cluster(fixed.cluster_file, options.story->name, known).value();
+    for (node_id id = 0; auto& node : file.nodes) // Each host draws this id at its first start.
+      node.id = ++id;
+    return std::make_shared<const cluster>(std::move(file));
   };
   fixed.cluster_file = fmt::format("cluster = \"scenario\"\n[acceptor]\nsegment-size = \"64KiB\"\n{}\n", shape.options);
   for (unsigned i = 0; i < members + fixed.idle_hosts; ++i) {
@@ -24,7 +27,7 @@ plan plan_of_scenario(const run_options& options, const registry& known) {
     if (i >= members)
       fixed.joiners.push_back(i);
     fixed.cluster_file +=
-      fmt::format("[[node]]\nname = \"{}\"\nid = {}\naddress = \"127.0.0.1:{}\"\n", static_cast<char>('a' + i), i + 1, 7301 + i);
+      fmt::format("[[node]]\nname = \"{}\"\naddress = \"127.0.0.1:{}\"\n", static_cast<char>('a' + i), 7301 + i);
     auto is_full = i < shape.full_nodes || i >= members;
     if (!is_full && i < shape.full_nodes + shape.witnesses)
       fixed.cluster_file += shape.full_nodes_lead ? "roles = [\"acceptor\"]\n" : "roles = [\"leader\", \"acceptor\"]\n";

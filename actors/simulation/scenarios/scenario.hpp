@@ -19,6 +19,7 @@ struct scenario_cluster {
   bool full_nodes_vote = true;             ///< false: only the witnesses have acceptors
   bool full_nodes_lead = true;             ///< false: only the witnesses have leaders
   bool needs_scripts = false;              ///< a build without Lua skips the scenario
+  bool is_running = true;                  ///< false: the script starts the nodes, whose disks are empty
 
   static constexpr unsigned idle_hosts = 3;
   unsigned members() const { return full_nodes + witnesses + gateways; }
@@ -38,6 +39,7 @@ std::span<const scenario> scenarios();
 /// The parts of `scenarios` that have a file of their own.
 std::span<const scenario> cut_scenarios();
 std::span<const scenario> expiry_scenarios();
+std::span<const scenario> founding_scenarios();
 std::span<const scenario> health_scenarios();
 std::span<const scenario> limit_scenarios();
 std::span<const scenario> member_scenarios();

@@ -38,9 +38,12 @@ bool scripted_cluster::run_until(duration end, const std::function<bool()>& done
 
 void scripted_cluster::run_script(void (*script)(scripted_cluster&)) try {
   for (auto& started : world_.hosts)
-    started->start();
+    if (world_.drawn.options.story->cluster.is_running)
+      started->start();
+  wait_until("the cluster is founded", patience,
+             [this] { return std::ranges::none_of(world_.hosts, &simulated_host::is_waiting); });
   for (node i = 0; i < world_.hosts.size(); ++i)
-    if (host(i).has("gateway"))
+    if (host(i).alive() && host(i).has("gateway"))
       expect(i, "SET started yes", "OK");
   // Each seed meets the timers of the roles at another moment.
   wait(random_stream{world_.drawn.options.seed, "script"}.between(std::chrono::seconds{3}, std::chrono::seconds{4}));

@@ -104,7 +104,7 @@ public:
 
   // -- operating (scripted_operator.cpp) -----------------------------------------
 
-  /// Starts an idle host with --join. The node gets the host's name, or else the name of `predecessor`.
+  /// Starts an idle host and waits for its roles. The node gets the host's name, or else the name of `predecessor`.
   node join();
   node join_as(node predecessor, bool takes_address);
 

@@ -13,8 +13,9 @@ simulated_host& scripted_cluster::idle_host(const std::vector<std::unique_ptr<si
 
 scripted_cluster::node scripted_cluster::join() {
   auto& joiner = idle_host(world_.hosts);
-  joiner.assign(world_.drawn.config, joiner.name(), true);
+  joiner.assign(world_.drawn.config, joiner.name());
   joiner.start();
+  wait_until("the new node finds the cluster", patience, [&] { return joiner.has_roles(); });
   return joiner.index();
 }
 
@@ -22,6 +23,7 @@ scripted_cluster::node scripted_cluster::join_as(node predecessor, bool takes_ad
   auto& joiner = idle_host(world_.hosts);
   joiner.assign_successor_of(host(predecessor), takes_address);
   joiner.start();
+  wait_until("the new node finds the cluster", patience, [&] { return joiner.has_roles(); });
   return joiner.index();
 }
 

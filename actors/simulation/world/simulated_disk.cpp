@@ -149,7 +149,8 @@ public:
       return caf::none;
     auto found = disk_.cached_names_.find(from.string());
     if (found == disk_.cached_names_.end())
-      return io_error(from, "cannot rename: No such file (simulated)");
+      return rename_folder(from.string() + "/", to.string() + "/") ? caf::error{}
+                                                                   : io_error(from, "cannot rename: No such file (simulated)");
     if (disk_.fails())
       return io_error(from, "cannot rename: Input/output error (simulated)");
     disk_.change({from.string(), to.string(), found->second});
@@ -157,6 +158,8 @@ public:
   }
 
   caf::error remove(const fs::path& path) override {
+    for (auto names = list(path); auto& name : *names)
+      std::ignore = remove(path / name);
     if (plug_->count_operation())
       disk_.change({path.string(), {}, nullptr});
     return caf::none;
@@ -187,6 +190,17 @@ public:
   }
 
 private:
+  /// Folders exist only as prefixes, so the new name is durable at once. Returns false if there is no such folder.
+  bool rename_folder(const std::string& from, const std::string& to) {
+    auto is_inside = [&](const std::string& path) { return path.starts_with(from) || path.starts_with(to); };
+    std::erase_if(disk_.not_synced_, [&](auto& change) { return is_inside(change.old_name) || is_inside(change.new_name); });
+    std::erase_if(disk_.stored_names_, [&](auto& entry) { return is_inside(entry.first); });
+    for (auto all = disk_.cached_names_; auto& [path, content] : all)
+      if (path.starts_with(from))
+        disk_.cached_names_[to + path.substr(from.size())] = disk_.stored_names_[to + path.substr(from.size())] = content;
+    return std::erase_if(disk_.cached_names_, [&](auto& entry) { return entry.first.starts_with(from); }) > 0;
+  }
+
   std::unique_ptr<file> file_of(simulated_disk::content_ptr content, const fs::path& path) {
     return std::make_unique<plugged_file>(disk_, plug_, std::move(content), path);
   }

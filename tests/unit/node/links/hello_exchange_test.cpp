@@ -16,6 +16,8 @@ std::shared_ptr<cluster> three_and_a_gateway() {
   auto read = read_cluster(test::config_directory / "three-nodes.conf", known);
   REQUIRE(read);
   auto config = std::make_shared<cluster>(*read);
+  for (node_id id = 0; auto& node : config->nodes)
+    node.id = ++id;
   auto gateway = config->nodes.back();
   gateway.name = "g";
   gateway.id = 77;
@@ -30,13 +32,12 @@ node_id id_of(const std::string& name) {
 
 /// A node with a data directory of its own.
 struct side {
-  side(const std::string& name, uint64_t token, std::shared_ptr<const cluster> config = three_and_a_gateway())
-    : name_{name}, files_{on_.plug()} {
+  side(const std::string& name, std::shared_ptr<const cluster> config = three_and_a_gateway()) : name_{name}, files_{on_.plug()} {
     REQUIRE(!known->open(*files_, "/data"));
-    subject = std::make_unique<hello_exchange>(config, config->find(name)->id, token, known);
+    subject = std::make_unique<hello_exchange>(config, config->find(name)->id, known);
   }
 
-  void met(const std::string& name, uint64_t token, node_id id = 0) { known->accept(id != 0 ? id : id_of(name), name, token, 1); }
+  void met(const std::string& name, node_id id = 0) { known->accept(id != 0 ? id : id_of(name), name, 1); }
   /// Returns why this node refuses `other`, or an empty string.
   std::optional<std::string> refusal_for(const side& other) const { return subject->check(*other.subject->opening()); }
 
@@ -56,58 +57,25 @@ bool has(const std::optional<std::string>& text, const std::string& part) {
 } // namespace
 
 TEST_CASE("new nodes accept each other and report the data directories that they know") {
-  side a{"a", 5}, b{"b", 7};
+  side a{"a"}, b{"b"};
   CHECK_FALSE(a.refusal_for(b));
   CHECK_FALSE(b.refusal_for(a));
-  b.met("c", 9);
-  CHECK(a.subject->reports_in(*b.subject->opening()) == peer_identities::entries{{id_of("c"), {"c", 9, {1, 0}}}});
+  b.met("c");
+  CHECK(a.subject->reports_in(*b.subject->opening()) == peer_identities::entries{{id_of("c"), {"c", {1, 0}}}});
 }
 
 TEST_CASE("only an accepting hello is marked as carrying roles") {
-  side a{"a", 5};
+  side a{"a"};
   CHECK_FALSE(a.subject->opening()->getAccepts());
   auto accepting = a.subject->accepting({"leader", "acceptor"});
   CHECK(accepting->getAccepts());
   CHECK(accepting->getRoles()[1] == "acceptor");
 }
 
-TEST_CASE("a wiped node and a node that knew its old directory refuse each other") {
-  side a{"a", 5}, emptied{"b", 8};
-  a.met("b", 7);
-  CHECK(has(a.refusal_for(emptied),
-            "data directory of node 'b' was wiped or replaced (token=0000000000000008 expected=0000000000000007)"));
-  CHECK(has(emptied.refusal_for(a),
-            "the peer knows this node with a different data directory: the data directory of node 'b' was wiped or replaced"));
-}
-
-TEST_CASE("nodes that disagree on a third node's directory refuse each other") {
-  side a{"a", 5}, b{"b", 7};
-  a.met("c", 9);
-  b.met("c", 10);
-  CHECK(has(a.refusal_for(b), "the peer knows node 'c' with a different data directory"));
-  CHECK(has(b.refusal_for(a), "the peer knows node 'c' with a different data directory"));
-}
-
-TEST_CASE("a disagreement about a third node counts while either node knows it as a member") {
-  auto later = three_and_a_gateway();
-  auto nodes = later->members().latest().nodes();
-  std::find_if(nodes.begin(), nodes.end(), [](auto& node) { return node.name == "c"; })->id = 99;
-  later->decided = later->members();
-  later->decided.add({1, nodes, {id_of("c")}}, 300);
-  side a{"a", 5, later}, b{"b", 7, later}, lagging{"b", 7};
-  a.met("c", 9);
-  a.met("c", 11, 99);
-  b.met("c", 10);
-  lagging.met("c", 10);
-  CHECK_FALSE(a.refusal_for(b));
-  CHECK(has(a.refusal_for(lagging), "node a has worked with token=0000000000000009, and node b with token=000000000000000a"));
-  CHECK(has(lagging.refusal_for(a), "synod-ctl restore"));
-}
-
 TEST_CASE("a member must announce its stored address or the one in the receiver's cluster file") {
   auto moved = three_and_a_gateway();
   moved->nodes[1].address.port = 9;
-  side a{"a", 5}, b{"b", 7}, clone{"b", 7, moved};
+  side a{"a"}, b{"b"}, clone{"b", moved};
   CHECK_FALSE(a.subject->check_address(*b.subject->opening(), *moved));
   CHECK_FALSE(a.subject->check_address(*clone.subject->opening(), *moved));
   CHECK(has(a.subject->check_address(*clone.subject->opening(), *three_and_a_gateway()), "synod-ctl set-address b 127.0.0.1:9"));
@@ -124,7 +92,7 @@ TEST_CASE("a node that has joined a copy of the cluster is refused by the origin
     return config;
   };
   auto staging = with_change([](auto& nodes) { nodes[1].host = "127.0.0.2"; });
-  side c{"c", 9}, d{"d", 11, staging}, changed_c{"c", 9, with_change([](auto&nodes) { nodes.erase(nodes.begin()); })};
+  side c{"c"}, d{"d", staging}, changed_c{"c", with_change([](auto&nodes) { nodes.erase(nodes.begin()); })};
   CHECK(has(c.subject->check_address(*d.subject->opening(), *three_and_a_gateway()), "may belong to a copy of this cluster"));
   CHECK(has(changed_c.refusal_for(d), "belong to different clusters"));
   auto updated = three_and_a_gateway();
@@ -133,32 +101,29 @@ TEST_CASE("a node that has joined a copy of the cluster is refused by the origin
   CHECK_FALSE(c.subject->check_address(*d.subject->opening(), *updated));
 }
 
-TEST_CASE("a node with another cluster name, other members or an unlisted name is refused") {
+TEST_CASE("a node with another cluster, other settings or a member's id is refused") {
   auto changed = [](void (*change)(cluster&)) {
     auto config = three_and_a_gateway();
     change(*config);
     return config;
   };
-  side a{"a", 5};
-  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& config) { config.name = "other"; })}), "cluster 'other'"));
-  CHECK(has(a.refusal_for({"b", 7, changed([](cluster& config) { config.nodes[2].roles = {"gateway"}; })}),
-            "the cluster files differ"));
-  CHECK(
-    has(a.refusal_for({"b", 7, changed([](cluster& config) { config.origin = "backup 1"; })}), "the data directories differ"));
-  CHECK(
-    has(a.refusal_for({"z", 7, changed([](cluster& config) { config.nodes[1].name = "z"; })}), "'z' is not listed as a peer"));
-  CHECK(has(a.refusal_for(a), "'a' is not listed as a peer"));
+  side a{"a"};
+  CHECK(has(a.refusal_for({"b", changed([](cluster& config) { config.name = "other"; })}), "cluster 'other'"));
+  CHECK(has(a.refusal_for({"b", changed([](cluster& config) { config.state_machine = "bank"; })}), "the cluster files differ"));
+  CHECK(has(a.refusal_for({"b", changed([](cluster& config) { config.id = 1; })}), "founded or restored separately"));
+  CHECK(has(a.refusal_for({"z", changed([](cluster& config) { config.nodes[1].name = "z"; })}), "belongs to another node"));
+  CHECK(has(a.refusal_for(a), "belongs to another node"));
 }
 
 TEST_CASE("directories of unknown nodes, gateways and the receiver are not remembered from a hello") {
-  side a{"a", 5}, b{"b", 7};
-  b.met("unknown", 9, 99);
-  b.met("a", 5);
-  b.met("g", 3);
+  side a{"a"}, b{"b"};
+  b.met("unknown", 99);
+  b.met("a");
+  b.met("g");
   CHECK(a.subject->reports_in(*b.subject->opening()).empty());
 }
 
-TEST_CASE("nodes with later configurations, joining nodes and removed nodes are accepted; unknown nodes are not") {
+TEST_CASE("nodes with later configurations, joining nodes and removed nodes are accepted") {
   auto initial = three_and_a_gateway();
   auto later = std::make_shared<cluster>(*initial);
   auto nodes = later->members().latest().nodes();
@@ -170,26 +135,20 @@ TEST_CASE("nodes with later configurations, joining nodes and removed nodes are 
   description.name = "d";
   description.id = 78;
   later->nodes.push_back(description);
-  side a{"a", 5, initial}, b{"b", 7, later}, c{"c", 9, initial}, d{"d", 11, later};
+  side a{"a", initial}, b{"b", later}, c{"c", initial}, d{"d", later};
   CHECK_FALSE(a.refusal_for(b));
   CHECK_FALSE(b.refusal_for(a));
   CHECK_FALSE(a.refusal_for(d)); // d knows a configuration that contains d.
   CHECK_FALSE(b.refusal_for(c)); // c has not learned of its removal.
-  b.met("c", 10);
-  CHECK(has(b.refusal_for(c), "data directory of node 'c' was wiped or replaced"));
   auto joining = std::make_shared<cluster>(*initial);
   joining->decided = initial->members();
   description.name = "e";
   description.id = 79;
   joining->nodes.push_back(description);
-  side e{"e", 13, joining};
+  side e{"e", joining};
   CHECK(e.subject->opening()->getJoins());
   CHECK_FALSE(a.refusal_for(e));
   CHECK_FALSE(e.refusal_for(a));
-  auto named = std::make_shared<cluster>(*initial);
-  named->nodes.push_back(description);
-  side stranger{"e", 13, named};
-  CHECK(has(a.refusal_for(stranger), "is not listed as a peer in the cluster file"));
 }
 
 TEST_CASE("configurations of another cluster with the same name are refused") {
@@ -199,7 +158,7 @@ TEST_CASE("configurations of another cluster with the same name are refused") {
   nodes[0].roles = {"acceptor"};
   foreign->decided = configurations{configuration{0, nodes}};
   foreign->decided.add({1, initial->members().latest().nodes()}, 300);
-  side a{"a", 5, initial}, b{"b", 7, foreign};
+  side a{"a", initial}, b{"b", foreign};
   CHECK(has(a.refusal_for(b), "belong to different clusters"));
   CHECK(has(b.refusal_for(a), "belong to different clusters"));
 }

@@ -18,7 +18,7 @@ struct fixture {
   fixture() {
     for (auto [name, id] : {std::pair{"a", a}, {"b", b}, {"c", c}})
       file.nodes.push_back({name, id, {name, 7301}, {}, {"acceptor", "leader", "replica"}});
-    members.begin(file);
+    members.begin(file.members(), 0);
     subject.emplace(*file.find(b), members, link_table::transport{[this](auto&) { return connector.as<connector_actor>(); }}, 1,
                     log);
     to_connect = subject->add_members(file, start);

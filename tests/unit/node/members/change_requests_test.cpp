@@ -18,7 +18,7 @@ namespace {
 /// Node a, whose peers are not connected.
 struct fixture {
   fixture() {
-    members.begin(file);
+    members.begin(file.members(), 0);
     builder<schema::Performed> report;
     report->setBelow(10);
     node.report = report.finish();

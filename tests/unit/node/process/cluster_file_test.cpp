@@ -104,24 +104,8 @@ TEST_CASE("an error in a cluster file names file, line, key, what was found and 
   CHECK_ERROR(valid + "node = 5\n", "file.conf");
 }
 
-TEST_CASE("a node's id is explicit or derived from its name, and does not depend on the order of nodes") {
-  auto ids = [](const std::string& text) {
-    auto found = parse_cluster(text, "file.conf", test::with_redis());
-    REQUIRE(found);
-    return std::pair{found->find("a")->id, found->find("b")->id};
-  };
-  auto swapped = valid.substr(0, valid.find("[[node]]")) + valid.substr(valid.rfind("[[node]]"))
-                 + valid.substr(valid.find("[[node]]"), valid.rfind("[[node]]") - valid.find("[[node]]"));
-  CHECK(ids(valid) == std::pair{id_of_name("a"), id_of_name("b")});
-  CHECK(ids(swapped) == ids(valid));
-  CHECK(ids(replaced(valid, "name = \"b\"", "name = \"b\"\nid = 7")) == std::pair{id_of_name("a"), node_id{7}});
-  auto with_ids = [](const std::string& a, const std::string& b) {
-    return replaced(replaced(valid, "name = \"b\"", "name = \"b\"\nid = " + b), "name = \"a\"", "name = \"a\"\nid = " + a);
-  };
-  CHECK_ERROR(with_ids("7", "7"), "node 'b' has the id of node 'a' in line 2, 7: expected a unique 'id'");
-  CHECK_ERROR(with_ids("7", "0"), "key 'id': expected a whole number from 1 to 4294967295");
-  CHECK_ERROR(with_ids("7", "4294967296"), "key 'id': expected a whole number");
-  CHECK_ERROR(with_ids("7", "\"x\""), "key 'id': expected a whole number");
+TEST_CASE("the error for the key id names what has replaced it") {
+  CHECK_ERROR(replaced(valid, "name = \"b\"", "name = \"b\"\nid = 7"), "each data directory gets a random id");
 }
 
 TEST_CASE("a mutated cluster file is read or refused") {

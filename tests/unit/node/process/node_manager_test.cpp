@@ -32,14 +32,13 @@ struct fixture {
     files = on.plug([this](disk::lane, std::function<caf::error()> work, disk::completion done) {
       jobs.push_back([work = std::move(work), done = std::move(done)] { done.notify(work()); });
     });
-    REQUIRE(!tokens->open(*files, "/c"));
+    REQUIRE(!identities->open(*files, "/c"));
     node_manager::options options;
     options.file = config;
-    options.members.begin(*config);
+    options.members.begin(config->members(), config->find("c")->id);
     options.self = config->find("c")->id;
     options.roles = {{"acceptor", role.as<caf::actor>(), true}, {"auditor", auditor.as<caf::actor>()}};
     options.describe_process = [](schema::NodeStatus::Builder status, status_entries&) { status.setResidentBytes(12345); };
-    options.token = 9;
     options.links.make_connector =
       [this](const std::string&) { // The real one has a thread, which would race with the test's scheduler.
         return in.system.spawn([]() -> connector_actor::behavior_type {
@@ -48,11 +47,12 @@ struct fixture {
           }};
         });
       };
-    options.known = tokens;
+    options.known = identities;
     options.files = files.get();
     options.host = &host.emplace(in.system);
     options.log = std::make_shared<spdlog::logger>("c", std::make_shared<spdlog::sinks::ostream_sink_mt>(logged));
-    options.fatal = options.refuse_directory = [this](const std::string& why) { ended = why; };
+    options.fatal = [this](const std::string& why) { ended = why; };
+    options.refuse_directory = [this](const std::string& why, bool) { ended = why; };
     subject = in.spawn<node_manager>(options);
     in.run();
   }
@@ -65,17 +65,18 @@ struct fixture {
 
   /// Builds the hellos of a peer.
   struct other {
-    other(const fixture& of, const char* name, uint64_t token, uint64_t token_of_a = 0, uint64_t start = 1) : files{on.plug()} {
-      REQUIRE(!tokens->open(*files, "/data"));
-      tokens->accept(of.config->find("a")->id, "a", token_of_a, 1);
+    other(const fixture& of, const char* name, uint64_t start = 1, uint64_t cluster_id = 0) : files{on.plug()} {
+      REQUIRE(!identities->open(*files, "/data"));
+      auto file = std::make_shared<cluster>(*of.config);
+      file->id = cluster_id;
       for (uint64_t number = 1; number <= start; ++number)
-        tokens->own.starts.push_back({number, 0});
-      hellos = std::make_unique<hello_exchange>(of.config, of.config->find(name)->id, token, tokens);
+        identities->own.starts.push_back({number, 0});
+      hellos = std::make_unique<hello_exchange>(file, of.config->find(name)->id, identities);
     }
 
     simulation::simulated_disk on{1, 0};
     std::unique_ptr<disk> files;
-    std::shared_ptr<peer_identities> tokens = std::make_shared<peer_identities>();
+    std::shared_ptr<peer_identities> identities = std::make_shared<peer_identities>();
     std::unique_ptr<hello_exchange> hellos;
   };
 
@@ -128,7 +129,7 @@ struct fixture {
   std::unique_ptr<disk> files;
   std::vector<std::function<void()>> jobs;
   std::shared_ptr<const cluster> config;
-  std::shared_ptr<peer_identities> tokens = std::make_shared<peer_identities>();
+  std::shared_ptr<peer_identities> identities = std::make_shared<peer_identities>();
   std::ostringstream logged;
   std::string ended;
   std::optional<test_environment> host; // outlives the actors
@@ -144,11 +145,11 @@ bool has(const std::string& text, const std::string& part) {
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "role handles are exchanged only in the second step of the hello") {
-  other of_b{*this, "b", 7};
+  other of_b{*this, "b"};
   last_peer_handle();
   auto [shown, none] = send_hello(b, of_b.hellos->opening());
   REQUIRE(shown);
-  CHECK(shown->getToken() == 9);
+  CHECK(shown->getNode() == "c");
   CHECK_FALSE(shown->getAccepts());
   CHECK(none.empty());
   CHECK_FALSE(last_peer_handle());
@@ -161,34 +162,34 @@ TEST_CASE_FIXTURE(fixture, "role handles are exchanged only in the second step o
 }
 
 TEST_CASE_FIXTURE(fixture, "a peer's identity is stored durably before its hello is answered") {
-  other of_b{*this, "b", 7};
+  other of_b{*this, "b"};
   b.send(subject, of_b.hellos->opening(), handles{});
   in.run();
   CHECK_FALSE(b->has<message<schema::Hello>, handles>());
   CHECK(host->reported("node delayed hello: new peer identities must be stored first"));
   run_jobs();
   CHECK(b->has<message<schema::Hello>, handles>());
-  CHECK(tokens->is_durable());
-  CHECK(tokens->find(config->find("b")->id));
+  CHECK(identities->is_durable());
+  CHECK(identities->find(config->find("b")->id));
 }
 
-TEST_CASE_FIXTURE(fixture, "a node with a wiped directory gets no handles and does not disturb the real node's link") {
-  connect(b, {*this, "b", 7});
+TEST_CASE_FIXTURE(fixture, "a node of another cluster gets no handles and does not disturb the real node's link") {
+  connect(b, {*this, "b"});
   last_peer_handle();
   probe impostor{in};
-  other emptied{*this, "b", 8};
-  for (auto& hello : {emptied.hellos->opening(), emptied.hellos->accepting({"leader"})}) {
+  other foreign{*this, "b", 1, 8};
+  for (auto& hello : {foreign.hellos->opening(), foreign.hellos->accepting({"leader"})}) {
     auto [reply, brought] = send_hello(impostor, hello, {impostor.ptr()});
-    CHECK(has(reply->getRefusal().cStr(), "was wiped or replaced"));
+    CHECK(has(reply->getRefusal().cStr(), "the nodes belong to different clusters"));
     CHECK(brought.empty());
   }
   CHECK(role->count<peer>() == 0);
   CHECK(has(logged.str(), "cannot work with node b at"));
-  CHECK(host->reported("node refused hello: the data directory of node 'b' was wiped or replaced"));
+  CHECK(host->reported("node refused hello: the nodes belong to different clusters"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a refusal by the peer takes the link down") {
-  other of_b{*this, "b", 7};
+  other of_b{*this, "b"};
   connect(b, of_b);
   CHECK(last_peer_handle() == b.ptr());
   send_hello(b, of_b.hellos->refusing("no"));
@@ -198,27 +199,21 @@ TEST_CASE_FIXTURE(fixture, "a refusal by the peer takes the link down") {
   CHECK(has(logged.str(), "lost connection to node b: refused by the peer: no"));
 }
 
-TEST_CASE_FIXTURE(fixture, "a new identity is passed on to connected peers, and a peer that disagrees is disconnected") {
-  connect(b, {*this, "b", 7});
+TEST_CASE_FIXTURE(fixture, "a new identity is passed on to connected peers") {
+  connect(b, {*this, "b"});
   last_peer_handle();
   b->inbox.clear();
-  other of_a{*this, "a", 5};
+  other of_a{*this, "a"};
   a.send(subject, of_a.hellos->opening(), handles{});
   in.run();
   run_jobs();
   auto [request, none] = b->take<message<schema::Hello>, handles>();
-  CHECK(entries_of(request->getKnown()).at(config->find("a")->id).token == 5);
+  CHECK(entries_of(request->getKnown()).at(config->find("a")->id).seen.number == 1);
   CHECK(none.empty());
-  // b first agrees on a's token, then disagrees.
-  send_hello(b, other{*this, "b", 7, 5}.hellos->opening());
-  CHECK(role->count<peer>() == 0);
-  send_hello(b, other{*this, "b", 7, 6}.hellos->opening());
-  CHECK(role->count<peer>() == 1);
-  CHECK_FALSE(last_peer_handle());
 }
 
 TEST_CASE_FIXTURE(fixture, "a connected process that fails the probe is notified when a second process replaces it") {
-  other of_b{*this, "b", 7}, restarted{*this, "b", 7, 0, 2};
+  other of_b{*this, "b"}, restarted{*this, "b", 2};
   connect(b, of_b);
   last_peer_handle();
   b->inbox.clear();
@@ -232,22 +227,22 @@ TEST_CASE_FIXTURE(fixture, "a connected process that fails the probe is notified
 }
 
 TEST_CASE_FIXTURE(fixture, "a node exits as an older copy only on the word of a member that it accepts") {
-  connect(b, {*this, "b", 7});
+  connect(b, {*this, "b"});
   auto accuse = [this](other witness) {
-    witness.tokens->accept(config->find("c")->id, "c", 9, 4711);
+    witness.identities->accept(config->find("c")->id, "c", 4711);
     send_hello(b, witness.hellos->opening());
     in.pass(std::chrono::seconds{2});
   };
-  accuse({*this, "b", 8});
+  accuse({*this, "b", 1, 8});
   auto real = std::exchange(config, [&] {
     auto staging = std::make_shared<cluster>(*config);
     staging->nodes[0].address.port = 9;
     return staging;
   }());
-  accuse({*this, "a", 5});
+  accuse({*this, "a"});
   CHECK(ended.empty());
   config = real;
-  accuse({*this, "a", 5});
+  accuse({*this, "a"});
   CHECK(has(ended, "the data directory of node 'c' is an older copy"));
 }
 
@@ -259,7 +254,7 @@ TEST_CASE_FIXTURE(fixture, "an unknown node is logged once") {
   auto hello = stranger.finish();
   for (int i = 0; i < 3; ++i) {
     auto [reply, brought] = send_hello(b, hello);
-    CHECK(has(reply->getRefusal().cStr(), "'intruder' is not listed as a peer"));
+    CHECK(has(reply->getRefusal().cStr(), "'intruder' has id 0"));
     CHECK(brought.empty());
   }
   auto text = logged.str();
@@ -278,7 +273,7 @@ TEST_CASE_FIXTURE(fixture, "missing nodes and a missing majority are logged once
   CHECK(has(text, "no majority: 1 of 3"));
   CHECK(host->reported("node is now without a majority"));
   CHECK(text.find("majority") == text.rfind("majority"));
-  connect(b, {*this, "b", 7}, "acceptor");
+  connect(b, {*this, "b"}, "acceptor");
   pass_answering(std::chrono::seconds{2}, true);
   CHECK(has(logged.str(), "a majority is reachable"));
   pass_answering(std::chrono::seconds{4}, false); // Node b stays connected.

@@ -5,7 +5,6 @@
 
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
-#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 #include "with_redis.hpp"
@@ -24,14 +23,10 @@ struct fixture {
   fixture() {
     REQUIRE(!files->make_directory("/backups"));
     write_backup();
-    auto found = describe_snapshot(*files, backup);
-    REQUIRE(found);
-    what = *found;
     config = dev_cluster(3, 7101, test::with_redis());
     config.name = "new";
     config.role_options.at("acceptor")
       .set("segment-size", int64_t{64 << 10}); // Small, because the test writes one for every simulated crash.
-    config.origin = origin_of(what);
   }
 
   void write_backup() {
@@ -56,14 +51,8 @@ struct fixture {
   }
 
   std::string restore() {
-    auto failure = restore_from_backup({test::with_redis(), *files, [this] { return random += 7; }}, config,
-                                       config.nodes.front().name, backup, "/data", [](auto&) {});
-    return failure ? text_of(failure) : std::string{};
-  }
-
-  data_directory::owner owner() const {
-    auto& self = config.nodes.front();
-    return {config.name, self.name, self.id, shared_settings_of(config)};
+    auto restored = restore_from_backup({test::with_redis(), *files, [this] { return random += 7; }}, config, backup, "/data");
+    return restored ? std::string{} : text_of(restored.error());
   }
 
   bool has_identity() {
@@ -94,7 +83,7 @@ struct fixture {
   simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files = on.plug();
   std::filesystem::path backup{"/backups/one"};
-  snapshot_description what;
+  data_directory directory{"/data", "new", "a"};
   cluster config;
   uint64_t random = 1;
 };
@@ -104,40 +93,23 @@ struct fixture {
 TEST_CASE_FIXTURE(fixture, "a restored node starts with the backup's slot and state, in a new cluster") {
   REQUIRE(restore() == "");
   CHECK(is_whole());
-  data_directory directory;
-  auto wrong = directory.open(*files, "/data", owner(), 1);
+  auto wrong = directory.read(*files);
   REQUIRE_MESSAGE(!wrong, text_of(wrong));
-  CHECK(directory.incarnation() == 1);
+  CHECK_FALSE(directory.defect());
   CHECK(directory.has_stored("acceptor"));
   CHECK(directory.has_stored("replica"));
-  CHECK(directory.token() != 0);
+  CHECK(directory.cluster_id() != 0);
   auto into = fresh();
   auto read = restore_snapshot(*files, snapshot_path("/data/replica", slot_out), {"new", "key-value"}, into);
   REQUIRE_MESSAGE(read, text_of(read.error()));
   CHECK(into.slot_out == slot_out);
   CHECK(into.log_time == 77);
-  CHECK(into.members.latest() == config.members().latest()); // Not those of the old cluster.
+  CHECK(into.members.latest().acceptors() == node_set{directory.id()}); // Not those of the old cluster.
   CHECK(into.sessions.size() == 1);
   builder<schema::Reply> value;
   std::string_view command[]{"GET", "key 7"};
   into.machine->apply(command, reply{*value});
   CHECK(view(value->asReader().getBulk()) == "value");
-}
-
-TEST_CASE_FIXTURE(fixture, "nodes with different origins have different shared settings") {
-  REQUIRE(restore() == "");
-  CHECK(origin_in(data_directory::shared_settings_in(*files, "/data")) == config.origin);
-  CHECK(data_directory::shared_settings_in(*files, "/none") == "");
-  auto other = config;
-  other.origin.clear();
-  REQUIRE(disagreement(shared_settings_of(config), shared_settings_of(other)));
-  CHECK(without_members(shared_settings_of(config)) != without_members(shared_settings_of(other)));
-  what.info.token = 100;
-  other.origin = origin_of(what);
-  CHECK(disagreement(shared_settings_of(config), shared_settings_of(other)));
-  auto wrong = data_directory{}.check(*files, "/data", {"new", owner().node, owner().id, shared_settings_of(other)});
-  REQUIRE(wrong);
-  CHECK(wrong == caf::sec::invalid_argument);
 }
 
 TEST_CASE_FIXTURE(fixture, "restore refuses a non-empty directory and a backup of another state machine") {
@@ -164,8 +136,8 @@ TEST_CASE_FIXTURE(fixture, "a crash during restore leaves a complete data direct
     files = on.plug();
     if (has_identity()) {
       CHECK(is_whole());
-      CHECK(!data_directory{}.check(*files, "/data", owner()));
-    } else if (auto wrong = data_directory{}.check(*files, "/data", owner())) {
+      CHECK(!directory.read(*files));
+    } else if (auto wrong = directory.read(*files)) {
       ++partial;
       CHECK(text_of(wrong).find("is not empty and not a data directory") != std::string::npos);
     }

@@ -30,8 +30,10 @@ struct fixture {
       }
       return failure;
     };
-    auto& self = config.nodes.at(static_cast<size_t>(name[0] - 'a'));
-    REQUIRE(!restore_data_directory(tools, "/" + name, config, self, {{}, 1, decided}));
+    auto own = config;
+    own.id = 7;
+    std::swap(own.nodes.front(), own.nodes.at(static_cast<size_t>(name[0] - 'a')));
+    REQUIRE(!restore_data_directory(tools, "/" + name, own, {{}, 1, decided}));
   }
 
   std::filesystem::path add_snapshot(const std::string& name, slot_number slot_out, bool is_quarantined) {
@@ -57,7 +59,7 @@ struct fixture {
   /// Returns whether the directory `target` was created.
   bool restore(std::vector<std::filesystem::path> from, const char* target = "/new", std::optional<slot_number> failed = {}) {
     auto keep = [this](const survivor_report& found) { report = found; };
-    return static_cast<bool>(restore_survivors(tools, config, {std::move(from), "a", false, failed}, target, keep));
+    return static_cast<bool>(restore_survivors(tools, config, {std::move(from), false, failed}, target, keep));
   }
 
   bool warns_of(std::string_view text) const {

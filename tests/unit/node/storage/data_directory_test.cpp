@@ -1,10 +1,12 @@
 #include "harness.hpp"
 #include "temporary_directory.hpp"
 
+#include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 #include "synod/messages/log.capnp.h"
+#include "with_redis.hpp"
 
 #include <xxhash.h>
 
@@ -17,10 +19,20 @@ using namespace synod::test;
 namespace {
 
 struct fixture {
-  caf::error open(const char* cluster = "test", const char* node = "a", node_id id = 1) {
+  caf::error open(const char* cluster = "test", const char* node = "a") {
     files = on.plug();
-    subject = {};
-    return subject.open(*files, "/data", {cluster, node, id, shared_settings}, token);
+    return start(cluster, node);
+  }
+
+  /// Takes the steps that precede the start of the roles.
+  caf::error start(const char* cluster = "test", const char* node = "a") {
+    subject = {"/data", cluster, node};
+    auto wrong = subject.read(*files);
+    if (!wrong)
+      wrong = subject.open(*files, [this] { return drawn_id; });
+    if (!wrong && subject.is_empty())
+      wrong = subject.enter(*files, config, subject.id());
+    return wrong || subject.defect() ? wrong : subject.count_start(*files);
   }
 
   /// Writes over one byte of a file.
@@ -33,9 +45,9 @@ struct fixture {
 
   simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files;
-  data_directory subject;
-  uint64_t token = 5;
-  std::string shared_settings = "one thing\nanother thing\n";
+  data_directory subject{"/data", "test", "a"};
+  node_id drawn_id = 1;
+  synod::cluster config = dev_cluster(3, 7101, with_redis());
 };
 
 } // namespace
@@ -56,7 +68,7 @@ TEST_CASE_FIXTURE(fixture, "a power failure never causes the incarnation of a su
     on.behaviour().torn = random.below(2) == 0;
     if (random.below(2) == 0)
       on.unplug_after(random.below(8));
-    auto wrong = subject.open(*files, "/data", {"test", "a", 1, shared_settings}, token);
+    auto wrong = start();
     if (on.plugged()) {
       REQUIRE_MESSAGE(!wrong, text_of(wrong));
       CHECK(subject.incarnation() > last);
@@ -71,22 +83,22 @@ TEST_CASE_FIXTURE(fixture, "a power failure never causes the incarnation of a su
   CHECK(interrupted > 100);
 }
 
-TEST_CASE_FIXTURE(fixture, "a directory keeps its token until it is wiped") {
+TEST_CASE_FIXTURE(fixture, "a directory keeps its id until it is wiped") {
   REQUIRE(!open());
-  CHECK(subject.token() == 5);
-  token = 7;
+  CHECK(subject.id() == 1);
+  drawn_id = 2;
   REQUIRE(!open());
-  CHECK(subject.token() == 5);
+  CHECK(subject.id() == 1);
   on.erase();
   REQUIRE(!open());
-  CHECK(subject.token() == 7);
+  CHECK(subject.id() == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "a directory that lacks an entry from its last start is refused") {
+TEST_CASE_FIXTURE(fixture, "a directory that lacks an entry from its last start has a defect") {
   REQUIRE(!open());
   REQUIRE(files->create("/data/acceptor/000000000001.log"));
   REQUIRE(files->create("/data/nodes"));
-  REQUIRE(!subject.seal(*files, {"replica", "acceptor"}));
+  REQUIRE(!subject.seal(*files, config));
   REQUIRE(!open());
   std::string gone;
   SUBCASE("a role's folder with only lost+found and an unfinished file") {
@@ -107,17 +119,15 @@ TEST_CASE_FIXTURE(fixture, "a directory that lacks an entry from its last start 
     gone = "nodes";
     REQUIRE(!files->remove("/data/nodes"));
   }
-  auto wrong = open();
-  REQUIRE(wrong);
-  CHECK(wrong == caf::sec::invalid_argument);
-  CHECK(text_of(wrong).find("missing " + gone + " (present") != std::string::npos);
+  REQUIRE(!open());
+  CHECK(subject.defect().value().find("missing " + gone + " (present") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "has_stored reports whether a role had data at an earlier start") {
   REQUIRE(!open());
   CHECK_FALSE(subject.has_stored("acceptor"));
   REQUIRE(files->create("/data/acceptor/000000000001.log"));
-  REQUIRE(!subject.seal(*files, {"replica", "acceptor"}));
+  REQUIRE(!subject.seal(*files, config));
   REQUIRE(files->create("/data/nodes"));
   REQUIRE(!open());
   CHECK(subject.has_stored("acceptor"));
@@ -128,23 +138,6 @@ TEST_CASE_FIXTURE(fixture, "a start that failed before sealing can be repeated")
   REQUIRE(!open()); // Not sealed.
   REQUIRE(!open());
   CHECK(subject.incarnation() == 2);
-}
-
-TEST_CASE_FIXTURE(fixture, "changed shared settings are refused") {
-  REQUIRE(!open());
-  shared_settings = "another thing\none thing more\n";
-  auto wrong = open();
-  REQUIRE(wrong);
-  CHECK(wrong == caf::sec::invalid_argument);
-  CHECK(text_of(wrong).find("was created with \"one thing\", but the cluster file says \"one thing more\"") != std::string::npos);
-}
-
-TEST_CASE_FIXTURE(fixture, "a node whose id has changed is refused") {
-  REQUIRE(!open());
-  auto wrong = open("test", "a", 2);
-  REQUIRE(wrong);
-  CHECK(wrong == caf::sec::invalid_argument);
-  CHECK(text_of(wrong).find("belongs to the node with id 1, and 'a' has id 2") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a directory of another node or cluster is refused") {
@@ -204,34 +197,45 @@ TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
   CHECK(text_of(wrong).find(file + ": is damaged") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "a missing incarnation file is refused once a role has stored data") {
-  REQUIRE(!open());
-  REQUIRE(!files->remove("/data/incarnation"));
-  CHECK(!open()); // As after a crash between the two files.
-  REQUIRE(!files->remove("/data/incarnation"));
-  REQUIRE(files->create("/data/acceptor"));
-  auto wrong = open();
-  REQUIRE(wrong);
-  CHECK(text_of(wrong).find("/data/incarnation: is missing") != std::string::npos);
+TEST_CASE_FIXTURE(fixture, "reading a directory writes no file") {
+  files = on.plug();
+  CHECK(!subject.read(*files));
+  CHECK(files->list("/data")->empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "checking a directory writes no file") {
-  files = on.plug();
-  CHECK(!subject.check(*files, "/data", {"test", "a", 1, shared_settings}));
-  CHECK(files->list("/data")->empty());
+TEST_CASE_FIXTURE(fixture, "a power cut while data is set aside loses no file, and never gives the new id any old data") {
   REQUIRE(!open());
-  auto wrong = data_directory{}.check(*files, "/data", {"test", "b", 1, shared_settings});
-  REQUIRE(wrong);
-  CHECK(wrong == caf::sec::invalid_argument);
-  CHECK(!data_directory{}.check(*files, "/data", {"test", "a", 1, shared_settings}));
-  CHECK(files->list("/data")->size() == 2);
+  for (auto* path : {"/data/acceptor/log", "/data/nodes", "/data/notes.txt", "/data/previous/acceptor/earlier"})
+    REQUIRE(files->create(path));
+  REQUIRE(!subject.mark_as_older_copy(*files));
+  auto before = on.copy();
+  on.behaviour().torn = true;
+  for (uint64_t operations = 0, is_complete = false; !is_complete; ++operations) {
+    on.put_back(before);
+    REQUIRE(!open());
+    on.unplug_after(operations);
+    std::ignore = subject.set_aside(*files, 2, {"acceptor"});
+    is_complete = on.plugged();
+    on.cut_power();
+    REQUIRE(!open());
+    auto after = on.copy();
+    auto is_moved = subject.id() == 2;
+    CHECK((is_moved || !is_complete));
+    CHECK(subject.defect().has_value() != is_moved);
+    for (std::string name : {"acceptor/log", "nodes"}) {
+      CHECK(after.contains("/data/" + name) != is_moved);
+      CHECK(after.contains("/data/previous/" + name) == is_moved);
+    }
+    CHECK(after.contains("/data/notes.txt"));
+  }
+  CHECK_FALSE(on.copy().contains("/data/previous/acceptor/earlier"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a disk error is reported as a failure of the host, not as a wrong directory") {
   REQUIRE(!open());
   files = on.plug();
   on.behaviour().error_per_million = 1'000'000;
-  auto wrong = subject.open(*files, "/data", {"test", "a", 1, shared_settings}, token);
+  auto wrong = start();
   REQUIRE(wrong);
   CHECK(wrong != caf::sec::invalid_argument);
 }
@@ -259,13 +263,13 @@ TEST_CASE("the lock applies to the directory itself and needs no file") {
 TEST_CASE_FIXTURE(fixture, "a node can start on a full disk") {
   REQUIRE(!open());
   REQUIRE(!write_atomically(*files, "/data/nodes", std::vector<std::byte>(8)));
-  REQUIRE(!subject.seal(*files, {}));
+  REQUIRE(!subject.seal(*files, config));
   REQUIRE(!write_atomically(*files, "/data/replica/snapshot", std::vector<std::byte>(100)));
   on.fill(0);
   for (uint32_t start = 2; start <= 4; ++start) {
     REQUIRE(!open());
     CHECK(subject.incarnation() == start);
-    CHECK(!subject.seal(*files, {"replica"})); // Adds a required entry to `identity`.
+    CHECK(!subject.seal(*files, config)); // Adds a required entry to `identity`.
     CHECK(subject.has_stored("replica"));
   }
 }

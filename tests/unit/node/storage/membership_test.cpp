@@ -20,7 +20,7 @@ struct fixture {
     auto read = read_cluster(test::config_directory / "three-nodes.conf", known);
     REQUIRE(read);
     file = *read;
-    subject.begin(file);
+    subject.begin(file.members(), id("a"));
     REQUIRE(!files->make_directory("/data"));
   }
 
@@ -50,23 +50,14 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "nothing needs storing until a change is decided") {
-  CHECK(read().empty());
-  CHECK_FALSE(subject.needs_storing());
-  CHECK(subject.now(file, id("a")).members() == file.members());
-  CHECK_FALSE(subject.contradiction(file));
-}
-
 TEST_CASE_FIXTURE(fixture, "the decided and the initial configuration are stored") {
   CHECK_FALSE(subject.learn(file.members()));
   CHECK(subject.learn(later()));
   CHECK_FALSE(subject.learn(later()));
-  CHECK(subject.needs_storing());
   REQUIRE(!subject.remember(*files, "/data")());
   auto found = read();
   CHECK(found.all() == later());
-  CHECK(found.beginning() == file.members());
-  CHECK_FALSE(found.needs_storing()); // Already stored.
+  CHECK(found.now(file, id("a")).initial_members() == file.members());
   CHECK_FALSE(found.has_left());
   found.leave();
   REQUIRE(!found.remember(*files, "/data")());
@@ -75,8 +66,7 @@ TEST_CASE_FIXTURE(fixture, "the decided and the initial configuration are stored
 
 TEST_CASE_FIXTURE(fixture, "a node that joined has no initial configuration") {
   membership joined;
-  joined.join(file.members());
-  CHECK(joined.needs_storing());
+  joined.begin(file.members(), 77);
   REQUIRE(!joined.remember(*files, "/data")());
   CHECK(read().all() == file.members());
   CHECK(read().now(file, id("a")).initial_members().empty());
@@ -103,7 +93,7 @@ TEST_CASE_FIXTURE(fixture, "differences between the cluster file and the decided
   auto moved = subject.address_mismatches(file, 0);
   REQUIRE(moved.size() == 1);
   CHECK(moved[0].starts_with("node a is at 127.0.0.1:1 in the cluster file, and at 127.0.0.1:7301 in configuration 1"));
-  CHECK(subject.address_mismatches(file, file.find("a")->id).at(0).ends_with("set-address a 127.0.0.1:1"));
+  CHECK(subject.address_mismatches(file, file.find("a")->id).at(0).ends_with("synod-ctl apply"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a removed node may leave when enough members have snapshots that cover its slots") {
@@ -143,21 +133,6 @@ TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
   REQUIRE(files->create("/data/configurations"));
   membership found;
   CHECK(found.read(*files, "/data"));
-}
-
-TEST_CASE_FIXTURE(fixture, "configurations of another cluster with the same name do not continue the history") {
-  auto others = later();
-  auto nodes = others.for_slot(1).nodes();
-  nodes[0].id = 12345;
-  configurations foreign{configuration{0, nodes}};
-  foreign.add(others.latest(), 300);
-  CHECK_FALSE(follows(foreign, file.members()));
-  CHECK(follows(later(), file.members()));
-  nodes = file.members().latest().nodes();
-  nodes[0].roles.push_back("auditor"); // Only Paxos roles must match.
-  configurations same{configuration{0, nodes}};
-  same.add(others.latest(), 300);
-  CHECK(follows(same, file.members()));
 }
 
 TEST_CASE_FIXTURE(fixture, "a cluster file that changes the node's Paxos roles is an error") {

@@ -33,28 +33,19 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a peer's first token is remembered across restarts, and never replaced") {
-  CHECK_FALSE(subject.find(b));
-  subject.accept(b, "b", 77, 5);
-  restart();
-  subject.accept(b, "b", 78, 6);
-  subject.add_report(b, {"b", 79, {7, 0}});
-  CHECK(subject.all() == peer_identities::entries{{b, {"b", 77, {5, 0}}}});
-}
-
 TEST_CASE_FIXTURE(fixture, "nodes with the same name have separate identities") {
-  subject.accept(b, "b", 77, 5);
-  subject.accept(9, "b", 78, 1);
+  subject.accept(b, "b", 5);
+  subject.accept(9, "b", 1);
   restart();
-  CHECK(subject.find(b)->token == 77);
-  CHECK(subject.find(9)->token == 78);
+  CHECK(subject.find(b)->seen.number == 5);
+  CHECK(subject.find(9)->seen.number == 1);
 }
 
 TEST_CASE_FIXTURE(fixture, "an identity counts as durable only when its own job has run") {
-  subject.accept(b, "b", 77, 5);
+  subject.accept(b, "b", 5);
   auto first = subject.store(*files);
   auto revision = subject.revision();
-  subject.accept(3, "c", 88, 1);
+  subject.accept(3, "c", 1);
   REQUIRE(!first());
   subject.stored(revision);
   CHECK_FALSE(subject.is_durable());
@@ -91,7 +82,7 @@ TEST_CASE("a copy has voted if its log grew in a start that cannot precede the m
 }
 
 TEST_CASE_FIXTURE(fixture, "a peer's latest start and last durable record are remembered") {
-  subject.accept(b, "b", 77, 5);
+  subject.accept(b, "b", 5);
   restart();
   subject.note_record(b, {4, 99});
   CHECK_FALSE(subject.has_changed());
@@ -102,15 +93,15 @@ TEST_CASE_FIXTURE(fixture, "a peer's latest start and last durable record are re
   CHECK(subject.is_older_copy(b, {{{5, 0}, {6, 29}}, 40}));
   CHECK_FALSE(subject.is_older_copy(b, {{{5, 0}}, 29})); // The peer itself checks its current start.
   CHECK(subject.is_older_copy(b, {{{4, 0}}, 99}));
-  subject.accept(b, "b", 77, 6);
+  subject.accept(b, "b", 6);
   CHECK(subject.is_older_copy(b, {{{5, 0}}, 30}));
 }
 
 TEST_CASE_FIXTURE(fixture, "a third node's report adds to this node's own evidence and never replaces it") {
-  subject.accept(b, "b", 77, 5);
+  subject.accept(b, "b", 5);
   subject.note_record(b, {5, 30});
-  CHECK(subject.add_report(b, {"b", 77, {6, 25}})); // The third node has accepted a copy from before record 30.
-  CHECK_FALSE(subject.add_report(b, {"b", 77, {6, 25}}));
+  CHECK(subject.add_report(b, {"b", {6, 25}})); // The third node has accepted a copy from before record 30.
+  CHECK_FALSE(subject.add_report(b, {"b", {6, 25}}));
   restart();
   CHECK(subject.is_older_copy(b, {{{5, 0}, {6, 20}}, 25}));
   CHECK(subject.is_older_copy(b, {{{5, 0}, {7, 30}}, 30}));

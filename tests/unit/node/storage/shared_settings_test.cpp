@@ -19,7 +19,7 @@ cluster three() {
   return *read;
 }
 
-std::string difference_by(void (*change)(cluster&), std::string (*of)(const cluster&) = shared_settings_of) {
+std::string difference_by(void (*change)(cluster&), std::string (*of)(const cluster&) = founding_terms_of) {
   auto other = three();
   change(other);
   auto differs = disagreement(of(three()), of(other));
@@ -28,19 +28,20 @@ std::string difference_by(void (*change)(cluster&), std::string (*of)(const clus
 
 } // namespace
 
-TEST_CASE("the order of nodes and roles in a cluster file does not matter") {
+TEST_CASE("the order of roles and of the nodes after the first in a cluster file does not matter") {
   CHECK(difference_by([](cluster& config) {
-          std::reverse(config.nodes.begin(), config.nodes.end());
+          std::reverse(config.nodes.begin() + 1, config.nodes.end());
           std::reverse(config.nodes[0].roles.begin(), config.nodes[0].roles.end());
         }).empty());
 }
 
 TEST_CASE("a difference is reported with the lines of both sides") {
   CHECK(difference_by([](cluster& config) { config.nodes.pop_back(); }).find(" | (not set)") != std::string::npos);
-  CHECK(difference_by([](cluster& config) { config.nodes[0].id = 99; }).find("node 99 is 'a'") != std::string::npos);
+  CHECK(difference_by([](cluster& config) { std::swap(config.nodes[0], config.nodes[1]); }).find("the first node is b")
+        != std::string::npos);
   CHECK(difference_by([](cluster& config) {
           config.nodes[0].roles = {"replica", "gateway"};
-        }).find("with replica")
+        }).find("node a has role acceptor")
         != std::string::npos);
   CHECK(difference_by([](cluster& config) { config.role_options["replica"].set("window", int64_t{7}); }).find("WINDOW 7")
         != std::string::npos);
@@ -52,9 +53,9 @@ TEST_CASE("lease settings cannot change, and are omitted if leases are off") {
     auto x = three();
     x.role_options["leader"].set("lease", int64_t{500});
     x.role_options["leader"].set(option, value);
-    return without_members(shared_settings_of(x));
+    return shared_settings_of(x);
   };
-  auto none = without_members(shared_settings_of(three()));
+  auto none = shared_settings_of(three());
   CHECK(none.find("lease ") == std::string::npos);
   CHECK(with("lease-clock-drift", 10'000).find("lease 500 ms, clocks 10000 millionths wrong") != std::string::npos);
   CHECK(disagreement(none, with("lease", 500)));
@@ -69,21 +70,11 @@ TEST_CASE("local options may differ between nodes") {
   CHECK(difference_by([](cluster& config) { config.nodes[1].address.port = 9; }).empty());
 }
 
-TEST_CASE("without_members drops the members and keeps the other settings") {
-  auto common = [](const cluster& config) { return without_members(shared_settings_of(config)); };
+TEST_CASE("the members are no shared setting") {
+  auto common = [](const cluster& config) { return shared_settings_of(config); };
   CHECK(difference_by([](cluster& config) { config.nodes.pop_back(); }, common).empty());
   CHECK_FALSE(difference_by([](cluster& config) { config.role_options["replica"].set("window", int64_t{7}); }, common).empty());
   CHECK_FALSE(difference_by([](cluster& config) { config.machine_options.set("value-limit", int64_t{7}); }, common).empty());
-}
-
-TEST_CASE("members are those of the latest configuration") {
-  auto text = difference_by([](cluster& config) {
-    auto next = config.members().latest().nodes();
-    next[0].roles = {"acceptor"};
-    config.decided = config.members();
-    config.decided.add({1, next}, 300);
-  });
-  CHECK(text.find("' with acceptor") != std::string::npos);
 }
 
 TEST_CASE("WINDOW cannot change") {

@@ -3,6 +3,7 @@
 #include "acceptor/log/logs.hpp"
 #include "temporary_directory.hpp"
 
+#include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/peer_identities.hpp"
@@ -21,12 +22,15 @@ namespace {
 
 struct fixture {
   fixture() {
-    data_directory directory;
-    REQUIRE(!directory.open(files, path, {"test", "a", 1, "agreed"}, 5));
+    auto config = dev_cluster(1, 7101, with_redis());
+    data_directory directory{path, "test", "a"};
+    REQUIRE(!directory.read(files));
+    REQUIRE(!directory.enter(files, config, 1));
+    REQUIRE(!directory.count_start(files));
     write_log();
     peer_identities known;
     REQUIRE(!known.open(files, path));
-    REQUIRE(!directory.seal(files, {"acceptor"}));
+    REQUIRE(!directory.seal(files, config));
   }
 
   void write_log() {

@@ -1,0 +1,162 @@
+#include "synod/actors/node/links/admission.hpp"
+
+#include "synod/actors/node/links/hello_exchange.hpp"
+#include "synod/actors/node/storage/membership.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+namespace synod {
+
+std::vector<node_description> admission::peers() const {
+  auto others = own_.file.nodes;
+  std::erase_if(others, [this](auto& node) { return node.name == own_.name || !node.has_paxos_role(); });
+  return others;
+}
+
+message<schema::Hello> admission::hello() const {
+  using schema::Standing;
+  builder<schema::Hello> built;
+  write_sender(own_.file, self(), *built);
+  write_roles(self().roles, *built);
+  built->setSharedSettings(founding_terms_of(own_.file));
+  built->setStanding(own_.defect                                ? Standing::UNUSABLE
+                     : own_.file.may_found && own_.file.id == 0 ? Standing::EMPTY
+                                                                : Standing::EMPTY_MAY_NOT_FOUND);
+  return built.finish();
+}
+
+std::optional<found_cluster> admission::on_poll(const answers& all) {
+  auto has_cluster = [](auto& entry) { return entry.second.hello->getClusterId() != 0; }; // A null message reads as an empty one.
+  if (own_.file.id == 0 && own_.file.may_found && std::ranges::none_of(all, has_cluster))
+    return try_to_found(all);
+  first_round_ = round_ = {};
+  return try_to_join(all);
+}
+
+/// Returns the hellos that pass the check. The other peers become the reason to wait.
+std::vector<message<schema::Hello>> admission::select(const answers& all, peer_check check, std::string goal) {
+  std::vector<message<schema::Hello>> passed;
+  reason_ = std::move(goal);
+  waits_for_.clear();
+  for (auto& [name, from] : all)
+    if (auto why = from.hello ? (this->*check)(*from.hello) : from.problem) {
+      reason_ += fmt::format("; node {} at {}: {}", name, to_string(own_.file.find(name)->address), *why);
+      waits_for_.push_back(name);
+    } else {
+      passed.push_back(from.hello);
+    }
+  return passed;
+}
+
+// -- founding -----------------------------------------------------------------
+
+std::optional<std::string> admission::check_empty(schema::Hello::Reader hello) const {
+  if (hello.getStanding() != schema::Standing::EMPTY)
+    return "its cluster file has may-found = false";
+  return check_settings(founding_terms_of(own_.file), hello);
+}
+
+std::optional<found_cluster> admission::try_to_found(const answers& all) {
+  auto& founder = own_.file.founder().name;
+  auto empty =
+    select(all, &admission::check_empty, "waiting for all nodes to start, so that node " + founder + " can found the cluster");
+  if (founder != own_.name) {
+    if (waits_for_.empty())
+      waits_for_ = {founder};
+    return std::nullopt;
+  }
+  for (auto& hello : empty) {
+    member peer{hello->getId(), hello->getNode().cStr(), hello->getHost().cStr(), hello->getPort(), {}};
+    for (auto role : hello->getRoles())
+      peer.roles.emplace_back(role.cStr());
+    round_[peer.name] = peer;
+  }
+  if (round_.size() < all.size())
+    return std::nullopt;
+  if (round_ != first_round_) {
+    first_round_ = std::exchange(round_, {});
+    return std::nullopt;
+  }
+  auto founded = own_.file;
+  node_set ids;
+  for (auto& node : founded.nodes) {
+    if (auto found = round_.find(node.name); found != round_.end())
+      node = {node.name, found->second.id, {found->second.host, found->second.port}, {}, found->second.roles};
+    if (!ids.insert(node.id)) {
+      reason_ += "; node " + node.name + " has drawn the id of another node: empty its data directory";
+      waits_for_ = {node.name};
+      return std::nullopt;
+    }
+  }
+  return found_cluster{own_.random | 1, founded.members(), shared_settings_of(founded)};
+}
+
+// -- joining ------------------------------------------------------------------
+
+std::optional<std::string> admission::check_running(schema::Hello::Reader hello) const {
+  auto members = configurations_of(hello.getConfigurations());
+  if (members.empty())
+    return hello.getStanding() == schema::Standing::UNUSABLE ? "its data directory is unusable" : "its data directory is empty";
+  if (own_.file.id != 0 && hello.getClusterId() != own_.file.id)
+    return "it belongs to a different cluster; to join that one, start with an empty data directory";
+  auto file = own_.file;
+  adopt_first_values(file, hello.getSharedSettings().cStr());
+  if (auto differs = check_settings(shared_settings_of(file), hello))
+    return differs;
+  // The stored addresses may be those of the cluster from which the peer was copied.
+  if (has_moved(members, hello.getId(), address_of(hello)) && (own_.defect || !members.knows(self().id)))
+    return "it does not run at its stored address; if it has moved, run synod-ctl apply";
+  return own_.defect ? check_serving(hello, members) : std::nullopt;
+}
+
+/// Returns why the sender does not prove that the cluster can do without this node's data, or `nullopt`.
+std::optional<std::string> admission::check_serving(schema::Hello::Reader hello, const configurations& members) const {
+  auto& latest = members.latest();
+  auto id = self().id;
+  if (auto known = entries_of(hello.getKnown()); latest.find(id) && known[id].has_voted_as_copy)
+    return voting_copy_error(own_.name); // A replacement would end the alarm.
+  if (latest.find(id) && has_moved(members, id, self().address))
+    return "it expects node " + own_.name + " at another address";
+  if (!latest.replicas().contains(hello.getId()))
+    return "it is not a member with a replica";
+  auto health = hello.getHealth();
+  if (health.getNoReads().size() > 0)
+    return health.getNoReads().cStr();
+  node_set voters; // A read alone proves too little, because a lease may have served it.
+  for (auto voter : health.getVoters())
+    voters.insert(voter);
+  if (voters.contains(id) || health.getLastLeader() == id)
+    return "it still works with another process of node " + own_.name;
+  if (!latest.quorum(phase::accept).satisfied_by(voters) || health.getLeader().size() == 0)
+    return "it cannot write";
+  if (latest.removed().contains(id) && !own_.has_left && !hello.getIsSelfSufficient())
+    return "it may still need the data of removed nodes";
+  return std::nullopt;
+}
+
+std::optional<found_cluster> admission::try_to_join(const answers& all) {
+  auto running =
+    select(all, &admission::check_running,
+           own_.defect           ? "waiting for a majority that serves without this node, because of " + *own_.defect
+           : own_.file.may_found ? "waiting for a running node of the cluster"
+                                 : "waiting for a running node of the cluster, because may-found = false forbids a new one");
+  if (running.empty()) {
+    reason_ += ". Start the nodes that have their data; if a majority has lost it, run synod-ctl restore";
+    return std::nullopt;
+  }
+  auto best = running.front();
+  for (auto& hello : running) {
+    if (hello->getClusterId() != best->getClusterId()) {
+      waits_for_ = {best->getNode().cStr(), hello->getNode().cStr()};
+      reason_ = fmt::format("waiting, because nodes {} and {} belong to different clusters; stop the nodes of one cluster",
+                            waits_for_[0], waits_for_[1]);
+      return std::nullopt;
+    }
+    if (configuration_number_of(*hello) > configuration_number_of(*best))
+      best = hello;
+  }
+  return found_cluster{best->getClusterId(), configurations_of(best->getConfigurations()), best->getSharedSettings().cStr()};
+}
+
+} // namespace synod

@@ -1,0 +1,74 @@
+// Decides when a node without usable data may start its roles, and in which cluster.
+#pragma once
+
+#include "synod/actors/role/cluster.hpp"
+#include "synod/messages/message.hpp"
+#include "synod/messages/node.capnp.h"
+
+namespace synod {
+
+/// The cluster that a node has founded or found. The node is a member if `members` lists its id, and otherwise a joiner.
+struct found_cluster {
+  uint64_t id = 0;
+  configurations members;
+  std::string shared_settings;
+};
+
+/// Judges the answers of the other Paxos nodes of the cluster file. Sends and stores nothing.
+///
+/// - An empty node enters the cluster of any peer that has one.
+/// - The file's first Paxos node founds a cluster once all others have answered "empty" in two rounds, with the same ids. They
+///   were then all empty at one moment. After a single round, or with a majority, another cluster may exist.
+/// - A node with an unusable directory never answers "empty". It enters its own cluster again once a member serves without it.
+class admission {
+public:
+  struct applicant {
+    cluster file; ///< with the cluster id and the node's id from the data directory
+    std::string name;
+    uint64_t random = 0;                 ///< for the id of a new cluster
+    std::optional<std::string> defect{}; ///< why the directory is unusable; `nullopt` if it is empty
+    bool has_left = false;               ///< the node knows that the members do not need its data
+  };
+
+  struct answer {
+    message<schema::Hello> hello; ///< null if the node is unreachable
+    std::string problem{};        ///< why `hello` is null
+  };
+  using answers = std::map<std::string, answer>; ///< by name, for all `peers`
+
+  explicit admission(applicant own) : own_{std::move(own)} {}
+
+  const applicant& own() const { return own_; }
+  const node_description& self() const { return *own_.file.find(own_.name); }
+  /// Returns the nodes to ask.
+  std::vector<node_description> peers() const;
+  /// Returns this node's answer to the polls of others.
+  message<schema::Hello> hello() const;
+
+  /// Returns the cluster to enter, or `nullopt` if the node must wait. The requests must have been sent after the previous call.
+  std::optional<found_cluster> on_poll(const answers& all);
+
+  /// Returns for whom the node waits, why, and what the operator can do.
+  const std::string& reason() const { return reason_; }
+  const std::vector<std::string>& waits_for() const { return waits_for_; }
+  /// Returns whether the latest poll has completed the first round, so that the next one should follow at once.
+  bool is_confirming() const { return waits_for_.empty() && !first_round_.empty(); }
+
+private:
+  using peer_check = std::optional<std::string> (admission::*)(schema::Hello::Reader) const;
+
+  std::optional<found_cluster> try_to_found(const answers& all);
+  std::optional<found_cluster> try_to_join(const answers& all);
+  std::vector<message<schema::Hello>> select(const answers& all, peer_check check, std::string goal);
+  std::optional<std::string> check_empty(schema::Hello::Reader hello) const;
+  std::optional<std::string> check_running(schema::Hello::Reader hello) const;
+  std::optional<std::string> check_serving(schema::Hello::Reader hello, const configurations& members) const;
+
+  applicant own_;
+  std::map<std::string, member> first_round_; // complete or empty
+  std::map<std::string, member> round_;       // the empty peers so far; a round may take several polls
+  std::string reason_ = "waiting for the answers of the other nodes";
+  std::vector<std::string> waits_for_;
+};
+
+} // namespace synod

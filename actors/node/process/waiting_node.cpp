@@ -1,0 +1,140 @@
+#include "synod/actors/node/process/waiting_node.hpp"
+
+#include "synod/actors/node/health/node_report.hpp"
+#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/error_text.hpp"
+
+#include <spdlog/spdlog.h>
+
+namespace synod {
+
+namespace {
+
+class waiting_node : public caf::event_based_actor {
+public:
+  waiting_node(caf::actor_config& config, waiting_options options) : event_based_actor{config}, options_{std::move(options)} {
+    for (auto& node : rule_.peers())
+      connectors_[node.name] = options_.links.make_connector(node.name);
+  }
+
+  const char* name() const override { return "node"; }
+
+  caf::behavior make_behavior() override {
+    install_error_handlers(*this, options_.host);
+    poll();
+    on_tick();
+    return {
+      [this](wake_atom) { poll(); },
+      [this](tick_atom) { on_tick(); },
+      [this](caf::get_atom) { return rule_.hello(); },
+      [this](health_atom) { return health(); },
+      [this](status_atom) { return status(); },
+      [this](explain_atom, uint64_t) { return status(); },
+      [](peers_atom) { return std::vector<caf::strong_actor_ptr>{}; },
+      [this](const message<schema::Hello>&, const std::vector<caf::strong_actor_ptr>&) {
+        return runtime_failure(rule_.reason());
+      },
+      [this](const message<schema::Change>&) {
+        builder<schema::ChangeState> waits;
+        waits->setText(rule_.reason());
+        return waits.finish();
+      },
+    };
+  }
+
+  void on_exit() override {
+    for (auto& [peer_name, connector] : std::exchange(connectors_, {}))
+      send_exit(connector, caf::exit_reason::user_shutdown);
+  }
+
+private:
+  static constexpr std::chrono::seconds reply_timeout{3};
+  static constexpr std::chrono::seconds repeat_warning_after{60};
+
+  void poll() {
+    for (auto& node : rule_.peers())
+      request(connectors_.at(node.name), caf::infinite, caf::connect_atom::value, node.address.host, node.address.port)
+        .then([this, node](const caf::strong_actor_ptr& actor) { ask(node.name, actor); },
+              [this, node](const caf::error& why) {
+                on_answer(node.name, nullptr, {{}, text_of(why)});
+              });
+  }
+
+  void ask(const std::string& peer_name, const caf::strong_actor_ptr& actor) {
+    request(caf::actor_cast<node_actor>(actor), reply_timeout, caf::get_atom::value)
+      .then([=, this](const message<schema::Hello>& hello) { on_answer(peer_name, actor, {hello}); },
+            [=, this](const caf::error&) {
+              on_answer(peer_name, actor, {{}, "it does not answer"});
+            });
+  }
+
+  void on_answer(const std::string& peer_name, const caf::strong_actor_ptr& actor, admission::answer received) {
+    options_.links.close_of(actor);
+    answers_[peer_name] = std::move(received);
+    if (answers_.size() < connectors_.size())
+      return;
+    if (auto found = options_.judge(rule_, std::exchange(answers_, {})))
+      return options_.on_found(*found);
+    if (rule_.is_confirming())
+      retry_.reset();
+    // Two processes have only one connection, so polls in both directions disturb each other. The jitter separates them.
+    std::chrono::microseconds pause = retry_.pause();
+    delayed_send(this, pause + pause * static_cast<int64_t>(options_.host->random() % 100) / 100, wake_atom_v);
+    retry_.tried(clock().now());
+  }
+
+  /// The first second has no log line, because nodes that start together always wait briefly.
+  void on_tick() {
+    delayed_send(this, std::chrono::seconds{1}, tick_atom_v);
+    options_.service.report_alive();
+    options_.service.report_status(rule_.reason());
+    if (std::exchange(logged_, rule_.reason()) == rule_.reason() && clock().now() < logged_at_ + repeat_warning_after)
+      return;
+    logged_at_ = clock().now();
+    options_.host->log().warn("{}", logged_);
+  }
+
+  message<schema::Health> health() const {
+    builder<schema::Health> built;
+    built->setNoReads("starting: " + rule_.reason());
+    built->setNoWrites("starting: " + rule_.reason());
+    return built.finish();
+  }
+
+  message<schema::NodeStatus> status() const {
+    builder<schema::NodeStatus> built;
+    built->setNode(rule_.self().name);
+    built->setId(rule_.self().id);
+    built->setVersion(release_version);
+    built->setUptimeMs(static_cast<uint64_t>((clock().now() - started_at_) / std::chrono::milliseconds{1}));
+    built->setHealth(*health());
+    built->setStanding(rule_.hello()->getStanding());
+    auto names = built->initWaitsFor(static_cast<unsigned>(rule_.waits_for().size()));
+    for (unsigned i = 0; i < names.size(); ++i)
+      names.set(i, rule_.waits_for()[i]);
+    status_entries entries;
+    entries.flag("ready", false, "Whether this node can serve reads now (/readyz)");
+    entries.problem("waiting", true, "this node is " + rule_.reason());
+    entries.write("node", built->initOwn(1)[0]);
+    collect_problems(*built);
+    return built.finish();
+  }
+
+  waiting_options options_;
+  admission& rule_ = options_.rule;
+  std::map<std::string, connector_actor> connectors_; // by name
+  admission::answers answers_;                        // of the poll in flight
+  backoff retry_{std::chrono::milliseconds{10}, std::chrono::milliseconds{250}};
+  caf::actor_clock::time_point started_at_ = clock().now();
+  caf::actor_clock::time_point logged_at_ = started_at_;
+  std::string logged_ = rule_.reason();
+};
+
+} // namespace
+
+caf::actor spawn_waiting_node(waiting_options options) {
+  auto& system = options.host->system();
+  return system.spawn<waiting_node>(std::move(options));
+}
+
+} // namespace synod

@@ -1,0 +1,24 @@
+// The actor that represents a node until its roles may start.
+#pragma once
+
+#include "synod/actors/node/links/admission.hpp"
+#include "synod/actors/node/process/node_manager.hpp"
+#include "synod/actors/role/environment.hpp"
+
+namespace synod {
+
+struct waiting_options {
+  admission rule;
+  link_table::transport links;
+  environment_ptr host;
+  service_hooks service;
+  std::function<void(const found_cluster&)> on_found; ///< called at most once; the caller then stops the actor
+  /// Mutants replace this function.
+  std::function<std::optional<found_cluster>(admission&, const admission::answers&)> judge = &admission::on_poll;
+};
+
+/// Spawns an actor that polls the peers of `rule`, all at once, with pauses of up to half a second. In place of the node actor,
+/// it reports to peers, synod-ctl and the HTTP port for whom the node waits.
+caf::actor spawn_waiting_node(waiting_options options);
+
+} // namespace synod
