@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from cluster import BIN, Client, Cluster, Load, ReplyError, free_ports, wait_until
+from cluster import BIN, Client, Cluster, Load, free_ports, wait_until
 
 ROLES = ["replica", "leader", "acceptor", "gateway"]
 EXTRA = '\n[replica]\nsnapshot-after = "256KiB"\n[acceptor]\nsegment-size = "64KiB"\n'
@@ -38,7 +38,7 @@ def log_of(cluster, name):
 
 
 class Restored(Cluster):
-    """A cluster whose data directories are restored from a backup before its nodes start."""
+    """A cluster whose first node is restored from a backup. The other nodes are added."""
 
     def __init__(self, names, backup, extra=EXTRA, cluster="restored"):
         super().__init__(layout={name: ROLES for name in names}, extra=extra)
@@ -49,9 +49,11 @@ class Restored(Cluster):
         self.backup = backup
 
     def __enter__(self):
-        report = succeeds("--config-file=" + self.config, "restore", self.backup, self.dir)
-        assert report.count("was restored from") == len(self.layout), report
-        return super().__enter__()
+        report = succeeds("--config-file=" + self.config, "restore", self.backup, self.data(next(iter(self.layout))))
+        assert "was restored from backup" in report, report
+        super().__enter__()
+        succeeds("--config-file=" + self.config, "apply")
+        return self
 
 
 class Counting:
@@ -154,7 +156,7 @@ def test_a_backup_under_load_restores_the_state_of_one_slot(cluster, scratch, na
         for name in names:
             cluster.terminate(name)
         report = succeeds("verify", cluster.data(names[0]))
-        assert "restored from backup" in report, report
+        assert "of cluster 'restored'" in report, report
         cluster.start(*names)
         cluster.wait_for_service(limit=20)
         check_data(cluster, names[-1], before, after)
@@ -169,17 +171,17 @@ def test_a_restored_cluster_accepts_a_new_node_and_repairs_damaged_snapshots(clu
         file = os.path.join(cluster.dir, "d.conf")
         with open(file, "w") as f:
             f.write('cluster = "grows"\n')
-            for name in "da":
+            for name in "dabc":
                 f.write('[[node]]\nname = "%s"\naddress = "127.0.0.1:%d"\nresp = "127.0.0.1:%d"\nroles = %s\n'
                         % (name, cluster.address[name], cluster.resp[name], json.dumps(ROLES)))
             f.write(EXTRA)
         with open(cluster.log("d"), "a") as log:
             cluster.processes["d"] = subprocess.Popen(
-                [cluster.program, "--config-file=" + file, "--node=d", "--data-dir=" + cluster.data("d"), "--join"],
+                [cluster.program, "--config-file=" + file, "--node=d", "--data-dir=" + cluster.data("d")],
                 stdout=subprocess.PIPE, stderr=log, text=True)
         line = cluster.processes["d"].stdout.readline()
         assert line.startswith("ready node=d"), "d does not join: %r\n%s" % (line, log_of(cluster, "d"))
-        succeeds("--config-file=" + cluster.config, "add-node", "d")
+        succeeds("--config-file=" + file, "apply")
         check_data(cluster, "d", before, after)
         # Status lists all members, including those that the cluster file lacks.
         assert set(cluster.status()) == set("abcd"), cluster.status().keys()
@@ -220,10 +222,7 @@ def test_damaged_backups_unusable_directories_and_unknown_nodes_are_refused(clus
     refused("cannot create", config, "backup", os.path.join(scratch, "nothing", "x"))
     refused("is not empty", config, "--node=a", "restore", path, scratch)
     refused("is not empty", config, "--node=a", "restore", path, cluster.data("a"))
-    os.makedirs(os.path.join(scratch, "all", "c", "something"))
-    refused("is not empty", config, "restore", path, os.path.join(scratch, "all"))
-    assert os.listdir(os.path.join(scratch, "all")) == ["c"], "a refused restore created directories for some nodes"
-    refused("unknown node 'z'", config, "--node=z", "restore", path, os.path.join(scratch, "none"), status=2)
+    refused("creates only node 'a'", config, "--node=b", "restore", path, os.path.join(scratch, "none"), status=2)
     refused("unknown node 'z'", config, "--node=z", "status", status=2)
     refused("unknown node 'z'", config, "--node=z", "backup", os.path.join(scratch, "none"), status=2)
     elsewhere = os.path.join(scratch, "elsewhere.conf")
@@ -232,30 +231,16 @@ def test_damaged_backups_unusable_directories_and_unknown_nodes_are_refused(clus
     refused("is reachable", "--config-file=" + elsewhere, "backup", os.path.join(scratch, "none"))
 
 
-def test_a_node_that_was_not_restored_is_refused(path):
-    """A restored cluster refuses a node that was not restored, because it would vote as if nothing had been decided."""
-    with Restored("abc", path) as cluster:
-        cluster.terminate("c")
-        subprocess.run(["rm", "-r", cluster.data("c")], check=True)
-        cluster.kill("a", "b")
-        for name in "ab":
-            subprocess.run(["rm", "-r", cluster.data(name)], check=True)
-            succeeds("--config-file=" + cluster.config, "--node=" + name, "restore", path, cluster.data(name))
-        cluster.start("a", "b", "c")
-        deadline = time.monotonic() + 20
-        while "restored from backup" not in log_of(cluster, "a") or "restored from backup" not in log_of(cluster, "c"):
-            assert time.monotonic() < deadline, "nodes a and c do not log that c was not restored"
-            time.sleep(0.05)
-        client = cluster.client("c", timeout=20)
-        try:
-            pytest.fail("node c was not restored, but returns %r" % client("GET", "binary"))
-        except ReplyError:
-            pass
-        client.close()
-        cluster.wait_for_service("ab", limit=20)
+def test_a_restored_node_and_its_old_cluster_refuse_each_other(cluster, path):
+    cluster.kill("a")
+    shutil.rmtree(cluster.data("a"))
+    succeeds("--config-file=" + cluster.config, "restore", path, cluster.data("a"))
+    cluster.start("a")
+    wait_until(lambda: cluster.logged("b", "founded or restored separately"), "node b refuses node a", 60)
+    assert "different-clusters" in cluster.problems()
 
 
-def test_synod_dev_starts_only_if_all_its_nodes_were_restored(path, scratch):
+def test_synod_dev_runs_a_restored_node_only_alone(path, scratch):
     file = os.path.join(scratch, "dev.conf")
     ports = free_ports(6)
     with open(file, "w") as f:
@@ -267,12 +252,12 @@ def test_synod_dev_starts_only_if_all_its_nodes_were_restored(path, scratch):
     start = [os.path.join(BIN, "synod-dev"), "--config-file=" + file, "--data-dir=" + data]
     succeeds("--config-file=" + file, "--node=a", "restore", path, os.path.join(data, "a"))
     done = subprocess.run(start, capture_output=True, text=True, timeout=30)
-    assert done.returncode == 2 and "all nodes must be restored from the same backup" in done.stderr, done.stderr
-    shutil.rmtree(data)
-    succeeds("--config-file=" + file, "restore", path, data)
+    assert done.returncode == 2 and "cannot change their members" in done.stderr, done.stderr
+    with open(file, "r+") as f:
+        f.truncate(f.read().index('[[node]]\nname = "b"'))
     dev = subprocess.Popen(start, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
     assert any("Try:" in line for line in dev.stdout), "synod-dev does not start"
-    client = Client(ports[5], timeout=20)
+    client = Client(ports[3], timeout=20)
     assert client("GET", "binary") == bytes(range(256)), "synod-dev lacks the restored data"
     client.close()
     dev.terminate()

@@ -25,7 +25,7 @@ def finds(cluster, text, *command):
 def restores_from_quarantine(cluster):
     """Node c is stopped and quarantined."""
     def restore(target, *sources):
-        status, out, err = ctl(cluster, "--node=c", "restore", *sources, os.path.join(cluster.dir, target))
+        status, out, err = ctl(cluster, "restore", *sources, os.path.join(cluster.dir, target))
         assert status == 0, out + err
         return out + err
     assert "is from a quarantined replica" in restore("alone", cluster.data("c")), "restore warns"
@@ -82,8 +82,9 @@ def test_a_backup_chooses_the_state_if_all_replicas_differ():
         cluster.kill(*"abc")
         for name in "abc":
             shutil.rmtree(cluster.data(name))
-            change(cluster, "--node=" + name, "restore", backup, cluster.data(name))
+        change(cluster, "restore", backup, cluster.data("a"))
         cluster.start(*"abc")
+        change(cluster, "apply")
         cluster.wait_for_service()
         change(cluster, "compare-states")
         assert totals(cluster) == [2, 2, 2], "the new cluster has the chosen state"

@@ -107,8 +107,9 @@ def test_a_joining_node_is_live_but_unready(cluster):
     cluster.layout["d"] = cluster.layout["a"]
     cluster.address["d"], cluster.resp["d"], cluster.http["d"] = free_ports(3)
     cluster.write_config(cluster.dir + "/d.conf", "abcd")
-    cluster.launch("d", "--join", config=cluster.dir + "/d.conf")
+    cluster.launch("d", config=cluster.dir + "/d.conf")
     wait_for_readiness(cluster, "d", "starting")
+    wait_until(lambda: "node c at 127.0.0.1" in str(get(cluster.http["d"], "/readyz")), "/readyz names an absent node", PATIENCE)
     assert get(cluster.http["d"], "/livez")[0] == 200 and metric(cluster, "d", "synod_node_ready") == 0, "a node that starts"
     cluster.start("a", "b")
     wait_for_readiness(cluster, "d", "joining")

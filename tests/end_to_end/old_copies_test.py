@@ -8,7 +8,6 @@ import sys
 import time
 
 from cluster import EVERY_ROLE, Cluster, free_ports, wait_until
-from members import change, join, wait_for_exit
 
 EXTRA = '[gateway]\nrequest-timeout = "2s"\n'
 
@@ -21,11 +20,11 @@ def write(cluster, node, count=20):
 
 
 def check_exits_as_old_copy(process, log):
-    assert process.wait(30) == 2, "exit status %s" % process.returncode
+    assert process.wait(30) == 1, "exit status %s" % process.returncode
     process.stdout.close()
     with open(log) as f:
         text = f.read()
-    assert "is an older copy" in text and "synod-ctl replace-node c" in text and "synod-ctl restore" in text, text
+    assert "is an older copy" in text and "Start the node again" in text, text
 
 
 def roll_back(cluster, copy):
@@ -102,28 +101,25 @@ def test_a_staging_clone_never_contacts_the_real_cluster():
     """Copies of all directories start at other addresses, while the real cluster is idle and while it is busy."""
     with Cluster(extra=EXTRA) as real:
         real.wait_for_service()
-        join(real, "d", "a")
-        change(real, "replace-node", "c", "d")  # From now on, the directories contain the addresses.
-        wait_for_exit(real, "c")
         write(real, "a")
         for is_busy in (False, True):
-            staging = Cluster({name: EVERY_ROLE for name in "abd"}, extra=EXTRA)
+            staging = Cluster({name: EVERY_ROLE for name in "abc"}, extra=EXTRA)
             try:
-                for name in "abd":
+                for name in "abc":
                     real.signal(name, signal.SIGSTOP)
-                for name in "abd":
+                for name in "abc":
                     shutil.copytree(real.data(name), staging.data(name))
                     real.signal(name, signal.SIGCONT)
                 write(real, "a", 20 * is_busy)
                 staging.start("a", "b")
-                wait_until(lambda: all(staging.logged(name, "peer=d") for name in "ab"), "staging has looked for d")
-                staging.start("d")
+                wait_until(lambda: all(staging.logged(name, "peer=c") for name in "ab"), "staging has looked for c")
+                staging.start("c")
                 assert staging.client("a").retry("FLUSHALL") == "OK", "staging does not serve"
                 staging.wait_for_service()
                 assert {node["address"] for node in staging.status().values()} == {"127.0.0.1:%d" % x for x in staging.address.values()}, \
                     "synod-ctl ignores the addresses of its cluster file"
-                assert all(real.client(name)("EXISTS", "key:19") == 1 for name in "abd"), "the real cluster has lost data"
-                assert not any(real.logged(name, "cannot work with") for name in "abd"), "staging has contacted the real cluster"
+                assert all(real.client(name)("EXISTS", "key:19") == 1 for name in "abc"), "the real cluster has lost data"
+                assert not any(real.logged(name, "cannot work with") for name in "abc"), "staging has contacted the real cluster"
             finally:
                 staging.__exit__(*sys.exc_info())
 

@@ -163,9 +163,9 @@ def test_the_commands_for_monitoring_backups_and_disasters_work(folder):
     output = run(folder, *START_NODES, accepted, *INSPECT,
                  *MONITOR, *RAISE_VERSION, compare,
                  *BACK_UP, STOP_NODES, *RESTORE_COPIES,
-                 "%s || %s --past-gaps" % (restore, restore), start, wait_for(7203), STOP_NODES, repair)
+                 "%s || %s --past-gaps" % (restore, restore), start, wait_for(7201), STOP_NODES, repair)
     assert "\nOK\nhello\n" in output and "state active" in output, "three processes: %s" % output
-    assert sorted(os.listdir(folder + "/data/restored")) == ["a", "b", "c"], "restore creates a directory for each node"
+    assert "identity" in os.listdir(folder + "/data/restored"), "restore creates a data directory"
 
 
 @pytest.mark.long

@@ -109,7 +109,7 @@ def test_logs_suit_json_readers_and_the_journal():
         assert cluster.logged("a", "<6>a: started Synod"), "the journal gets no priority, or a time"
 
 
-def test_a_joiner_notifies_the_service_manager_and_join_is_ignored_after_a_restore():
+def test_a_waiting_node_notifies_the_service_manager_and_a_piped_backup_is_restored():
     with Cluster({"a": EVERY_ROLE, "b": EVERY_ROLE}) as cluster:
         cluster.wait_for_service()
         cluster.client("a")("SET", "k", "v")
@@ -121,12 +121,12 @@ def test_a_joiner_notifies_the_service_manager_and_join_is_ignored_after_a_resto
         for name in "ab":
             os.rename(cluster.data(name), cluster.data(name + ".old"))
         manager = ServiceManager(cluster, "a")
-        cluster.launch("a", "--join")
-        for state in "READY=1\nSTATUS=waiting to join", "WATCHDOG=1":
+        cluster.launch("a")
+        for state in "READY=1", "found the cluster; node b at", "WATCHDOG=1":
             manager.wait_for(state)
-        assert cluster.terminate("a") == 0, "a waiting joiner does not stop cleanly"
-        ctl("--config-file=" + cluster.config, "restore", backup, cluster.dir)
+        assert cluster.terminate("a") == 0, "a waiting node does not stop cleanly"
+        ctl("--config-file=" + cluster.config, "restore", backup, cluster.data("a"))
         for name in "ab":
-            cluster.launch(name, "--join")
+            cluster.launch(name)
         cluster.wait_for_service()
-        assert cluster.client("b")("GET", "k") == b"v" and cluster.logged("a", "--join is ignored"), "--join after a restore"
+        assert cluster.client("b")("GET", "k") == b"v"

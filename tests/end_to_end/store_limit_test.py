@@ -47,9 +47,9 @@ def test_the_limit_survives_restarts_joins_and_restores(start):
 
     cluster.address["d"], cluster.resp["d"] = free_ports(2)
     cluster.write_config(cluster.dir + "/d.conf", "abcd")
-    cluster.launch("d", "--join", config=cluster.dir + "/d.conf")
+    cluster.launch("d", config=cluster.dir + "/d.conf")
     assert cluster.processes["d"].stdout.readline().startswith("ready"), "a node with another store-limit cannot join"
-    ctl(config, "add-node", "d")
+    ctl("--config-file=" + cluster.dir + "/d.conf", "apply")
     expect_limit(cluster, RAISED, "d")
 
     cluster.kill(*"abcd")
@@ -61,6 +61,6 @@ def test_the_limit_survives_restarts_joins_and_restores(start):
     cluster.kill("a")
     for each in "abc":
         shutil.rmtree(cluster.data(each))
-        ctl(config, "--node=" + each, "restore", cluster.dir + "/backup", cluster.data(each))
+    ctl(config, "restore", cluster.dir + "/backup", cluster.data("a"))
     cluster.start(*"abc")
     expect_limit(cluster, RAISED, "abc")

@@ -37,8 +37,9 @@ def files_of(directory):
 def restore(cluster, node, old, *options):
     """Restores from the directories `old`, and replaces the node's directory by the result. Returns synod-ctl's report."""
     new = os.path.join(cluster.dir, "new")
+    cluster.write_config(cluster.config, sorted(cluster.layout, key=lambda name: name != node))
     before = [files_of(each) for each in old]
-    status, out, err = ctl(cluster, "--json", "--node=" + node, "restore", *old, new, *options)
+    status, out, err = ctl(cluster, "--json", "restore", *old, new, *options)
     assert status == 0, "restore: %s%s" % (out, err)
     assert [files_of(each) for each in old] == before, "restore modified a source directory"
     for name in cluster.layout:
@@ -68,11 +69,17 @@ def check_data(client, prefix, count):
 
 
 class FirstTwo(Cluster):
-    """Starts node b last. Until then every quorum includes node c, so c misses none of the first slots."""
+    """Stops node b before it finds the cluster, and starts it last. Until then every quorum includes node c, so c misses none of the first slots."""
 
     def __enter__(self):
         try:
+            wrong_addresses = dict(self.address, **dict(zip("ac", free_ports(2))))
+            right_addresses, self.address = self.address, wrong_addresses
+            self.write_config(self.config + ".b", self.layout)
+            self.address = right_addresses
+            self.launch("b", config=self.config + ".b")
             self.start("a", "c")
+            self.kill("b")
             self.wait_for_service(["a", "c"])
             self.start("b")
         except BaseException:
@@ -100,9 +107,9 @@ def test_one_disk_of_three_restores_all_writes(extra, count):
         assert client("GET", "count") == b"%d" % count, "an INCR was performed twice, or not at all"
         cluster.address["d"], cluster.resp["d"] = free_ports(2)
         cluster.write_config(cluster.config, ["c", "d"])
-        cluster.launch("d", "--join")
+        cluster.launch("d")
         assert cluster.processes["d"].stdout.readline().startswith("ready"), "node d does not join"
-        wait_until(lambda: ctl(cluster, "add-node", "d")[0] == 0, "a node is added to the new cluster", 30)
+        wait_until(lambda: ctl(cluster, "apply")[0] == 0, "a node is added to the new cluster", 30)
         check_data(cluster.client("d"), "key", count)
         client.close()
 
@@ -113,7 +120,7 @@ def copy_with_gap(cluster, node, copy, gap="GAP"):
     shutil.copytree(cluster.data(node), copy)
     cluster.signal(node, signal.SIGCONT)
     unused = os.path.join(cluster.dir, "unused")
-    _, out, _ = ctl(cluster, "--node=" + node, "restore", copy, unused)
+    _, out, _ = ctl(cluster, "restore", copy, unused)
     shutil.rmtree(unused, ignore_errors=True)
     if gap not in out:
         shutil.rmtree(copy)
@@ -141,7 +148,7 @@ def test_a_restore_passes_a_gap_only_on_request():
             if copy_with_gap(cluster, "c", kept):
                 break
         cluster.kill("a", "b", "c")
-        status, out, err = ctl(cluster, "--node=c", "restore", kept, os.path.join(cluster.dir, "new"))
+        status, out, err = ctl(cluster, "restore", kept, os.path.join(cluster.dir, "new"))
         assert status == 1 and "GAP: slots" in out and "will perform" in out and "--past-gaps" in err, \
             "restore must stop at a gap: %s%s" % (out, err)
         report = restore(cluster, "c", [kept], "--past-gaps")
@@ -156,7 +163,7 @@ def test_a_restore_passes_a_gap_only_on_request():
         write(cluster, "c", "new", 1)
         client.close()
         cluster.kill("c")
-        status, _, err = ctl(cluster, "--node=c", "restore", cluster.data("c"), kept, os.path.join(cluster.dir, "new"))
+        status, _, err = ctl(cluster, "restore", cluster.data("c"), kept, os.path.join(cluster.dir, "new"))
         assert status == 1 and "belongs to a different cluster" in err, "directories of two clusters are mixed: " + err
 
 
@@ -199,7 +206,7 @@ def test_a_restore_keeps_the_commands_of_sessions_with_hidden_openings():
             write(cluster, name, "through " + name, 500)
         wait_for_acceptor(cluster, "c")
         cluster.kill("a", "b", "c")
-        status, out, err = ctl(cluster, "--node=c", "restore", cluster.data("c"), os.path.join(cluster.dir, "new"))
+        status, out, err = ctl(cluster, "restore", cluster.data("c"), os.path.join(cluster.dir, "new"))
         assert status == 1 and "never chosen" in out and "will perform" in out, "restore must stop at the gap: %s%s" % (out, err)
         report = restore(cluster, "c", [cluster.data("c")], "--past-gaps")
         assert report["performed"] > 2000, report
@@ -224,7 +231,7 @@ def test_a_flipped_bit_loses_only_the_write_in_its_record():
         with open(os.path.join(cluster.data("c"), "acceptor", "000000000001.log"), "r+b") as log:
             log.seek(log.read().index(b"a unique value"))
             log.write(b"A")
-        status, out, err = ctl(cluster, "--node=c", "--json", "restore", cluster.data("c"), new)
+        status, out, err = ctl(cluster, "--json", "restore", cluster.data("c"), new)
         assert status == 1 and "damage" in [gap["kind"] for gap in json.loads(out)["gaps"]], out + err
         restore(cluster, "c", [cluster.data("c")], "--past-gaps")
         cluster.start("c")
@@ -264,9 +271,9 @@ def test_invalid_restores_are_refused():
     with Cluster(extra=GATEWAY) as cluster:
         cluster.wait_for_service()
         new = os.path.join(cluster.dir, "new")
-        for why, status, args in (("another process uses", 1, ["--node=c", "restore", cluster.data("c"), new]),
-                                  ("--node is required", 2, ["restore", cluster.data("c"), new]),
-                                  ("is not empty", 1, ["--node=c", "restore", cluster.data("c"), cluster.data("b")]),
-                                  ("not a data directory", 2, ["--node=c", "restore", cluster.log("c"), cluster.data("b"), new])):
+        for why, status, args in (("another process uses", 1, ["restore", cluster.data("c"), new]),
+                                  ("creates only node 'a'", 2, ["--node=c", "restore", cluster.data("c"), new]),
+                                  ("is not empty", 1, ["restore", cluster.data("c"), cluster.data("b")]),
+                                  ("not a data directory", 2, ["restore", cluster.log("c"), cluster.data("b"), new])):
             got, out, err = ctl(cluster, *args)
             assert got == status and why in err, "%s gave %d, %r: expected %r" % (" ".join(args), got, out + err, why)

@@ -99,9 +99,10 @@ def test_a_backup_keeps_the_version():
             cluster.kill(*"abc")
             for name in "abc":
                 os.rename(cluster.data(name), cluster.data(name) + release)
-                change(cluster, "--node=" + name, "restore", backup, cluster.data(name))
                 cluster.environment[name] = {"ORDERS_RELEASE": "2"}
+            change(cluster, "restore", backup, cluster.data("a"))
             cluster.start(*"abc")
+            change(cluster, "apply")
             cluster.wait_for_service()
             if round_number == 0:
                 check_refused(cluster, "a")

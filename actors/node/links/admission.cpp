@@ -138,7 +138,7 @@ std::optional<std::string> admission::check_serving(schema::Hello::Reader hello,
 std::optional<found_cluster> admission::try_to_join(const answers& all) {
   auto running =
     select(all, &admission::check_running,
-           own_.defect           ? "waiting for a majority that serves without this node, because of " + *own_.defect
+           own_.defect           ? "waiting for a majority that serves without its data (" + *own_.defect + ")"
            : own_.file.may_found ? "waiting for a running node of the cluster"
                                  : "waiting for a running node of the cluster, because may-found = false forbids a new one");
   if (running.empty()) {

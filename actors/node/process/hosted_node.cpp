@@ -350,7 +350,8 @@ void hosted_node::spawn_node() {
     if (heals) // systemd does not restart a node after `bad_arguments`.
       exit(why + ". Start the node again: it then sets this data aside, once a majority serves without it", exit_status::failed);
     else
-      exit(why + ". Put the latest directory back, or see the runbook", exit_status::bad_arguments);
+      exit(why + ". Otherwise put the latest directory back, or start with an empty one and run synod-ctl apply",
+           exit_status::bad_arguments);
   };
   caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown); // The waiting node, if any, has served the HTTP port until now.
   actor_ = caf::actor_cast<caf::actor>(options_.system.spawn<node_manager>(options));

@@ -332,8 +332,9 @@ std::optional<std::string> node_manager::examine(schema::Hello::Reader hello, co
 
 /// Only this process knows whether the copy has taken part. If so, it notifies its peers before it exits, for their status.
 void node_manager::exit_as_older_copy(const std::string& witness, const handle& from, directory_history::start missing) {
-  auto text = fmt::format("{} (directory {}; node {} knows the later state)", older_copy_error(self().name),
-                          options_.directory.string(), witness);
+  auto text = fmt::format("{} (directory {}; node {} knows the later state). Without a majority of intact nodes, run synod-ctl "
+                          "restore with the directories of all nodes",
+                          older_copy_error(self().name), options_.directory.string(), witness);
   // The mark blocks the loop on purpose: no role may take another step.
   if (!has_met_member_ && !options_.known->own.has_written_without(missing))
     return options_.refuse_directory(text, config_->self_healing && !options_.mark_as_older_copy());

@@ -61,13 +61,14 @@ void opening_is_hidden(scripted_cluster& cluster) {
 
 void two_clusters_with_one_name(scripted_cluster& cluster) {
   std::vector<scripted_cluster::node> twins;
-  for (auto node : {a, b}) {
+  for (auto node : {a, b, c}) {
     twins.push_back(cluster.clone(node, clone_file::staging));
     cluster.kill(twins.back());
     cluster.host(twins.back()).disk().erase();
   }
   for (auto node : twins)
     cluster.start(node);
+  cluster.wait_until("the twins found a cluster", 2s, [&] { return cluster.host(twins[0]).has_roles(); });
   cluster.expect(twins[0], "SET key other", "OK");
   auto blended = cluster.restore({survivor(cluster, c), survivor(cluster, twins[0])}, true);
   cluster.check(contains(blended.refusal.value_or(""), "belongs to a different cluster") && blended.created.empty(),

@@ -25,6 +25,8 @@ TEST_CASE("three nodes run in one process next to another actor system, and serv
   for (size_t i = 0; i < 3; ++i)
     nodes[i].emplace(counting, cluster.options(std::string(1, "abc"[i])));
   auto outside = connect(cluster.file, counting);
+  for (auto& started : nodes) // The founder must not stop before the others know the cluster.
+    started->client().call(value{}, patience).get();
   auto changes = outside.subscribe<changed>();
   int64_t total = 0;
   for (size_t i = 0; i < 3; ++i) {
@@ -40,6 +42,19 @@ TEST_CASE("three nodes run in one process next to another actor system, and serv
   struct sigaction handler {};
   ::sigaction(SIGHUP, nullptr, &handler);
   CHECK((handler.sa_handler == SIG_DFL || handler.sa_handler == SIG_IGN));
+}
+
+TEST_CASE("a node is constructed before the founding, its calls wait, and it can stop meanwhile") {
+  cluster_on_ports cluster{"ab"};
+  std::optional<node<counter>> a{std::in_place, counting, cluster.options("a")};
+  auto abandoned = a->client().call(value{}, patience);
+  CHECK(cluster.log->awaits("can found the cluster; node b at"));
+  a.reset();
+  CHECK_THROWS_AS(abandoned.get(), stopped);
+  a.emplace(counting, cluster.options("a"));
+  auto early = a->client().call(add{1}, patience);
+  node b{counting, cluster.options("b")};
+  CHECK(early.get() == 1);
 }
 
 TEST_CASE("a node that cannot start throws, and the process can try again") {
