@@ -198,7 +198,7 @@ void process::enter_cluster() {
       fail(node.log(), text_of(problem),
            problem == caf::sec::invalid_argument ? exit_status::bad_arguments : exit_status::failed);
   } catch (...) { // From the user's state machine, or for lack of threads.
-    fail(node.log(), text_of(std::current_exception()), exit_status::failed);
+    fail(node.log(), "node " + node.self().name + ": " + text_of(std::current_exception()), exit_status::failed);
   }
   announce_to_http(node);
 }

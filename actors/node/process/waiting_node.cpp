@@ -73,8 +73,11 @@ private:
     answers_[peer_name] = std::move(received);
     if (answers_.size() < connectors_.size())
       return;
-    if (auto found = options_.judge(rule_, std::exchange(answers_, {})))
+    if (auto found = options_.judge(rule_, std::exchange(answers_, {}))) {
+      has_found_ = true;
+      options_.service.report_status("the cluster is found");
       return options_.on_found(*found);
+    }
     if (rule_.is_confirming())
       retry_.reset();
     // Two processes have only one connection, so polls in both directions disturb each other. The jitter separates them.
@@ -87,6 +90,8 @@ private:
   void on_tick() {
     delayed_send(this, std::chrono::seconds{1}, tick_atom_v);
     options_.service.report_alive();
+    if (has_found_)
+      return;
     options_.service.report_status(rule_.reason());
     if (std::exchange(logged_, rule_.reason()) == rule_.reason() && clock().now() < logged_at_ + repeat_warning_after)
       return;
@@ -127,6 +132,7 @@ private:
   backoff retry_{std::chrono::milliseconds{10}, std::chrono::milliseconds{250}};
   caf::actor_clock::time_point started_at_ = clock().now();
   caf::actor_clock::time_point logged_at_ = started_at_;
+  bool has_found_ = false;
   std::string logged_ = rule_.reason();
 };
 
