@@ -16,7 +16,7 @@ struct Configuration {
     roles @4 :List(Text);
     since @5 :UInt64;        # number of the configuration that added the node
   }
-  removed @2 :List(UInt32);  # ids of former members, which must not be reused
+  removed @2 :List(UInt32);  # ids of the latest former members, oldest first
 }
 
 struct Configurations {

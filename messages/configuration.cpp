@@ -4,7 +4,7 @@
 
 namespace synod {
 
-configuration::configuration(uint64_t number, std::vector<member> nodes, node_set removed)
+configuration::configuration(uint64_t number, std::vector<member> nodes, std::vector<node_id> removed)
   : number_{number},
     nodes_{std::move(nodes)},
     removed_{std::move(removed)},
@@ -39,7 +39,7 @@ std::optional<std::string> check_successor(const configuration& next, const conf
   if (next.nodes().size() > configuration::max_nodes)
     return "a cluster can have at most " + std::to_string(configuration::max_nodes) + " nodes";
   if (next.removed().size() > configuration::max_removed)
-    return "at most " + std::to_string(configuration::max_removed) + " nodes can be removed in the lifetime of a cluster";
+    return "at most " + std::to_string(configuration::max_removed) + " removed nodes can be listed";
   std::set<node_id> ids;
   std::set<std::string> names;
   for (auto& node : next.nodes()) {
@@ -47,7 +47,7 @@ std::optional<std::string> check_successor(const configuration& next, const conf
       return "node '" + node.name + "' has no name, address or role";
     if (!ids.insert(node.id).second || !names.insert(node.name).second)
       return "node '" + node.name + "' is named twice, or has the id of another one";
-    if (next.removed().contains(node.id))
+    if (next.has_removed(node.id))
       return "node '" + node.name + "' has id " + std::to_string(node.id) + " of a node that was removed; ids cannot be reused";
   }
   for (auto* members : {&next.replicas(), &next.leaders(), &next.acceptors()})
@@ -65,9 +65,9 @@ configuration configuration_of(schema::Configuration::Reader source) {
       node.roles.emplace_back(role.cStr());
     nodes.push_back(std::move(node));
   }
-  node_set removed;
+  std::vector<node_id> removed;
   for (auto id : source.getRemoved())
-    removed.insert(id);
+    removed.push_back(id);
   return {source.getNumber(), std::move(nodes), std::move(removed)};
 }
 

@@ -95,10 +95,10 @@ class configuration {
 public:
   configuration() = default;
   static constexpr size_t max_nodes = 64;
-  static constexpr size_t max_removed = 1024; ///< in the life of a cluster
+  static constexpr size_t max_removed = 1024; ///< a further removal drops the oldest id
 
   /// Quorums are majorities of the acceptors. `number` is 0 for the initial configuration, and increases by 1 with each change.
-  configuration(uint64_t number, std::vector<member> nodes, node_set removed = {});
+  configuration(uint64_t number, std::vector<member> nodes, std::vector<node_id> removed = {});
   /// Creates a configuration from ids only. `nodes()` is empty.
   configuration(node_set replicas, node_set leaders, node_set acceptors, uint64_t number = 0)
     : number_{number},
@@ -118,8 +118,9 @@ public:
 
   uint64_t number() const { return number_; }
   const std::vector<member>& nodes() const { return nodes_; }
-  /// Returns the ids of former members.
-  const node_set& removed() const { return removed_; }
+  /// Returns the ids of the latest former members, oldest first.
+  const std::vector<node_id>& removed() const { return removed_; }
+  bool has_removed(node_id id) const { return std::find(removed_.begin(), removed_.end(), id) != removed_.end(); }
   /// Returns the member, or null if there is none.
   const member* find(node_id id) const;
   const member* find(const std::string& name) const;
@@ -145,7 +146,7 @@ private:
 
   uint64_t number_ = 0;
   std::vector<member> nodes_;
-  node_set removed_;
+  std::vector<node_id> removed_;
   node_set replicas_;
   node_set leaders_;
   node_set acceptors_;

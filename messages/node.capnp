@@ -50,31 +50,26 @@ struct Hello {
 }
 
 struct Change {
-  # synod-ctl to node: change the membership. Repeated with the same token until the change is done or refused.
-  token @0 :UInt64;
+  # synod-ctl to node: a goal. Repeated until it is reached or refused. The node keeps nothing between two repetitions.
   union {
-    addNode @1 :Text;        # name of a node that has joined
-    removeNode @2 :Text;
-    replaceNode :group {
-      node @3 :Text;
-      by @4 :Text;           # name of a node that has joined
-    }
-    setAddress :group {
-      node @5 :Text;
-      host @6 :Text;
-      port @7 :UInt16;
-    }
-    moveLeader @8 :Void;     # make the receiver's leader active; does not change the configuration
-    raiseVersion @10 :Void;  # use the newest version that all replicas support; does not change the configuration
+    apply @0 :Configuration; # the nodes of a cluster file, each with the id of the node that answers at its address, or 0
+    removeNode @1 :Text;
+    moveLeader @2 :Void;     # make the receiver's leader active; does not change the configuration
+    raiseVersion @3 :Void;   # use the newest version that all replicas support; does not change the configuration
   }
-  configuration @9 :UInt64;  # copied from the last ChangeState, so that a restarted node can resume the change
+  isDryRun @4 :Bool;         # with `apply`: only describe the changes
+  waitedMs @5 :UInt32;       # the node trusts only reads and signs of life of this period, which lies within the command
+  previous @6 :ChangeState;  # the latest reply, from any node
 }
 
 struct ChangeState {
   # Node to synod-ctl: the progress of a Change.
   outcome @0 :Outcome;
   text @1 :Text;             # explains the outcome to the operator
-  configuration @2 :UInt64;  # number of the proposed configuration; 0 if none was proposed
+  configuration @2 :UInt64;  # number of the latest configuration that was proposed or awaited for this goal, or 0
+  rules @3 :UInt16;          # with `machineVersion`: the version that was proposed, or 0
+  machineVersion @4 :UInt16;
+  lacksNode @5 :Bool;        # the sender of `apply` should ask the nodes of its file for their ids again
   enum Outcome {
     waits @0;
     done @1;
@@ -186,4 +181,9 @@ struct NodeStatus {
   members @11 :Configuration; # the latest configuration
   standing @12 :Standing;    # unless running, the status has no roles, connections and members
   waitsFor @13 :List(Text);  # names of the nodes for which a node without roles waits
+  replacements @14 :List(Replacement); # only from a member with a replica
+  struct Replacement {
+    node @0 :Text;           # a disconnected member, under whose name a new node has joined
+    needsOperator @1 :Bool;  # the problem not-replaced has the cause; otherwise the replacement is in progress
+  }
 }

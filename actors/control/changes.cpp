@@ -3,7 +3,7 @@
 #include "synod/actors/control/node_connection.hpp"
 #include "synod/actors/control/status_request.hpp"
 
-#include "synod/actors/node/members/change.hpp"
+#include "synod/actors/node/members/change_requests.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
@@ -67,83 +67,98 @@ int stop_waiting(std::string why, uint64_t configuration, bool missed, bool json
   return print_outcome(schema::ChangeState::Outcome::WAITS, why, json);
 }
 
-/// Returns the address of a reachable member with a replica, or `nullopt` if there is none. Prefers a node other than `leaving`.
+/// Returns the address of a reachable member with a replica, or `nullopt` if there is none. Prefers a node that serves reads, and
+/// then one that stays. A node that has moved may be unable to reach the others.
 std::optional<endpoint> find_proposer(caf::scoped_actor& self, const cluster& file, const std::string& only,
-                                      const std::string& leaving) {
-  std::optional<endpoint> last;
+                                      schema::Change::Reader goal) {
+  std::optional<endpoint> fallback;
   for (auto& described : file.nodes) {
     if (!only.empty() && described.name != only)
       continue;
-    auto hello = request_hello(self, file, described.address);
-    if (!hello)
-      continue;
-    auto members = configurations_of((*hello)->getConfigurations());
-    auto* node = members.empty() ? nullptr : members.latest().find((*hello)->getId());
-    if (!only.empty())
+    node_report found{described, node_connection{self, file, described.address}.status(), {}};
+    if (found.status && !only.empty())
       return described.address; // If this node cannot propose, its refusal explains why.
-    if (!node || !node->has("replica"))
-      continue;
+    auto members = configuration_of(found.status->getMembers());
     // A quarantined replica may lag for good, and would never see the change.
-    if (node_report{described, node_connection{self, file, described.address}.status(), {}}.is_quarantined())
+    if (!members.replicas().contains(found.status->getId()) || found.is_quarantined())
       continue;
-    last = described.address;
-    if (node->name != leaving)
-      return last;
+    auto is_ready = found.status->getHealth().getNoReads().size() == 0;
+    if (is_ready && !(goal.isRemoveNode() && goal.getRemoveNode() == found.status->getNode()))
+      return described.address;
+    if (is_ready || !fallback)
+      fallback = described.address;
   }
-  return last;
+  return fallback;
 }
 
-/// Repeats the request until the change is done or refused. Returns the exit status. Once the change is proposed, any member can
-/// report its progress.
-int await_change(caf::scoped_actor& self, const cluster& file, endpoint where, builder<schema::Change>& change, bool json) {
+/// Returns the nodes of the file as `plan_changes` needs them.
+configuration identify_nodes(caf::scoped_actor& self, const cluster& file) {
+  std::vector<member> nodes;
+  for (auto& node : file.nodes) {
+    auto hello = node_connection{self, file, node.address}.hello();
+    auto answers = hello->getNode() == node.name.c_str() && hello->getHost() == node.address.host.c_str()
+                   && hello->getPort() == node.address.port;
+    nodes.push_back({answers ? hello->getId() : 0, node.name, node.address.host, node.address.port, node.roles});
+  }
+  return {0, std::move(nodes)};
+}
+
+/// Repeats the request until the change is done or refused. Returns the exit status. Continues at another member if the node
+/// stops answering.
+int await_change(caf::scoped_actor& self, const cluster& file, endpoint where, schema::Change::Reader goal, bool json) {
   std::string shown;
   auto last_reply = clock::now();
   note_interruption();
   auto missed = false;
-  std::optional<node_connection> to{std::in_place, self, file, where};
-  auto ask = [&] {
-    builder<schema::Change> what{1024};
-    what.setRoot(change->asReader());
-    return to->ask(what.finish());
-  };
+  change_poller poller;
+  configuration wanted;
+  std::optional<node_connection> to;
   while (clock::now() - last_reply < change_silence_limit) {
     if (interrupted != 0)
-      return stop_waiting("interrupted", change->getConfiguration(), missed || change->isRaiseVersion(), json);
-    if (auto state = to->problem() ? message<schema::ChangeState>{} : ask()) {
+      return stop_waiting("interrupted", poller.state().getConfiguration(), missed || goal.isRaiseVersion(), json);
+    if (goal.isApply() && (wanted.nodes().empty() || poller.state().getLacksNode()))
+      wanted = identify_nodes(self, file);
+    builder<schema::Change> request{4096};
+    request.setRoot(goal);
+    auto root = request.getRoot<schema::Change>();
+    if (goal.isApply())
+      write(wanted, root.initApply());
+    if (!to)
+      to.emplace(self, file, where);
+    if (auto state = to->problem() ? message<schema::ChangeState>{} : to->ask(poller.next(root, clock::now()))) {
       last_reply = clock::now();
-      change->setConfiguration(std::max(change->getConfiguration(), state->getConfiguration()));
-      std::string reply_text = state->getText().cStr();
-      if (missed && state->getOutcome() == schema::ChangeState::Outcome::REFUSED && change->getConfiguration() == 0)
-        reply_text += "; an earlier reply was lost, so the change may have been made; check synod-ctl status";
+      poller.on_reply(state);
+      std::string text = state->getText().cStr();
+      if (missed && state->getOutcome() == schema::ChangeState::Outcome::REFUSED)
+        text += "; an earlier reply was lost, so the change may have been made; check synod-ctl status";
       if (state->getOutcome() != schema::ChangeState::Outcome::WAITS)
-        return print_outcome(state->getOutcome(), reply_text, json);
-      if (std::string text = state->getText().cStr(); std::exchange(shown, text) != text)
+        return print_outcome(state->getOutcome(), text, json);
+      if (std::exchange(shown, text) != text)
         std::cerr << text << std::endl;
     } else {
       missed = true;
-      if (change->getConfiguration() > 0)
-        where = find_proposer(self, file, "", leaving_node(change->asReader())).value_or(where);
-      to.emplace(self, file, where);
+      to.reset();
+      poller.restart();
+      where = find_proposer(self, file, "", goal).value_or(where);
     }
     self->receive([] {}, caf::after(change_poll_interval) >> [] {});
   }
-  return stop_waiting("node at " + to_string(where) + " does not answer", change->getConfiguration(), missed, json);
+  return stop_waiting("node at " + to_string(where) + " does not answer", poller.state().getConfiguration(), missed, json);
 }
 
 } // namespace
 
-int change_members(const cluster& file, const std::string& only, builder<schema::Change>& what, bool json) {
+int change_members(const cluster& file, const std::string& only, schema::Change::Reader goal, bool json) {
   system_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
-  auto where = find_proposer(self, file, only, leaving_node(what->asReader()));
+  auto where = find_proposer(self, file, only, goal);
   if (!where)
     return print_outcome(schema::ChangeState::Outcome::REFUSED,
                          only.empty() ? "no member with a replica is reachable; check the addresses in the cluster file"
                                       : "node " + only + " is unreachable",
                          json);
-  what->setToken(random_number());
-  return await_change(self, file, *where, what, json);
+  return await_change(self, file, *where, goal, json);
 }
 
 int move_leader(const cluster& file, const std::string& to, bool json) {
@@ -163,7 +178,6 @@ int move_leader(const cluster& file, const std::string& to, bool json) {
       return print_outcome(schema::ChangeState::Outcome::REFUSED,
                            "the leader of node " + to + " did not become active: " + waits_for, json);
     builder<schema::Change> what;
-    what->setToken(random_number());
     what->setMoveLeader();
     auto state = node.ask(what.finish());
     if (state && state->getOutcome() == schema::ChangeState::Outcome::REFUSED)

@@ -1,4 +1,4 @@
-// synod-ctl add-node, remove-node, replace-node, set-address and move-leader.
+// synod-ctl apply, remove-node, raise-version and move-leader.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -10,8 +10,8 @@
 namespace synod::ctl {
 
 /// Asks node `only`, or any member if `only` is empty, to make the change. Prints the progress to standard error, and then the
-/// result. Returns the exit status.
-int change_members(const cluster& file, const std::string& only, builder<schema::Change>& what, bool json);
+/// result. Returns the exit status. For `apply`, this function fills in the nodes.
+int change_members(const cluster& file, const std::string& only, schema::Change::Reader goal, bool json);
 
 /// Makes the leader of node `to` the active leader. Returns the exit status.
 int move_leader(const cluster& file, const std::string& to, bool json);

@@ -39,13 +39,12 @@ message<schema::NodeStatus> node_connection::status() {
   return got;
 }
 
-caf::expected<message<schema::Hello>> request_hello(caf::scoped_actor& self, const cluster& file, const endpoint& where) {
-  node_connection connection{self, file, where};
-  caf::expected<message<schema::Hello>> hello{connection.problem()};
-  if (connection.node())
-    self->request(caf::actor_cast<node_actor>(connection.node()), reply_timeout, caf::get_atom_v)
-      .receive([&](const message<schema::Hello>& found) { hello = found; }, [&](const caf::error& why) { hello = why; });
-  return hello;
+message<schema::Hello> node_connection::hello() {
+  message<schema::Hello> got;
+  if (node_)
+    self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, caf::get_atom_v)
+      .receive([&](const message<schema::Hello>& hello) { got = hello; }, [&](const caf::error& why) { problem_ = why; });
+  return got;
 }
 
 uint64_t random_number() {

@@ -25,9 +25,10 @@ public:
   const caf::error& problem() const { return problem_; }
   const caf::strong_actor_ptr& node() const { return node_; }
 
-  /// Both requests return null on failure, and set `problem`.
+  /// These requests return null on failure, and set `problem`.
   message<schema::ChangeState> ask(const message<schema::Change>& what);
   message<schema::NodeStatus> status();
+  message<schema::Hello> hello();
   /// Reports that a backup is complete, for the node's metrics. Sets `problem` on failure.
   void report_backup();
 
@@ -38,10 +39,7 @@ private:
   caf::error problem_;
 };
 
-/// Fetches the hello of the node at `where` without becoming its peer. Blocks.
-caf::expected<message<schema::Hello>> request_hello(caf::scoped_actor& self, const cluster& file, const endpoint& where);
-
-/// Returns 64 random bits, for use as the unique id of a request, a change or a file.
+/// Returns 64 random bits, for use as the unique id of a request or a file.
 uint64_t random_number();
 
 } // namespace synod::ctl

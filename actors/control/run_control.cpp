@@ -137,7 +137,7 @@ CLI::App* add_import_command(CLI::App& app, synod::ctl::import_options& into) {
 int run(const synod::registry& known, int argc, char** argv) {
   std::signal(SIGXFSZ, SIG_IGN); // A write beyond the file size limit then returns an error, like on a full disk.
   synod::forbid_core_dumps();
-  std::string config_file = "/etc/synod/cluster.conf", node, directory, file, name, by, address;
+  std::string config_file = "/etc/synod/cluster.conf", node, directory, file, name;
   bool json = false;
   uint64_t slot = 0;
   CLI::App app{
@@ -184,12 +184,13 @@ int run(const synod::registry& known, int argc, char** argv) {
     ->check(CLI::Range(uint64_t{1}, uint64_t{std::numeric_limits<int64_t>::max()}, "UINT"));
   synod::ctl::import_options import_options;
   auto* import_command = add_import_command(app, import_options);
-  auto* add =
-    app.add_subcommand("add-node", "Adds a node that was started with --join; the node catches up before it becomes a member");
+  auto* apply = app.add_subcommand("apply", "Adds, replaces and moves members until all nodes of the cluster file are members; "
+                                            "start these nodes first; never removes a member");
+  bool is_dry_run = false;
+  apply->add_flag("--dry-run", is_dry_run, "Only prints the changes");
+  for (auto* former : {"add-node", "replace-node", "set-address"})
+    app.add_subcommand(former)->group("")->prefix_command(); // An empty group hides a command.
   auto* remove = app.add_subcommand("remove-node", "Removes a member, and waits until its host may be destroyed");
-  auto* replace =
-    app.add_subcommand("replace-node", "Replaces a member with a joined node, and waits until the old host may be destroyed");
-  auto* move = app.add_subcommand("set-address", "Changes the address at which other nodes connect to a member");
   auto* lead = app.add_subcommand("move-leader", "Makes the leader of the node NAME the active leader");
   auto* spare =
     app.add_subcommand("ok-to-stop", "Says whether the cluster can spare the node NAME now; exits with 1 if it cannot");
@@ -199,10 +200,8 @@ int run(const synod::registry& known, int argc, char** argv) {
     ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast)
     ->check(CLI::Range(0, 86'400))
     ->option_text("[=SECONDS]");
-  for (auto* subcommand : {add, remove, replace, move, lead, spare})
+  for (auto* subcommand : {remove, lead, spare})
     subcommand->add_option("NAME", name, "The name of the node")->required();
-  replace->add_option("BY", by, "The name of the new node, which was started with --join (default: NAME)");
-  move->add_option("ADDRESS", address, "HOST:PORT")->required();
   auto* raise = app.add_subcommand("raise-version", "Starts to use the newest version that all replicas support; afterwards no "
                                                     "node can go back to a release without that version");
   auto* secret = app.add_subcommand("make-secret", "Prints a random line for the cluster's secret-file");
@@ -210,11 +209,15 @@ int run(const synod::registry& known, int argc, char** argv) {
   bool own_password = false;
   hash->add_flag("--stdin", own_password, "Reads the password from standard input instead: at least 16 random characters");
   app.require_subcommand(1);
-  for (auto* subcommand : {status, explain, compare, verify, backup, restore, import_command, add, remove, replace, move, lead,
-                           spare, raise, secret, hash})
+  for (auto* subcommand :
+       {status, explain, compare, verify, backup, restore, import_command, apply, remove, lead, spare, raise, secret, hash})
     subcommand->fallthrough(); // Global options may also follow the subcommand.
   if (auto problem = synod::parse_command_line(app, argc, argv))
     return synod::report_error(problem);
+  if (auto* chosen = app.get_subcommands().front(); chosen->get_group().empty())
+    return synod::bad_arguments(chosen->get_name()
+                                + " was replaced by synod-ctl apply: list the node in the cluster file, start it, and run apply. "
+                                  "remove-node removes an old member");
   if (secret->parsed())
     return synod::ctl::make_secret(json);
   if (hash->parsed())
@@ -254,25 +257,14 @@ int run(const synod::registry& known, int argc, char** argv) {
   if (lead->parsed())
     return synod::ctl::move_leader(*config, name, json);
   synod::builder<synod::schema::Change> change{1024};
-  if (add->parsed())
-    change->setAddNode(name);
+  change->setIsDryRun(is_dry_run);
+  if (apply->parsed())
+    change->initApply();
   if (raise->parsed())
     change->setRaiseVersion();
   if (remove->parsed())
     change->setRemoveNode(name);
-  if (replace->parsed()) {
-    change->initReplaceNode().setNode(name);
-    change->getReplaceNode().setBy(by.empty() ? name : by);
-  }
-  if (move->parsed()) {
-    auto where = synod::parse_endpoint(address);
-    if (!where)
-      return synod::bad_arguments("expected an address HOST:PORT, found '" + address + "'");
-    change->initSetAddress().setNode(name);
-    change->getSetAddress().setHost(where->host);
-    change->getSetAddress().setPort(where->port);
-  }
-  return synod::ctl::change_members(*config, node, change, json);
+  return synod::ctl::change_members(*config, node, change->asReader(), json);
 }
 
 } // namespace

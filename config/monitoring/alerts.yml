@@ -124,6 +124,13 @@ groups:
         annotations:
           summary: "Logins keep failing on node {{ $labels.node }}."
           action: "Read the addresses and user names in the log of that node."
+      - alert: SynodNodeReplaced
+        expr: max by (job) (increase(synod_node_replacements_total[1h])) > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "A node has lost its data directory, and was replaced."
+          action: "Search the logs for 'was replaced'. Check that the disk of that node works and is mounted."
       - alert: SynodDataAtRisk
         expr: synod_problem{code=~"older-copy-voted|replica-quarantined|states-differ"} == 1
         for: 0s

@@ -142,6 +142,14 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 30m, exp_samples: []}
       - {expr: *firing, eval_time: 45m, exp_samples: [{labels: '{alertname="SynodFailedLogins"}', value: 1}]}
+  - name: SynodNodeReplaced
+    interval: 1m
+    input_series:
+      - {series: 'synod_node_replacements_total{job="synod",node="a"}', values: 0+0x9 1+0x200}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
+      - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="SynodNodeReplaced"}', value: 1}]}
+      - {expr: *firing, eval_time: 75m, exp_samples: []}
   - name: SynodDataAtRisk
     interval: 1m
     input_series:

@@ -120,7 +120,7 @@ def test_an_embedded_node_joins_and_receives_all_changes():
         cluster.layout["b"], cluster.address["b"] = [role for role in ROLES if role != "gateway"], free_ports(1)[0]
         cluster.write_config(cluster.config, cluster.layout)
         subprocess.run([SUBMIT, cluster.config, "job", "0"], check=True, stdout=subprocess.DEVNULL, timeout=60)
-        cluster.launch("b", "--join")
+        cluster.launch("b")
         assert cluster.processes["b"].stdout.readline().startswith("ready"), "an embedded node joins"
-        ctl("--config-file=" + cluster.config, "--node=a", "add-node", "b")
+        ctl("--config-file=" + cluster.config, "--node=a", "apply")
         wait_until(lambda: not cluster.problems() and len(changes(cluster.data("b"))) == 3, "the new node has all changes", 60)

@@ -3,7 +3,7 @@
 One full disk of three does not affect clients. With two, writes are refused with DISKFULL and reads continue at every node. No
 acknowledged write is lost or performed twice, even if nodes restart meanwhile. Writes resume automatically when space is freed. A
 node whose disk fails logs the reason and exits, and the others continue. If the logs have filled the disks because a replica is
-lost, replace-node lets writes resume.
+lost, a replacement lets writes resume.
 
 Each node has its own small file system. Skipped without permission to mount."""
 
@@ -252,14 +252,15 @@ def test_replacing_a_lost_replica_frees_the_disks_that_the_logs_have_filled(moun
     cluster.address["d"], cluster.resp["d"] = free_ports(2)
     cluster.disks["d"] = Disk(os.path.join(cluster.dir, "disk-d"), DISK)
     cluster.write_config(cluster.config, "awd")
-    cluster.launch("d", "--join")
-    ctl("--config-file=" + cluster.config, "replace-node", "b", "d")
+    cluster.start("d")
+    ctl("--config-file=" + cluster.config, "apply")
+    ctl("--config-file=" + cluster.config, "remove-node", "b")
     cluster.wait_for_service("ad")
     assert int(cluster.client("d")("GET", "key")) in (written, written + 1), "the last acknowledged write is lost"
     wait_until(lambda: not cluster.problems(), "status reports no problem", 60)
     for i in range(2 * DISK // 100000):
         client.retry("SET", "key", "%-100000d" % i)
-    print("a witness: writes resume after replace-node; %d writes had filled the disks" % written)
+    print("a witness: writes resume after a replacement; %d writes had filled the disks" % written)
 
 
 @pytest.mark.parametrize("environment, why", [({"NO_RING": "1"}, "Input/output error"), ({}, "Bad file descriptor")], ids=["sync", "io_uring"])

@@ -43,8 +43,18 @@ def start_node(cluster, name, config, *options):
 
 
 def join(cluster, name, others):
-    line = start_node(cluster, name, file_for(cluster, name, others), "--join")
+    line = start_node(cluster, name, file_for(cluster, name, others))
     check(line.startswith("ready node=" + name), "%s does not join: %r" % (name, line))
+
+
+def add(cluster, name, *options):
+    """Applies the cluster file with which the node has joined."""
+    return change(cluster, "apply", *options, config=os.path.join(cluster.dir, name + ".conf"))
+
+
+def replace(cluster, old, new, *options):
+    add(cluster, new, *options)
+    return change(cluster, "remove-node", old, *options, config=os.path.join(cluster.dir, new + ".conf"))
 
 
 def restart_joined(cluster, name):

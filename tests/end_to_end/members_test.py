@@ -1,16 +1,17 @@
 """Adds, removes, replaces and moves members of a running cluster while clients keep writing."""
 
 import concurrent.futures
+import itertools
 import os
 import shutil
 import signal
-import subprocess
 import time
 
 import pytest
 
 from cluster import EVERY_ROLE, Client, Cluster, Load, ReplyError, free_ports, wait_until
-from members import EXTRA, change, ctl, file_for, join, refused, restart_joined, start_node, wait_for_exit
+from members import EXTRA, add, change, ctl, file_for, join, refused, replace, restart_joined, start_node, wait_for_exit
+from monitoring import get, series_of
 
 LONGEST_PAUSE = 3.0
 
@@ -38,7 +39,7 @@ class Writers:
             self.load.run(self.write, i)
 
     def write(self, me):
-        key, client, turn = "counter:%d" % me, None, me
+        key, client, turn, value = "counter:%d" % me, None, me, 0
         self.acknowledged[me] = self.unknown[me] = 0
         self.pauses[me] = 0.0
         last = time.monotonic()
@@ -47,7 +48,8 @@ class Writers:
                 if client is None:
                     turn += 1
                     client = Client(self.cluster.resp[self.names[turn % len(self.names)]], timeout=5)
-                client("INCR", key)
+                value, previous = client("INCR", key), value
+                assert value > previous, "an acknowledged increment is lost"
                 client("SET", "%s:%d" % (key, self.acknowledged[me] % 500), "x" * 200)
                 self.acknowledged[me] += 1
                 now = time.monotonic()
@@ -78,9 +80,9 @@ def cluster(serving):
 def test_a_cluster_grows_to_five_nodes_and_shrinks_under_load(cluster):
     writers = Writers(cluster, "abc")
     join(cluster, "d", "a")
-    change(cluster, "add-node", "d")
+    add(cluster, "d")
     join(cluster, "e", "b")
-    change(cluster, "add-node", "e")
+    add(cluster, "e")
     client = Client(cluster.resp["e"], timeout=10)
     client("SET", "five", "nodes")
     client.close()
@@ -112,7 +114,7 @@ def test_all_nodes_are_replaced_under_load(cluster):
         other = next(each for each in names if each != old)
         join(cluster, new, other)
         writers.names = [each for each in names if each != old]
-        change(cluster, "replace-node", old, new, config=file_for(cluster, new, [other]))
+        replace(cluster, old, new)
         names = [each for each in names if each != old] + [new]
         writers.names = names
         wait_for_exit(cluster, old)
@@ -129,13 +131,11 @@ def test_all_nodes_are_replaced_under_load(cluster):
 
 
 @pytest.mark.long
-def test_unsafe_changes_are_refused_and_a_removed_node_stays_out(cluster):
+def test_unsafe_changes_are_refused_and_a_name_can_be_used_again(cluster):
     client = Client(cluster.resp["a"])
     client("SET", "k", "v")
-    refused(cluster, "node 'd' has not joined", "add-node", "d")
-    refused(cluster, "node 'a' is already a member", "add-node", "a")
+    refused(cluster, "node d does not answer", "apply", config=file_for(cluster, "d", "a"))
     refused(cluster, "unknown node 'q'; members are: ", "remove-node", "q")
-    refused(cluster, "is already at 127.0.0.1:%d" % cluster.address["b"], "set-address", "b", "127.0.0.1:%d" % cluster.address["b"])
     cluster.signal("b", signal.SIGSTOP)  # The node stays connected but does not answer.
     refused(cluster, "no majority would be left: 1 of 2 acceptors are reachable, but 2 are needed", "remove-node", "c", "--node=a")
     cluster.signal("b", signal.SIGCONT)
@@ -146,25 +146,23 @@ def test_unsafe_changes_are_refused_and_a_removed_node_stays_out(cluster):
     change(cluster, "remove-node", "c", "--node=a")  # Allowed, because both remaining nodes are reachable.
     client("SET", "k", "w")
     cluster.kill("b")
-    for change_of_b in ("set-address", "b", "127.0.0.1:1"), ("remove-node", "b"):
-        refused(cluster, "the current members cannot decide the change: 1 of 2 acceptors are reachable, but 2 are needed", *change_of_b,
-                "--node=a")
+    refused(cluster, "the current members cannot decide the change: 1 of 2 acceptors are reachable, but 2 are needed", "remove-node", "b",
+            "--node=a")
     cluster.start("b")
     cluster.wait_for_service(["a", "b"])
-    # A node that was removed while it was down learns of its removal, exits, and refuses later starts.
+    # A node that was removed while it was down learns of its removal, and exits.
     line = start_node(cluster, "c", cluster.config)
     assert line.startswith("ready"), "c does not start: %r" % line
     wait_for_exit(cluster, "c")
-    again = subprocess.run([cluster.program, "--config-file=" + cluster.config, "--node=c", "--data-dir=" + cluster.data("c")],
-                           capture_output=True, text=True, timeout=20)
-    assert again.returncode == 2 and "was removed from the cluster and has left" in again.stderr, "c: %r" % again.stderr
     shutil.rmtree(cluster.data("c"))
 
     # Its name can be used again, after another node has joined.
     start_node(cluster, "d", file_for(cluster, "d", "a"))
-    change(cluster, "add-node", "d")
-    start_node(cluster, "c", cluster.config, "--join")
-    change(cluster, "add-node", "c")
+    add(cluster, "d")
+    start_node(cluster, "c", cluster.config)
+    change(cluster, "apply")
+    for path in cluster.config, os.path.join(cluster.dir, "d.conf"):
+        cluster.write_config(path, "abcd")
     wait_until(lambda: not cluster.problems(), "all four nodes work together")
     cluster.kill("a")
     cluster.wait_for_service("bcd")
@@ -173,32 +171,88 @@ def test_unsafe_changes_are_refused_and_a_removed_node_stays_out(cluster):
     client.close()
 
 
+def wipe(cluster, name):
+    cluster.kill(name)
+    shutil.rmtree(cluster.data(name))
+    cluster.start(name)
+
+
+def metric(cluster, name, series):
+    return series_of(get(cluster.http[name], "/metrics")[1]).get('synod_%s{node="%s"}' % (series, name))
+
+
+def wait_for_redundancy(cluster):
+    """All nodes serve, can lose any one node, and hold the data of all former members."""
+    wait_until(lambda: all(metric(cluster, name, series) == 1 for name in "abc"
+                           for series in ("node_ready", "node_failures_tolerated", "node_self_sufficient")), "full redundancy", 120)
+
+
 @pytest.mark.main_use
-def test_a_wiped_node_logs_how_to_replace_it_and_that_works(cluster):
-    client = Client(cluster.resp["a"])
-    client("SET", "k", "v")
-    cluster.terminate("c")
-    shutil.rmtree(cluster.data("c"))
-    start_node(cluster, "c", cluster.config)
-    wait_until(lambda: cluster.logged("c", "--join, then run synod-ctl replace-node c"), "node c logs how to replace it")
-    for number in (1, 2):
-        cluster.kill("c")
-        shutil.rmtree(cluster.data("c"))
-        start_node(cluster, "c", cluster.config, "--join")
-        wait_until(lambda: "replace-node c" in cluster.problems().get("not-reached", ""), "status names the next step")
-        assert "configuration %d applies" % number in change(cluster, "replace-node", "c"), "there is another change"
-        cluster.terminate("c")
-        cluster.start("c")
-        assert cluster.client("c").retry("GET", "k") == b"v", "the new node lacks the value"
-        wait_until(lambda: not cluster.problems(), "status reports no problem")
-    assert "nothing was changed" in change(cluster, "replace-node", "c"), "the repeated command hides that it changes nothing"
-    client.close()
+def test_a_wiped_node_becomes_a_member_by_itself_but_not_twice_in_a_row(serving):
+    cluster = serving(Cluster(extra=EXTRA, has_http=True))
+    cluster.client("a")("SET", "k", "v")
+    assert metric(cluster, "a", "node_replacements_total") == 0
+    wipe(cluster, "c")
+    wait_for_redundancy(cluster)
+    assert metric(cluster, "a", "node_replacements_total") == 1 and cluster.logged("a", "node c was replaced") == 1
+    wait_until(lambda: not cluster.problems(), "status reports no problem")
+    wipe(cluster, "c")
+    wait_until(lambda: "synod-ctl apply" in cluster.problems().get("not-replaced", ""), "status names the next step")
+    for _ in range(2):
+        assert "configuration 2 applies" in change(cluster, "apply")
+    cluster.kill("a")
+    assert cluster.client("c").retry("GET", "k") == b"v", "the new node lacks the value"
+
+
+@pytest.mark.long
+def test_ten_wipes_under_load_lose_no_write(serving):
+    """To measure, set SYNOD_WIPE_MEGABYTES=100 and pass -s."""
+    cluster = serving(Cluster(top='healing-interval = "1s"\n', has_http=True))
+    batches = [{"data:%d:%d" % (i, j): os.urandom(10_000) for j in range(100)} for i in range(int(os.environ.get("SYNOD_WIPE_MEGABYTES", 1)))]
+    for batch in batches:
+        cluster.client("a").retry("MSET", *(part for pair in batch.items() for part in pair))
+    writers = Writers(cluster, "abc")
+    seconds = []
+    for name in "abcabcabca":
+        before, started = dict(writers.acknowledged), time.monotonic()
+        wipe(cluster, name)
+        wait_for_redundancy(cluster)
+        seconds.append(round(time.monotonic() - started, 1))
+        wait_until(lambda: all(writers.acknowledged[me] > count for me, count in before.items()), "all clients write")
+    pause = writers.stop("a")
+    for name, batch in itertools.product("abc", batches):
+        assert cluster.client(name).retry("MGET", *batch) == list(batch.values()), "node %s has lost data" % name
+    assert cluster.logged("b", "configuration 10:") and not cluster.logged("b", "configuration 11:"), "one change for each wipe"
+    print("seconds until full redundancy with %d MB: %s; longest pause %.1f s" % (len(batches), seconds, pause))
+
+
+@pytest.mark.main_use
+def test_apply_prints_its_plan_and_turns_one_node_into_three(serving):
+    cluster = serving(Cluster({"a": EVERY_ROLE}))
+    cluster.client("a")("SET", "k", "v")
+    join(cluster, "b", "a")
+    cluster.config = file_for(cluster, "c", "ab")
+    refused(cluster, "node c does not answer", "apply", "--dry-run")
+    cluster.start("c")
+    plan = ["add node %s at 127.0.0.1:%d" % (name, cluster.address[name]) for name in "cb"]
+    assert change(cluster, "apply", "--dry-run").splitlines() == plan
+    assert not cluster.logged("a", "configuration 1"), "a dry run has proposed a change"
+    assert "configuration 2 applies" in change(cluster, "apply")
+    assert "stay until synod-ctl remove-node: c" in add(cluster, "b"), "an outdated file"
+    cluster.kill("a")
+    assert cluster.client("b").retry("GET", "k") == b"v"
+
+
+@pytest.mark.parametrize("words", ["add-node d", "replace-node c d --node=a", "set-address c host:1"])
+def test_a_former_command_names_its_successor(words):
+    status, _, err = ctl(None, *words.split(), config="missing")
+    assert status == 2 and "was replaced by synod-ctl apply" in err, err
 
 
 def test_a_node_that_missed_the_first_change_starts_with_the_updated_file(cluster):
     cluster.kill("b")
     join(cluster, "d", "a")
-    change(cluster, "replace-node", "c", "d")
+    replace(cluster, "c", "d")
     wait_for_exit(cluster, "c")
     cluster.write_config(cluster.config, "abd")
     cluster.start("b")
@@ -207,21 +261,21 @@ def test_a_node_that_missed_the_first_change_starts_with_the_updated_file(cluste
     cluster.wait_for_service("bd")
 
 
-def test_the_old_host_is_unneeded_after_replace_node():
-    """The only node is destroyed as soon as replace-node has succeeded, and its successor is killed."""
+def test_the_old_host_is_unneeded_after_remove_node():
+    """The only node is destroyed as soon as remove-node has succeeded, and its successor is killed."""
     with Cluster({"a": EVERY_ROLE}) as cluster:
         cluster.wait_for_service()
         client = cluster.client("a")
         for i in range(100):
             client("SET", i, "x" * (1 << 20))
         join(cluster, "b", "a")
-        change(cluster, "replace-node", "a", "b")
+        replace(cluster, "a", "b")
         cluster.kill("a", "b")
         shutil.rmtree(cluster.data("a"))
         restart_joined(cluster, "b")
         assert cluster.client("b").retry("EXISTS", *range(100)) == 100, "keys are lost"
         cluster.wait_for_service("b")
-        assert "no longer needed" in change(cluster, "replace-node", "a", "b", config=file_for(cluster, "b", "")), \
+        assert "no longer needed" in change(cluster, "remove-node", "a", config=file_for(cluster, "b", "")), \
             "the repeated command fails"
 
 
@@ -259,7 +313,7 @@ def test_status_is_correct_on_nodes_without_a_replica():
         assert "state-lost" in cluster.problems(), "status reports only %s" % cluster.problems()
 
 
-def test_move_leader_and_set_address_work(cluster):
+def test_the_leader_and_a_node_can_move(cluster):
     client = Client(cluster.resp["a"])
     cluster.leader()
     for each in "cab":
@@ -272,9 +326,9 @@ def test_move_leader_and_set_address_work(cluster):
     elsewhere = os.path.join(cluster.dir, "moved.conf")
     with open(elsewhere, "w") as f:
         f.write(text.replace("127.0.0.1:%d" % cluster.address["c"], "127.0.0.1:%d" % port))
-    change(cluster, "set-address", "c", "127.0.0.1:%d" % port)
     line = start_node(cluster, "c", elsewhere)
     assert line.startswith("ready"), "c does not start at its new address: %r" % line
+    change(cluster, "apply", config=elsewhere)
     cluster.wait_for_service(["c"])
     cluster.kill("a")
     cluster.wait_for_service(["b", "c"])  # Proves that b and c are connected.
@@ -286,7 +340,9 @@ def test_a_new_node_may_reuse_the_address_of_a_lost_one(cluster):
     cluster.kill("b")
     cluster.address["d"], cluster.resp["d"] = cluster.address["b"], cluster.resp["b"]
     join(cluster, "d", "a")
-    change(cluster, "replace-node", "b", "d", config=file_for(cluster, "d", "a"))
+    refused(cluster, "remove-node b first", "apply", config=file_for(cluster, "d", "a"))
+    change(cluster, "remove-node", "b")
+    add(cluster, "d")
     found = cluster.status()
     assert sorted(found) == ["a", "c", "d"], "status shows %s" % sorted(found)
     refused(cluster, "its address is used by node d", "move-leader", "b")
@@ -297,11 +353,11 @@ def test_nodes_that_have_all_moved_start_with_the_old_file(cluster):
     old = dict(cluster.address)
     for each in "abc":
         port = free_ports(1)[0]
-        change(cluster, "set-address", each, "127.0.0.1:%d" % port)
         cluster.terminate(each)
         cluster.address[each] = port
         cluster.write_config(cluster.config, cluster.layout)
         cluster.start(each)
+        change(cluster, "apply")
         cluster.wait_for_service()
     cluster.kill(*"abc")
     cluster.address = old

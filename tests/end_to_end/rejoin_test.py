@@ -7,7 +7,7 @@ import time
 import pytest
 
 from cluster import Client, Cluster, ReplyError
-from members import EXTRA, change, file_for, join, restart_joined, start_node, wait_for_exit
+from members import EXTRA, add, change, join, replace, restart_joined, start_node, wait_for_exit
 
 LIMIT = 20.0
 
@@ -39,7 +39,7 @@ def replaced_while_one_was_away(cluster, writes):
     """c is stopped, a replaced by d; then b and d are killed, and c and d return."""
     cluster.kill("c")
     join(cluster, "d", "b")
-    change(cluster, "replace-node", "a", "d", "--node=b", config=file_for(cluster, "d", "b"))
+    replace(cluster, "a", "d", "--node=b")
     wait_for_exit(cluster, "a")
     write(cluster, "b", writes)
     cluster.kill("b", "d")
@@ -52,7 +52,7 @@ def removed_while_one_was_away(cluster, writes):
     """c is stopped, d added, a removed; all are killed, and c and d return."""
     cluster.kill("c")
     join(cluster, "d", "b")
-    change(cluster, "add-node", "d", "--node=b")
+    add(cluster, "d", "--node=b")
     write(cluster, "b", writes)
     change(cluster, "remove-node", "a", "--node=b")
     wait_for_exit(cluster, "a")
@@ -67,10 +67,10 @@ def all_replaced_but_one(cluster, writes):
     """c is stopped, a and b are replaced by d and e; then d and e are killed, and c and e return."""
     cluster.kill("c")
     join(cluster, "d", "b")
-    change(cluster, "replace-node", "a", "d", "--node=b", config=file_for(cluster, "d", "b"))
+    replace(cluster, "a", "d", "--node=b")
     wait_for_exit(cluster, "a")
     join(cluster, "e", "d")
-    change(cluster, "replace-node", "b", "e", "--node=d", config=file_for(cluster, "e", "d"))
+    replace(cluster, "b", "e", "--node=d")
     wait_for_exit(cluster, "b")
     write(cluster, "e", writes)
     cluster.kill("d", "e")

@@ -85,7 +85,7 @@ test("the menu offers the stories", () => withView("menu", "", async (page) => {
   }
   await choose(page, "Scenarios", 'a:has-text("A change of members")');
   await awaitText(page, "#source", "A change of members");
-  await pressUntil(page, "Shift+ArrowRight", /operator runs synod-ctl add-node d/);
+  await pressUntil(page, "Shift+ArrowRight", /operator runs synod-ctl apply d/);
   for (const step of [/proposes configuration 1/, /d is a member/]) await pressUntil(page, "ArrowRight", step);
   await page.getByRole("button", { name: "Scenarios" }).click();
 }));

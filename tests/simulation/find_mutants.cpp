@@ -64,6 +64,7 @@ uint64_t find(const mutant& variant, uint64_t first_seed) {
   options.tamper = variant.tamper;
   options.tamper_with_waiting = variant.tamper_with_waiting;
   options.tamper_with_restore = variant.tamper_with_restore;
+  options.tamper_with_healing = variant.tamper_with_healing;
   for (auto& story : simulation::scenarios())
     if (variant.scenario && std::string_view{story.name} == variant.scenario)
       options.story = &story;
@@ -124,7 +125,7 @@ int main(int argc, char** argv) {
   std::vector<std::string_view> names(argv + 1, argv + argc);
   if (names.size() > 1 && names[0] == "--run") {
     auto* variant = mutant_of(names[1]);
-    if (variant && (variant->tamper || variant->tamper_with_waiting || variant->tamper_with_restore)) {
+    if (variant && !variant->role) {
       fmt::print(stderr, "error: --run supports only mutants of roles; run find-mutants {}\n", names[1]);
       return 2;
     }

@@ -7,6 +7,7 @@
 #include <vector>
 
 namespace synod {
+struct successor_facts;
 struct survivor_options;
 struct waiting_options;
 } // namespace synod
@@ -24,6 +25,7 @@ struct mutant {
   void (*tamper_with_restore)(survivor_options&) = nullptr; ///< instead of `role`
   bool runs_scheduler = false;                              ///< simulates the example in apps/examples/scheduler
   void (*tamper_with_waiting)(waiting_options&) = nullptr;  ///< instead of `role`
+  void (*tamper_with_healing)(successor_facts&) = nullptr;  ///< instead of `role`
 };
 
 const std::vector<mutant>& mutants();

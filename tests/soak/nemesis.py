@@ -55,11 +55,6 @@ class Fault:
         """Returns whether this machine supports the fault."""
         return True
 
-    @classmethod
-    def used_up(cls, cluster):
-        """Returns whether the fault has reached its maximum number of repetitions."""
-        return False
-
     def begin(self):
         raise NotImplementedError
 
@@ -173,7 +168,6 @@ class ReplaceNode(Fault):
 
     name, affected, restarts = "replaced", 1, True
     DEAD_SHARE, LEADER_SHARE = 0.5, 0.4
-    MAX_REPLACEMENTS = 1000  # A cluster can remove at most 1024 nodes in its lifetime.
 
     def __init__(self, nemesis, nodes):
         super().__init__(nemesis, nodes)
@@ -181,10 +175,6 @@ class ReplaceNode(Fault):
         self.serves = not self.dead
         self.name = ("leader " if self.leads else "") + ("killed and " if self.dead else "") + self.name
         self.by = {}
-
-    @classmethod
-    def used_up(cls, cluster):
-        return cluster.replaced >= cls.MAX_REPLACEMENTS
 
     def begin(self):
         for node in self.nodes:
@@ -304,7 +294,7 @@ class Nemesis:
             self.deck += self.rng.sample(self.possible, len(self.possible))
 
     def fits(self, kind):
-        return not kind.used_up(self.cluster) and (not self.kills_all(kind) or self.part() % 1 < 0.5)
+        return not self.kills_all(kind) or self.part() % 1 < 0.5
 
     def kills_all(self, kind):
         return kind.restarts and kind.affected > self.minority

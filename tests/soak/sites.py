@@ -6,7 +6,7 @@ import time
 
 from cluster import Cluster, check, ctl, wait_until
 from disks import Disk
-from members import change, join
+from members import change, join, replace
 from resources import DISK, OPTIONS
 
 LEAVE_LIMIT = 30  # seconds for a removed node to exit
@@ -83,7 +83,7 @@ class Sites(Cluster):
         leaving = self.processes.pop(site, None)
         if leaving:
             self.leaving[old] = leaving
-        change(self, "replace-node", old, name)
+        replace(self, old, name)
         for each in (self.address, self.resp, self.processes):
             each[site] = each.pop(name)
         self.names[site] = name

@@ -1,5 +1,6 @@
 #include "synod/actors/library/embedding/embedding.hpp"
 
+#include "synod/actors/node/members/change_requests.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/role/error_text.hpp"
@@ -9,7 +10,6 @@
 #include <unistd.h>
 
 #include <future>
-#include <random>
 #include <thread>
 
 namespace synod {
@@ -162,14 +162,15 @@ void embedding::with_process(const char* caller, const std::function<void(proces
 std::string embedding::raise_version(const std::string& node) {
   constexpr std::chrono::milliseconds poll_interval{50};
   builder<schema::Change> raise;
-  raise->setToken(uint64_t{std::random_device{}()} << 32 | std::random_device{}());
   raise->setRaiseVersion();
-  auto change = raise.finish();
+  change_poller poller;
   for (auto start = std::chrono::steady_clock::now();; std::this_thread::sleep_for(poll_interval)) {
     message<schema::ChangeState> state;
+    auto change = poller.next(raise->asReader(), std::chrono::steady_clock::now());
     with_process("raise_version", [&](process& running) { state = running.ask(node, change); });
     if (!state)
       throw outcome_unknown{"node " + node + " does not answer"};
+    poller.on_reply(state);
     if (state->getOutcome() == schema::ChangeState::Outcome::DONE)
       return state->getText().cStr();
     if (state->getOutcome() == schema::ChangeState::Outcome::REFUSED)

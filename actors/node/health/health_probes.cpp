@@ -215,8 +215,9 @@ std::string health_probes::why_no_reads(const configuration& members, time_point
   if (is_stopping())
     return "stopping: the node was asked to stop";
   if (!members.find(self_.id) && self_.has_paxos_role())
-    return members.removed().contains(self_.id) ? "removed: the node is no longer a member"
-                                                : "joining: the node becomes a member with synod-ctl add-node or replace-node";
+    return members.has_removed(self_.id) ? "removed: the node is no longer a member"
+           : members.find(self_.name)    ? "joining: the node waits to replace the member of its name"
+                                         : "joining: the node becomes a member with synod-ctl apply";
   if (!self_.has("replica") && !self_.has("gateway"))
     return !self_.has("acceptor") || answering(members, now).contains(self_.id) ? "" : "silent: the acceptor does not answer";
   auto* replica = serving_replica(members, now);

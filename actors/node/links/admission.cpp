@@ -130,7 +130,7 @@ std::optional<std::string> admission::check_serving(schema::Hello::Reader hello,
     return "it still works with another process of node " + own_.name;
   if (!latest.quorum(phase::accept).satisfied_by(voters) || health.getLeader().size() == 0)
     return "it cannot write";
-  if (latest.removed().contains(id) && !own_.has_left && !hello.getIsSelfSufficient())
+  if (latest.has_removed(id) && !own_.has_left && !hello.getIsSelfSufficient())
     return "it may still need the data of removed nodes";
   return std::nullopt;
 }

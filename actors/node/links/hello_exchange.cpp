@@ -141,11 +141,11 @@ std::optional<std::string> hello_exchange::check_address(schema::Hello::Reader h
   if (is_expected(*stored, address_of(hello), file))
     return std::nullopt;
   auto announced = to_string(address_of(hello)), expected = to_string(endpoint{stored->host, stored->port});
-  return fmt::format("a process at {0} claims to be node '{1}', which is expected at {2}, so it may run on a copy of that node's "
-                     "data directory; stop such a copy. Only if the node itself has moved, run synod-ctl set-address {1} {0}, or "
-                     "update the cluster file of "
-                     "node {3}",
-                     announced, stored->name, expected, self().name);
+  return fmt::format(
+    "a process at {0} claims to be node '{1}', which is expected at {2}, so it may run on a copy of that node's "
+    "data directory; stop such a copy. Only if the node itself has moved, run synod-ctl apply with the new address, or "
+    "update the cluster file of node {3}",
+    announced, stored->name, expected, self().name);
 }
 
 std::optional<std::string> hello_exchange::check_members(schema::Hello::Reader hello) const {

@@ -57,9 +57,7 @@ private:
   std::optional<std::string> check_moves(schema::Hello::Reader hello, const cluster& file) const;
   std::optional<std::string> check_members(schema::Hello::Reader hello) const;
   const configuration& latest() const { return members_.latest(); }
-  bool was_member(node_id node) const {
-    return !latest().find(node) && (members_.knows(node) || latest().removed().contains(node));
-  }
+  bool was_member(node_id node) const { return !latest().find(node) && (members_.knows(node) || latest().has_removed(node)); }
   const node_description& self() const { return *config_->find(self_); }
 
   std::shared_ptr<const cluster> config_;

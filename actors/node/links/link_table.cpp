@@ -114,9 +114,9 @@ std::optional<endpoint> link_table::next_address(node_id other, const cluster& f
   if (trusts_stored_address(members_.all(), self_.id, self_.address, other))
     addresses.push_back(link.address);
   std::erase_if(addresses, [](auto& address) { return address.port == 0; });
-  // A node may have taken over the address of a lost one. A second connection to that process would close the first.
+  // A node may have taken over the address of a lost one. A joiner of the same name is dialled once, to prove that.
   for (auto& entry : links_)
-    if (auto* up = entry.second.connection())
+    if (auto* up = entry.second.connection(); up && !(up->is_joiner && entry.second.name == link.name))
       std::erase_if(addresses, [up](auto& address) { return to_string(address) == to_string(up->announced); });
   if (addresses.empty() || connection_to(link.found_instead))
     return std::nullopt;
@@ -125,15 +125,18 @@ std::optional<endpoint> link_table::next_address(node_id other, const cluster& f
 }
 
 const node_description* link_table::next_to_ask(const cluster& file, time_point now) {
-  if (members_.is_member(self_.id) || has_moved(members_.all(), self_.id, self_.address)) // A moved node may be a clone.
+  if (has_moved(members_.all(), self_.id, self_.address)) // A moved node may be a clone.
     return nullptr;
   std::set<std::string> skipped{self_.name};
+  node_set present{self_.id};
   for (auto& [other, link] : links_) {
-    if (members_.is_member(other) && (link.connection() || now - link.absent_since < absence_warning_delay))
-      return nullptr;
+    if (link.connection() || now - link.absent_since < absence_warning_delay)
+      present.insert(other);
     if (link.connection() || (link.connector && link.found_instead == 0)) // A second connection would close the link's own.
       skipped.insert(link.name);
   }
+  if (members_.all().latest().quorum(phase::promise).satisfied_by(present))
+    return nullptr;
   for (size_t tried = 0; tried < file.nodes.size(); ++tried)
     if (auto& node = file.nodes[file_position_++ % file.nodes.size()]; !skipped.contains(node.name))
       return &node;

@@ -53,6 +53,8 @@ public:
   std::vector<caf::strong_actor_ptr> connected_members() const;
   /// Returns the connected joiners of that name, with the descriptions under which they can become members.
   std::vector<member> joiners_named(const std::string& name) const;
+  /// Returns the node that has answered when this node last dialled the disconnected peer `other`, or 0.
+  node_id found_instead_of(node_id other) const { return links_.contains(other) ? links_.at(other).found_instead : 0; }
   /// Returns whether another process is connected under the sender's id.
   bool is_second_process(schema::Hello::Reader hello) const;
 
@@ -66,8 +68,8 @@ public:
   /// Returns the address for the next attempt, or `nullopt` if there is none now. Alternates between the cluster file's address
   /// and the stored one, because either may be out of date.
   std::optional<endpoint> next_address(node_id other, const cluster& file);
-  /// Returns the next node of the file to ask for later configurations, or null. Only a joiner asks, after all members that it
-  /// knows have been absent for `absence_warning_delay`. Skips the nodes that a link already connects to.
+  /// Returns the next node of the file to ask for later configurations, or null. A node asks after the majority that it
+  /// knows has been absent for `absence_warning_delay`. Skips the nodes that a link already connects to.
   const node_description* next_to_ask(const cluster& file, time_point now);
   /// Ends the attempt to connect, and returns the pause before the next one.
   std::chrono::milliseconds back_off(node_id other, time_point now);

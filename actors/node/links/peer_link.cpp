@@ -27,6 +27,7 @@ void peer_link::set_up(up established) {
   established.has_attempt = has_attempt();
   trusted_start = established.start;
   state_ = std::move(established);
+  found_instead = 0;
   retry.reset();
   refused.reset();
   is_absence_logged = false;

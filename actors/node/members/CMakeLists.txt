@@ -1,5 +1,5 @@
 synod_sources(synod
   change.cpp
   change_requests.cpp
-  pending_change.cpp
+  healing.cpp
 )

@@ -1,36 +1,35 @@
-// Computes and checks the configuration that results from an operator's change request.
+// Plans changes of members, and computes their configurations. Sends and proposes nothing.
 #pragma once
 
 #include "synod/messages/configuration.hpp"
-#include "synod/messages/node.capnp.h"
 
-#include <functional>
 #include <optional>
 #include <string>
 
 namespace synod {
 
-/// The result of `change`: the next configuration, or the reason for refusing the request.
-struct changed_configuration {
-  configuration next;
-  std::optional<std::string> refusal; ///< `nullopt` if `next` can be proposed
-  bool is_temporary = false;          ///< no joiner or several have that name, so the same request may succeed later
+/// One difference between a cluster file and the members.
+struct planned_change {
+  /// In the order of a plan. A node cannot join through members that have moved, so moves come first. An obstacle stops the rest,
+  /// because a cluster that has grown halfway may tolerate fewer failures than before.
+  enum class kind { move, obstacle, replace, add };
+
+  kind what;
+  member node;      ///< as `wanted` describes it
+  std::string text; ///< for the operator
 };
 
-/// Returns the joiners of that name as their hellos described them. A joiner is a connected node that is not a member.
-using joiner_finder = std::function<std::vector<member>(const std::string& name)>;
+/// Returns the changes that make all `wanted` nodes members. These are the nodes of a cluster file, each with the id of the node
+/// that answers at its address, or 0. Never plans a removal, because the file may be out of date.
+std::vector<planned_change> plan_changes(const configuration& current, const std::vector<member>& wanted);
 
-/// Applies a request to add, remove or replace a node, or to set its address. Proposes nothing.
-changed_configuration change(const configuration& current, schema::Change::Reader request, const joiner_finder& joiners);
+/// Returns the next configuration, in which `node` is added, has moved, or replaces the member of its name.
+configuration with_member(const configuration& current, member node);
+configuration without_member(const configuration& current, const member& node);
 
-/// Returns configuration `number` if it is the result of this request, or `nullopt` if it is unknown or another change won.
-std::optional<configuration> as_decided(const configurations& members, schema::Change::Reader request, uint64_t number);
-
-/// Returns the name of the member that the request removes or replaces, or an empty string.
-std::string leaving_node(schema::Change::Reader request);
-
-/// Returns whether both requests add, remove or replace the same nodes, or both raise the version.
-bool is_same_change(schema::Change::Reader first, schema::Change::Reader second);
+bool has_same_address(const member& first, const member& second);
+/// Compares only the roles of Paxos, because a node may change its other roles at any start.
+bool has_same_roles(const member& first, const member& second);
 
 /// Returns `nullopt` if `reachable` contains a quorum of the acceptors, a leader and a replica of `next`. Otherwise returns
 /// a text that says which is missing.

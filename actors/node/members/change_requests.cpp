@@ -1,36 +1,372 @@
 #include "synod/actors/node/members/change_requests.hpp"
 
 #include "synod/actors/node/members/change.hpp"
+#include "synod/actors/transport/tcp.hpp"
+
+#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 namespace synod {
 
-change_requests::step change_requests::on_poll(const message<schema::Change>& requested, const change_context& node) {
-  auto advance = [&node](pending_change& pending) {
-    auto to_send = pending.advance(node);
-    return step{pending.state(), std::move(to_send), pending.requested().isMoveLeader() ? "leader" : "replica"};
-  };
-  // A decided change blocks no other one, because its next poll resumes it by the number of its configuration.
-  auto is_busy = is_awaited(node.now) && !current_->is_decided(node.members);
-  auto has_same_token = current_ && current_->requested().getToken() == requested->getToken();
-  if (!is_busy && !has_same_token)
-    current_.emplace(requested, node.now);
-  if (!is_busy || has_same_token || is_same_change(current_->requested(), *requested)) {
-    polled_at_ = node.now;
-    return advance(*current_);
-  }
-  if (auto decided = as_decided(node.members.all(), *requested, requested->getConfiguration())) {
-    pending_change resumed{requested, node.now, decided};
-    return advance(resumed);
-  }
-  std::string progress_text = current_->state()->getText().cStr();
-  builder<schema::ChangeState> refusal;
-  refusal->setOutcome(pending_change::outcome::REFUSED);
-  refusal->setText("another change is in progress on this node" + (progress_text.empty() ? "" : ": " + progress_text));
-  return {refusal.finish()};
+namespace {
+
+/// Returns why the current or the next configuration could not decide anything, or `nullopt` if both can.
+std::optional<std::string> quorum_problem(const change_context& node, const configuration& next, const node_set& reachable) {
+  if (auto why = missing_quorum(node.latest(), reachable))
+    return "the current members cannot decide the change: " + *why
+           + "; start the missing nodes, or run synod-ctl restore if their disks are lost";
+  if (auto why = missing_quorum(next, reachable))
+    return "no majority would be left: " + *why;
+  return std::nullopt;
 }
 
-bool change_requests::is_awaited(pending_change::time_point now) const {
-  return current_ && !current_->requested().isMoveLeader() && current_->is_waiting() && now - polled_at_ < poll_timeout;
+/// Returns why a new address is refused, or `nullopt`.
+std::optional<std::string> invalid_address(const change_context& node, const configuration& next) {
+  for (auto& entry : next.nodes()) {
+    if (auto* before = node.latest().find(entry.id); before && has_same_address(*before, entry))
+      continue;
+    if (is_any_address(entry.host))
+      return fmt::format("expected an address at which other nodes can reach node {}, found {}", entry.name, entry.host);
+    if (node.config.secrets.empty() && !is_loopback(entry.host))
+      return fmt::format("others can reach {}:{}, and the cluster has no secret: expected a loopback address, or a secret-file",
+                         entry.host, entry.port);
+    for (auto& other : next.nodes())
+      if (other.id != entry.id && has_same_address(other, entry))
+        return fmt::format("the address {1}:{2} belongs to node {0}; if that node is lost, run synod-ctl remove-node {0} first",
+                           other.name, entry.host, entry.port);
+  }
+  return std::nullopt;
+}
+
+/// Returns a text that names a new replica whose release cannot perform the version in use, or `nullopt`.
+std::optional<std::string> outdated_replica(const change_context& node, const configuration& next) {
+  for (auto& [other, link] : node.links.all())
+    if (link.connection() && next.replicas().contains(other) && !node.members.is_member(other)
+        && !link.connection()->newest.includes(node.version_in_use()))
+      return fmt::format("node {} supports up to version {}, but version {} is in use: upgrade that node first", link.name,
+                         to_string(link.connection()->newest), to_string(node.version_in_use()));
+  return std::nullopt;
+}
+
+/// Returns a text that names a new replica that lags by more than WINDOW slots, or `nullopt`.
+std::optional<std::string> lagging_replica(const change_context& node, const configuration& next) {
+  auto own = node.slot_out();
+  if (own == 1) // A new replica cannot fetch a snapshot before the first slot is decided.
+    return std::nullopt;
+  for (auto replica : next.replicas()) {
+    auto link = node.links.all().find(replica);
+    auto below = link == node.links.all().end() ? 0 : link->second.slot_out.value_or(0); // 0: no report has arrived
+    if (!node.members.is_member(replica) && (below == 0 || below + node.window() < own))
+      return fmt::format("node {} is catching up: it has performed slots below {} of {}", next.find(replica)->name,
+                         std::max<slot_number>(below, 1), own);
+  }
+  return std::nullopt;
+}
+
+std::string pending_text(const change_context& node) {
+  return fmt::format("configuration {} is decided: it applies from slot {}, and slots below {} are performed",
+                     node.members.number(), node.members.all().latest_from(), node.slot_out());
+}
+
+/// Returns the names of the members that `test` selects, with commas.
+std::string member_names(const configuration& members, const std::function<bool(const member&)>& test) {
+  std::string names;
+  for (auto& entry : members.nodes())
+    if (test(entry))
+      names += (names.empty() ? "" : ", ") + entry.name;
+  return names;
+}
+
+/// The answer to one repetition of a request.
+class change_answer {
+public:
+  change_answer(schema::Change::Reader request, const change_context& node) : request_{request}, node_{node} {}
+
+  change_step make();
+
+private:
+  using outcome = schema::ChangeState::Outcome;
+
+  static constexpr std::chrono::seconds grace_period{5}; // Time for a node that has just started to connect or catch up.
+
+  void apply(const configuration& file);
+  void move(const planned_change& step);
+  void admit(const planned_change& step);
+  void remove(const std::string& name);
+  void propose(const configuration& next, const std::string& purpose);
+  bool confirm_members();
+  void await_snapshots(const node_set& excused, const std::string& result);
+  void move_leader();
+  void raise_version();
+
+  bool is_patient() const { return waited_ < grace_period; }
+  auto active_since() const { return node_.now - std::min<std::chrono::milliseconds>(waited_, grace_period); }
+  void wait(const std::string& text) { reply_->setText(text); }
+  void wait_or_refuse(const std::string& why);
+  void finish(outcome result, const std::string& text) {
+    reply_->setOutcome(result);
+    reply_->setText(text);
+  }
+
+  schema::Change::Reader request_;
+  const change_context& node_;
+  std::chrono::milliseconds waited_{request_.getWaitedMs()};
+  uint64_t proposed_ = request_.getPrevious().getConfiguration();
+  cluster_version raised_to_ = cluster_version::of(request_.getPrevious());
+  builder<schema::ChangeState> reply_;
+  caf::message to_send_;
+};
+
+change_step change_answer::make() {
+  if (request_.isMoveLeader())
+    move_leader();
+  else if (!node_.self.has("replica"))
+    finish(outcome::REFUSED, "this node has no replica: choose another node (--node)");
+  else if (request_.isRaiseVersion())
+    raise_version();
+  else if (node_.members.number() + 1 < proposed_) // Another node has served the earlier repetitions.
+    wait("the node that was asked is catching up");
+  else if (request_.isApply())
+    apply(configuration_of(request_.getApply()));
+  else
+    remove(request_.getRemoveNode().cStr());
+  reply_->setConfiguration(proposed_);
+  raised_to_.write(*reply_);
+  return {reply_.finish(), std::move(to_send_)};
+}
+
+/// While a proposal may still be decided, a refusal could be untrue.
+void change_answer::wait_or_refuse(const std::string& why) {
+  finish(is_patient() || proposed_ > node_.members.number() ? outcome::WAITS : outcome::REFUSED, why);
+}
+
+// -- members ------------------------------------------------------------------
+
+void change_answer::apply(const configuration& file) {
+  using kind = planned_change::kind;
+  auto plan = plan_changes(node_.latest(), file.nodes());
+  if (!plan.empty() && !request_.getIsDryRun())
+    return plan.front().what == kind::move ? move(plan.front()) : admit(plan.front());
+  if (!confirm_members())
+    return;
+  std::string text = plan.empty() ? "all nodes of the cluster file are members" : "";
+  for (auto& step : plan)
+    text += (text.empty() ? "" : "\n") + step.text;
+  if (auto unlisted = member_names(node_.latest(), [&](auto& entry) { return !file.find(entry.name); }); !unlisted.empty())
+    text += "\nmembers that the cluster file lacks stay until synod-ctl remove-node: " + unlisted;
+  if (request_.getIsDryRun())
+    return finish(std::ranges::count(plan, kind::obstacle, &planned_change::what) > 0 ? outcome::REFUSED : outcome::DONE, text);
+  node_set lost; // The operator removes these members next, and that command waits for enough snapshots.
+  for (auto& entry : node_.latest().nodes())
+    if (!file.find(entry.name) && !node_.reachable().contains(entry.id))
+      lost.insert(entry.id);
+  await_snapshots(lost, text);
+}
+
+void change_answer::move(const planned_change& step) {
+  auto moved = *node_.latest().find(step.node.id);
+  moved.host = step.node.host;
+  moved.port = step.node.port;
+  auto* up = node_.links.connection_to(moved.id);
+  auto* runs_at = moved.id == node_.self.id ? &node_.self.address : up ? &up->announced : nullptr;
+  if (runs_at && (runs_at->host != moved.host || runs_at->port != moved.port))
+    return wait_or_refuse(
+      fmt::format("node {} is still connected from {}, so the process at {}:{} may be a copy: stop one of them", moved.name,
+                  to_string(*runs_at), moved.host, moved.port));
+  propose(with_member(node_.latest(), moved), step.text);
+}
+
+void change_answer::admit(const planned_change& step) {
+  auto& name = step.node.name;
+  auto joiners = node_.links.joiners_named(name);
+  auto joiner = std::ranges::find(joiners, step.node.id, &member::id);
+  reply_->setLacksNode(joiner == joiners.end());
+  if (step.what == planned_change::kind::obstacle)
+    return wait_or_refuse(step.text);
+  if (joiner == joiners.end())
+    return wait_or_refuse(fmt::format("node {} has not connected to node {}: check its log", name, node_.self.name));
+  if (!has_same_roles(*joiner, step.node))
+    return finish(outcome::REFUSED, fmt::format("node {} runs with other roles than in the cluster file", name));
+  if (auto* old = node_.latest().find(name)) {
+    if (node_.has_voted_as_copy(old->id)) // Scripts repeat apply, so it must not end this alarm.
+      return finish(outcome::REFUSED, voting_copy_error(name));
+    if ((is_patient() ? node_.reachable() : node_.reachable(active_since())).contains(old->id))
+      return wait_or_refuse(fmt::format("the old node {} at {}:{} still answers: stop it, or give the new node another name",
+                                        name, old->host, old->port));
+  }
+  propose(with_member(node_.latest(), *joiner), step.text);
+}
+
+void change_answer::remove(const std::string& name) {
+  auto* leaving = node_.latest().find(name);
+  if (leaving && proposed_ > 0 && leaving->since > proposed_)
+    return finish(outcome::REFUSED, fmt::format("another node {} is a member since configuration {}: run the command again if "
+                                                "that node must leave too",
+                                                name, leaving->since));
+  if (leaving)
+    return propose(without_member(node_.latest(), *leaving), "remove node " + name);
+  if (!confirm_members())
+    return;
+  auto& all = node_.members.all();
+  for (auto number = node_.members.number(); proposed_ == 0 && all.find(number - 1); --number)
+    if (all.find(number - 1)->find(name)) // The operator repeats the command.
+      proposed_ = number;
+  if (proposed_ == 0)
+    return finish(outcome::REFUSED, fmt::format("unknown node '{}'; members are: {}", name,
+                                                member_names(node_.latest(), [](auto&) { return true; })));
+  await_snapshots({}, fmt::format("the data of the old node {} is no longer needed", name));
+}
+
+void change_answer::propose(const configuration& next, const std::string& purpose) {
+  if (!node_.members.is_member(node_.self.id))
+    return finish(outcome::REFUSED, "this node is not a member: choose another node (--node)");
+  auto obstacle = obstacle_to(next, node_, active_since());
+  if (!obstacle) {
+    proposed_ = next.number();
+    to_send_ = proposal_of(next);
+    wait(fmt::format("configuration {} is proposed: {}", proposed_, purpose));
+  } else if (obstacle->what == change_obstacle::kind::no_quorum) {
+    wait_or_refuse(is_patient() ? "checking that the members respond" : obstacle->text);
+  } else {
+    finish(obstacle->what == change_obstacle::kind::lag ? outcome::WAITS : outcome::REFUSED, obstacle->text);
+  }
+}
+
+/// Returns whether the node knows all configurations that were decided before the command. Otherwise sets the reply. The replica
+/// reports each configuration before it answers a later read.
+bool change_answer::confirm_members() {
+  if (node_.last_read >= node_.now - waited_)
+    return true;
+  if (is_patient() || proposed_ > 0)
+    wait("reading the latest configuration");
+  else
+    finish(outcome::REFUSED, "this node cannot confirm that it knows the latest configuration: no read has succeeded there");
+  return false;
+}
+
+/// Finishes when the latest configuration applies, and its members hold all data.
+void change_answer::await_snapshots(const node_set& excused, const std::string& result) {
+  auto from = node_.members.all().latest_from();
+  if (!node_.latest_applies())
+    return wait(pending_text(node_));
+  if (node_.awaits_snapshots(excused)) {
+    auto lacking = node_.members.replicas_without_snapshot();
+    return wait(fmt::format("keep the data of old nodes: too few snapshots of the slots below {} are durable; waiting for {}",
+                            from, member_names(node_.latest(), [&](auto& entry) { return lacking.contains(entry.id); })));
+  }
+  finish(outcome::DONE, fmt::format("configuration {} applies from slot {}; {}", node_.members.number(), from, result));
+}
+
+// -- leader and version -------------------------------------------------------
+
+/// Asks the local leader to start an election; synod-ctl checks whether it wins. Waits while the local replica lags, because the
+/// leader would then transfer the leadership away again.
+void change_answer::move_leader() {
+  if (!node_.self.has("leader"))
+    return finish(outcome::REFUSED, "this node has no leader");
+  if (auto missing = node_.report ? node_.report->getMissing() : 0; missing >= node_.window())
+    return wait(fmt::format("the replica of this node is {} slots behind: it has to catch up first", missing));
+  builder<schema::Ping> ping;
+  ping->setNode(node_.self.id);
+  ping->setRequestsElection(true);
+  to_send_ = caf::make_message(ping.finish());
+  finish(outcome::DONE, "the leader of this node is starting an election");
+}
+
+/// Raises the version to the newest one that all replicas support. Joining replicas count too, because they may be added at any
+/// moment. Every poll repeats the checks, so that a replica that goes back meanwhile stops further proposals.
+void change_answer::raise_version() {
+  if (!node_.members.is_member(node_.self.id))
+    return finish(outcome::REFUSED, "this node is not a member: choose another node (--node)");
+  auto& members = node_.latest();
+  auto in_use = node_.version_in_use();
+  if (raised_to_.is_set() && in_use.includes(raised_to_))
+    return finish(outcome::DONE, fmt::format("version {} is in use", to_string(in_use)));
+
+  std::map<std::string, cluster_version> supported{{node_.self.name, node_.newest}};
+  std::vector<std::string> obstacles;
+  // A connected node may be frozen, so count only nodes that have sent something recently.
+  auto responding = node_.reachable(active_since());
+  for (auto& [other, link] : node_.links.all())
+    if (members.replicas().contains(other) && !responding.contains(other))
+      obstacles.push_back(fmt::format("node {} does not answer", link.name));
+    else if (auto* up = link.connection(); up && std::count(up->roles.begin(), up->roles.end(), "replica") > 0)
+      supported[link.name] = up->newest;
+  auto is_temporary = !obstacles.empty();
+  auto common = node_.newest, newest = common;
+  for (auto& [name, version] : supported) {
+    common = cluster_version::lower(common, version);
+    newest = cluster_version::higher(newest, version);
+  }
+  if (in_use.includes(newest) && obstacles.empty())
+    return finish(outcome::DONE,
+                  fmt::format("version {} is already in use, and no replica supports a later one", to_string(in_use)));
+  for (auto& [name, version] : supported)
+    if (!version.includes(in_use) || (in_use.includes(common) && version != newest))
+      obstacles.push_back(fmt::format("node {} supports only up to version {}", name, to_string(version)));
+  if (!obstacles.empty()) {
+    // After a proposal, a refusal could be untrue, because the proposal may still be decided.
+    auto waits = raised_to_.is_set() || (is_temporary && is_patient());
+    if (waits && is_patient())
+      return wait("checking that the replicas respond");
+    return finish(waits ? outcome::WAITS : outcome::REFUSED,
+                  fmt::format("every replica must run and support the new version: {}", fmt::join(obstacles, "; ")));
+  }
+
+  raised_to_ = common;
+  wait(fmt::format("version {} is proposed", to_string(common)));
+  builder<schema::Raise> raise;
+  common.write(*raise);
+  raise->setConfiguration(members.number());
+  to_send_ = caf::make_message(raise.finish());
+}
+
+} // namespace
+
+bool change_context::awaits_snapshots(const node_set& lost) const {
+  return members.number() > 0 && !members.is_self_sufficient()
+         && !std::ranges::all_of(members.replicas_without_snapshot(), [&](auto replica) { return lost.contains(replica); });
+}
+
+std::optional<change_obstacle> obstacle_to(const configuration& next, const change_context& node,
+                                           change_context::time_point active_since) {
+  using kind = change_obstacle::kind;
+  for (auto& why : {check_successor(next, node.latest()), invalid_address(node, next), outdated_replica(node, next)})
+    if (why)
+      return change_obstacle{kind::invalid, *why};
+  if (auto why = quorum_problem(node, next, node.reachable(active_since)))
+    return change_obstacle{kind::no_quorum, *why};
+  if (auto why = node.latest_applies() ? lagging_replica(node, next) : pending_text(node))
+    return change_obstacle{kind::lag, *why};
+  return std::nullopt;
+}
+
+caf::message proposal_of(const configuration& next) {
+  builder<schema::Request> request{4096};
+  write(next, request->initConfiguration());
+  return caf::make_message(request.finish());
+}
+
+change_step answer_change(schema::Change::Reader request, const change_context& node) {
+  return change_answer{request, node}.make();
+}
+
+message<schema::Change> change_poller::next(schema::Change::Reader goal, time_point now) {
+  since_ = since_.value_or(now);
+  builder<schema::Change> request{4096};
+  request.setRoot(goal);
+  auto root = request.getRoot<schema::Change>();
+  root.setWaitedMs(static_cast<uint32_t>((now - *since_) / std::chrono::milliseconds{1}));
+  root.setPrevious(state());
+  return request.finish();
+}
+
+void change_poller::on_reply(message<schema::ChangeState> reply) {
+  if (reply->getConfiguration() < state().getConfiguration()) // The request was sent before the latest reply arrived.
+    return;
+  if (reply->getConfiguration() > state().getConfiguration()) // Each step of a plan gets its own grace period.
+    restart();
+  state_ = std::move(reply);
 }
 
 } // namespace synod

@@ -1,30 +1,80 @@
-// The requests of synod-ctl at one node.
+// Both sides of a request of synod-ctl, and the checks before every change of members.
 #pragma once
 
-#include "synod/actors/node/members/pending_change.hpp"
+#include "synod/actors/node/links/link_table.hpp"
+#include "synod/actors/node/storage/peer_identities.hpp"
 
 namespace synod {
 
-/// Assigns each poll of synod-ctl to its change. synod-ctl polls by repeating its request with the same token.
-///
-/// Bound: one change at a time. Others are refused until it is decided, or has not been polled for `poll_timeout`.
-class change_requests {
-public:
-  static constexpr std::chrono::seconds poll_timeout{10};
+/// A node's knowledge at one moment.
+struct change_context {
+  using time_point = link_table::time_point;
 
-  struct step {
-    message<schema::ChangeState> reply;
-    caf::message to_send{}; ///< may be empty
-    const char* role = "";  ///< the local role that receives `to_send`
+  const cluster& config; ///< with the current members
+  const node_description& self;
+  const membership& members;
+  const link_table& links;
+  const peer_identities& known;
+  time_point now{};
+  message<schema::Performed> report{};   ///< the local replica's latest report; null before the first one
+  std::optional<time_point> last_read{}; ///< when the latest read that the local replica has answered was sent
+  cluster_version newest{};              ///< the newest version that this program supports
+
+  node_set reachable(time_point active_since = {}) const { return links.reachable(active_since, now); }
+  const configuration& latest() const { return members.all().latest(); }
+  bool has_voted_as_copy(node_id other) const { return known.find(other) && known.find(other)->has_voted_as_copy; }
+  slot_number slot_out() const { return report ? report->getBelow() : 1; }
+  bool latest_applies() const { return report && slot_out() >= members.all().latest_from(); }
+  cluster_version version_in_use() const { return report ? cluster_version::of(*report) : cluster_version{}; }
+  uint64_t window() const { return static_cast<uint64_t>(config.options_of("replica").number("window")); }
+  /// Returns whether the latest configuration is not self-sufficient, and a replica other than the `lost` ones can change that.
+  bool awaits_snapshots(const node_set& lost) const;
+};
+
+/// A reason not to propose a configuration now.
+struct change_obstacle {
+  enum class kind {
+    invalid,   ///< waiting does not help
+    no_quorum, ///< too few nodes answer
+    lag,       ///< a replica must perform more slots
   };
 
-  step on_poll(const message<schema::Change>& requested, const change_context& node);
-  /// Returns whether synod-ctl waits for the result of a change from this node.
-  bool is_awaited(pending_change::time_point now) const;
+  kind what;
+  std::string text;
+};
+
+/// Returns why `next` must not be proposed, or `nullopt`. A connected node may be frozen, so only nodes count that have sent
+/// something since `active_since`.
+std::optional<change_obstacle> obstacle_to(const configuration& next, const change_context& node,
+                                           change_context::time_point active_since);
+
+/// Returns the message that makes the local replica propose `next`. The replica may drop it.
+caf::message proposal_of(const configuration& next);
+
+struct change_step {
+  message<schema::ChangeState> reply;
+  caf::message to_send{}; ///< for the local leader (move-leader) or the local replica; may be empty
+};
+
+/// Compares the goal of a request with the node's knowledge, and returns the next step. The node keeps no state. Any member can
+/// therefore continue a change, and an abandoned change is never proposed later. `check_successor` settles competing proposals.
+change_step answer_change(schema::Change::Reader request, const change_context& node);
+
+/// The sender's side: builds the repetitions of one request.
+class change_poller {
+public:
+  using time_point = change_context::time_point;
+
+  message<schema::Change> next(schema::Change::Reader goal, time_point now);
+  void on_reply(message<schema::ChangeState> reply);
+  /// Call it before asking another process, which may need time to connect.
+  void restart() { since_.reset(); }
+  /// Returns the latest reply. Before the first one, the outcome is `WAITS`.
+  schema::ChangeState::Reader state() const { return *state_; }
 
 private:
-  std::optional<pending_change> current_;
-  pending_change::time_point polled_at_{};
+  message<schema::ChangeState> state_;
+  std::optional<time_point> since_;
 };
 
 } // namespace synod

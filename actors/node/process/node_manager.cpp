@@ -19,6 +19,7 @@ namespace {
 
 constexpr std::chrono::seconds node_tick_interval{1};
 constexpr std::chrono::seconds role_status_timeout{2};
+constexpr std::chrono::seconds change_poll_timeout{10};
 /// A node without a replica cannot see when a configuration applies, and assumes it after this time.
 constexpr std::chrono::minutes assumed_to_apply_after{1};
 
@@ -110,6 +111,11 @@ void node_manager::on_tick() {
     store_members();
   for (auto other : links_.report_absent(clock().now()))
     connect_instead(other);
+  auto repair = healing_.on_tick(knowledge());
+  for (auto other : repair.to_dial)
+    connect_instead(other);
+  if (!repair.proposal.empty())
+    caf::anon_send(find_role(options_.roles, "replica"), std::move(repair.proposal));
   search_members();
   leave_if_not_needed();
   check_files();
@@ -172,9 +178,10 @@ void node_manager::notify_roles(const peer& change) {
 
 /// Adopts and stores these configurations if they are later than the known ones. Returns whether they were.
 bool node_manager::learn(const configurations& reported) {
-  if (!options_.members.learn(reported))
+  if (!options_.members.learn(reported, options_.self))
     return false;
   learned_at_ = clock().now();
+  healing_.on_change(config_->members().latest(), reported.latest(), learned_at_);
   events_.changed("using a later configuration", "the local replica or a peer reported it",
                   {{"configuration", reported.latest().number()}, {"from_slot", reported.latest_from()}});
   std::vector<std::string> names;
@@ -185,6 +192,7 @@ bool node_manager::learn(const configurations& reported) {
   check_invariant(config_->find(options_.self) != nullptr, "own node", "this node has no description in configuration {}",
                   options_.members.number());
   hello_ = hello_exchange{config_, options_.self, options_.known, options_.own_release};
+  options_.known->keep_only(reported);
   update_links();
   store_identities([] {});
   store_members();
@@ -231,14 +239,30 @@ void node_manager::forget_links() {
     send_exit(connector, caf::exit_reason::user_shutdown);
 }
 
+change_context node_manager::knowledge() const {
+  return {*config_,
+          self(),
+          options_.members,
+          links_,
+          *options_.known,
+          clock().now(),
+          last_report_,
+          probes_.last_read(),
+          options_.own_release.newest()};
+}
+
 message<schema::ChangeState> node_manager::on_change(const message<schema::Change>& requested) {
-  auto step = changes_.on_poll(requested, {*config_, self(), options_.members, links_, *options_.log, clock().now(), last_report_,
-                                           probes_.last_read(), options_.own_release.newest()});
+  using outcome = schema::ChangeState::Outcome;
+  auto step = answer_change(*requested, knowledge());
+  awaited_until_ = step.reply->getOutcome() == outcome::WAITS ? clock().now() + change_poll_timeout : clock().now();
+  if (step.reply->getConfiguration() != requested->getPrevious().getConfiguration()
+      || cluster_version::of(*step.reply) != cluster_version::of(requested->getPrevious()))
+    options_.log->info("request of synod-ctl: {}", step.reply->getText().cStr());
   if (!step.to_send.empty())
-    caf::anon_send(find_role(options_.roles, step.role), std::move(step.to_send));
-  if (step.reply->getOutcome() == pending_change::outcome::REFUSED)
+    caf::anon_send(find_role(options_.roles, requested->isMoveLeader() ? "leader" : "replica"), std::move(step.to_send));
+  if (step.reply->getOutcome() == outcome::REFUSED)
     events_.refused("change", step.reply->getText().cStr());
-  else if (step.reply->getOutcome() == pending_change::outcome::WAITS)
+  else if (step.reply->getOutcome() == outcome::WAITS)
     events_.delayed("change", step.reply->getText().cStr());
   else
     events_.changed("done with an operator's request", step.reply->getText().cStr());
@@ -260,7 +284,7 @@ void node_manager::on_performed(const message<schema::Performed>& reported) {
   if (std::exchange(last_report_, reported)->getLeader() != reported->getLeader())
     report_health(health()); // Sentinel's master follows the leader, and would otherwise move one round later.
   learn(configurations_of(reported->getConfigurations()));
-  if (!options_.members.is_member(options_.self)) // add-node waits until a joiner has caught up.
+  if (!options_.members.is_member(options_.self)) // A change waits until a joiner has caught up.
     send_to_peers(reported);
 }
 
@@ -283,7 +307,7 @@ void node_manager::on_durable(const message<schema::Durable>& reported) {
 
 void node_manager::leave_if_not_needed() {
   auto& members = options_.members;
-  if (members.has_left() || !members.may_leave(options_.self) || changes_.is_awaited(clock().now()))
+  if (members.has_left() || !members.may_leave(options_.self) || clock().now() < awaited_until_)
     return;
   events_.changed("leaving", "the node was removed and enough members have durable snapshots",
                   {{"configuration", members.number()}});
@@ -395,12 +419,9 @@ void node_manager::on_probe_read(const message<schema::QueryReplies>& replies) {
 void node_manager::report_health(const message<schema::Health>& judged) {
   if (auto gateway = find_role(options_.roles, "gateway"))
     caf::anon_send(gateway, judged);
-  if (history_.note(*judged, clock().now()) && options_.connects)
-    log_majority(*judged);
-}
-
-void node_manager::log_majority(schema::Health::Reader judged) {
-  auto has_quorum = judged.getHasMajority();
+  if (!history_.note(*judged, clock().now()) || !options_.connects)
+    return;
+  auto has_quorum = judged->getHasMajority();
   auto& members = options_.members.all().latest();
   auto answering = probes_.answering(members, clock().now()).size();
   events_.changed(has_quorum ? "connected to a majority" : "without a majority",
@@ -502,6 +523,8 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
     of_node.problem("role-silent", true,
                     "role " + role + " of this node is not running or does not answer; check the node's log");
   links_.describe(*built, of_node, now);
+  healing_.describe(*built, of_node);
+  of_node.flag("self sufficient", !knowledge().awaits_snapshots({}), "The members need no data of former members");
   for (auto& [other, known] : options_.known->all())
     if (known.has_voted_as_copy && options_.members.is_member(other))
       of_node.problem("older-copy-voted", true, voting_copy_error(known.name));

@@ -4,7 +4,7 @@
 #include "synod/actors/node/health/health_history.hpp"
 #include "synod/actors/node/links/hello_exchange.hpp"
 #include "synod/actors/node/links/link_table.hpp"
-#include "synod/actors/node/members/change_requests.hpp"
+#include "synod/actors/node/members/healing.hpp"
 #include "synod/actors/role/events.hpp"
 
 #include <caf/all.hpp>
@@ -32,7 +32,8 @@ caf::actor find_role(const std::vector<local_role>& roles, std::string_view name
 ///
 /// The actor sends messages, sets timers and submits disk jobs for three parts:
 /// - Links: `link_table` decides when and where to connect, and `hello_exchange` which peers to accept.
-/// - Members: `membership` learns configurations from the replica and from hellos, and `change_requests` serves synod-ctl.
+/// - Members: `membership` learns configurations from the replica and from hellos, `answer_change` serves synod-ctl, and
+///   `healing` replaces members that have lost their data.
 /// - Health: `health_probes` finds out what the node can serve, and `health_history` when that is a problem.
 ///
 /// The hello has two steps: the nodes check each other, then exchange their role handles. After learning a data directory or a
@@ -72,7 +73,8 @@ public:
     service_hooks service;
     /// Adds memory, credentials and the entries of the process to a status. May be empty.
     std::function<void(schema::NodeStatus::Builder, status_entries&)> describe_process;
-    int64_t last_backup_ms = 0; ///< as stored in `last_backup_file`
+    int64_t last_backup_ms = 0;                              ///< as stored in `last_backup_file`
+    void (*tamper_with_healing)(successor_facts&) = nullptr; ///< for tests only
   };
 
   static constexpr const char* last_backup_file = "last-backup";
@@ -109,6 +111,7 @@ private:
   bool learn(const configurations& reported);
   void store_members();
   void update_links();
+  change_context knowledge() const;
   void forget_links();
   message<schema::ChangeState> on_change(const message<schema::Change>& requested);
   void on_performed(const message<schema::Performed>& reported);
@@ -124,7 +127,6 @@ private:
   void send_probes();
   void on_probe_read(const message<schema::QueryReplies>& replies);
   void report_health(const message<schema::Health>& judged);
-  void log_majority(schema::Health::Reader judged);
   void on_stopping(node_id stopping);
   void on_backup();
 
@@ -183,7 +185,8 @@ private:
   uint64_t submitted_revision_ = 0;        // of the identities in the latest disk job of `store_identities`
 
   // members
-  change_requests changes_;
+  healing healing_{*options_.log, options_.tamper_with_healing};
+  caf::actor_clock::time_point awaited_until_{};             // synod-ctl may ask again until then, so a removed node stays
   message<schema::Performed> last_report_;                   // the local replica's latest report
   caf::actor_clock::time_point learned_at_{};                // when this node learned the latest configuration
   bool retry_store_ = false;                                 // the disk was full; store the members again on the next tick

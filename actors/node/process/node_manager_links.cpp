@@ -104,8 +104,8 @@ void node_manager::link_down(node_id other, const std::string& why) {
 
 // -- searching for members ----------------------------------------------------
 
-/// Fetches the hello of one node of the cluster file, without becoming its peer. All members that a joiner knows may have been
-/// replaced, and their successors never connect to a joiner.
+/// Fetches the hello of one node of the cluster file, without becoming its peer. All members that this node knows may have been
+/// replaced, and their successors connect only to members.
 void node_manager::search_members() {
   auto* asked = is_searching_ ? nullptr : links_.next_to_ask(*options_.file, clock().now());
   if (!asked)
@@ -214,11 +214,12 @@ std::optional<std::string> node_manager::check_reply(node_id other, const handle
 /// Refuses the sender of a reply, and closes the connection.
 void node_manager::disconnect(node_id other, const handle& from, schema::Hello::Reader reply, const std::string& why) {
   events_.refused("hello reply", why, {{"peer", node_ref{other}}});
-  links_.note_refusal(other, why, clock().now());
+  if (reply.getId() == other || !reply.getJoins()) // `healing` reports a successor.
+    links_.note_refusal(other, why, clock().now());
   // A different node at that address must get no refusal, because it may have a valid link to this node.
   if (reply.getId() == other && reply.getRefusal().size() == 0)
     send_refusal(from, why);
-  else
+  else if (reply.getId() == other || !links_.leads_to(reply.getId(), from))
     options_.links.close_of(from);
   if (links_.leads_to(other, from))
     link_down(other, why);

@@ -50,10 +50,12 @@ void membership::begin(const configurations& reported, node_id self) {
     initial_ = configurations{*first};
 }
 
-bool membership::learn(const configurations& reported) {
+bool membership::learn(const configurations& reported, node_id self) {
   if (reported.empty() || (!all_.empty() && reported.latest().number() <= number()))
     return false;
+  auto was_known = is_member(self) || was_removed(self);
   all_ = reported;
+  left_ |= was_known && !is_member(self) && !was_removed(self);
   std::erase_if(snapshots_, [this](auto& entry) { return !is_member(entry.first); });
   return true;
 }

@@ -35,11 +35,12 @@ public:
   bool is_member(node_id node) const { return !all_.empty() && all_.latest().find(node) != nullptr; }
   /// Returns whether the node was a member and has been removed.
   bool was_removed(node_id node) const {
-    return !is_member(node) && !all_.empty() && (all_.latest().removed().contains(node) || all_.knows(node));
+    return !is_member(node) && !all_.empty() && (all_.latest().has_removed(node) || all_.knows(node));
   }
 
-  /// Adopts these configurations if they are later than the known ones. Returns whether they were.
-  bool learn(const configurations& reported);
+  /// Adopts these configurations if they are later than the known ones. Returns whether they were. Node `self` leaves if its
+  /// removal is so old that they have dropped its id, because it would otherwise look like a joiner.
+  bool learn(const configurations& reported, node_id self = 0);
   /// Records the slot of a replica's latest durable snapshot. Ignores replicas that are not members.
   void note_durable(node_id replica, slot_number latest);
   /// Returns the current replicas that have reported no durable snapshot of all slots of earlier configurations.

@@ -187,7 +187,8 @@ std::string older_copy_error(const std::string& node) {
 
 std::string voting_copy_error(const std::string& node) {
   return fmt::format("node {0} has taken part with an older copy of its data directory, so acknowledged writes may have been "
-                     "lost; run synod-ctl compare-states, check the data, and then start the node with an empty directory",
+                     "lost; run synod-ctl compare-states, and check the data. Then run synod-ctl remove-node {0}, "
+                     "start the node with an empty directory, and run synod-ctl apply",
                      node);
 }
 

@@ -52,7 +52,7 @@ struct directory_history {
 /// better are down.
 ///
 /// Stored in the file `nodes` of the data directory, as a durable message (schema::KnownNodes) that is written in place. The file
-/// has one entry for each present or former member with an acceptor or a leader.
+/// has one entry for each present or recent member with an acceptor or a leader.
 class peer_identities {
 public:
   static constexpr const char* file_name = "nodes";
@@ -94,6 +94,11 @@ public:
   void note_record(node_id node, directory_history::start latest);
 
   void note_voting_copy(node_id node);
+
+  /// Drops the entries of nodes that none of these configurations contains, so that replacements cannot fill the file.
+  void keep_only(const configurations& members) {
+    std::erase_if(peers_, [&](auto& known) { return !members.knows(known.first); });
+  }
 
   // -- storing --------------------------------------------------------------------
 

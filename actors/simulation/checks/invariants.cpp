@@ -188,7 +188,6 @@ void invariants::on_id(uint32_t node, node_id id) {
 
 void invariants::lost_disk(uint32_t node) {
   acceptors_[node] = {};
-  without_disk_.insert(node);
 }
 
 std::unique_ptr<state_machine> invariants::observe(uint32_t node, std::unique_ptr<state_machine> machine) {

@@ -50,7 +50,7 @@ public:
   // Start and stop checking the roles of a process. Roles that the node does not have are null.
   void on_start(uint32_t node, const acceptor* a, const leader* l, const replica* r, const gateway* g);
   void on_stop(uint32_t node);
-  /// Forgets the promises and votes of the node's acceptor, and excludes the node from `check_end`.
+  /// Forgets the promises and votes of the node's acceptor.
   void lost_disk(uint32_t node);
   /// Call it before the roles start. With another id, the node has neither promises nor votes nor snapshots.
   void on_id(uint32_t node, node_id id);
@@ -213,7 +213,6 @@ private:
   std::vector<replica_view> replicas_;
   slot_number truncated_below_ = 1;  // truncation below this slot has been verified as safe
   std::vector<slot_number> durable_; // by node: slot_out of the replica's latest durable snapshot
-  std::set<uint32_t> without_disk_;  // nodes that have lost their disk
   std::vector<slot_view> slots_;     // index: slot - 1
   int64_t true_time_ms_;
   int64_t latest_time_ = 0;

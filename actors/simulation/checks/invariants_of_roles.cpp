@@ -270,7 +270,7 @@ void invariants::check_end() {
   std::set<uint64_t> session_sums;
   for (uint32_t node = 0; node < replicas_.size(); ++node) {
     auto& view = replicas_[node];
-    if (!view.role || without_disk_.contains(node))
+    if (!view.role)
       continue;
     if (view.role->slot_out() != reference_.slot_out())
       fail("liveness", fmt::format("replica {} finished with slot_out {}, but the slots below {} are chosen", name(node),

@@ -1,7 +1,5 @@
 #include "synod/actors/simulation/faults/change_command.hpp"
 
-#include "synod/actors/node/members/change.hpp"
-
 #include <sstream>
 
 namespace synod::simulation {
@@ -10,21 +8,25 @@ namespace {
 
 constexpr std::chrono::milliseconds command_poll_interval{200};
 
-message<schema::Change> change_of(const std::string& words) {
-  std::string verb, name, argument;
-  std::istringstream{words} >> verb >> name >> argument;
+message<schema::Change> change_of(const run_context& context, const std::string& words) {
+  std::string verb, name;
+  std::istringstream rest{words};
+  rest >> verb;
   builder<schema::Change> request;
-  if (verb == "add-node") {
-    request->setAddNode(name);
-  } else if (verb == "remove-node") {
+  if (verb == "apply") {
+    std::vector<member> file;
+    while (rest >> name) {
+      request->setIsDryRun(request->getIsDryRun() || name == "--dry-run");
+      for (auto* host : context.hosts)
+        if (host->name() == name) {
+          auto& node = host->description();
+          auto answers = host->listens_at(node.address) && !host->is_paused();
+          file.push_back({answers ? host->id() : 0, node.name, node.address.host, node.address.port, node.roles});
+        }
+    }
+    write(configuration{0, std::move(file)}, request->initApply());
+  } else if (verb == "remove-node" && rest >> name) {
     request->setRemoveNode(name);
-  } else if (verb == "replace-node") {
-    request->initReplaceNode().setNode(name);
-    request->getReplaceNode().setBy(argument.empty() ? name : argument);
-  } else if (verb == "set-address") {
-    request->initSetAddress().setNode(name);
-    request->getSetAddress().setHost("127.0.0.1");
-    request->getSetAddress().setPort(static_cast<uint16_t>(std::stoi(argument)));
   } else if (verb == "raise-version") {
     request->setRaiseVersion();
   } else if (verb == "move-leader") {
@@ -37,25 +39,16 @@ message<schema::Change> change_of(const std::string& words) {
 
 } // namespace
 
-change_command::change_command(run_context& context, message<schema::Change> request, simulated_host* first,
+change_command::change_command(run_context& context, const std::string& words, simulated_host* first,
                                std::function<void()> on_done)
-  : context_{context}, request_{std::move(request)}, asked_{first}, on_done_{std::move(on_done)}, token_{++context.processes} {}
+  : context_{context}, words_{words}, goal_{change_of(context, words)}, asked_{first}, on_done_{std::move(on_done)} {}
 
 std::shared_ptr<change_command> change_command::run(run_context& context, const std::string& words, simulated_host* first,
                                                     std::function<void()> on_done) {
   context.tracer.note("operator", context.time.now(), "THE OPERATOR RUNS synod-ctl {}", words);
-  return run(context, change_of(words), first, std::move(on_done));
-}
-
-std::shared_ptr<change_command> change_command::run(run_context& context, message<schema::Change> request, simulated_host* first,
-                                                    std::function<void()> on_done) {
-  std::shared_ptr<change_command> command{new change_command{context, std::move(request), first, std::move(on_done)}};
+  std::shared_ptr<change_command> command{new change_command{context, words, first, std::move(on_done)}};
   command->poll();
   return command;
-}
-
-std::string change_command::leaving() const {
-  return leaving_node(*request_);
 }
 
 /// Returns a running member with a replica, or null. Prefers a node that stays.
@@ -75,32 +68,32 @@ void change_command::poll() {
     if (auto command = weak.lock())
       command->poll();
   });
-  if (!asked_ || !asked_->alive())
+  if (!asked_ || !asked_->alive()) {
     asked_ = find_proposer();
+    poller_.restart();
+  }
   if (!asked_)
     return;
-  builder<schema::Change> request{1024};
-  request.setRoot(*request_);
-  *request = request.getRoot<schema::Change>();
-  request->setToken(token_);
-  request->setConfiguration(configuration_);
-  asked_->ask(caf::make_message(request.finish()), [weak = weak_from_this(), host = asked_](const caf::message& reply) {
+  if (poller_.state().getLacksNode())
+    goal_ = change_of(context_, words_);
+  auto request = poller_.next(*goal_, change_poller::time_point{context_.time.now()});
+  asked_->ask(caf::make_message(request), [weak = weak_from_this(), host = asked_](const caf::message& reply) {
     if (auto command = weak.lock(); command && host->alive() && reply.match_elements<message<schema::ChangeState>>())
-      command->on_state(*reply.get_as<message<schema::ChangeState>>(0));
+      command->on_state(reply.get_as<message<schema::ChangeState>>(0));
   });
 }
 
-void change_command::on_state(schema::ChangeState::Reader state) {
+void change_command::on_state(const message<schema::ChangeState>& state) {
   if (!is_waiting())
     return;
-  configuration_ = std::max(configuration_, state.getConfiguration());
-  outcome_ = state.getOutcome();
-  if (std::string text = state.getText().cStr(); std::exchange(text_, text) != text)
+  auto before = text();
+  poller_.on_reply(state);
+  if (text() != before)
     context_.tracer.note("operator", context_.time.now(), "synod-ctl {}: {}",
                          is_waiting() ? "waits"
                          : is_done()  ? "is done"
                                       : "fails",
-                         text);
+                         text());
   if (is_done() && on_done_) // Not within the node's step, because the callback may stop that node.
     context_.time.after(duration{0}, on_done_);
 }

@@ -11,39 +11,34 @@ class change_command : public std::enable_shared_from_this<change_command> {
 public:
   using outcome_type = schema::ChangeState::Outcome;
 
-  /// Starts "add-node NAME", "remove-node NAME", "replace-node NAME [BY]", "set-address NAME PORT" or "raise-version". Asks
-  /// `first` if it is not null. Calls `on_done` as soon as synod-ctl would exit with status 0.
+  /// Starts "apply NAME...", "remove-node NAME", "move-leader" or "raise-version". The cluster file of `apply` has the named
+  /// hosts, as they describe themselves. Asks `first` if it is not null. Calls `on_done` as soon as synod-ctl would exit with
+  /// status 0.
   static std::shared_ptr<change_command> run(run_context& context, const std::string& words, simulated_host* first = nullptr,
                                              std::function<void()> on_done = {});
 
-  /// Starts a request that has no such words.
-  static std::shared_ptr<change_command> run(run_context& context, message<schema::Change> request,
-                                             simulated_host* first = nullptr, std::function<void()> on_done = {});
-
-  bool is_waiting() const { return outcome_ == outcome_type::WAITS; }
-  bool is_done() const { return outcome_ == outcome_type::DONE; }
+  bool is_waiting() const { return poller_.state().getOutcome() == outcome_type::WAITS; }
+  bool is_done() const { return poller_.state().getOutcome() == outcome_type::DONE; }
 
   /// Returns the latest progress report, or the result.
-  const std::string& text() const { return text_; }
+  std::string text() const { return poller_.state().getText().cStr(); }
 
-  /// Returns the name of the member that the command removes or replaces, or an empty string.
-  std::string leaving() const;
+  /// Returns the name of the member that the command removes, or an empty string.
+  std::string leaving() const { return goal_->isRemoveNode() ? goal_->getRemoveNode().cStr() : ""; }
 
 private:
-  change_command(run_context& context, message<schema::Change> request, simulated_host* first, std::function<void()> on_done);
+  change_command(run_context& context, const std::string& words, simulated_host* first, std::function<void()> on_done);
 
   void poll();
   simulated_host* find_proposer() const;
-  void on_state(schema::ChangeState::Reader state);
+  void on_state(const message<schema::ChangeState>& state);
 
   run_context& context_;
-  message<schema::Change> request_;
+  std::string words_;
+  message<schema::Change> goal_;
   simulated_host* asked_;
   std::function<void()> on_done_;
-  uint64_t token_;
-  uint64_t configuration_ = 0;
-  outcome_type outcome_ = outcome_type::WAITS;
-  std::string text_;
+  change_poller poller_;
 };
 
 } // namespace synod::simulation

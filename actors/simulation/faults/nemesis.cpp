@@ -362,7 +362,7 @@ void nemesis::start_disk_faults() {
       hosts_[victim]->disk().behaviour().error_per_million =
         static_cast<uint32_t>(stream(fault::disk_error).of<int>({20, 100, 500}));
   }
-  every(fault::lost_disk, seconds{30}, [this](auto& random) {
+  every(fault::lost_disk, seconds{10}, [this](auto& random) {
     auto node = random_victim(random);
     if (!can_lose_disk(node))
       return;
@@ -405,7 +405,7 @@ bool nemesis::is_only_acceptor(uint32_t node) const {
   return acceptors.size() == 1 && acceptors.contains(context_.drawn.config->nodes[node].id);
 }
 
-/// Returns whether the cluster works without the node, and all peers would detect its empty data directory.
+/// Returns whether the cluster works without the node, and has recovered from the previous loss.
 bool nemesis::can_lose_disk(uint32_t node) const {
   auto rest_has = [&](const char* role) {
     auto all = context_.drawn.config->nodes_with(role);
@@ -413,9 +413,7 @@ bool nemesis::can_lose_disk(uint32_t node) const {
   };
   auto acceptors = context_.drawn.config->nodes_with("acceptor").size();
   return !latest_directory_ && acceptors >= 3 && rest_has("leader") && rest_has("replica")
-         && (!hosts_[node]->has("gateway") || rest_has("gateway")) && std::all_of(hosts_.begin(), hosts_.end(), [&](auto* host) {
-              return !host->has_lost_its_disk() && (host == hosts_[node] || host->evidence_of(*hosts_[node]));
-            });
+         && (!hosts_[node]->has("gateway") || rest_has("gateway")) && is_settled();
 }
 
 void nemesis::start_host_faults() {

@@ -67,7 +67,7 @@ private:
   void change_members(random_stream& random);
   void reuse_name(random_stream& random);
   void run_command(random_stream& random, const std::string& words, simulated_host* leaving);
-  bool can_do_without(const simulated_host& leaving, const simulated_host* successor) const;
+  bool can_do_without(const simulated_host& leaving) const;
   bool is_settled() const;
   simulated_host* host_of(const member& node) const;
 

@@ -14,7 +14,10 @@ void nemesis::start_copies() {
     auto copy = host.disk().copy();
     auto copied_start = host.start_number();
     stop_node(node, simulated_host::stop_mode::kill, downtime(random));
-    later(random.around(seconds{4}), [=, this, &random] { roll_back(random, node, copy, copied_start); });
+    later(random.around(seconds{4}), [=, this, &random, id = host.id()] {
+      if (hosts_[node]->id() == id)
+        roll_back(random, node, copy, copied_start);
+    });
   });
   every(fault::clone, seconds{10}, [this](auto& random) { start_clones(random); });
 }
@@ -24,10 +27,9 @@ void nemesis::roll_back(random_stream& random, uint32_t node, const simulated_di
   auto& host = *hosts_[node];
   auto would_notice = [&](auto* other) {
     auto* evidence = other->evidence_of(host);
-    return !other->is_impostor() && !other->has_lost_its_disk()
-           && (other == &host || (evidence && evidence->seen.number > copied_start));
+    return !other->is_impostor() && (other == &host || (evidence && evidence->seen.number > copied_start));
   };
-  if (!std::all_of(hosts_.begin(), hosts_.end(), would_notice))
+  if (!is_settled() || !std::all_of(hosts_.begin(), hosts_.end(), would_notice))
     return;
   host.stop(simulated_host::stop_mode::kill);
   context_.tracer.note("fault", context_.time.now(), "{} IS ROLLED BACK to an older copy", host.name());

@@ -16,8 +16,10 @@ std::optional<std::string> nemesis::waiting_command() const {
   return found == commands_.end() ? std::nullopt : std::optional{(*found)->text()};
 }
 
+/// Returns null if the member has lost its disk.
 simulated_host* nemesis::host_of(const member& node) const {
-  return *std::find_if(hosts_.begin(), hosts_.end(), [&](auto* host) { return host->id() == node.id; });
+  auto found = std::ranges::find_if(hosts_, [&](auto* host) { return host->id() == node.id && !host->has_left(); });
+  return found == hosts_.end() ? nullptr : *found;
 }
 
 /// Adds, removes or replaces a node. Up to two commands overlap. A lost member is replaced before anything else is changed.
@@ -25,23 +27,24 @@ void nemesis::change_members(random_stream& random) {
   std::erase_if(commands_, [](auto& command) { return !command->is_waiting(); });
   auto& members = context_.checks->expected().latest();
   for (auto& node : members.nodes())
-    if (host_of(node)->has_lost_its_disk())
-      return commands_.empty() ? run_command(random, "replace-node " + node.name, nullptr) : void();
+    if (!host_of(node)) {
+      for (auto* successor : hosts_)
+        if (commands_.empty() && successor->alive() && successor->node_name() == node.name)
+          run_command(random, "apply " + successor->name(), nullptr);
+      return;
+    }
   if (commands_.size() >= 2)
     return;
   auto joiners = hosts_;
-  std::erase_if(joiners, [&](auto* host) {
-    return !host->alive() || members.find(host->node_name()) || members.removed().contains(host->id());
-  });
+  std::erase_if(joiners,
+                [&](auto* host) { return !host->alive() || members.find(host->node_name()) || members.has_removed(host->id()); });
   auto* joiner = joiners.empty() ? nullptr : joiners[random.below(joiners.size())];
   auto* leaving = host_of(members.nodes()[random.below(members.nodes().size())]);
-  auto kind = joiner ? random.below(3) : 0;
-  if (kind == 0 && can_do_without(*leaving, nullptr))
+  auto kind = joiner ? random.below(2) : 0;
+  if (kind == 0 && can_do_without(*leaving))
     run_command(random, "remove-node " + leaving->node_name(), leaving);
-  else if (kind == 1 && can_do_without(*leaving, joiner))
-    run_command(random, fmt::format("replace-node {} {}", leaving->node_name(), joiner->node_name()), leaving);
-  else if (kind == 2)
-    run_command(random, "add-node " + joiner->node_name(), nullptr);
+  else if (kind == 1) // The two joiners may be the same one.
+    run_command(random, fmt::format("apply {} {}", joiner->name(), joiners[random.below(joiners.size())]->name()), nullptr);
 }
 
 /// Runs the command at a random node. When it succeeds, checks that `leaving` is no longer needed, and may destroy that host.
@@ -58,15 +61,14 @@ void nemesis::run_command(random_stream& random, const std::string& words, simul
 }
 
 /// Returns whether the workload and the other faults can continue without the node, even if all waiting commands succeed too.
-bool nemesis::can_do_without(const simulated_host& leaving, const simulated_host* successor) const {
+bool nemesis::can_do_without(const simulated_host& leaving) const {
   auto& members = context_.checks->expected().latest().nodes();
   auto count = [&](const char* role, bool after) {
     auto stays = [&](auto& node) {
       auto removes = [&](auto& command) { return command->leaving() == node.name; };
       return node.id != leaving.id() && std::none_of(commands_.begin(), commands_.end(), removes);
     };
-    return std::count_if(members.begin(), members.end(), [&](auto& node) { return node.has(role) && (!after || stays(node)); })
-           + (after && successor && successor->has(role));
+    return std::count_if(members.begin(), members.end(), [&](auto& node) { return node.has(role) && (!after || stays(node)); });
   };
   auto min_acceptors = has(fault::clock) ? 3 : 1; // A majority of the acceptors' clocks must be correct.
   return (count("gateway", true) > 0 || count("gateway", false) == 0) && count("acceptor", true) >= min_acceptors;
@@ -76,9 +78,9 @@ bool nemesis::can_do_without(const simulated_host& leaving, const simulated_host
 bool nemesis::is_settled() const {
   auto& expected = context_.checks->expected();
   return !waiting_command() && std::all_of(expected.latest().nodes().begin(), expected.latest().nodes().end(), [&](auto& node) {
-    auto& host = *host_of(node);
-    return !host.has_lost_its_disk() && !host.members().empty() && host.members().number() == expected.latest().number()
-           && (host.members().number() == 0 || host.members().is_self_sufficient());
+    auto* host = host_of(node);
+    return host && !host->members().empty() && host->members().number() == expected.latest().number()
+           && (host->members().number() == 0 || host->members().is_self_sufficient());
   });
 }
 

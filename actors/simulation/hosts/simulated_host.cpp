@@ -218,9 +218,10 @@ caf::error simulated_host::start_roles() {
   if (problem || start_->must_wait() || !disk_.plugged())
     return problem;
   waits_ = false;
+  id_ = start_->self().id;
   runs_copy &= !(heals_copy && start_->directory().has_previous());
   if (!runs_copy) {
-    context_.checks->on_id(index_, id_ = start_->self().id);
+    context_.checks->on_id(index_, id_);
     if (auto first = std::exchange(context_.cluster_id, cluster_id()); first != 0 && first != cluster_id())
       context_.checks->fail("founding", fmt::format("node {} belongs to a second cluster", name()));
   }
@@ -273,6 +274,7 @@ void simulated_host::spawn_node() {
     options.roles.push_back({role.name, caf::actor_cast<caf::actor>(context_.net->local_handle(index_, role.handle))});
   options.links = transport_of(context_, *this);
   options.log = log_;
+  options.tamper_with_healing = context_.drawn.options.tamper_with_healing;
   options.fatal = [this](const std::string& why) { die(why); };
   options.refuse_directory = [this](const std::string& why, bool) {
     if (members().has_left() && !heals_copy)
@@ -331,7 +333,7 @@ void simulated_host::destroy() {
 
 void simulated_host::lose_disk() {
   context_.tracer.note("fault", context_.time.now(), "{} LOSES ITS DISK", name());
-  lost_its_disk_ = true;
+  last_members_ = {};
   has_started_ = false;
   disk_.erase();
   context_.checks->lost_disk(index_);

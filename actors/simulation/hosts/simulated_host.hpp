@@ -112,7 +112,6 @@ public:
 
   /// Erases the disk. The process must be stopped.
   void lose_disk();
-  bool has_lost_its_disk() const { return lost_its_disk_; }
   /// Cuts the power and erases the disk. The host never starts again.
   void destroy();
 
@@ -122,7 +121,7 @@ public:
   /// Returns the members as the node knows them, or knew them when it stopped.
   const membership& members() const { return node_ ? node_->members() : last_members_; }
 
-  /// Returns the id with which the roles have last started, or the one that the plan has for this host. Ignores copies.
+  /// Returns the id with which the roles have last started, or the one that the plan has for this host.
   node_id id() const { return id_; }
   /// Returns the cluster id that the latest process has found in its directory, or 0.
   uint64_t cluster_id() const { return start_ ? start_->directory().cluster_id() : 0; }
@@ -208,7 +207,6 @@ private:
   uint64_t start_number_ = 0;
   std::string exit_reason_;
   bool has_left_ = false;
-  bool lost_its_disk_ = false;
   bool has_started_ = false; // a start with this disk has succeeded, so a full disk must not stop the node
   uint32_t starts_ = 0;
   uint32_t cuts_ = 0;

@@ -32,7 +32,7 @@ const std::array<fault_description, fault_count>& fault_descriptions() {
     {"torn", "any subset of the unsynced writes survives a power cut"},
     {"stall", "a disk is temporarily slow"},
     {"disk-error", "a write or a sync fails"},
-    {"lost-disk", "a host restarts with an empty disk, so its peers refuse it"},
+    {"lost-disk", "a host restarts with an empty disk, and must become a member again"},
     {"clock", "one wall clock at a time jumps and drifts"},
     {"slow-node", "every step of a node is slow"},
     {"pause", "processes are paused and resumed"},
@@ -136,6 +136,7 @@ std::string write_cluster(random_stream& random, const plan& plan, const std::ve
     auto quote = *unit ? "\"" : "";
     text += fmt::format("{} = {}{}{}{}\n", what, quote, value, unit, quote);
   };
+  add_option("healing-interval", 5, "s");
   auto duel = plan.has(fault::duel);
   text += "\n[replica]\n";
   auto window = random.of<int>({1, 2, 4, 16, 64, 256});

@@ -22,6 +22,7 @@ class message;
 namespace synod {
 class registry;
 struct waiting_options;
+struct successor_facts;
 struct survivor_options;
 } // namespace synod
 
@@ -41,7 +42,7 @@ enum class fault : uint8_t {
   torn,             ///< any subset of the unsynced writes survives a power cut
   stall,            ///< a disk is temporarily slow
   disk_error,       ///< a write or a sync fails
-  lost_disk,        ///< a host restarts with an empty disk, so its peers refuse it
+  lost_disk,        ///< a host restarts with an empty disk, and must become a member again
   clock,            ///< one wall clock at a time jumps and drifts
   slow_node,        ///< every step of a node is slow
   pause,            ///< processes are paused and resumed
@@ -92,6 +93,7 @@ struct run_options {
   std::function<void(caf::message&)> tamper;                ///< for tests only: changes the messages between node actors
   void (*tamper_with_restore)(survivor_options&) = nullptr; ///< for tests only
   void (*tamper_with_waiting)(waiting_options&) = nullptr;  ///< for tests only
+  void (*tamper_with_healing)(successor_facts&) = nullptr;  ///< for tests only
   std::vector<intervention> interventions{};                ///< for a recorded scenario, in order; the first one ends its script
   std::chrono::seconds virtual_time{60};                    ///< length of the phase with faults and load
 };

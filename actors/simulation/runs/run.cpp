@@ -91,6 +91,7 @@ public:
     wait_for_founding();
     wait_until_idle("operations are still pending");
     wait_for_operator();
+    wait_for_healing();
     check_listeners();
     check_reads_after_restart();
     for (auto& client : clients_)
@@ -151,6 +152,16 @@ private:
       if (auto before = std::exchange(performed, slots_performed()); before == performed || extensions_left-- == 0)
         checks->fail("liveness", fmt::format("synod-ctl has waited at least {} s after the faults have ended: {}",
                                              liveness_limit.count(), *nemesis_->waiting_command()));
+  }
+
+  /// A new replica that still lags extends the limit a few times.
+  void wait_for_healing() {
+    for (auto& host : hosts) {
+      auto is_healed = [&] { return !drawn.has(fault::lost_disk) || host->members().is_member(host->id()); };
+      for (int extensions_left = 10; !run_until(time.now() + liveness_limit, is_healed);)
+        if (host->inspect().slot_out().value_or(UINT64_MAX) >= checks->chosen() || extensions_left-- == 0)
+          checks->fail("liveness", fmt::format("node {} has lost its disk, and has not become a member again", host->name()));
+    }
   }
 
   void check_listeners() {
@@ -231,8 +242,7 @@ private:
     auto settled = is_settled();
     std::vector<uint32_t> nodes;
     for (uint32_t i = 0; i < hosts.size(); ++i)
-      if ((members.find(hosts[i]->id()) || !settled) && !hosts[i]->has_lost_its_disk() && !hosts[i]->has_left()
-          && !hosts[i]->is_idle())
+      if ((members.find(hosts[i]->id()) || !settled) && !hosts[i]->has_left() && !hosts[i]->is_idle())
         nodes.push_back(i);
     if (members.replicas() != members.acceptors() || members.leaders() != members.acceptors() || !settled)
       return nodes;
@@ -243,14 +253,13 @@ private:
     return nodes;
   }
 
-  /// Returns whether the host is no member and cannot find a current member. No node connects to such a host. A node searches its
-  /// cluster file only if it knows that it is no member.
+  /// Returns whether the host is no member and has the address of no current member. No node connects to such a host.
   bool is_forgotten(const simulated_host& host) const {
     auto& members = latest().latest();
     auto can_find = [&](auto& member) {
       auto* listed = member.name == host.node_name() ? nullptr : host.file()->find(member.name);
       auto is_listed = listed && listed->address.host == member.host && listed->address.port == member.port;
-      return host.members().is_member(member.id) || (is_listed && !host.members().is_member(host.id()));
+      return host.members().is_member(member.id) || is_listed;
     };
     return host.alive() && !members.find(host.id()) && std::none_of(members.nodes().begin(), members.nodes().end(), can_find);
   }
@@ -263,12 +272,12 @@ private:
     auto converged = [&] {
       return std::all_of(hosts.begin(), hosts.end(), [&](auto& host) {
         auto caught_up = host->inspect().slot_out().value_or(checks->expected().slot_out()) == checks->expected().slot_out();
-        return host->has_lost_its_disk() || host->has_left() || (caught_up && !host->members().was_removed(host->id()));
+        return host->has_left() || (caught_up && !host->members().was_removed(host->id()));
       });
     };
     run_until(time.now() + liveness_limit, converged);
     for (auto& host : hosts)
-      if (host->members().was_removed(host->id()) && !host->has_left() && !host->has_lost_its_disk())
+      if (host->members().was_removed(host->id()) && !host->has_left())
         checks->fail("members", fmt::format("node {} was removed but has not left", host->name()));
     if (!checks->broken())
       checks->check_end();

@@ -9,6 +9,7 @@ synod_sources(synod_simulation
   paper_scenarios.cpp
   queue_scenarios.cpp
   rare_scenarios.cpp
+  replacement_scenarios.cpp
   restore_scenarios.cpp
   scenario.cpp
   scenarios.cpp

@@ -135,8 +135,7 @@ void new_nodes_join(scripted_cluster& cluster) {
   cluster.expect(b, "GET started", "yes");
   cluster.check(cluster.readiness(b).starts_with("joining"), "a joiner is unready");
   expect_problem(cluster, a, "file-differs");
-  cluster.ctl("add-node b");
-  cluster.ctl("add-node c");
+  cluster.ctl("apply a b c");
   cluster.check(cluster.problems(a).empty(), "the file agrees with the members");
   cluster.kill(a);
   cluster.expect(b, "GET started", "yes");
@@ -187,7 +186,6 @@ void delete_entry(scripted_cluster& cluster, node victim, const std::string& ent
 /// Requires that the node has just set its data aside.
 void expect_replacement(scripted_cluster& cluster, node healed) {
   cluster.check(has_previous(cluster, healed) && !is_member(cluster, healed), "the node keeps its old data, and has a new id");
-  cluster.ctl("replace-node " + cluster.host(healed).name());
   cluster.wait_until("the old data is deleted", 10s, [&] { return !has_previous(cluster, healed); });
   cluster.check(is_member(cluster, healed), "the old data stays until the node is a member");
 }
@@ -241,11 +239,14 @@ void unusable_directories_stay(scripted_cluster& cluster) {
 }
 
 void volume_returns(scripted_cluster& cluster) {
+  edit_file(cluster, c, [](auto& file) { file.healing_interval = 1s; });
+  restart(cluster, {c});
   cluster.kill(b);
   auto volume = cluster.host(b).disk().copy();
   wipe(cluster, {b});
   await_roles(cluster, {b});
-  cluster.ctl("replace-node b");
+  cluster.wait_until("b is replaced", 5s, [&] { return is_member(cluster, b); });
+  cluster.wait(1s);
   cluster.expect(a, "SET key value", "OK");
   cluster.allow_lost_writes(); // The checks refuse every copy, but a removed node may connect until it leaves.
   start_twice_with_copy(cluster, b, volume);

@@ -138,7 +138,7 @@ void unready_until_caught_up(scripted_cluster& cluster) {
   cluster.join();
   cluster.wait(15s);
   expect_readiness(cluster, d, "joining");
-  cluster.ctl("add-node d");
+  cluster.ctl("apply d");
   cluster.wait(1s);
   expect_readiness(cluster, d, "ok");
 }

@@ -195,7 +195,8 @@ void replacement_on_full_disks(scripted_cluster& cluster) {
       has_write_used_reserve |= has_client_requests(content.get_as<message<schema::Pvalue>>(1)->getValue());
   };
   auto successor = cluster.join_as(b, true);
-  cluster.ctl("replace-node b");
+  cluster.wait_until("the successor replaces b", cluster.patience,
+                     [&] { return cluster.host(a).members().may_leave(cluster.host(b).id()); });
   // The waiting writes fill the disks up to three more times, and each time may last until the next check of the space.
   for (auto end = cluster.now() + 6s; cluster.reply_to(cluster.send(a, "SET key value")) != "OK"; cluster.wait(100ms))
     cluster.check(cluster.now() < end, "writes are accepted within 6 s after the replacement");
@@ -325,7 +326,7 @@ constexpr scenario all_limit_scenarios[] = {
    replica_cannot_write_snapshots,
    {.full_nodes = 2, .witnesses = 1, .options = "disk-reserve = \"0\"\n[replica]\nsnapshot-after = \"64KiB\""}},
   {"replacement-on-full-disks",
-   "if the logs fill the disks because a replica is lost, writes resume within 6 s after replace-node",
+   "if the logs fill the disks because a replica is lost, writes resume within 6 s after its replacement",
    replacement_on_full_disks,
    {.full_nodes = 2,
     .witnesses = 1,

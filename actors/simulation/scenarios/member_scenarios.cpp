@@ -19,7 +19,8 @@ bool contains(const std::string& text, const std::string& part) {
 
 void staging_clone(scripted_cluster& cluster) {
   auto d = cluster.join();
-  cluster.ctl("replace-node c d"); // From now on, the directories contain the addresses.
+  cluster.ctl("apply d");
+  cluster.ctl("remove-node c");
   cluster.expect(a, "SET key production", "OK");
   cluster.wait(2s);
   auto staging = cluster.clone(a, clone_file::staging);
@@ -71,7 +72,8 @@ void clone_of_stopped_node(scripted_cluster& cluster) {
 
 void all_nodes_move(scripted_cluster& cluster) {
   auto d = cluster.join();
-  cluster.ctl("replace-node c d");
+  cluster.ctl("apply d");
+  cluster.ctl("remove-node c");
   auto file = *cluster.host(d).file();
   for (auto& node : file.nodes)
     node.address.host = "127.0.0.3";
@@ -122,15 +124,26 @@ void older_copy_is_noticed_late(scripted_cluster& cluster) {
     cluster.check(contains(cluster.problems(informed), "acknowledged writes may have been lost"), "status reports the loss");
 }
 
+void alarm_outlasts_empty_disk(scripted_cluster& cluster) {
+  older_copy_is_noticed_late(cluster);
+  cluster.join_as(b, true);
+  cluster.wait(8s);
+  cluster.ctl_fails("apply d", "remove-node b");
+  cluster.check(contains(cluster.problems(c), "older-copy-voted"), "the alarm stays");
+  cluster.ctl("remove-node b");
+  cluster.ctl("apply d");
+  cluster.check(!contains(cluster.problems(c), "older-copy-voted"), "the alarm ends");
+}
+
 // -- names ----------------------------------------------------------------------
 
 void name_is_used_again(scripted_cluster& cluster) {
   cluster.ctl("remove-node c");
   auto d = cluster.join();
-  cluster.ctl("add-node d");
+  cluster.ctl("apply d");
   cluster.wait_until("c leaves", 2s, [&] { return cluster.host(c).has_left(); });
   auto new_c = cluster.join_as(c, true);
-  cluster.ctl("add-node c");
+  cluster.ctl("apply e");
   cluster.wait(3s);
   for (auto member : {a, b, d, new_c})
     cluster.check(!contains(cluster.problems(member), "not connected"), "all members are connected");
@@ -141,29 +154,28 @@ void name_is_used_again(scripted_cluster& cluster) {
 void isolated_node_misses_namesake(scripted_cluster& cluster) {
   cluster.ctl("remove-node c");
   auto d = cluster.join();
-  cluster.ctl("add-node d");
+  cluster.ctl("apply d");
   cluster.wait_until("c leaves", 2s, [&] { return cluster.host(c).has_left(); });
   cluster.ctl("remove-node c", 2s); // A repetition succeeds.
   auto new_c = cluster.join_as(c, true);
   for (auto other : {b, d, new_c})
     cluster.cut(a, other);
   cluster.wait(5s);
-  auto adding = cluster.start_ctl("add-node c", b);
+  auto adding = cluster.start_ctl("apply e", b);
   cluster.wait_until("the new node c is added", 20s, [&] { return adding->is_done(); });
   cluster.ctl_fails("remove-node c", "cannot confirm");
 }
 
 void lost_disk_is_replaced(scripted_cluster& cluster) {
   auto stray = cluster.join_as(c, false);
-  cluster.ctl_fails("replace-node c", "still answers");
+  cluster.ctl_fails("apply d", "still answers");
   cluster.host(c).destroy();
-  auto new_c = cluster.join_as(c, true);
-  cluster.wait(5s);
-  cluster.ctl_fails("replace-node c", "2 nodes named 'c' have joined");
+  auto new_c = cluster.join_as(c, false);
+  cluster.wait(25s);
+  cluster.check(contains(cluster.problems(a), "another address or other roles; run synod-ctl apply"), "status names the remedy");
+  cluster.ctl("apply a b e");
+  cluster.ctl("apply a b e"); // The same command changes nothing.
   cluster.host(stray).destroy();
-  cluster.wait(5s);
-  cluster.ctl("replace-node c");
-  cluster.ctl("replace-node c"); // The same command changes nothing.
   cluster.check(cluster.host(a).members().number() == 1, "there is one change");
   for (auto stopped : {a, new_c})
     cluster.kill(stopped);
@@ -177,10 +189,13 @@ void replaced_host_is_destroyed(scripted_cluster& cluster) {
   for (int i = 0; i < 100; ++i)
     cluster.expect(a, fmt::format("SET key{} {}", i, std::string(1000, 'x')), "OK");
   cluster.join();
-  auto interrupted = cluster.start_ctl("replace-node a b");
-  cluster.wait_until("the change is decided", 10s, [&] { return cluster.host(a).members().number() == 1; });
-  interrupted.reset();
-  cluster.ctl("replace-node a b");
+  uint64_t number = 0;
+  for (auto* words : {"apply b", "remove-node a"}) {
+    auto interrupted = cluster.start_ctl(words);
+    cluster.wait_until("the change is decided", 10s, [&] { return cluster.host(a).members().number() > number; });
+    ++number;
+  }
+  cluster.ctl("remove-node a");
   cluster.host(a).destroy();
   cluster.cut_power(b);
   cluster.start(b);
@@ -191,7 +206,8 @@ void replaced_host_is_destroyed(scripted_cluster& cluster) {
 void node_misses_first_change(scripted_cluster& cluster) {
   cluster.kill(b);
   auto d = cluster.join();
-  cluster.ctl("replace-node c d");
+  cluster.ctl("apply d");
+  cluster.ctl("remove-node c");
   auto updated = *cluster.host(d).file();
   std::erase_if(updated.nodes, [](auto& node) { return node.name == "c" || node.name > "d"; });
   cluster.host(b).assign(std::make_shared<const synod::cluster>(updated), "b");
@@ -203,13 +219,58 @@ void node_misses_first_change(scripted_cluster& cluster) {
   cluster.expect(b, "SET key value", "OK", 1s);
 }
 
+void apply_grows_cluster(scripted_cluster& cluster) {
+  cluster.join();
+  cluster.kill(cluster.join());
+  cluster.ctl_fails("apply a b c", "node c does not answer");
+  cluster.start(c);
+  auto plan = cluster.start_ctl("apply --dry-run a b c");
+  cluster.wait(3s);
+  cluster.check(plan->is_done() && plan->text() == "add node b at 127.0.0.1:7302\nadd node c at 127.0.0.1:7303",
+                "the plan is printed");
+  cluster.check(cluster.host(a).members().number() == 0, "nothing has changed");
+  cluster.ctl("apply a b c", 4s);
+  cluster.ctl("apply a", 1s);
+  cluster.check(cluster.host(a).members().number() == 2, "an outdated file removes no member");
+  cluster.host(a).destroy();
+  cluster.wait(3s);
+  cluster.expect(b, "GET started", "yes");
+  cluster.expect(c, "SET key value", "OK");
+}
+
+void apply_moves_node(scripted_cluster& cluster) {
+  auto copy = cluster.clone(c, clone_file::moved);
+  cluster.ctl_fails("apply clone-1", "may be a copy");
+  cluster.kill(copy);
+  cluster.kill(c);
+  cluster.host(c).assign(cluster.host(copy).file(), "c");
+  cluster.start(c);
+  cluster.ctl("apply a b c");
+  cluster.wait(2s);
+  cluster.kill(a);
+  cluster.expect(b, "SET key value", "OK", 2s);
+}
+
+void removed_node_finds_members(scripted_cluster& cluster) {
+  cluster.kill(c);
+  auto d = cluster.join();
+  for (auto* words : {"apply d", "remove-node c", "remove-node a", "remove-node b"})
+    cluster.ctl(words);
+  for (auto removed : {a, b})
+    cluster.host(removed).destroy();
+  cluster.host(c).assign(cluster.host(d).file(), "c");
+  cluster.start(c);
+  cluster.wait_until("c leaves", 12s, [&] { return cluster.host(c).has_left(); });
+}
+
 /// Returns a stopped joiner that knows only node a, which b has replaced.
 scripted_cluster::node joiner_with_outdated_members(scripted_cluster& cluster) {
   cluster.join();
   auto joiner = cluster.join();
   cluster.expect(joiner, "GET started", "yes");
   cluster.kill(joiner);
-  cluster.ctl("replace-node a b");
+  cluster.ctl("apply b");
+  cluster.ctl("remove-node a");
   cluster.host(a).destroy();
   return joiner;
 }
@@ -217,20 +278,21 @@ scripted_cluster::node joiner_with_outdated_members(scripted_cluster& cluster) {
 void joiner_misses_replacement(scripted_cluster& cluster) {
   auto joiner = joiner_with_outdated_members(cluster);
   cluster.start(joiner);
-  cluster.wait_until("the joiner finds b", 7s, [&] { return cluster.host(joiner).members().number() == 1; });
+  cluster.wait_until("the joiner finds b", 7s, [&] { return cluster.host(joiner).members().number() == 2; });
   cluster.wait(500ms); // The gateway refuses commands until a round of probes has found the majority.
   cluster.expect(joiner, "SET key value", "OK", 3s);
-  cluster.ctl("add-node c");
+  cluster.ctl("apply c");
 }
 
 void joiner_finds_namesake(scripted_cluster& cluster) {
   auto joiner = joiner_with_outdated_members(cluster);
   cluster.join_as(a, true);
-  cluster.ctl("replace-node b a");
+  cluster.ctl("apply d");
+  cluster.ctl("remove-node b");
   cluster.host(b).destroy();
   cluster.start(joiner);
-  cluster.wait_until("the joiner finds the new node a", 8s, [&] { return cluster.host(joiner).members().number() == 2; });
-  cluster.ctl("add-node c");
+  cluster.wait_until("the joiner finds the new node a", 8s, [&] { return cluster.host(joiner).members().number() == 4; });
+  cluster.ctl("apply c");
   cluster.expect(joiner, "SET key value", "OK", 3s);
 }
 
@@ -255,16 +317,24 @@ constexpr scenario all[] = {
   {"older-copy-is-refused", "a node refuses an older copy on the evidence of a third node", older_copy_is_refused},
   {"older-copy-is-noticed-late", "an older copy that has voted exits, and status reports that writes may have been lost",
    older_copy_is_noticed_late},
+  {"alarm-outlasts-empty-disk", "only remove-node ends the alarm about an older copy that has voted", alarm_outlasts_empty_disk},
   {"name-is-used-again", "a new node may have the name of a removed one", name_is_used_again},
   {"isolated-node-misses-namesake", "an isolated node does not report an old removal, because the name may be in use again",
    isolated_node_misses_namesake},
-  {"lost-disk-is-replaced", "a lost node is replaced under its name, without editing a cluster file", lost_disk_is_replaced},
+  {"lost-disk-is-replaced", "apply replaces a lost node with the one at the address of its cluster file", lost_disk_is_replaced},
   {"replaced-host-is-destroyed",
-   "the old host may be destroyed as soon as replace-node succeeds",
+   "the old host may be destroyed as soon as remove-node succeeds",
    replaced_host_is_destroyed,
    {.full_nodes = 1, .options = "[replica]\nsnapshot-rate = \"64KiB\""}},
   {"node-misses-first-change", "a node that was down during the first change starts with the updated cluster file",
    node_misses_first_change},
+  {"apply-grows-cluster",
+   "apply turns one node into three within 4 s, and changes nothing while one is absent",
+   apply_grows_cluster,
+   {.full_nodes = 1}},
+  {"apply-moves-node", "apply records the new address of a member, but not that of its clone", apply_moves_node},
+  {"removed-node-finds-members", "a node that has missed its removal and all new members finds them through its cluster file",
+   removed_node_finds_members},
   {"joiner-misses-replacement",
    "a joiner whose known members were all replaced finds the new ones through its cluster file",
    joiner_misses_replacement,

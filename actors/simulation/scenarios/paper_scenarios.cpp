@@ -102,7 +102,7 @@ void fourth_member(scripted_cluster& cluster) {
   cluster.wait_until("the new node catches up", cluster.patience,
                      [&] { return cluster.host(added).inspect().slot_out() == cluster.host(0).inspect().slot_out(); });
   cluster.wait(200ms);
-  cluster.ctl("add-node d");
+  cluster.ctl("apply d");
   cluster.narrate("Node d is a member.", "From now on, a majority has three of four acceptors.");
   cluster.expect(added, "SET members four", "OK", 2s);
   cluster.check(cluster.host(0).members().is_member(cluster.host(added).id()), "the other nodes know the new member");

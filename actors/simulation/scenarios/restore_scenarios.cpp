@@ -78,7 +78,8 @@ void two_clusters_with_one_name(scripted_cluster& cluster) {
 void survivor_had_left(scripted_cluster& cluster) {
   auto before_removal = survivor(cluster, c);
   auto d = cluster.join();
-  cluster.ctl("replace-node c d");
+  cluster.ctl("apply d");
+  cluster.ctl("remove-node c");
   cluster.expect(a, "SET key later", "OK");
   auto is_named = [](const simulated_restore& restored) {
     return restored.report.warnings.size() == 1

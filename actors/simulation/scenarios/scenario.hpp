@@ -46,6 +46,7 @@ std::span<const scenario> member_scenarios();
 std::span<const scenario> paper_scenarios();
 std::span<const scenario> queue_scenarios();
 std::span<const scenario> rare_scenarios();
+std::span<const scenario> replacement_scenarios();
 std::span<const scenario> restore_scenarios();
 std::span<const scenario> script_scenarios();
 std::span<const scenario> sentinel_scenarios();

@@ -146,7 +146,7 @@ void sentinels_follow_members(scripted_cluster& cluster) {
   cluster.join();
   cluster.wait(2s);
   cluster.check(lists(other, master) && lists(other, third) && !lists(other, d), "a node that is no member is not listed");
-  cluster.ctl("add-node d");
+  cluster.ctl("apply d");
   cluster.wait(1s);
   cluster.check(lists(other, d), "the new member is listed");
   expect_named(cluster, {a, b, c, d}, master);

@@ -108,9 +108,9 @@ void old_release_joins(scripted_cluster& cluster) {
   constexpr node d = 3;
   cluster.host(d).installed = earlier;
   cluster.join();
-  cluster.ctl_fails("add-node d", "node d supports up to version 1 (rules 1), but version 2 (rules 1) is in use");
+  cluster.ctl_fails("apply d", "node d supports up to version 1 (rules 1), but version 2 (rules 1) is in use");
   install(cluster, later, {d});
-  cluster.ctl("add-node d");
+  cluster.ctl("apply d");
   cluster.expect(d, "TOTAL", "7");
 }
 
@@ -203,7 +203,7 @@ constexpr scenario all[] = {
    with_snapshots},
   {"version-never-falls", "a raised version stays in use after a restart with one node down", version_never_falls,
    with_snapshots},
-  {"old-release-joins", "add-node refuses a replica below the version in use", old_release_joins, {.release = later}},
+  {"old-release-joins", "apply refuses a replica below the version in use", old_release_joins, {.release = later}},
   {"command-lacks-version", "a release that adds a command to an existing version is refused", command_lacks_version, on_earlier},
   {"one-replica-differs", "a replica that differs is quarantined, its node keeps working, and removing its snapshots repairs it",
    one_replica_differs, with_snapshots},

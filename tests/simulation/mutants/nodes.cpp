@@ -1,6 +1,7 @@
 // Node actors with bugs. The registry cannot replace a node actor, so each mutant changes what node actors send to each other.
 #include "simulation/mutants.hpp"
 
+#include "synod/actors/node/members/healing.hpp"
 #include "synod/actors/node/process/waiting_node.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/messages/roles.hpp"
@@ -114,6 +115,10 @@ mutant waiting_mutant(const char* name, const char* what, const char* found_by, 
   return {.name = name, .what = what, .found_by = found_by, .role = {}, .scenario = scenario, .tamper_with_waiting = tamper};
 }
 
+mutant wrong_healing(const char* name, const char* what, const char* scenario, void (*tamper)(successor_facts&)) {
+  return {.name = name, .what = what, .found_by = "scenario", .role = {}, .scenario = scenario, .tamper_with_healing = tamper};
+}
+
 } // namespace
 
 std::vector<mutant> wrong_nodes() {
@@ -138,11 +143,21 @@ std::vector<mutant> wrong_nodes() {
      keep_evidence_private,
      "older-copy-is-refused"},
     {"replaces-too-early",
-     "replace-node and remove-node succeed before the remaining replicas have snapshots",
+     "apply and remove-node succeed before the remaining replicas have snapshots",
      "members",
      {},
      nullptr,
      claim_snapshot},
+    wrong_healing("heals-without-dialling", "a member believes the address that a successor announces", "namesake-is-elsewhere",
+                  [](auto& facts) { facts.was_dialled = true; }),
+    wrong_healing("heals-with-other-roles", "a successor needs only the name of a member", "successor-has-other-roles",
+                  [](auto& facts) { facts.is_alike = true; }),
+    wrong_healing("heals-without-pause", "a name is replaced again at once", "wiped-at-every-start",
+                  [](auto& facts) { facts.is_too_soon = false; }),
+    wrong_healing("heals-before-snapshots", "a replacement does not wait for the snapshots of the previous change",
+                  "two-of-five-heal", [](auto& facts) { facts.awaits_snapshots = false; }),
+    wrong_healing("healing-ends-alarm", "an older copy that has voted is replaced without an operator",
+                  "alarm-outlasts-empty-disk", [](auto& facts) { facts.has_voted_as_copy = false; }),
     {"stops-unannounced",
      "a node does not announce its stop to its peers",
      "scenario",

@@ -78,7 +78,7 @@ TEST_CASE("a member must announce its stored address or the one in the receiver'
   side a{"a"}, b{"b"}, clone{"b", moved};
   CHECK_FALSE(a.subject->check_address(*b.subject->opening(), *moved));
   CHECK_FALSE(a.subject->check_address(*clone.subject->opening(), *moved));
-  CHECK(has(a.subject->check_address(*clone.subject->opening(), *three_and_a_gateway()), "synod-ctl set-address b 127.0.0.1:9"));
+  CHECK(has(a.subject->check_address(*clone.subject->opening(), *three_and_a_gateway()), "synod-ctl apply with the new address"));
 }
 
 TEST_CASE("a node that has joined a copy of the cluster is refused by the original") {

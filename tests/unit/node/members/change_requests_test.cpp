@@ -1,61 +1,83 @@
 #include "synod/actors/node/members/change_requests.hpp"
 
-#include "config_directory.hpp"
-
-#include "synod/actors/node/process/cluster_file.hpp"
-#include "with_redis.hpp"
+#include "member_fixture.hpp"
 
 #include <doctest/doctest.h>
-#include <spdlog/logger.h>
 
 namespace synod::change_requests_test {
 
 using namespace std::chrono_literals;
-using outcome = pending_change::outcome;
+using outcome = schema::ChangeState::Outcome;
 
 namespace {
 
-/// Node a, whose peers are not connected.
-struct fixture {
-  fixture() {
-    members.begin(file.members(), 0);
-    builder<schema::Performed> report;
-    report->setBelow(10);
-    node.report = report.finish();
+struct fixture : test::member_fixture {
+  outcome remove(const char* name) {
+    builder<schema::Change> goal;
+    goal->setRemoveNode(name);
+    auto step = answer_change(*poller.next(*goal, node.now), node);
+    poller.on_reply(step.reply);
+    proposals += !step.to_send.empty();
+    return step.reply->getOutcome();
   }
 
-  change_requests::step remove(const char* name, uint64_t token) {
-    builder<schema::Change> request;
-    request->setToken(token);
-    request->setRemoveNode(name);
-    return subject.on_poll(request.finish(), node);
-  }
-
-  cluster file = *read_cluster(test::config_directory / "three-nodes.conf", test::with_redis());
-  membership members;
-  spdlog::logger log{"a"};
-  link_table links{*file.find("a"), members, {}, 1, log};
-  change_context node{file, *file.find("a"), members, links, log};
-  change_requests subject;
+  change_poller poller;
+  int proposals = 0;
 };
 
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "a change without a majority is not proposed, and is refused after 5 s") {
-  auto first = remove("c", 1);
-  CHECK(first.reply->getOutcome() == outcome::WAITS);
-  CHECK(first.to_send.empty());
+  CHECK(remove("c") == outcome::WAITS);
   node.now += 5s;
-  CHECK(remove("c", 1).reply->getOutcome() == outcome::REFUSED);
-  CHECK_FALSE(subject.is_awaited(node.now));
+  CHECK(remove("c") == outcome::REFUSED);
+  CHECK(proposals == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a waiting change excludes different ones until synod-ctl abandons it") {
-  remove("c", 1);
-  CHECK(remove("c", 2).reply->getOutcome() == outcome::WAITS);
-  CHECK(remove("b", 3).reply->getOutcome() == outcome::REFUSED);
-  node.now += change_requests::poll_timeout;
-  CHECK(remove("b", 3).reply->getOutcome() == outcome::WAITS);
+TEST_CASE_FIXTURE(fixture, "a change that may still be decided is not refused") {
+  connect(named("b"));
+  remove("c");
+  links.find(named("b").id)->set_down(node.now);
+  for (int i = 0; i < 3; ++i, node.now += 5s)
+    CHECK(remove("c") == outcome::WAITS);
+  CHECK(proposals == 1);
+}
+
+TEST_CASE_FIXTURE(fixture, "a removal is done only with a fresh read and enough snapshots") {
+  decide(without_member(node.latest(), named("c")));
+  node.last_read = node.now;
+  CHECK(remove("c") == outcome::WAITS);
+  for (auto replica : node.latest().replicas())
+    members.note_durable(replica, 10);
+  node.now += 1s;
+  CHECK(remove("c") == outcome::WAITS);
+  node.last_read = node.now;
+  CHECK(remove("c") == outcome::DONE);
+}
+
+TEST_CASE_FIXTURE(fixture, "a removal spares a node that has taken the name afterwards") {
+  connect(named("b"));
+  auto namesake = named("c");
+  remove("c");
+  decide(without_member(node.latest(), namesake));
+  namesake.id = 99;
+  decide(with_member(node.latest(), namesake));
+  CHECK(remove("c") == outcome::REFUSED);
+  CHECK(proposals == 1);
+}
+
+TEST_CASE_FIXTURE(fixture, "a new address must be unused, and without a secret a loopback address") {
+  connect(named("b"));
+  auto obstacle_at = [&](const char* host) {
+    auto moved = named("c");
+    moved.host = host;
+    moved.port = named("b").port;
+    return obstacle_to(with_member(node.latest(), moved), node, node.now).value_or(change_obstacle{}).text;
+  };
+  CHECK(obstacle_at("127.0.0.2").empty());
+  CHECK(obstacle_at("127.0.0.1").ends_with("remove-node b first"));
+  CHECK(obstacle_at("10.0.0.1").starts_with("others can reach"));
+  CHECK(obstacle_at("0.0.0.0").starts_with("expected an address"));
 }
 
 } // namespace synod::change_requests_test

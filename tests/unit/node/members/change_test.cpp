@@ -10,19 +10,15 @@ using namespace synod::test;
 
 namespace {
 
-struct fixture {
-  changed_configuration ask(void (*what)(schema::Change::Builder)) {
-    builder<schema::Change> request;
-    what(*request);
-    auto built = request.finish();
-    return change(now, *built,
-                  [this](const std::string& name) { return std::vector<member>(joiner.name == name ? joiners : 0, joiner); });
-  }
+const std::vector<std::string> all_roles{"acceptor", "leader", "replica"};
+const configuration three{4, {{1, "a", "h", 1, all_roles}, {2, "b", "h", 2, all_roles}, {3, "c", "h", 3, all_roles}}, {7}};
 
-  size_t joiners = 1;
-  configuration now = nodes_of({0, 1, 2}, 4);
-  member joiner{9, "new", "host", 7309, {"acceptor", "leader", "replica"}, 0};
-};
+std::string plan_for(const std::vector<member>& wanted) {
+  std::string text;
+  for (auto& step : plan_changes(three, wanted))
+    text += step.text + ";";
+  return text;
+}
 
 bool has(const std::optional<std::string>& text, const std::string& part) {
   return text && text->find(part) != std::string::npos;
@@ -30,96 +26,49 @@ bool has(const std::optional<std::string>& text, const std::string& part) {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a joined node is added with the address from its hello") {
-  auto made = ask([](schema::Change::Builder change) { change.setAddNode("new"); });
-  REQUIRE_FALSE(made.refusal);
-  CHECK(made.next.number() == 5);
-  CHECK(made.next.nodes().size() == 4);
-  REQUIRE(made.next.find(9));
-  CHECK(made.next.find(9)->host == "host");
-  CHECK(made.next.find(9)->since == 5);
-  CHECK(made.next.acceptors() == node_set{0, 1, 2, 9});
+TEST_CASE("a plan moves, then replaces, then adds") {
+  CHECK(plan_for({{9, "d", "h", 4, all_roles}, {8, "c", "h", 3, {"acceptor"}}, {2, "b", "far", 2, all_roles}})
+        == "move node b to far:2;replace node c with the new node at h:3;add node d at h:4;");
 }
 
-TEST_CASE_FIXTURE(fixture, "an invalid change is refused with the reason") {
-  CHECK(has(ask([](schema::Change::Builder change) { change.setAddNode("other"); }).refusal, "node 'other' has not joined"));
-  CHECK(has(ask([](schema::Change::Builder change) { change.setAddNode("node-1"); }).refusal, "is already a member"));
-  CHECK(has(ask([](schema::Change::Builder change) { change.setRemoveNode("new"); }).refusal,
-            "unknown node 'new'; members are: node-0, node-1, node-2"));
-  CHECK(has(ask([](schema::Change::Builder change) { change.setMoveLeader(); }).refusal, "not a configuration change"));
-  joiners = 2;
-  CHECK(has(ask([](schema::Change::Builder change) { change.setAddNode("new"); }).refusal, "2 nodes named 'new' have joined"));
-  joiners = 1;
-  joiner.id = 2;
-  CHECK(has(ask([](schema::Change::Builder change) { change.setAddNode("new"); }).refusal, "has id 2, like node 'node-2'"));
+TEST_CASE("a member that is down, unlisted, or has a new gateway needs no change") {
+  CHECK(plan_for({{0, "a", "h", 1, all_roles}, {2, "b", "h", 2, {"gateway", "replica", "leader", "acceptor"}}}).empty());
 }
 
-TEST_CASE_FIXTURE(fixture, "a node replaces another node in one configuration") {
-  auto made = ask([](schema::Change::Builder change) {
-    change.initReplaceNode().setNode("node-1");
-    change.getReplaceNode().setBy("new");
-  });
-  REQUIRE_FALSE(made.refusal);
-  CHECK(made.next.acceptors() == node_set{0, 2, 9});
-  CHECK(made.next.removed() == node_set{1});
-  now = made.next;
-  joiner.id = 1;
-  joiner.name = "again";
-  joiner.port = 7310;
-  CHECK(has(ask([](schema::Change::Builder change) { change.setAddNode("again"); }).refusal, "of a node that was removed"));
+TEST_CASE("a node that cannot become a member stops a plan before it adds any node") {
+  auto with = [](const member& node) { return plan_for({{9, "d", "h", 4, all_roles}, node}); };
+  CHECK(with({0, "e", "h", 5, all_roles}).starts_with("node e does not answer at h:5"));
+  CHECK(with({0, "a", "far", 1, all_roles}).starts_with("node a does not answer at far:1"));
+  CHECK(with({7, "e", "h", 5, all_roles}).starts_with("node e at h:5 was removed"));
+  CHECK(with({1, "a", "h", 1, {"acceptor"}}).starts_with("node a has other roles"));
 }
 
-TEST_CASE_FIXTURE(fixture, "a node's address can change to a valid, unused address") {
-  auto to = [](schema::Change::Builder change) {
-    auto moved = change.initSetAddress();
-    moved.setNode("node-1");
-    moved.setHost("elsewhere");
-    moved.setPort(7);
-  };
-  auto made = ask(to);
-  REQUIRE_FALSE(made.refusal);
-  CHECK(made.next.find(1)->host == "elsewhere");
-  now = made.next;
-  CHECK(has(ask(to).refusal, "is already at elsewhere:7"));
-  CHECK(has(ask([](schema::Change::Builder change) {
-              auto moved = change.initSetAddress();
-              moved.setNode("node-2");
-              moved.setHost("elsewhere");
-              moved.setPort(7);
-            }).refusal,
-            "node 'node-1' is at elsewhere:7"));
-  CHECK(has(ask([](schema::Change::Builder change) {
-              auto moved = change.initSetAddress();
-              moved.setNode("node-2");
-              moved.setHost("0.0.0.0");
-              moved.setPort(7);
-            }).refusal,
-            "expected an address"));
-  CHECK(
-    has(ask([](schema::Change::Builder change) { change.initSetAddress().setNode("node-1"); }).refusal, "expected an address"));
+TEST_CASE("a node replaces the member of its name in one configuration, and a move removes no id") {
+  auto replaced = with_member(three, {9, "b", "h", 2, all_roles});
+  CHECK_FALSE(check_successor(replaced, three));
+  CHECK(replaced.acceptors() == node_set{1, 3, 9});
+  CHECK(replaced.removed() == std::vector<node_id>{7, 2});
+  auto moved = with_member(replaced, {9, "b", "far", 2, all_roles});
+  CHECK(moved.removed() == replaced.removed());
+  CHECK(*moved.find(9) == member{9, "b", "far", 2, all_roles, 5});
+  CHECK(has(check_successor(with_member(moved, {2, "again", "h", 8, all_roles}), moved), "of a node that was removed"));
 }
 
-TEST_CASE_FIXTURE(fixture, "a decided change is recognized although the earlier configuration has other addresses") {
-  auto request = [](const char* name) {
-    builder<schema::Change> built;
-    built->setRemoveNode(name);
-    return built.finish();
-  };
-  auto own_view = now.nodes();
-  own_view[0].host = "as-seen-from-here";
-  configurations members{configuration{4, own_view}};
-  members.add(change(now, *request("node-1"), {}).next, 300);
-  CHECK(as_decided(members, *request("node-1"), 5));
-  CHECK_FALSE(as_decided(members, *request("node-2"), 5));
+TEST_CASE("replacements continue beyond max_removed, and drop the oldest ids") {
+  auto current = three;
+  for (node_id id = 5000; id > 5000 - configuration::max_removed - 2; --id) {
+    auto next = with_member(current, {id, "c", "h", 3, all_roles});
+    REQUIRE_FALSE(check_successor(next, current));
+    current = next;
+  }
+  builder<schema::Configuration> stored;
+  write(current, *stored);
+  CHECK(configuration_of(*stored).removed().front() == 4999);
 }
 
 TEST_CASE("the last acceptor cannot be removed") {
   configuration one{0, {{1, "a", "h", 1, {"acceptor"}, 0}, {2, "b", "h", 2, {"leader", "replica"}, 0}}};
-  builder<schema::Change> request;
-  request->setRemoveNode("a");
-  auto built = request.finish();
-  CHECK(has(change(one, *built, [](auto&) { return std::vector<member>{}; }).refusal,
-            "a replica, a leader and an acceptor must be left"));
+  CHECK(has(check_successor(without_member(one, *one.find(1)), one), "a replica, a leader and an acceptor must be left"));
 }
 
 TEST_CASE("missing_quorum names the role of which too few are reachable") {

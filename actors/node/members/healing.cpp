@@ -1,0 +1,90 @@
+#include "synod/actors/node/members/healing.hpp"
+
+#include "synod/actors/node/members/change.hpp"
+
+#include <spdlog/spdlog.h>
+
+namespace synod {
+
+constexpr std::chrono::seconds max_silence_for_healing{2}; // Healthy peers send five probes in a second.
+
+healing::step healing::on_tick(const change_context& node) {
+  waiting_.clear();
+  step next;
+  if (!node.self.has("replica") || !node.members.is_member(node.self.id))
+    return next;
+  for (auto& old : node.latest().nodes()) {
+    auto joiners = node.links.joiners_named(old.name);
+    if (joiners.empty() || node.reachable().contains(old.id))
+      continue;
+    next.to_dial.push_back(old.id);
+    auto dialled = std::ranges::find(joiners, node.links.found_instead_of(old.id), &member::id);
+    auto& successor = dialled == joiners.end() ? joiners.front() : *dialled;
+    auto delayed = delay_of(old, successor, node);
+    if (!delayed && next.proposal.empty())
+      next.proposal = proposal_of(with_member(node.latest(), successor));
+    waiting_.emplace(old.name, delayed.value_or(delay{false, "the members are deciding the change"}));
+  }
+  return next;
+}
+
+std::optional<healing::delay> healing::delay_of(const member& old, const member& successor, const change_context& node) const {
+  node_set lost; // These replicas never take a snapshot, so waiting for them could block their own replacement.
+  for (auto replica : node.latest().replicas())
+    if (node.links.found_instead_of(replica) != 0)
+      lost.insert(replica);
+  successor_facts found{
+    .is_alike = has_same_address(old, successor) && has_same_roles(old, successor),
+    .was_dialled = node.links.found_instead_of(old.id) == successor.id,
+    .has_voted_as_copy = node.has_voted_as_copy(old.id),
+    .is_too_soon = replaced_at_.contains(old.name) && node.now - replaced_at_.at(old.name) < node.config.healing_interval,
+    .awaits_snapshots = node.awaits_snapshots(lost),
+  };
+  if (tamper_)
+    tamper_(found);
+  if (found.has_voted_as_copy)
+    return delay{true, voting_copy_error(old.name)};
+  if (!found.is_alike)
+    return delay{true, "it has another address or other roles; run synod-ctl apply, or stop the new node"};
+  if (!node.config.self_healing)
+    return delay{true, "self-healing is off; run synod-ctl apply"};
+  if (found.is_too_soon)
+    return delay{true, "the previous replacement was less than healing-interval ago; check that its volume is mounted, and run "
+                       "synod-ctl apply"};
+  if (!found.was_dialled)
+    return delay{false, fmt::format("it must first answer at {}:{}; if it runs elsewhere, stop it", old.host, old.port)};
+  if (auto obstacle = obstacle_to(with_member(node.latest(), successor), node, node.now - max_silence_for_healing))
+    return delay{obstacle->what != change_obstacle::kind::lag, obstacle->text};
+  if (found.awaits_snapshots)
+    return delay{false, "the replicas must first take snapshots of the previous change"};
+  return std::nullopt;
+}
+
+void healing::on_change(const configuration& before, const configuration& after, change_context::time_point now) {
+  std::erase_if(replaced_at_, [&](auto& entry) { return !after.find(entry.first); });
+  for (auto& node : after.nodes())
+    if (auto* old = before.find(node.name); old && old->id != node.id) {
+      log_.warn("node {0} was replaced by a node with a new data directory; unless you did that, check its disk; peer={0}",
+                node.name);
+      replaced_at_[node.name] = now;
+      waiting_.erase(node.name);
+      ++replacements_;
+    }
+}
+
+void healing::describe(schema::NodeStatus::Builder status, status_entries& entries) const {
+  entries.counter("replacements", replacements_,
+                  "Members that were replaced by a node of the same name with a new data directory");
+  entries.problem("replacing", false, {}).problem("not-replaced", false, {}); // Each code needs a series.
+  auto list = status.initReplacements(static_cast<unsigned>(waiting_.size()));
+  unsigned i = 0;
+  for (auto& [name, delayed] : waiting_) {
+    list[i].setNode(name);
+    list[i++].setNeedsOperator(delayed.needs_operator);
+    entries.problem(delayed.needs_operator ? "not-replaced" : "replacing", true,
+                    fmt::format("node {} has a new data directory, and {} a member by itself: {}", name,
+                                delayed.needs_operator ? "does not become" : "becomes", delayed.text));
+  }
+}
+
+} // namespace synod

@@ -1,0 +1,167 @@
+// Scenarios in which members lose their disks, and the cluster replaces them without an operator.
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+namespace synod::simulation {
+
+namespace replacement_stories {
+
+using namespace std::chrono_literals;
+using node = scripted_cluster::node;
+
+constexpr node a = 0, b = 1, c = 2, d = 3, e = 4;
+
+void wipe(scripted_cluster& cluster, node victim) {
+  cluster.kill(victim);
+  cluster.host(victim).lose_disk();
+  cluster.start(victim);
+}
+
+bool is_member(scripted_cluster& cluster, node wiped) {
+  auto& host = cluster.host(wiped);
+  return host.has_roles() && host.members().is_member(host.id());
+}
+
+void await_healing(scripted_cluster& cluster, node wiped, duration limit) {
+  cluster.wait_until(cluster.host(wiped).name() + " is a member again, and the members hold all data", limit,
+                     [&] { return is_member(cluster, wiped) && cluster.host(wiped).members().is_self_sufficient(); });
+}
+
+void expect_problem(scripted_cluster& cluster, node at, const std::string& part) {
+  auto text = cluster.problems(at);
+  cluster.check(text.find(part) != text.npos, fmt::format("status reports '{}' (it has printed '{}')", part, text));
+}
+
+void expect_changes(scripted_cluster& cluster, uint64_t count) {
+  cluster.check(cluster.host(a).members().number() == count, fmt::format("the members have changed {} times", count));
+}
+
+void configure(scripted_cluster& cluster, void (*edit)(synod::cluster&)) {
+  for (auto member : {a, b, c}) {
+    auto& host = cluster.host(member);
+    auto file = *host.file();
+    edit(file);
+    cluster.kill(member);
+    host.assign(std::make_shared<const synod::cluster>(file), host.node_name());
+    cluster.start(member);
+  }
+  cluster.wait(3s);
+}
+
+template <int Seconds>
+void each_node_is_wiped(scripted_cluster& cluster) {
+  for (auto victim : {a, b, c}) {
+    cluster.expect(a, "INCR count", std::to_string(victim + 1));
+    wipe(cluster, victim);
+    await_healing(cluster, victim, std::chrono::seconds{Seconds});
+    cluster.wait(1s);
+  }
+  cluster.expect(b, "GET count", "3");
+  expect_changes(cluster, 3);
+  for (auto member : {a, b, c})
+    cluster.check(cluster.problems(member).empty(), "no problem remains");
+}
+
+void two_of_five(scripted_cluster& cluster) {
+  for (int i = 0; i < 10; ++i) // A snapshot takes three seconds.
+    cluster.expect(a, set_command(std::to_string(i), 20'000), "OK");
+  wipe(cluster, d);
+  wipe(cluster, e);
+  auto has_snapshots = false;
+  cluster.wait_until("both nodes are replaced", 30s, [&] {
+    for (auto member : {a, b, c, d, e})
+      has_snapshots |= cluster.host(member).members().number() == 1 && cluster.host(member).members().is_self_sufficient();
+    return is_member(cluster, d) && is_member(cluster, e);
+  });
+  cluster.check(has_snapshots, "the second replacement waits for the snapshots of the first");
+  await_healing(cluster, e, 10s);
+  cluster.kill(a);
+  cluster.kill(b);
+  cluster.expect(e, "DBSIZE", "11");
+}
+
+void wiped_at_every_start(scripted_cluster& cluster) {
+  configure(cluster, [](auto& file) { file.healing_interval = 20s; });
+  wipe(cluster, c);
+  await_healing(cluster, c, 5s);
+  for (int i = 0; i < 3; ++i) {
+    wipe(cluster, c);
+    cluster.wait(6s);
+    expect_changes(cluster, 1);
+    expect_problem(cluster, a, "check that its volume is mounted");
+  }
+  await_healing(cluster, c, 5s);
+}
+
+// Both replicas are needed for a self-sufficient configuration, so the first replacement never becomes one.
+void successor_is_wiped(scripted_cluster& cluster) {
+  configure(cluster, [](auto& file) { file.healing_interval = 0s; });
+  wipe(cluster, b);
+  cluster.wait_until("the replacement is decided", 5s, [&] { return cluster.host(a).members().number() == 1; });
+  wipe(cluster, b);
+  await_healing(cluster, b, 6s);
+  cluster.expect(b, "GET started", "yes");
+}
+
+void namesake_is_elsewhere(scripted_cluster& cluster) {
+  cluster.kill(c);
+  cluster.host(d).is_hidden = true;
+  cluster.join_as(c, true);
+  cluster.wait(10s);
+  expect_changes(cluster, 0);
+  expect_problem(cluster, a, "it must first answer at 127.0.0.1:7303");
+  wipe(cluster, c);
+  await_healing(cluster, c, 5s);
+}
+
+void successor_has_other_roles(scripted_cluster& cluster) {
+  cluster.kill(c);
+  cluster.join_as(c, true);
+  cluster.wait(6s);
+  expect_changes(cluster, 0);
+  expect_problem(cluster, a, "other roles; run synod-ctl apply");
+  cluster.ctl("apply d");
+  expect_changes(cluster, 1);
+}
+
+void healing_is_off(scripted_cluster& cluster) {
+  configure(cluster, [](auto& file) { file.self_healing = false; });
+  wipe(cluster, c);
+  cluster.wait(6s);
+  expect_changes(cluster, 0);
+  expect_problem(cluster, a, "self-healing is off; run synod-ctl apply");
+  cluster.ctl("apply a b c");
+  await_healing(cluster, c, 1s);
+}
+
+constexpr scenario_cluster with_witness{.full_nodes = 2, .witnesses = 1};
+
+constexpr scenario all[] = {
+  {"wiped-nodes-heal", "a node that restarts on an empty disk is a member again within 5 s", each_node_is_wiped<5>},
+  {"wiped-nodes-heal-with-witness", "both replicas and their witness are replaced within 5 s each", each_node_is_wiped<5>,
+   with_witness},
+  {"wiped-nodes-heal-with-leases",
+   "with a lease of 2 s, a wiped node is replaced within 7 s",
+   each_node_is_wiped<7>,
+   {.options = "[leader]\nlease = \"2s\""}},
+  {"two-of-five-heal",
+   "two wiped nodes of five are replaced one after the other",
+   two_of_five,
+   {.full_nodes = 5, .options = "[replica]\nsnapshot-rate = \"64KiB\"\nsnapshot-chunk = \"4KiB\""}},
+  {"wiped-at-every-start", "a name is replaced at most once in healing-interval", wiped_at_every_start},
+  {"successor-is-wiped", "a node that is wiped again before its replacement applies is replaced again", successor_is_wiped,
+   with_witness},
+  {"namesake-is-elsewhere", "a node that only announces the address of a stopped member does not replace it",
+   namesake_is_elsewhere},
+  {"successor-has-other-roles", "only apply replaces a member with a node that has other roles", successor_has_other_roles,
+   with_witness},
+  {"replacement-is-off", "with self-healing = false, a wiped node waits for apply", healing_is_off},
+};
+
+} // namespace replacement_stories
+
+std::span<const scenario> replacement_scenarios() {
+  return replacement_stories::all;
+}
+
+} // namespace synod::simulation
