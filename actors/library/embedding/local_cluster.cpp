@@ -53,7 +53,7 @@ void prepare_directories(cluster& file, const std::filesystem::path& parent) {
     if (node.must_wait())
       throw_start_error(node.enter(files, found));
     if (auto differs = node.members().contradiction(file))
-      throw start_error{node.path().string() + ": " + *differs, true};
+      throw start_error{node.path().string() + ": " + *differs + ". Nodes in one process cannot change their members", true};
     described.id = node.self().id;
   }
 }

@@ -328,7 +328,6 @@ void nemesis::await_handover(uint32_t node, uint32_t start, std::shared_ptr<cons
   stopped_ ? start_node(node) : later(length, [this, node] { start_node(node); });
 }
 
-/// Starts a node. The power may fail again during startup.
 void nemesis::start_node(uint32_t node) {
   if (has_shut_down_ || hosts_[node]->runs() || hosts_[node]->has_left())
     return;

@@ -19,6 +19,8 @@ public:
   void restart(const std::vector<uint32_t>& nodes);
   /// Starts all nodes that are down.
   void start_all();
+  /// Starts a node unless it runs. The power may fail during its start.
+  void start_node(uint32_t node);
 
   /// Stops all nodes, and cancels their scheduled starts.
   void shut_down();
@@ -60,7 +62,6 @@ private:
   void stop_node(uint32_t node, simulated_host::stop_mode how, duration length);
   void terminate(uint32_t node, duration length);
   void await_handover(uint32_t node, uint32_t start, std::shared_ptr<const bool> is_done, duration deadline, duration length);
-  void start_node(uint32_t node);
 
   // nemesis_members.cpp
   void start_membership_changes();

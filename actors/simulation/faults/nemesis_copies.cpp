@@ -33,7 +33,9 @@ void nemesis::roll_back(random_stream& random, uint32_t node, const simulated_di
     return;
   host.stop(simulated_host::stop_mode::kill);
   context_.tracer.note("fault", context_.time.now(), "{} IS ROLLED BACK to an older copy", host.name());
-  latest_directory_ = {node, host.disk().copy()};
+  host.heals_copy = has(fault::lost_disk) && can_lose_disk(node); // The latest directory is then lost.
+  if (!host.heals_copy)
+    latest_directory_ = {node, host.disk().copy()};
   host.disk().put_back(copy);
   host.runs_copy = true;
   start_node(node);

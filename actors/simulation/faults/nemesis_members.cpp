@@ -79,7 +79,7 @@ bool nemesis::is_settled() const {
   auto& expected = context_.checks->expected();
   return !waiting_command() && std::all_of(expected.latest().nodes().begin(), expected.latest().nodes().end(), [&](auto& node) {
     auto* host = host_of(node);
-    return host && !host->members().empty() && host->members().number() == expected.latest().number()
+    return host && !host->runs_copy && !host->members().empty() && host->members().number() == expected.latest().number()
            && (host->members().number() == 0 || host->members().is_self_sufficient());
   });
 }

@@ -32,6 +32,14 @@ private:
   trace& trace_;
 };
 
+void send_request(timeline& time, strand& process, const caf::actor& to, caf::message request,
+                  std::function<void(const caf::message&)> on_reply) {
+  auto asker = make_client_endpoint(time, [on_reply](uint64_t, const caf::message& reply) { on_reply(reply); });
+  time.as(process, [&] {
+    to->enqueue(caf::actor_cast<caf::strong_actor_ptr>(asker), caf::make_message_id(), std::move(request), nullptr);
+  });
+}
+
 } // namespace
 
 simulated_host::simulated_host(run_context& context, uint32_t index, std::string name)
@@ -160,17 +168,21 @@ bool simulated_host::survives(const caf::error& problem) {
   return alive_;
 }
 
-node_id simulated_host::draw_id() {
-  return is_id_used_ || runs_copy ? static_cast<node_id>(random_.next() | 1) : id_;
-}
-
 void simulated_host::wait_for_cluster(std::optional<uint64_t> operations) {
-  auto on_found = [this, operations, process = main_.process](const found_cluster& found) {
-    context_.time.after(duration{0}, [=, this] {
-      if (alive_ && main_.process == process)
-        enter(found, operations);
-    });
+  // A real process continues with the directory as `startup::enter` has read it again. A restart has the same effect.
+  auto enter = [this, operations, process = main_.process](const found_cluster& found) {
+    if (!alive_ || main_.process != process)
+      return;
+    context_.tracer.record(context_.time.now(), "{} ENTERS cluster {:016x}", name(), found.id);
+    has_started_ = false;
+    if (operations)
+      disk_.unplug_after(*operations);
+    if (!survives(start_->enter(environment_->files(), found)))
+      return;
+    stop(stop_mode::clean);
+    start(operations);
   };
+  auto on_found = [this, enter](const found_cluster& found) { context_.time.after(duration{0}, [=] { enter(found); }); };
   waiting_options options{start_->rule(), transport_of(context_, *this), environment_, {}, on_found};
   if (auto* tamper = context_.drawn.options.tamper_with_waiting)
     tamper(options);
@@ -178,18 +190,6 @@ void simulated_host::wait_for_cluster(std::optional<uint64_t> operations) {
     roles_.push_back({"node", spawn_waiting_node(std::move(options)), &main_});
     context_.time.pin(roles_.back().handle, main_);
   });
-}
-
-/// A real process continues with the directory as `startup::enter` has read it again. A restart has the same effect.
-void simulated_host::enter(const found_cluster& found, std::optional<uint64_t> operations) {
-  context_.tracer.record(context_.time.now(), "{} ENTERS cluster {:016x}", name(), found.id);
-  has_started_ = false;
-  if (operations)
-    disk_.unplug_after(*operations);
-  if (!survives(start_->enter(environment_->files(), found)))
-    return;
-  stop(stop_mode::clean);
-  start(operations);
 }
 
 /// Remains of a torn write could continue the log after a further crash. That needs records of equal sizes, which few runs have.
@@ -211,18 +211,20 @@ caf::error simulated_host::start_roles() {
   file->self_healing &= !runs_copy || heals_copy;
   start_.emplace(file, node_name_, directory);
   waits_ = true;
-  auto problem = start_->open(
-    environment_->files(), [this] { return draw_id(); }, random_.next());
+  auto draw_id = [this] { return is_id_used_ || runs_copy ? static_cast<node_id>(random_.next() | 1) : id_; };
+  auto problem = start_->open(environment_->files(), draw_id, random_.next());
   if (start_->members().has_left() && !heals_copy)
     leave();
+  is_copy_refused_ |= heals_copy && start_->defect();
   if (problem || start_->must_wait() || !disk_.plugged())
     return problem;
   waits_ = false;
   id_ = start_->self().id;
-  runs_copy &= !(heals_copy && start_->directory().has_previous());
+  if (std::exchange(is_copy_refused_, false))
+    runs_copy = heals_copy = false;
   if (!runs_copy) {
     context_.checks->on_id(index_, id_);
-    if (auto first = std::exchange(context_.cluster_id, cluster_id()); first != 0 && first != cluster_id())
+    if (auto first = std::exchange(context_.cluster_id, start_->config()->id); first != 0 && first != context_.cluster_id)
       context_.checks->fail("founding", fmt::format("node {} belongs to a second cluster", name()));
   }
   if (recorder())
@@ -295,18 +297,11 @@ void simulated_host::spawn_node() {
 
 void simulated_host::ask(caf::message request, std::function<void(const caf::message&)> on_reply) {
   if (has_roles() || is_waiting())
-    ask(roles_.back().handle, std::move(request), std::move(on_reply));
-}
-
-void simulated_host::ask(const caf::actor& to, caf::message request, std::function<void(const caf::message&)> on_reply) {
-  auto asker = make_client_endpoint(context_.time, [on_reply](uint64_t, const caf::message& reply) { on_reply(reply); });
-  context_.time.as(main_, [&] {
-    to->enqueue(caf::actor_cast<caf::strong_actor_ptr>(asker), caf::make_message_id(), std::move(request), nullptr);
-  });
+    send_request(context_.time, main_, roles_.back().handle, std::move(request), std::move(on_reply));
 }
 
 void simulated_host::ask_now(const caf::actor& to, caf::message request, std::function<void(const caf::message&)> on_reply) {
-  ask(to, std::move(request), std::move(on_reply));
+  send_request(context_.time, main_, to, std::move(request), std::move(on_reply));
   context_.time.settle({&main_});
 }
 

@@ -75,7 +75,7 @@ public:
   /// runs.
   bool runs_copy = false;
 
-  /// Whether the node sets a copy or a removed directory aside. `runs_copy` then ends. Otherwise such a node only exits.
+  /// Whether the node sets a copy or a removed directory aside. Both flags then end. Otherwise such a node only exits.
   bool heals_copy = false;
 
   /// Whether the process announces the address of its cluster file although that address leads to another host.
@@ -123,8 +123,6 @@ public:
 
   /// Returns the id with which the roles have last started, or the one that the plan has for this host.
   node_id id() const { return id_; }
-  /// Returns the cluster id that the latest process has found in its directory, or 0.
-  uint64_t cluster_id() const { return start_ ? start_->directory().cluster_id() : 0; }
 
   /// Returns why the latest process has exited by itself, or an empty string.
   const std::string& exit_reason() const { return exit_reason_; }
@@ -174,15 +172,12 @@ private:
   class simulated_environment;
 
   caf::error start_roles();
-  node_id draw_id();
   bool survives(const caf::error& problem);
   void wait_for_cluster(std::optional<uint64_t> operations);
-  void enter(const found_cluster& found, std::optional<uint64_t> operations);
   remote_actors start_actor_directory() override;
   caf::error start_role(const std::string& name, const spawn_function& spawn) override;
   caf::expected<uint64_t> last_record() override;
   void spawn_node();
-  void ask(const caf::actor& to, caf::message request, std::function<void(const caf::message&)> on_reply);
   void leave();
   void die(const std::string& why);
   void exit(const std::string& why);
@@ -194,8 +189,9 @@ private:
   std::shared_ptr<const cluster> file_;
   std::string node_name_;
   node_id id_ = index_ < context_.drawn.config->nodes.size() ? context_.drawn.config->nodes[index_].id : 0;
-  bool is_id_used_ = false; // other nodes may know the id of the plan
-  bool waits_ = false;      // the latest process has started no roles
+  bool is_id_used_ = false;      // other nodes may know the id of the plan
+  bool is_copy_refused_ = false; // roles start again only after the copy was set aside
+  bool waits_ = false;           // the latest process has started no roles
   simulated_disk disk_;
   environment_ptr environment_; // of the current process
   std::string spawning_;        // name of the role being spawned

@@ -67,10 +67,7 @@ public:
     disasters_.start();
     random_stream random{drawn.options.seed, "begin"};
     for (auto& host : hosts)
-      time.after(random.between(milliseconds{0}, milliseconds{300}), [&host] {
-        if (!host->runs())
-          host->start();
-      });
+      time.after(random.between(milliseconds{0}, milliseconds{300}), [this, &host] { nemesis_->start_node(host->index()); });
     for (uint32_t i = 0; i < clients_.size(); ++i) {
       net->on_start(static_cast<uint32_t>(hosts.size()) + i);
       clients_[i]->start();
@@ -157,7 +154,9 @@ private:
   /// A new replica that still lags extends the limit a few times.
   void wait_for_healing() {
     for (auto& host : hosts) {
-      auto is_healed = [&] { return !drawn.has(fault::lost_disk) || host->members().is_member(host->id()); };
+      auto is_healed = [&] {
+        return !drawn.has(fault::lost_disk) || (!host->runs_copy && host->members().is_member(host->id()));
+      };
       for (int extensions_left = 10; !run_until(time.now() + liveness_limit, is_healed);)
         if (host->inspect().slot_out().value_or(UINT64_MAX) >= checks->chosen() || extensions_left-- == 0)
           checks->fail("liveness", fmt::format("node {} has lost its disk, and has not become a member again", host->name()));

@@ -78,7 +78,7 @@ void found_with_majority(waiting_options& options) {
 
 void found_anywhere(waiting_options& options) {
   auto own = options.rule.own();
-  std::ranges::stable_partition(own.file.nodes, [&](auto& node) { return node.name == own.name; });
+  std::stable_partition(own.file.nodes.begin(), own.file.nodes.end(), [&](auto& node) { return node.name == own.name; });
   options.rule = admission{own};
   options.judge = [](admission& rule, admission::answers all) {
     for (auto& [name, answer] : all)
