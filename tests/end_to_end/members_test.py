@@ -288,7 +288,7 @@ def test_status_reports_two_separately_restored_clusters():
         cluster.kill("a", "b")
         for name in "ab":
             os.rename(cluster.data(name), cluster.data(name) + ".old")
-            change(cluster, "--node=" + name, "restore", "--past-gaps", cluster.data(name) + ".old", cluster.data(name))
+            change(cluster, "restore", "--past-gaps", cluster.data(name) + ".old", cluster.data(name), config=file_for(cluster, name, ""))
         cluster.start("a", "b")
         assert "different-clusters" in cluster.problems(), "status reports only %s" % cluster.problems()
 
