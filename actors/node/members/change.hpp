@@ -8,7 +8,7 @@
 
 namespace synod {
 
-/// One difference between a cluster file and the members.
+/// A difference between a cluster file and the members.
 struct planned_change {
   /// In the order of a plan. A node cannot join through members that have moved, so moves come first. An obstacle stops the rest,
   /// because a cluster that has grown halfway may tolerate fewer failures than before.
