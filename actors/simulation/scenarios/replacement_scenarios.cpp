@@ -63,21 +63,24 @@ void each_node_is_wiped(scripted_cluster& cluster) {
 }
 
 void two_of_five(scripted_cluster& cluster) {
-  for (int i = 0; i < 10; ++i) // A snapshot takes three seconds.
-    cluster.expect(a, set_command(std::to_string(i), 20'000), "OK");
-  wipe(cluster, d);
-  wipe(cluster, e);
-  auto has_snapshots = false;
-  cluster.wait_until("both nodes are replaced", 30s, [&] {
-    for (auto member : {a, b, c, d, e})
-      has_snapshots |= cluster.host(member).members().number() == 1 && cluster.host(member).members().is_self_sufficient();
-    return is_member(cluster, d) && is_member(cluster, e);
+  for (auto victim : {d, e})
+    wipe(cluster, victim);
+  cluster.wait_until("the first replacement applies", 5s, [&] {
+    auto& members = cluster.host(a).members();
+    return members.number() == 1 && cluster.host(a).inspect().slot_out() >= members.all().latest_from();
   });
-  cluster.check(has_snapshots, "the second replacement waits for the snapshots of the first");
+  for (auto member : {a, b, c}) // The logs have space left, but no snapshot can be written.
+    cluster.host(member).disk().fill(0);
+  cluster.wait(3s);
+  expect_changes(cluster, 1);
+  expect_problem(cluster, a, "must first take snapshots");
+  for (auto member : {a, b, c})
+    cluster.host(member).disk().fill(std::nullopt);
+  await_healing(cluster, d, 10s);
   await_healing(cluster, e, 10s);
   cluster.kill(a);
   cluster.kill(b);
-  cluster.expect(e, "DBSIZE", "11");
+  cluster.expect(e, "GET started", "yes");
 }
 
 void wiped_at_every_start(scripted_cluster& cluster) {
@@ -147,7 +150,7 @@ constexpr scenario all[] = {
   {"two-of-five-heal",
    "two wiped nodes of five are replaced one after the other",
    two_of_five,
-   {.full_nodes = 5, .options = "[replica]\nsnapshot-rate = \"64KiB\"\nsnapshot-chunk = \"4KiB\""}},
+   {.full_nodes = 5, .options = "disk-reserve = \"0\""}},
   {"wiped-at-every-start", "a name is replaced at most once in healing-interval", wiped_at_every_start},
   {"successor-is-wiped", "a node that is wiped again before its replacement applies is replaced again", successor_is_wiped,
    with_witness},
