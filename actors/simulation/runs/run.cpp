@@ -221,8 +221,8 @@ private:
   }
 
   const configurations& latest() const {
-    auto by_number = [](auto& a, auto& b) { return a->members().number() < b->members().number(); };
-    return (*std::max_element(hosts.begin(), hosts.end(), by_number))->members().all();
+    auto knowledge = [](auto& host) { return std::pair{!host->members().empty(), host->members().number()}; };
+    return (*std::ranges::max_element(hosts, {}, knowledge))->members().all();
   }
 
   /// Returns whether enough replicas durably hold all slots of earlier configurations.
