@@ -285,6 +285,14 @@ class Cluster:
             self.processes[name] = subprocess.Popen([*args, *options], stdout=subprocess.PIPE, stderr=self.stderr.get(name, log),
                                                     text=True, env={**os.environ, **NO_HOST_POLICY, **self.environment.get(name, {})})
 
+    def launch_for_founding(self, name, nodes):
+        """The node answers the founder, but starts no role, because its own file has wrong addresses for the other `nodes`."""
+        right = self.address
+        self.address = {**dict(zip(nodes, free_ports(len(nodes)))), name: right[name]}
+        self.write_config(self.config + ".blind", nodes)
+        self.address = right
+        self.launch(name, config=self.config + ".blind")
+
     def signal(self, name, number):
         self.processes[name].send_signal(number)
 

@@ -73,11 +73,7 @@ class FirstTwo(Cluster):
 
     def __enter__(self):
         try:
-            wrong_addresses = dict(self.address, **dict(zip("ac", free_ports(2))))
-            right_addresses, self.address = self.address, wrong_addresses
-            self.write_config(self.config + ".b", self.layout)
-            self.address = right_addresses
-            self.launch("b", config=self.config + ".b")
+            self.launch_for_founding("b", self.layout)
             self.start("a", "c")
             self.kill("b")
             self.wait_for_service(["a", "c"])

@@ -182,7 +182,17 @@ void simulated_host::wait_for_cluster(std::optional<uint64_t> operations) {
     stop(stop_mode::clean);
     start(operations);
   };
-  auto on_found = [this, enter](const found_cluster& found) { context_.time.after(duration{0}, [=] { enter(found); }); };
+  if (context_.enter_together)
+    context_.enter_together->push_back(enter);
+  auto on_found = [this, enter](const found_cluster& found) {
+    auto all = std::exchange(context_.enter_together, std::nullopt);
+    if (!all)
+      all.emplace(1, enter);
+    context_.time.after(duration{0}, [all, found] {
+      for (auto& one : *all)
+        one(found);
+    });
+  };
   waiting_options options{start_->rule(), transport_of(context_, *this), environment_, {}, on_found};
   if (auto* tamper = context_.drawn.options.tamper_with_waiting)
     tamper(options);

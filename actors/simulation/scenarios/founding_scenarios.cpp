@@ -95,6 +95,15 @@ void founding_survives_power_cuts(scripted_cluster& cluster) {
   cluster.expect(a, "SET key value", "OK");
 }
 
+// Each poll waits for c, so the answers that a and b have from each other are outdated when they are judged.
+void founding_with_late_answers(scripted_cluster& cluster) {
+  for (auto one : {a, b})
+    cluster.set_latency(one, c, 100ms);
+  restart(cluster, {a, b, c});
+  await_roles(cluster, {a, b, c}, 20s);
+  cluster.expect(b, "SET key value", "OK");
+}
+
 void founder_without_replica(scripted_cluster& cluster) {
   for (auto one : {a, b, c})
     edit_file(cluster, one, [](auto& file) { std::ranges::reverse(file.nodes); });
@@ -265,6 +274,7 @@ constexpr scenario all[] = {
    "a power cut at any write does not block the founding",
    founding_survives_power_cuts,
    {.is_running = false}},
+  {"founding-with-late-answers", "late answers lead to one cluster", founding_with_late_answers, {.is_running = false}},
   {"founder-without-replica",
    "a witness founds the cluster if it is the first node of the file",
    founder_without_replica,

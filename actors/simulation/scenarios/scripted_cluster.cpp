@@ -37,11 +37,13 @@ bool scripted_cluster::run_until(duration end, const std::function<bool()>& done
 }
 
 void scripted_cluster::run_script(void (*script)(scripted_cluster&)) try {
+  context.enter_together.emplace(); // Stories rely on acceptors that have missed none of the first slots.
   for (auto& started : world_.hosts)
     if (world_.drawn.options.story->cluster.is_running)
       started->start();
   wait_until("the cluster is founded", patience,
              [this] { return std::ranges::none_of(world_.hosts, &simulated_host::is_waiting); });
+  context.enter_together.reset();
   for (node i = 0; i < world_.hosts.size(); ++i)
     if (host(i).alive() && host(i).has("gateway"))
       expect(i, "SET started yes", "OK");

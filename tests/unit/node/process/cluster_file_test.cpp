@@ -60,7 +60,7 @@ TEST_CASE("a valid cluster file is read, with defaults for omitted options") {
 TEST_CASE("an error in a cluster file names file, line, key, what was found and what was expected") {
   CHECK_ERROR("clusster = \"x\"\n" + valid, "file.conf:1: unknown key 'clusster'");
   CHECK_ERROR(replaced(valid, "roles = [\"acceptor\"]", "rolles = [\"acceptor\"]"),
-              "file.conf:10: unknown key 'rolles' in [[node]]; expected one of: name, id, address");
+              "file.conf:10: unknown key 'rolles' in [[node]]; expected one of: name, address");
   CHECK_ERROR(valid + "[replica]\nwindw = 5\n", "file.conf:12: unknown key 'windw' in [replica]; expected one of: window");
   CHECK_ERROR(valid + "[replica]\nwindow = \"x\"\n",
               "file.conf:12: key 'window' in [replica]: the value has the wrong type (string)");
