@@ -12,6 +12,10 @@
  * Each of these definitions adds a bug that must violate an assertion:
  * -DMINORITY (one vote decides), -DSCOUT_MINORITY (one promise is enough), -DIGNORES_ADOPTED, -DLOWEST (pmin for pmax),
  * -DACCEPTS_BELOW (an acceptor accepts below its ballot), -DFORGETS (an acceptor forgets its ballot).
+ *
+ * -DDAMAGE lets any acceptor lose any votes, at any time (D1, D2 in messages/protocol.md). That search uses only slot 0. Its bugs:
+ * -DNO_DOUBT (damage is skipped, or cut as a torn write), -DFORGETS_DAMAGED (the promise is lost with its record),
+ * -DALL_SUFFICE (a scout proceeds once all have answered), -DANY_PVALUE (a pvalue of any ballot ends the doubt).
  */
 
 #define ACCEPTORS 3
@@ -34,6 +38,17 @@ byte p2b[(BALLOTS + 1) * SLOTS]; /* how many acceptors have sent it */
 /* The state of acceptors (figure 2 of the paper), reduced to one pvalue a slot (section 4.2). */
 byte ballot[ACCEPTORS];
 byte accepted[ACCEPTORS * SLOTS]; /* the ballot of the pvalue; 0: none */
+
+#ifdef DAMAGE
+byte intact[ACCEPTORS]; /* the ballot of the pvalue that the log still has */
+byte doubt[ACCEPTORS];  /* no lost vote has a higher ballot */
+byte p1b_doubt[(BALLOTS + 1) * ACCEPTORS];
+#define log_vote(b) intact[a] = b
+#define report_damage(b) p1b_pvalue[BAS(b, a, 0)] = intact[a]; p1b_doubt[BA(b, a)] = doubt[a]
+#else
+#define log_vote(b) skip
+#define report_damage(b) skip
+#endif
 
 /* For the assertions only: the lowest ballot under which a majority accepted each slot. */
 byte chosen_under[SLOTS];
@@ -61,7 +76,8 @@ byte chosen_under[SLOTS];
        ballot[a] = b;                                         \
        p1b[BA(b, a)] = true;                                  \
        p1b_pvalue[BAS(b, a, 0)] = accepted[AS(a, 0)];         \
-       p1b_pvalue[BAS(b, a, 1)] = accepted[AS(a, 1)]          \
+       p1b_pvalue[BAS(b, a, 1)] = accepted[AS(a, 1)];         \
+       report_damage(b)                                       \
      }
 
 /* p2a: accept it unless a higher ballot was promised (A2). R1: no two values are ever chosen for a slot. */
@@ -70,6 +86,7 @@ byte chosen_under[SLOTS];
        p2a[BS(b, s)] != 0 && accepted[AS(a, s)] < b && may_accept(a, b) ->        \
        ballot[a] = (b > ballot[a] -> b : ballot[a]);                              \
        accepted[AS(a, s)] = b;                                                    \
+       log_vote(b);                                                               \
        p2b[BS(b, s)]++;                                                           \
        if                                                                         \
        :: p2b[BS(b, s)] == VOTES ->                                               \
@@ -82,12 +99,32 @@ byte chosen_under[SLOTS];
        fi                                                                         \
      }
 
+#if defined(NO_DOUBT)
+#define recover(p) skip
+#elif defined(FORGETS_DAMAGED)
+#define recover(p) doubt[a] = p; ballot[a] = intact[a]
+#else
+#define recover(p) doubt[a] = p
+#endif
+
+/* D1: the log loses its votes after ballot `older`. The next intact header, or the mark, has the promise p. */
+#define LOSE(older, p)                                                                                \
+  :: d_step {                                                                                         \
+       older <= intact[a] && (older == 0 || p2a[BS(older, 0)] != 0) &&                                \
+       intact[a] <= p && doubt[a] <= p && p <= ballot[a] ->                                           \
+       intact[a] = older;                                                                             \
+       recover(p)                                                                                     \
+     }
+
 proctype acceptor(byte a) {
 end:
   do
   ON_P1A(1) ON_P1A(2) ON_P1A(3)
   ON_P2A(1, 0) ON_P2A(2, 0) ON_P2A(3, 0)
   ON_P2A(1, 1) ON_P2A(2, 1) ON_P2A(3, 1)
+#ifdef DAMAGE
+  LOSE(0, 1) LOSE(0, 2) LOSE(1, 2) /* No later scout would need a vote of the last ballot. */
+#endif
 #ifdef FORGETS
   :: ballot[a] != 0 -> ballot[a] = 0
 #endif
@@ -120,6 +157,17 @@ end:
        close_scout()                                 \
      }
 
+/* D2: an acceptor counts only if some reply has a pvalue of at least its doubted ballot. */
+#define best pmax(p1b_pvalue[BAS(b, 0, 0)], pmax(p1b_pvalue[BAS(b, 1, 0)], p1b_pvalue[BAS(b, 2, 0)]))
+#if defined(ALL_SUFFICE)
+#define is_excused (p1b[BA(b, 0)] && p1b[BA(b, 1)] && p1b[BA(b, 2)])
+#elif defined(ANY_PVALUE)
+#define is_excused (best != 0)
+#else
+#define is_excused false
+#endif
+#define counts(x) (p1b[BA(b, x)] && (p1b_doubt[BA(b, x)] <= best || is_excused))
+
 /* Starts the only commander for slot s (C1). If a value was chosen under a lower ballot, the commander must have it (C2). */
 #define COMMAND(s)                                                                      \
   :: d_step {                                                                           \
@@ -137,6 +185,9 @@ inline close_scout() {
      p1b[BA(b, a)] = false;
      p1b_pvalue[BAS(b, a, 0)] = 0;
      p1b_pvalue[BAS(b, a, 1)] = 0;
+#ifdef DAMAGE
+     p1b_doubt[BA(b, a)] = 0;
+#endif
      a++
   :: else -> break
   od;
@@ -161,7 +212,13 @@ proctype leader(byte number) {
   p1a[b] = true;
   do
   /* a scout */
-#ifdef SCOUT_MINORITY
+#if defined(DAMAGE)
+  :: d_step {
+       counts(0) + counts(1) + counts(2) >= 2 ->
+       value[0] = (best != 0 -> p2a[BS(best, 0)] : b);
+       close_scout()
+     }
+#elif defined(SCOUT_MINORITY)
   ADOPTED(0, 0) ADOPTED(1, 1) ADOPTED(2, 2)
 #else
   ADOPTED(0, 1) ADOPTED(0, 2) ADOPTED(1, 2)
