@@ -11,7 +11,7 @@
 namespace synod {
 
 /// Gives each new batch its log time, its version and its mark for a comparison. Each of the three can need a batch while there
-/// are no requests: for a deadline of the state machine, for Raise, and for Compare.
+/// are no requests: for a deadline of the state machine, for Raise, and for a comparison.
 ///
 /// A batch has the version in use, with two exceptions. The first batch of a cluster has the newest version that this replica and
 /// the connected ones support. The next batch after Raise has the version that the operator asked for. A version never rises by
@@ -52,7 +52,7 @@ public:
       return std::nullopt;
     auto deadline = batches_in_flight == 0 ? state_.machine->next_deadline() : std::nullopt;
     return stamp{*time, next_version(), schedule_.next(snapshot_is_near, now),
-                 (deadline && *deadline <= *time) || raise_.is_set() || schedule_.is_requested()};
+                 (deadline && *deadline <= *time) || raise_.is_set() || schedule_.needs_batch(now)};
   }
 
   void on_proposed(const stamp& used, time_point now) {

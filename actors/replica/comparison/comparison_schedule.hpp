@@ -11,7 +11,8 @@ namespace synod {
 
 /// The proposing replica marks a batch, and all replicas start a snapshot directly after that batch. A routine comparison takes
 /// the place of a snapshot that is about to be due, at most once per `interval`. The other snapshots keep their jitter, so that
-/// the disks of all nodes are rarely busy together. A cluster with few writes compares with its first batch after `max_interval`.
+/// the disks of all nodes are rarely busy together. Even an idle cluster compares after `max_interval`. That replaces old records
+/// and snapshots before damage can accumulate in them.
 class comparison_schedule {
 public:
   using time_point = backoff::time_point;
@@ -29,7 +30,7 @@ public:
     return marked_ <= above;
   }
   /// Returns whether a batch is needed even without requests.
-  bool is_requested() const { return is_requested_; }
+  bool needs_batch(time_point now) const { return next(false, now) != mark::NONE; }
 
   /// Returns the mark for the next batch.
   mark next(bool snapshot_is_near, time_point now) const {
