@@ -3,6 +3,7 @@
 
 #include "synod/messages/paxos.capnp.h"
 
+#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <string>
@@ -40,6 +41,27 @@ inline void write(ballot source, schema::Ballot::Builder target) {
 
 inline std::string to_string(ballot value) {
   return "<" + std::to_string(value.round) + "," + std::to_string(value.leader) + "." + std::to_string(value.incarnation) + ">";
+}
+
+/// Bounds the votes that a damaged log may have lost (D1). The default value means that no vote is lost.
+struct doubt {
+  ballot max_ballot;
+  slot_number max_slot = 0;
+
+  explicit operator bool() const { return max_slot != 0; }
+  bool operator==(const doubt&) const = default;
+  /// Returns whether a lost vote for `slot` may have a higher ballot than `known`.
+  bool may_hide(slot_number slot, ballot known) const { return slot <= max_slot && known < max_ballot; }
+  void merge(const doubt& other) { *this = {std::max(max_ballot, other.max_ballot), std::max(max_slot, other.max_slot)}; }
+};
+
+inline doubt doubt_of(schema::Doubt::Reader source) {
+  return {ballot_of(source.getBallot()), source.getSlot()};
+}
+
+inline void write(const doubt& source, schema::Doubt::Builder target) {
+  write(source.max_ballot, target.initBallot());
+  target.setSlot(source.max_slot);
 }
 
 } // namespace synod

@@ -18,6 +18,7 @@ struct LeaderFacts {
   lease @4 :LeaseState;
   decidedBelow @5 :UInt64;   # all lower slots are known to be decided
   proposals @6 :UInt64;      # slots with a running commander
+  blockedSlot @7 :UInt64;    # phase 1 waits for this slot, because damaged logs may have lost its value; or 0
   enum State {
     passive @0;
     candidate @1;
@@ -37,6 +38,7 @@ struct AcceptorFacts {
   firstKept @3 :UInt64;      # all lower slots were truncated
   logBytes @4 :UInt64;
   awaitedReplicas @5 :List(UInt32); # their missing snapshots prevent log truncation
+  doubtedSlot @6 :UInt64;    # the log is damaged, and may have lost votes up to this slot; or 0
 }
 
 struct ReplicaFacts {

@@ -17,15 +17,13 @@ struct Truncation {
 }
 
 struct SegmentStart {
-  # The first record of each log segment. Repeats the acceptor's state, so that earlier segments can be dropped.
+  # The first record of each log segment.
   formatVersion @0 :UInt32;
   cluster @1 :Text;
   node @2 :Text;
   segment @3 :UInt64;
   size @4 :UInt64;           # of the file, in bytes; fixed when the segment starts
-  promised @5 :Paxos.Ballot; # the acceptor's ballot at the start of the segment
-  token @6 :UInt64;          # random id of the log; seeds the checksums of all records except SegmentStart
-  firstKept @7 :UInt64;      # the first slot that was not truncated at the start of the segment
+  token @5 :UInt64;          # random id of the log; seeds the checksums of all records except SegmentStart
 }
 
 struct LogExtent {
@@ -33,6 +31,14 @@ struct LogExtent {
   lastSegment @0 :UInt64;    # all segments up to this number exist, but may be unused
   token @1 :UInt64;          # of the log
   firstSegment @2 :UInt64;   # earlier segments may be reused
+  mark :group {              # a durable record, and the acceptor's state after it
+    record @3 :UInt64;
+    segment @4 :UInt64;
+    promised @5 :Paxos.Ballot;
+    highestSlot @6 :UInt64;
+    firstKept @7 :UInt64;
+    doubt @8 :Paxos.Doubt;   # outlives the segments with the damage
+  }
 }
 
 struct Identity {

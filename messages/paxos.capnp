@@ -38,6 +38,12 @@ struct Pvalue {
   proposer @5 :UInt32;       # the node whose replica proposed the value, or whose leader proposed the no-op
 }
 
+struct Doubt {
+  # An acceptor's log is damaged. Each lost vote had at most this slot and at most this ballot (D1).
+  ballot @0 :Ballot;
+  slot @1 :UInt64;           # 0: no vote is lost
+}
+
 struct P1a {
   # Scout to acceptor: promise to accept nothing below `ballot`, and report the accepted pvalues from `firstSlot` on.
   ballot @0 :Ballot;
@@ -58,6 +64,7 @@ struct P1b {
   wallClock @7 :Int64;       # of the acceptor's host, milliseconds since 1970
   firstKept @8 :UInt64;      # lower slots are decided and truncated, so their pvalues are not reported
   full @9 :Bool;             # as in P2b
+  doubt @10 :Doubt;          # `pvalues` may lack these votes
 }
 
 struct AskLease {

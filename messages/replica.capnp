@@ -60,6 +60,7 @@ struct Raise {
 
 struct Compare {
   # synod-ctl to a replica, through its node, and on to the proposing replica: mark the next batch for a comparison of states.
+  # An acceptor with a damaged log sends it too, because the snapshots of two comparisons truncate that log.
   above @0 :UInt64;          # a comparison at a higher slot_out makes another one unnecessary
 }
 

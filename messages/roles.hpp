@@ -48,6 +48,12 @@ struct preempted {
   ballot by;
 };
 
+/// Scout to its leader: a quorum has promised, but damaged logs may have lost the slot's value (D2). Never serialized.
+struct slot_in_doubt {
+  uint64_t scout = 0;
+  slot_number slot = 0;
+};
+
 /// Commander to its leader: the slot is decided, and the commander stops. Never serialized.
 struct decided {
   slot_number slot = 0;
@@ -72,6 +78,7 @@ struct io_completed {
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::peer)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::adopted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::preempted)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::slot_in_doubt)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::decided)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::send_blocked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::io_completed)
@@ -163,6 +170,7 @@ using acceptor_actor =
                      caf::reacts_to<message<schema::Durable>>,                    // from a replica, for log truncation
                      caf::replies_to<record_atom>::with<uint64_t>,                // from its node: the last durable record
                      caf::reacts_to<sync_atom>,                                   // from itself
+                     caf::reacts_to<wake_atom>,                                   // from itself: store the mark
                      caf::reacts_to<lease_atom>,                                  // from itself
                      caf::reacts_to<tick_atom>,                                   // from itself: check the disk space
                      caf::reacts_to<io_completed>>;                               // from the disk
@@ -174,6 +182,7 @@ using leader_actor =
                      caf::reacts_to<message<schema::P2b>>,                            // from an acceptor, to commanders
                      caf::reacts_to<message<schema::Lease>>,                          // from an acceptor
                      caf::reacts_to<adopted>, caf::reacts_to<preempted>,              // from its scout or a commander
+                     caf::reacts_to<slot_in_doubt>,                                   // from its scout
                      caf::reacts_to<decided>, caf::reacts_to<send_blocked>,           // from a commander
                      caf::reacts_to<message<schema::DecideAgain>>,                    // from a replica that cannot learn slots
                      caf::reacts_to<message<schema::Performed>>,                      // from a replica
@@ -202,7 +211,7 @@ using replica_actor =
                      caf::reacts_to<message<schema::AskSnapshot>>,   // from a lagging replica
                      caf::reacts_to<message<schema::SnapshotChunk>>, // from the replica that it asked
                      caf::reacts_to<message<schema::Raise>>,         // from its node or another replica
-                     caf::reacts_to<message<schema::Compare>>,       // from synod-ctl or another replica
+                     caf::reacts_to<message<schema::Compare>>,       // from synod-ctl, a replica or an acceptor
                      caf::reacts_to<message<schema::StateDigest>>,   // from another replica
                      caf::reacts_to<io_completed>,                   // from the disk, for snapshots
                      caf::reacts_to<wake_atom>,                      // from itself

@@ -15,8 +15,8 @@ namespace synod {
 /// The paper's `accepted`, reduced to the pvalue with the highest ballot for each slot (PMMC section 4.1). Consists of an index
 /// of all kept slots and a cache of their values.
 ///
-/// Slots that f+1 replicas hold durably are truncated (section 4.2). The index is complete from `first_kept()` on. All lower
-/// slots are decided.
+/// Slots that f+1 replicas hold durably are truncated (section 4.2). The index is complete from `first_kept()` on, except for
+/// `lost()`. All lower slots are decided.
 ///
 /// Bounds: the index needs about 150 bytes per kept slot. The newest `cache_bytes` of durable values stay in memory; callers read
 /// older ones from the log. Values that are not durable always stay in memory; the leaders' `peer-limit` bounds them.
@@ -57,6 +57,13 @@ public:
   /// Drops all slots below `first_kept`. They must be decided and no longer needed.
   void truncate(slot_number first_kept);
   slot_number first_kept() const { return first_kept_; }
+  /// Records that votes may be missing (D1). Their slots count as accepted, so that reads wait for them.
+  void set_lost(const doubt& lost) {
+    lost_ = lost;
+    highest_durable_ = std::max(highest_durable_, lost.max_slot);
+  }
+  /// Returns the doubt, which ends when all its slots are truncated.
+  doubt lost() const { return lost_.max_slot >= first_kept_ ? lost_ : doubt{}; }
   /// Returns the first log segment with a record of a kept slot, or `nullopt` if there is none.
   std::optional<uint64_t> first_segment() const { return first_segment(first_kept_); }
   /// Like `first_segment()`, for the slots from `first` on.
@@ -72,7 +79,7 @@ public:
   }
   const std::map<slot_number, entry>& entries() const { return entries_; }
   /// Returns the highest accepted or truncated slot, or 0 if there is none.
-  slot_number highest() const { return entries_.empty() ? first_kept_ - 1 : entries_.rbegin()->first; }
+  slot_number highest() const { return std::max(highest_durable_, entries_.empty() ? 0 : entries_.rbegin()->first); }
   /// Like `highest`, but ignores pvalues that are not durable.
   slot_number highest_durable() const { return highest_durable_; }
   /// Returns the slot below which all slots are known to be decided, from accepted pvalues and from truncation.
@@ -104,6 +111,7 @@ private:
 
   std::map<slot_number, entry> entries_;
   slot_number first_kept_ = 1;
+  doubt lost_;
   std::map<uint64_t, slot_number> segments_; // segment number -> highest slot with a record in it
   slot_number highest_durable_ = 0;
   slot_number decided_below_ = 1;

@@ -38,6 +38,7 @@ acceptor::behavior_type acceptor::make_behavior() {
     [this](const message<schema::Learn>& request) { on_learn(request); },
     [this](const message<schema::Durable>& report) { on_durable(report); },
     [this](sync_atom) { on_sync(); },
+    [this](wake_atom) { store_mark(); },
     [this](lease_atom) {
       lease_timer_pending_ = false;
       retry_blocked_ballot();
@@ -51,7 +52,8 @@ void acceptor::on_exit() {
   replies_.clear();
   leader_ = nullptr;
   blocked_.reset();
-  environment_->files().append(log_->close(), {}); // If this fails, the next start recovers as after a crash.
+  auto mark = log_->mark();
+  environment_->files().submit(mark.lane, std::move(mark.run), {}); // If this fails, the next start recovers as after a crash.
 }
 
 // -- the paper's handlers (figure 2) ------------------------------------------
@@ -98,7 +100,6 @@ void acceptor::promise(ballot to) {
   events_.changed("at a higher ballot", "promised to a leader",
                   {{"leader", node_ref{to.leader}}, {"ballot", to}, {"previous", ballot_}});
   ballot_ = to;
-  log_->carry({ballot_, accepted_.first_kept()});
   builder<schema::Promise> promise;
   write(ballot_, promise->initBallot());
   replies_.raise(ballot_, log_->append(record_kind::promise, promise.finish().content()).number);
@@ -117,6 +118,7 @@ void acceptor::queue_p1b(ballot requested, const pending_replies::request_key& k
     auto first = std::max(outgoing.key.first, outgoing.key.end ? accepted_.first_kept() : accepted_.decided_below());
     outgoing.content = accepted_.chunk_of(first, end, accepted_pvalues::detail::values, options_.chunk_bytes);
     outgoing.content.next = outgoing.content.next >= end ? 0 : outgoing.content.next;
+    outgoing.lost = accepted_.lost();
   }
   auto promise_waits_for = outgoing.promised == replies_.durable_ballot() ? 0 : replies_.ballot_waits_for();
   auto record = std::max(promise_waits_for, outgoing.content.waits_for);
@@ -134,7 +136,6 @@ void acceptor::accept(const vote_request& p2a, const message<schema::Pvalue>& pv
       promise(requested);
     return replies_.accept(leader_, requested, slot, ack_offset, truncated_vote_record());
   }
-  log_->carry({requested, accepted_.first_kept()});
   auto logged = log_->append(record_kind::pvalue, pvalue.content());
   if (requested > ballot_) {
     mark_rare<"acceptor: accepts a p2a without its p1a">();

@@ -7,6 +7,7 @@
 #include "synod/actors/acceptor/granted_lease.hpp"
 #include "synod/actors/acceptor/learn_flow_control.hpp"
 #include "synod/actors/acceptor/log/write_ahead_log.hpp"
+#include "synod/actors/acceptor/log_repair.hpp"
 #include "synod/actors/acceptor/log_truncation.hpp"
 #include "synod/actors/acceptor/pending_replies.hpp"
 #include "synod/actors/role/backoff.hpp"
@@ -26,6 +27,9 @@ namespace synod {
 ///
 /// The actor never blocks on the disk. During a write, it answers requests that need no disk and queues records for the next
 /// write. A failed write or read stops the process.
+///
+/// With a damaged log, the acceptor promises and votes as usual. Its p1b's and its replies to reads include its doubt (D1), until
+/// `log_repair` has got the doubted slots truncated.
 ///
 /// A full disk is not a failure. The acceptor reports it to the leader, which then sends it no new slots. Clients' reads may wait
 /// for the slots in flight, so pvalues are still accepted while the existing segments have space. Once the last segment is half
@@ -78,8 +82,9 @@ public:
 
 private:
   static constexpr slot_number no_end = std::numeric_limits<slot_number>::max();
-  static constexpr size_t chunk_header_bytes = 256; // of a P1b or Learned, excluding its items
-  static constexpr size_t small_record_bytes = 256; // upper bound for a Promise or Truncation
+  static constexpr size_t chunk_header_bytes = 256;           // of a P1b or Learned, excluding its items
+  static constexpr size_t small_record_bytes = 256;           // upper bound for a Promise or Truncation
+  static constexpr std::chrono::milliseconds mark_delay{100}; // All writes within this time share one mark.
   static constexpr std::chrono::seconds disk_check_interval{1};
   static constexpr std::chrono::seconds max_segment_pause{10};
   static constexpr std::chrono::seconds silent_disk_time{1}; // A write that takes longer is a problem.
@@ -159,7 +164,7 @@ private:
   void submit(disk_work work, std::function<void()> then, std::function<void()> when_full = {});
   void on_disk_progress();
   void submit_log_work();
-  void fail(const caf::error& why);
+  void store_mark();
 
   // -- disk space (acceptor_disk.cpp)
 
@@ -195,6 +200,9 @@ private:
   bool lease_timer_pending_ = false; // a lease_atom is scheduled
   learn_flow_control learn_flow_;
   log_truncation truncation_;
+  log_repair repair_;
+  record_number marked_ = log_->durable();
+  bool is_marking_ = false;             // a mark is scheduled or in flight
   record_number truncation_record_ = 0; // of the latest truncation; 0 once it is durable
   options options_;
   environment_ptr environment_;

@@ -29,8 +29,10 @@ void acceptor::on_sync() {
 disk::completion acceptor::when_done(std::function<void()> then, std::function<void()> when_full) {
   return {caf::actor_cast<caf::actor>(this), [this, then = std::move(then), when_full = std::move(when_full)](auto& failure) {
             auto is_full = when_full && is_disk_full(failure);
-            if (failure && !is_full)
-              return fail(failure);
+            if (failure && !is_full) {
+              environment_->fatal("acceptor: " + text_of(failure));
+              return quit(failure);
+            }
             is_full ? when_full() : then();
             on_disk_progress();
           }};
@@ -59,6 +61,8 @@ void acceptor::submit_log_work() {
                                    sync_times_.add(clock().now() - *std::exchange(writes_since_, std::nullopt));
                                  }));
   }
+  if (marked_ < log_->durable() && !std::exchange(is_marking_, true))
+    delayed_send(this, mark_delay, wake_atom_v);
   if (auto release = log_->next_release())
     submit(std::move(*release), [this] { log_->released(); });
   if (auto segment = log_->next_segment()) {
@@ -74,9 +78,12 @@ std::chrono::milliseconds acceptor::pending_write_time() const {
                                                                              : std::chrono::nanoseconds{0});
 }
 
-void acceptor::fail(const caf::error& why) {
-  environment_->fatal("acceptor: " + text_of(why));
-  quit(why);
+void acceptor::store_mark() {
+  auto on_stored = [this, record = log_->durable()] {
+    marked_ = record;
+    is_marking_ = false;
+  };
+  submit(log_->mark(), on_stored, [this] { is_marking_ = false; });
 }
 
 // -- disk space ---------------------------------------------------------------
@@ -198,6 +205,8 @@ void acceptor::send_p1b(pending_replies::chunk_reply& outgoing) {
   reply->setDecidedBelow(outgoing.decided_below);
   reply->setFirstKept(accepted_.first_kept());
   reply->setFull(disk_space_.full());
+  if (outgoing.lost)
+    write(outgoing.lost, reply->initDoubt());
   auto list = reply->initPvalues(static_cast<unsigned>(outgoing.content.items.size()));
   for (unsigned i = 0; i < list.size(); ++i)
     list.set(i, outgoing.content.items[i].pvalue.as_data());

@@ -1,6 +1,8 @@
 // The requests of replicas: reads, catching up and log truncation.
 #include "synod/actors/acceptor/acceptor.hpp"
 
+#include <spdlog/spdlog.h>
+
 namespace synod {
 
 // -- reads and catch-up -------------------------------------------------------
@@ -43,6 +45,12 @@ void acceptor::on_durable(const message<schema::Durable>& report) {
     events_.ignored("snapshot report", "the replica is not a member", {{"replica", node_ref{report->getNode()}}});
   if (!report->getCannotSnapshot())
     truncation_.note_working(report->getNode(), clock().now());
+  auto lost = accepted_.lost();
+  if (auto above = repair_.on_report(lost, report->getNode(), report->getBelow(), report->getLatest(), clock().now())) {
+    builder<schema::Compare> compare;
+    compare->setAbove(*above);
+    send(caf::actor_cast<replica_actor>(current_sender()), compare.finish());
+  }
   auto first_kept = first_to_keep();
   if (first_kept <= accepted_.first_kept())
     return; // The report is recorded, but allows no further truncation.
@@ -50,7 +58,9 @@ void acceptor::on_durable(const message<schema::Durable>& report) {
     return events_.delayed("log truncation", "the disk is full", {{"first_kept", first_kept}});
   events_.changed("truncating its log", "enough replicas hold a snapshot", {{"first_kept", first_kept}});
   accepted_.truncate(first_kept);
-  log_->carry({ballot_, first_kept});
+  if (lost && !accepted_.lost())
+    environment_->log().info("acceptor: the log is repaired, because snapshots cover its damaged records; first_kept={}",
+                             first_kept);
   builder<schema::Truncation> truncated;
   truncated->setFirstKept(first_kept);
   truncation_record_ = log_->append(record_kind::truncation, truncated.finish().content()).number;

@@ -19,36 +19,12 @@ acceptor::options acceptor_options(const role_context& context) {
 
 namespace {
 
-/// The ballot and the first kept slot, recovered by replaying the log.
-struct replayed_state {
-  ballot promised;
-  slot_number first_kept = 1;
-
-  /// Applies the next record. Passes pvalues to `use`.
-  template <class Use>
-  void apply(record_kind kind, const block_ptr& content, Use use) {
-    if (kind == record_kind::segment_start) {
-      message<schema::SegmentStart> start{content};
-      note(ballot_of(start->getPromised()), start->getFirstKept());
-    } else if (kind == record_kind::promise) {
-      message<schema::Promise> promise{content};
-      note(ballot_of(promise->getBallot()), 1);
-    } else if (kind == record_kind::truncation) {
-      message<schema::Truncation> truncation{content};
-      note({}, truncation->getFirstKept());
-    } else if (kind == record_kind::pvalue) {
-      message<schema::Pvalue> pvalue{content};
-      note(ballot_of(pvalue->getBallot()), 1);
-      use(pvalue);
-    }
-  }
-
-private:
-  void note(ballot logged_ballot, slot_number kept) {
-    promised = std::max(promised, logged_ballot);
-    first_kept = std::max(first_kept, kept);
-  }
-};
+std::string describe_damage(const log_damage& damage, const log_state& log) {
+  if (damage.lost.max_slot < log.first_kept)
+    return damage.text + "; no needed vote is lost; check the disk";
+  return fmt::format("{}; votes up to slot {} may be lost; a running node repairs this with the other nodes; check the disk",
+                     damage.text, damage.lost.max_slot);
+}
 
 } // namespace
 
@@ -56,14 +32,11 @@ caf::expected<acceptor::memory> acceptor_memory(const role_context& context) {
   auto& host = *context.environment;
   acceptor::memory recovered{{}, accepted_pvalues{context.options.bytes("cache-size")}, nullptr};
   record_number number = 0; // Any increasing numbers work, because all replayed records are durable.
-  replayed_state known;
   auto visit = [&](record_kind kind, const block_ptr& content, const record_position& where) {
-    known.apply(kind, content, [&](const message<schema::Pvalue>& pvalue) {
-      if (pvalue->getSlot() < known.first_kept)
-        return;
-      recovered.accepted.accept(pvalue, ++number, where);
-      recovered.accepted.durable(number);
-    });
+    if (kind != record_kind::pvalue)
+      return;
+    recovered.accepted.accept(message<schema::Pvalue>{content}, ++number, where);
+    recovered.accepted.durable(number);
   };
   auto log = write_ahead_log::open(host.files(),
                                    {host.data_directory() / "acceptor", context.self.config->name, context.self.self().name,
@@ -72,9 +45,12 @@ caf::expected<acceptor::memory> acceptor_memory(const role_context& context) {
   if (!log)
     return log.error();
   recovered.log = std::move(*log);
+  auto& known = recovered.log->state();
   recovered.promised = known.promised;
   recovered.accepted.truncate(known.first_kept);
-  recovered.log->carry({known.promised, known.first_kept});
+  recovered.accepted.set_lost(recovered.log->lost());
+  for (auto& damage : recovered.log->damage())
+    host.log().warn("acceptor: {}", describe_damage(damage, known));
   if (!recovered.log->cut().empty())
     host.log().warn("acceptor: {}", recovered.log->cut());
   return recovered;
@@ -86,24 +62,23 @@ constexpr auto& max_unwritten_bytes = shrinkable<"restore: unwritten bytes of th
 
 void verify_log(const stored_context& stored) {
   log_segments segments{{stored.data_directory / "acceptor", stored.cluster, stored.node, log_segments::smallest_bytes, 0, true}};
-  replayed_state known;
-  slot_number highest = 0;
-  auto visit = [&](record_kind kind, const block_ptr& content, const record_position&) {
-    known.apply(kind, content, [&](const message<schema::Pvalue>& pvalue) { highest = std::max(highest, pvalue->getSlot()); });
-  };
-  auto recovered = log_recovery{stored.files, segments, stored.reading("acceptor: the log")}.inspect(visit);
-  if (!recovered)
-    return stored.report({"acceptor", text_of(recovered.error()), true});
-  stored.report({"acceptor", "segments " + std::to_string(recovered->first_segment) + " to "
-                               + std::to_string(recovered->last_segment) + " are intact, up to record "
-                               + std::to_string(recovered->records) + "; promised " + to_string(known.promised)
-                               + ", first kept slot " + std::to_string(known.first_kept) + ", highest slot "
-                               + std::to_string(std::max(highest, known.first_kept - 1))});
-  if (!recovered->cut.empty())
-    stored.report(
-      {"acceptor", recovered->cut
-                     + " (the next start will do this). After a crash this is normal, and the write was not acknowledged. Damage "
-                       "in the last write looks the same, and that write may have been acknowledged"});
+  auto log = scan_log(stored.files, segments, {}, stored.reading("acceptor: the log"));
+  if (!log || !log->missing.empty())
+    return stored.report({"acceptor", text_of(log ? log->missing.front() : log.error()), true});
+  auto& [record, segment, state, lost] = log->last;
+  for (auto& damage : log->damage)
+    stored.report({"acceptor", describe_damage(damage, state), damage.lost.max_slot >= state.first_kept});
+  if (lost && log->damage.empty())
+    stored.report({"acceptor", describe_damage({"an earlier start has found damage", lost}, state), true});
+  stored.report(
+    {"acceptor",
+     fmt::format("segments {} to {} are {}intact, up to record {}; promised {}, first kept slot {}, highest slot {}",
+                 log->segments.empty() ? segment : log->segments.front(), segment, log->damage.empty() ? "" : "otherwise ",
+                 record, to_string(state.promised), state.first_kept, state.highest)});
+  if (!log->torn.empty())
+    stored.report({"acceptor", log->torn
+                                 + ": the next start will cut an unfinished write, which is normal after a crash. Damage in a "
+                                   "write just before a crash looks the same, and that write may have been acknowledged"});
 }
 
 /// Writes a log in which every slot below `slot_out` is decided and truncated, because replicas have the state from the snapshot.
@@ -115,7 +90,6 @@ caf::error restore_log(const restore_context& to) {
   if (!log)
     return log.error();
   auto& fresh = **log;
-  fresh.carry({{}, to.slot_out});
   builder<schema::Truncation> truncation;
   truncation->setFirstKept(to.slot_out);
   fresh.append(record_kind::truncation, truncation.finish().content());
@@ -131,7 +105,7 @@ caf::error restore_log(const restore_context& to) {
   }
   if (auto failure = fresh.settle())
     return failure;
-  return fresh.close().append();
+  return fresh.mark().run();
 }
 
 } // namespace

@@ -48,6 +48,7 @@ message<schema::RoleStatus> acceptor::status() const {
   facts.setHighestSlot(accepted_.highest_durable());
   facts.setDecidedBelow(accepted_.decided_below());
   facts.setFirstKept(accepted_.first_kept());
+  facts.setDoubtedSlot(accepted_.lost().max_slot);
   facts.setLogBytes(log_->kept_bytes());
   auto replicas = truncation_.awaited_replicas(clock().now());
   auto listed = facts.initAwaitedReplicas(static_cast<unsigned>(replicas.size()));
@@ -65,6 +66,8 @@ message<schema::RoleStatus> acceptor::status() const {
     .gauge("first kept slot", accepted_.first_kept(), "All lower slots were truncated")
     .text("truncation waits for", awaited.empty() ? "-" : awaited, "Replicas whose missing snapshots prevent log truncation")
     .gauge("log bytes", in_bytes(log_->kept_bytes()), "Size of the log on disk")
+    .gauge("damaged ranges", log_->damage().size(), "Ranges of damaged records that the start has found in the log")
+    .gauge("doubted slot", facts.getDoubtedSlot(), "Damage may have destroyed votes up to this slot; 0 after the repair")
     .gauge("disk free bytes", in_bytes(disk_space_.free_bytes().value_or(0)), "Free space on the disk of the log")
     .gauge("disk reserve bytes", in_bytes(options_.reserve_bytes), "With less free space, the disk counts as full")
     .flag("full", disk_space_.full(), "Whether the disk is full")
@@ -83,6 +86,10 @@ message<schema::RoleStatus> acceptor::status() const {
     .problem("disk-silent", pending >= silent_disk_time,
              fmt::format("the acceptor of this node has waited {} s for a disk write; check the disk's health and load",
                          pending / std::chrono::seconds{1}))
+    .problem("log-damaged", facts.getDoubtedSlot() != 0,
+             fmt::format("the log of this node is damaged, and may have lost votes up to slot {}; keep all nodes running until "
+                         "it has repaired itself, and check the disk",
+                         facts.getDoubtedSlot()))
     .problem("truncation-waits", !awaited.empty(),
              "the log of this node grows, because truncation waits for a snapshot of replica " + awaited
                + "; start that node, give it disk space, or replace it")

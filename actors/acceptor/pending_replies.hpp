@@ -56,6 +56,7 @@ public:
     slot_number decided_below = 1;
     uint64_t ack_offset = 0;
     accepted_pvalues::chunk content;
+    doubt lost{};
   };
 
   explicit pending_replies(ballot promised) : durable_ballot_{promised}, ballot_{promised} {}

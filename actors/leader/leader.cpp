@@ -56,6 +56,12 @@ leader::behavior_type leader::make_behavior() {
     [this](const message<schema::P2b>& p2b) { on_p2b(p2b); },
     [this](adopted& result) { on_adopted(result); },
     [this](const preempted& preemption) { on_preempted(preemption.by); },
+    [this](const slot_in_doubt& report) {
+      if (auto* election = std::get_if<candidate>(&state_); election && report.slot < elections_.decided_below())
+        send(election->adoption.scout, skip_below{elections_.decided_below()});
+      else if (report.scout == scouts_)
+        blocked_.note(report.slot, clock().now());
+    },
     [this](const decided& decision) { on_decided(decision); },
     [this](const send_blocked& blockage) { on_send_blocked(blockage); },
     [this](const message<schema::Lease>& lease) { on_lease(lease); },
@@ -109,6 +115,7 @@ void leader::on_propose(const message<schema::Pvalue>& proposal) {
 
 // adopted: a quorum has promised the ballot. Become active, and propose every value that may have been chosen (pmax; A5, C2).
 void leader::on_adopted(adopted& result) {
+  blocked_ = {};
   if (auto* leading = std::get_if<active>(&state_))
     return on_recovered(*leading, result);
   auto* election = std::get_if<candidate>(&state_);

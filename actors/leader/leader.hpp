@@ -1,6 +1,7 @@
 // The leader: gets proposals decided under its ballots.
 #pragma once
 
+#include "synod/actors/leader/blocked_slot.hpp"
 #include "synod/actors/leader/cluster_clock.hpp"
 #include "synod/actors/leader/commander.hpp"
 #include "synod/actors/leader/elections.hpp"
@@ -234,6 +235,7 @@ private:
   elections elections_;
   cluster_clock clock_;
   full_acceptors full_;
+  blocked_slot blocked_;
   time_point last_tick_{};
   bool deferred_timer_set_ = false; // a timer for `send_deferred` is running
   pending_acks acks_;               // for received proposals

@@ -23,6 +23,7 @@ message<schema::RoleStatus> leader::status() const {
   facts.setLease(options_.leasing.length.count() == 0 ? lease_state::OFF : has_lease ? lease_state::HELD : lease_state::NOT_HELD);
   facts.setDecidedBelow(leading ? leading->decided.below() : elections_.decided_below());
   facts.setProposals(proposals());
+  facts.setBlockedSlot(blocked_.get(clock().now()));
   status_entries all;
   all.text("state", state_text(facts), "Passive, candidate or active")
     .flag("active", leading != nullptr, "Whether the ballot of this leader is adopted")
@@ -47,6 +48,10 @@ message<schema::RoleStatus> leader::status() const {
   elections_.describe(all);
   all.gauge("max unacknowledged peer bytes", in_bytes(max_unacknowledged_bytes()), "Most bytes in flight to one peer")
     .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one peer (peer-limit)")
+    .problem("slot-blocked", facts.getBlockedSlot() != 0,
+             fmt::format("the leader of this node waits for slot {}, because damaged logs may have lost its value; start all "
+                         "acceptors, and if all are running, use synod-ctl restore with all data directories",
+                         facts.getBlockedSlot()))
     .problem("no-majority", lacks_majority,
              "no majority of acceptors answers the leader of this node, so it cannot decide commands; start or reconnect the "
              "missing acceptors");

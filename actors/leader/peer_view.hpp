@@ -41,9 +41,15 @@ struct credit {
   node_id acceptor = 0;
 };
 
+/// Candidate to its scout, after `slot_in_doubt`: all lower slots are decided, so the election needs no pvalues of them.
+struct skip_below {
+  slot_number slot = 1;
+};
+
 /// Gets one ballot adopted. All messages come from its leader.
 using scout_actor = caf::typed_actor<caf::reacts_to<message<schema::P1b>>, // an acceptor's answer
                                      caf::reacts_to<peer_view_ptr>,        // the peers have changed
+                                     caf::reacts_to<skip_below>,           // slots in doubt are decided
                                      caf::reacts_to<tick_atom>>;           // retransmit
 
 /// Gets one pvalue decided. All messages come from its leader.
@@ -55,5 +61,6 @@ using commander_actor = caf::typed_actor<caf::reacts_to<vote>,          // an ac
 } // namespace synod
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::peer_view_ptr)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::skip_below)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::vote)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::credit)

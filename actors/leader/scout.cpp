@@ -23,7 +23,15 @@ scout::behavior_type scout::make_behavior() {
   return {
     [this](const message<schema::P1b>& p1b) { on_p1b(p1b); },
     [this](const peer_view_ptr& view) { peers_ = view; },
-    [this](tick_atom) { send_p1a(); },
+    [this](skip_below known) {
+      result_.decided_below = std::max(result_.decided_below, known.slot);
+      adopt_with_quorum();
+    },
+    [this](tick_atom) {
+      send_p1a();
+      if (task_.end_slot == 0) // Repeats `slot_in_doubt`. A recovery is repeated only while a replica needs it.
+        adopt_with_quorum();
+    },
   };
 }
 
@@ -75,8 +83,19 @@ void scout::on_p1b(const message<schema::P1b>& p1b) {
       send_p1a(*to);
     return;
   }
+  adopt_with_quorum();
+}
+
+void scout::adopt_with_quorum() {
   if (!peers_->members.promised(task_.first_slot, end(), complete()))
     return;
+  // An election proposes nothing for decided slots, and a recovery nothing for truncated ones.
+  auto first = task_.end_slot == 0 ? result_.decided_below : std::max(task_.first_slot, result_.first_kept);
+  if (auto slot = doubts_.first_blocked(first, end(), peers_->members, complete(), result_.pvalues)) {
+    mark_rare<"scout: waits for a slot in doubt">();
+    events_.delayed("adopted", "damaged logs may have lost a chosen value (D2)", {{"slot", *slot}});
+    return send(leader_, slot_in_doubt{task_.number, *slot});
+  }
   result_.configuration = peers_->members.latest().number();
   send(leader_, std::move(result_));
   quit();
@@ -84,6 +103,7 @@ void scout::on_p1b(const message<schema::P1b>& p1b) {
 
 // pmax: keeps the pvalue with the highest ballot for each slot.
 void scout::gather(const message<schema::P1b>& p1b) {
+  doubts_.add(p1b->getAcceptor(), doubt_of(p1b->getDoubt()));
   result_.first_kept = std::max(result_.first_kept, p1b->getFirstKept());
   if (task_.end_slot == 0)
     result_.decided_below = std::max(result_.decided_below, p1b->getDecidedBelow());

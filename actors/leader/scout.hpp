@@ -1,6 +1,7 @@
 // The scout: gets one ballot adopted.
 #pragma once
 
+#include "synod/actors/leader/doubted_votes.hpp"
 #include "synod/actors/leader/peer_view.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/step_observer.hpp"
@@ -13,7 +14,8 @@ namespace synod {
 /// pvalues, sends `adopted` or `preempted` to its leader, and stops. Leaders use scouts for elections and for `slot_recovery`.
 ///
 /// A scout needs a quorum of every configuration that applies to the range, because new acceptors know nothing about earlier
-/// slots. Its leader passes on the p1b's and triggers retransmissions.
+/// slots. Its leader passes on the p1b's and triggers retransmissions. Acceptors with damaged logs count as `doubted_votes`
+/// allows.
 ///
 /// Bound: an acceptor's answer comes in chunks, and the scout requests one chunk at a time from each acceptor.
 class scout : public observed<scout_actor::base> {
@@ -42,6 +44,7 @@ private:
 
   void on_p1b(const message<schema::P1b>& p1b);
   void gather(const message<schema::P1b>& p1b);
+  void adopt_with_quorum();
   void send_p1a();
   void send_p1a(const peers<acceptor_actor>::entry& to);
   slot_number end() const { return task_.end_slot != 0 ? task_.end_slot : configurations::no_end; }
@@ -51,6 +54,7 @@ private:
   peer_view_ptr peers_;
   task task_;
   std::map<node_id, slot_number> next_slot_; // first slot of each acceptor's next chunk, or 0 after its last chunk
+  doubted_votes doubts_;
   adopted result_;
 };
 

@@ -131,6 +131,17 @@ groups:
         annotations:
           summary: "A node has lost its data directory, and was replaced."
           action: "Search the logs for 'was replaced'. Check that the disk of that node works and is mounted."
+      - alert: SynodDiskDamage
+        expr: >-
+          (synod_acceptor_damaged_ranges > 0
+          unless synod_acceptor_damaged_ranges == synod_acceptor_damaged_ranges offset 1h)
+          or (synod_replica_snapshots_damaged_total > 0
+          unless synod_replica_snapshots_damaged_total == synod_replica_snapshots_damaged_total offset 1h)
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} has found damage in its log or in a snapshot."
+          action: "The node repairs itself. Check its disk, and replace the disk if this happens again."
       - alert: SynodDataAtRisk
         expr: synod_problem{code=~"older-copy-voted|replica-quarantined|states-differ"} == 1
         for: 0s

@@ -150,6 +150,16 @@ tests:
       - {expr: *firing, eval_time: 9m, exp_samples: []}
       - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="SynodNodeReplaced"}', value: 1}]}
       - {expr: *firing, eval_time: 75m, exp_samples: []}
+  - name: SynodDiskDamage
+    interval: 1m
+    input_series:
+      - {series: 'synod_acceptor_damaged_ranges{job="synod",node="a"}', values: 0+0x9 1+0x200}
+      - {series: 'synod_replica_snapshots_damaged_total{job="synod",node="a"}', values: 0+0x99 1+0x110}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
+      - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="SynodDiskDamage"}', value: 1}]}
+      - {expr: *firing, eval_time: 90m, exp_samples: []}
+      - {expr: *firing, eval_time: 110m, exp_samples: [{labels: '{alertname="SynodDiskDamage"}', value: 1}]}
   - name: SynodDataAtRisk
     interval: 1m
     input_series:

@@ -167,7 +167,7 @@ def test_stopping_synod_dev_during_startup_produces_no_error():
 
 def append_torn_record(log):
     """Appends a record header without its content. Tearing the last record would destroy one that other nodes know to be durable."""
-    header = struct.Struct("<QQQII")  # actors/role/internal/record.hpp
+    header = struct.Struct("<QQQII32x")  # actors/role/internal/record.hpp
     with open(log, "r+b") as f:
         content, offset, last = f.read(), 0, 0
         while header.unpack_from(content, offset)[1] == last + 1:
@@ -184,17 +184,12 @@ def write_keys(cluster):
 
 
 @pytest.mark.parametrize("cluster", [""], ids=["default-timeouts"], indirect=True)
-def test_a_damaged_log_is_refused_and_a_torn_tail_is_cut(cluster):
+def test_a_shortened_log_is_refused_and_a_torn_tail_is_cut(cluster):
     write_keys(cluster)
     cluster.kill("c")
     log = os.path.join(cluster.data("c"), "acceptor", "000000000001.log")
     kept = log + ".kept"
     shutil.copy(log, kept)
-    with open(log, "r+b") as f:
-        f.seek(5000)
-        f.write(b"damage")
-    refused(2, "is damaged", *options(cluster, node="c"))
-    shutil.copy(kept, log)
     os.truncate(log, 20000)
     refused(2, "truncated", *options(cluster, node="c"))
     shutil.copy(kept, log)

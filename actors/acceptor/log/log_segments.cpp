@@ -30,15 +30,13 @@ fs::path log_segments::path_of(uint64_t number) const {
   return options_.directory / numbered_name(number, digits, suffix);
 }
 
-block_ptr log_segments::start_of(uint64_t number, size_t bytes, const carried& state) const {
+block_ptr log_segments::start_of(uint64_t number, size_t bytes) const {
   builder<schema::SegmentStart> start;
   start->setFormatVersion(format_version);
   start->setCluster(options_.cluster);
   start->setNode(options_.node);
   start->setSegment(number);
   start->setSize(bytes);
-  write(state.promised, start->initPromised());
-  start->setFirstKept(state.first_kept);
   start->setToken(options_.token);
   return start.finish().content();
 }
@@ -72,14 +70,6 @@ caf::expected<std::vector<uint64_t>> log_segments::list(disk& files, uint64_t fi
   return numbers;
 }
 
-caf::expected<std::vector<uint64_t>> log_segments::find(disk& files, uint64_t first) const {
-  auto numbers = list(files, first);
-  for (size_t i = 1; numbers && i < numbers->size(); ++i)
-    if ((*numbers)[i] != (*numbers)[i - 1] + 1)
-      return log_part_missing(path_of((*numbers)[i - 1] + 1), "there are later segments");
-  return numbers;
-}
-
 caf::error log_segments::clean_up(disk& files, uint64_t first) const {
   auto names = files.list(options_.directory);
   if (!names)
@@ -94,23 +84,16 @@ caf::error log_segments::clean_up(disk& files, uint64_t first) const {
 }
 
 log_segments::opened log_segments::open(disk& files, uint64_t number) const {
-  return check_size(files.open(path_of(number)), number);
+  return files.open(path_of(number));
 }
 
 log_segments::opened log_segments::open_to_append(disk& files, uint64_t number) const {
-  return check_size(files.open_to_append(path_of(number)), number);
+  return files.open_to_append(path_of(number));
 }
 
-log_segments::opened log_segments::check_size(opened file, uint64_t number) const {
-  if (file && (*file)->size() < smallest_bytes)
-    return log_problem(path_of(number),
-                       "is only " + std::to_string((*file)->size()) + " bytes long: the log is damaged (truncated)");
-  return file;
-}
-
-caf::error log_segments::prepare(disk& files, uint64_t number, size_t bytes, uint64_t first, uint64_t reusable) const {
+caf::error log_segments::prepare(disk& files, uint64_t number, size_t bytes, uint64_t first, uint64_t reusable) {
   auto failure = reusable > 0 ? reuse(files, reusable, number, bytes) : write_zeros(files, number, bytes);
-  return failure ? failure : set_extent(files, {first, number});
+  return failure ? failure : set_extent(files, {first, number}, mark_);
 }
 
 caf::error log_segments::write_zeros(disk& files, uint64_t number, size_t bytes) const {
@@ -149,19 +132,34 @@ caf::expected<std::optional<log_segments::extent>> log_segments::find_extent(dis
   if (!found)
     return found.error();
   options_.token = (*found)->getToken();
-  return std::optional{extent{std::max<uint64_t>(1, (*found)->getFirstSegment()), (*found)->getLastSegment()}};
+  auto mark = (*found)->getMark();
+  mark_ = {mark.getRecord(),
+           mark.getSegment(),
+           {ballot_of(mark.getPromised()), mark.getHighestSlot(), mark.getFirstKept()},
+           doubt_of(mark.getDoubt())};
+  extent_ = {std::max<uint64_t>(1, (*found)->getFirstSegment()), (*found)->getLastSegment()};
+  return std::optional{extent_};
 }
 
-caf::error log_segments::set_extent(disk& files, const extent& range) const {
+caf::error log_segments::set_extent(disk& files, const extent& range, const log_mark& latest) {
+  extent_ = range;
+  mark_ = latest;
   builder<schema::LogExtent> extent;
   extent->setFirstSegment(range.first);
   extent->setLastSegment(range.last);
   extent->setToken(options_.token);
+  auto mark = extent->initMark();
+  mark.setRecord(mark_.record);
+  mark.setSegment(mark_.segment);
+  write(mark_.state.promised, mark.initPromised());
+  mark.setHighestSlot(mark_.state.highest);
+  mark.setFirstKept(mark_.state.first_kept);
+  write(mark_.lost, mark.initDoubt());
   return write_in_place(files, extent_path(), extent.finish().content());
 }
 
-caf::error log_segments::release(disk& files, const extent& range, uint64_t delete_from, uint64_t delete_end) const {
-  if (auto failure = set_extent(files, range))
+caf::error log_segments::release(disk& files, uint64_t first, const log_mark& mark, uint64_t delete_from, uint64_t delete_end) {
+  if (auto failure = set_extent(files, {first, extent_.last}, mark))
     return failure;
   for (auto number = delete_from; number < delete_end; ++number)
     if (auto failure = files.remove(path_of(number)))

@@ -17,16 +17,25 @@ caf::error log_problem(const std::filesystem::path& file, const std::string& pro
 /// Returns the error for a missing log file. `why` is the evidence that the file should exist.
 caf::error log_part_missing(const std::filesystem::path& file, const std::string& why);
 
-/// Names, creates, validates and removes the segment files of a log. Keeps no file open. The object is immutable after recovery,
-/// so disk threads may share it. Functions with a `disk` parameter block.
+/// Proves that a record was durable, so that damage at the end of the log is not mistaken for a torn write. The mark is stored
+/// outside the segments, because it would otherwise share a block with the record that it protects.
+struct log_mark {
+  record_number record = 0;
+  uint64_t segment = 0; ///< of the record
+  log_state state;      ///< includes the record
+  doubt lost;           ///< from the damage that any start has found
+};
+
+/// Names, creates, validates and removes the segment files of a log. Keeps no file open. After recovery, only the disk's
+/// background lane may use the extent and the mark; all else is immutable. Functions with a `disk` parameter block.
 ///
 /// A segment is a file `NNNNNNNNNNNN.log`. Numbers are consecutive, but need not start at 1. A new segment is filled with zeros
 /// under a temporary name. Appends therefore never change the file size, and a sync costs one disk write. The records
 /// (record.hpp) are followed by zeros or, in a reused segment, by old records with lower numbers. The first record is a
-/// `SegmentStart` with the format version, cluster, node, segment number, size, log token and `carried` state.
+/// `SegmentStart` with the format version, cluster, node, segment number, size and log token.
 ///
-/// The file `extent` (schema::LogExtent, see `write_in_place`) holds the token and the range of segments that must exist.
-/// Segments below that range are free, and are reused under a new number.
+/// The file `extent` (schema::LogExtent, see `write_in_place`) holds the token, the mark and the range of segments that must
+/// exist. Segments below that range are free, and are reused under a new number.
 class log_segments {
 public:
   static constexpr uint32_t format_version = 5;
@@ -53,16 +62,10 @@ public:
   log_token token() const { return options_.token; }
   void adopt_token(log_token token) { options_.token = token; }
 
-  /// The state that each segment start repeats, so that earlier segments can be released.
-  struct carried {
-    ballot promised;            ///< the acceptor's ballot
-    slot_number first_kept = 1; ///< lower slots were truncated
-  };
-
   /// Returns the content of a segment's first record. Its size is the same for all segments of a log.
-  block_ptr start_of(uint64_t number, size_t bytes, const carried& state) const;
-  /// Returns the size of a `segment_start` or `closed` record.
-  size_t start_bytes() const { return record_bytes(start_of(0, 0, {})); }
+  block_ptr start_of(uint64_t number, size_t bytes) const;
+  /// Returns the size of a `segment_start` record.
+  size_t start_bytes() const { return record_bytes(start_of(0, 0)); }
 
   /// Returns an error unless `start` matches the format version, cluster, node, segment number and file size.
   caf::error check_start(schema::SegmentStart::Reader start, uint64_t number, size_t file_bytes) const;
@@ -75,8 +78,6 @@ public:
 
   /// Returns the sorted numbers of the existing segments from `first` on.
   caf::expected<std::vector<uint64_t>> list(disk& files, uint64_t first) const;
-  /// Like `list`, but returns an error if the numbers have a gap.
-  caf::expected<std::vector<uint64_t>> find(disk& files, uint64_t first) const;
   /// Removes temporary files and the segments before `first`.
   caf::error clean_up(disk& files, uint64_t first) const;
 
@@ -85,23 +86,26 @@ public:
   caf::expected<std::unique_ptr<disk::file>> open_to_append(disk& files, uint64_t number) const;
   /// Creates or replaces the segment `number`, and sets the extent to [first, number]. Reuses the free segment `reusable` (0 for
   /// none) if its size matches, and otherwise deletes it.
-  caf::error prepare(disk& files, uint64_t number, size_t bytes, uint64_t first = 1, uint64_t reusable = 0) const;
-  /// Returns the stored extent, or `nullopt` if there is no extent file. Adopts the stored token.
+  caf::error prepare(disk& files, uint64_t number, size_t bytes, uint64_t first = 1, uint64_t reusable = 0);
+  /// Returns the stored extent, or `nullopt` if there is no extent file. Adopts the stored token and mark.
   caf::expected<std::optional<extent>> find_extent(disk& files);
-  caf::error set_extent(disk& files, const extent& range) const;
-  /// Stores the new extent, then deletes the segments in [delete_from, delete_end).
-  caf::error release(disk& files, const extent& range, uint64_t delete_from, uint64_t delete_end) const;
+  caf::error set_extent(disk& files, const extent& range, const log_mark& latest);
+  const log_mark& mark() const { return mark_; }
+  caf::error set_mark(disk& files, const log_mark& mark) { return set_extent(files, extent_, mark); }
+  /// Stores the first segment together with the mark, then deletes the segments in [delete_from, delete_end).
+  caf::error release(disk& files, uint64_t first, const log_mark& mark, uint64_t delete_from, uint64_t delete_end);
   /// Returns the contents of the records at `where`, which may be in different segments.
   caf::expected<std::vector<block_ptr>> read(disk& files, const std::vector<record_position>& where) const;
 
 private:
   using opened = caf::expected<std::unique_ptr<disk::file>>;
 
-  opened check_size(opened file, uint64_t number) const;
   caf::error write_zeros(disk& files, uint64_t number, size_t bytes) const;
   caf::error reuse(disk& files, uint64_t free, uint64_t number, size_t bytes) const;
 
   options options_;
+  extent extent_;
+  log_mark mark_;
 };
 
 } // namespace synod

@@ -8,26 +8,26 @@
 namespace synod {
 
 caf::expected<std::unique_ptr<write_ahead_log>> write_ahead_log::open(disk& files, log_segments::options opts,
-                                                                      const log_recovery::visitor& visit, progress on_progress) {
+                                                                      const record_visitor& visit, const progress& on_progress) {
   auto segments = std::make_shared<log_segments>(std::move(opts));
-  auto end = log_recovery{files, *segments, std::move(on_progress)}.run(visit);
+  auto end = recover_log(files, *segments, visit, on_progress);
   if (!end)
     return end.error();
   return std::unique_ptr<write_ahead_log>{new write_ahead_log{files, std::move(segments), std::move(*end)}};
 }
 
-write_ahead_log::write_ahead_log(disk& files, std::shared_ptr<const log_segments> segments, log_end end)
+write_ahead_log::write_ahead_log(disk& files, std::shared_ptr<log_segments> segments, log_end end)
   : files_{files},
     segments_{std::move(segments)},
     cut_{std::move(end.cut)},
-    closing_bytes_{segments_->start_bytes()},
-    last_{end.segment, end.segment_bytes},
+    damage_{std::move(end.damage)},
+    last_{end.last.segment, end.file->size()},
     offset_{end.offset},
-    sequence_{end.sequence},
-    open_segment_{end.segment},
+    sequence_{end.last.record},
+    state_{end.last.state},
+    open_segment_{end.last.segment},
     file_{std::move(end.file)},
-    written_offset_{end.offset},
-    durable_{end.sequence},
+    durable_{end.last},
     first_segment_{end.first_segment},
     released_before_{end.first_segment},
     first_free_{end.first_segment} {}
@@ -37,7 +37,7 @@ write_ahead_log::write_ahead_log(disk& files, std::shared_ptr<const log_segments
 write_ahead_log::appended_record write_ahead_log::append(record_kind kind, const block_ptr& content) {
   check_invariant(content->size_bytes() <= record_limit_bytes, "record limit", "a record of {} bytes is too large",
                   content->size_bytes());
-  if (auto bytes = record_bytes(content); offset_ + bytes + closing_bytes_ > last_.bytes)
+  if (auto bytes = record_bytes(content); offset_ + bytes > last_.bytes)
     enter_next(bytes);
   return enqueue(kind, content);
 }
@@ -46,25 +46,26 @@ bool write_ahead_log::has_space(record_kind kind, size_t content_bytes, bool ful
   if (!full && !lacks_segment_)
     return true;
   auto record = record_header_bytes + content_bytes;
-  if (auto needs = segments_->start_bytes() + record + closing_bytes_;
+  if (auto needs = segments_->start_bytes() + record;
       segment_exists(last_.number) && prepared_.number == last_.number + 1 && needs <= prepared_.bytes)
     return true;
   auto kept = kind == record_kind::pvalue ? last_.bytes / 2 : kind == record_kind::promise ? last_.bytes / 4 : 0;
-  return segment_exists(last_.number) && offset_ + record + closing_bytes_ + kept <= last_.bytes;
+  return segment_exists(last_.number) && offset_ + record + kept <= last_.bytes;
 }
 
 /// Continues in a new segment that is large enough for a record of `record` bytes.
 void write_ahead_log::enter_next(size_t record) {
-  last_ = {last_.number + 1, std::max(segments_->segment_bytes(), segments_->start_bytes() + record + closing_bytes_)};
+  last_ = {last_.number + 1, std::max(segments_->segment_bytes(), segments_->start_bytes() + record)};
   entered_.push_back(last_);
   offset_ = 0;
-  enqueue(record_kind::segment_start, segments_->start_of(last_.number, last_.bytes, carried_));
+  enqueue(record_kind::segment_start, segments_->start_of(last_.number, last_.bytes));
 }
 
 write_ahead_log::appended_record write_ahead_log::enqueue(record_kind kind, const block_ptr& content) {
   record_position where{last_.number, offset_, record_bytes(content)};
   offset_ += where.bytes;
-  queue_.push_back({++sequence_, kind, content, where});
+  queue_.push_back({++sequence_, kind, content, where, state_});
+  state_.apply(kind, content);
   return {sequence_, where};
 }
 
@@ -90,9 +91,8 @@ std::optional<disk::records> write_ahead_log::next_write() {
     batch.assign(std::make_move_iterator(queue_.begin()), std::make_move_iterator(end));
     queue_.erase(queue_.begin(), end);
   }
-  writing_until_ = batch.back().number;
-  written_offset_ = batch.back().where.offset + batch.back().where.bytes;
-  return to_write(std::move(batch), durable_);
+  writing_ = {batch.back().number, number, queue_.empty() ? state_ : queue_.front().before, durable_.lost};
+  return to_write(std::move(batch), durable());
 }
 
 /// Returns the write for consecutive records. The writing thread computes their headers and checksums.
@@ -110,7 +110,7 @@ disk::records write_ahead_log::to_write(std::vector<queued_record> batch, record
     all->headers.reserve(all->records.size());
     parts.reserve(2 * all->records.size());
     for (auto& record : all->records) {
-      all->headers.push_back(header_of(record.number, durable, record.kind, record.content, token));
+      all->headers.push_back(header_of(record.number, durable, record.kind, record.content, token, record.before));
       parts.push_back(std::as_bytes(std::span{&all->headers.back(), 1}));
       parts.push_back(std::as_bytes(record.content->words()));
     }
@@ -152,23 +152,21 @@ void write_ahead_log::release_before(std::optional<uint64_t> segment) {
 
 std::optional<disk_work> write_ahead_log::next_release() {
   auto too_many_free = released_before_ > first_free_ + max_free_;
-  if (preparing_.number > 0) // The preparation may fail, so the log's last segment is unknown.
+  if (preparing_.number > 0)
     return std::nullopt;
   if (releasing_before_ > 0 || (first_segment_ == released_before_ && !too_many_free))
     return std::nullopt;
   releasing_before_ = first_segment_;
   auto delete_from = first_free_;
   first_free_ = std::max(first_free_, releasing_before_ - std::min(max_free_, releasing_before_ - first_free_));
-  auto last = std::max(open_segment_, prepared_.number);
   return disk_work{disk::lane::background,
-                   [&files = files_, segments = segments_, extent = log_segments::extent{releasing_before_, last}, delete_from,
-                    delete_end = first_free_] { return segments->release(files, extent, delete_from, delete_end); }};
+                   [&files = files_, segments = segments_, first = releasing_before_, mark = durable_, delete_from,
+                    delete_end = first_free_] { return segments->release(files, first, mark, delete_from, delete_end); }};
 }
 
 void write_ahead_log::written() {
-  check_invariant(writing_until_ > durable_, "log", "a write up to record {} completed, but record {} was already durable",
-                  writing_until_, durable_);
-  durable_ = std::exchange(writing_until_, 0);
+  check_invariant(writing(), "log", "a write completed after record {}, but none was in flight", durable());
+  durable_ = *std::exchange(writing_, std::nullopt);
 }
 
 void write_ahead_log::segment_prepared() {
@@ -203,11 +201,9 @@ disk_work write_ahead_log::read(std::vector<record_position> where, std::shared_
           }};
 }
 
-disk::records write_ahead_log::close() {
-  queue_.clear();
-  auto before = std::max(durable_, writing_until_);
-  auto content = segments_->start_of(open_segment_, 0, carried_);
-  return to_write({{before + 1, record_kind::closed, content, {open_segment_, written_offset_, record_bytes(content)}}}, before);
+disk_work write_ahead_log::mark() const {
+  return {disk::lane::background,
+          [&files = files_, segments = segments_, mark = durable_] { return segments->set_mark(files, mark); }};
 }
 
 } // namespace synod

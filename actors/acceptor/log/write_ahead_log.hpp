@@ -35,11 +35,8 @@ public:
 
   /// Opens and replays a log. Returns an error if it is unusable. `files` must outlive the log and its disk work. Blocks.
   static caf::expected<std::unique_ptr<write_ahead_log>> open(disk& files, log_segments::options opts,
-                                                              const log_recovery::visitor& visit, progress on_progress = {});
+                                                              const record_visitor& visit, const progress& on_progress = {});
 
-  /// Sets the state that the header of each new segment repeats, so that older segments can be deleted. Pass the new state before
-  /// appending the record that changes it, because that record may start a segment.
-  void carry(const log_segments::carried& state) { carried_ = state; }
   /// Returns whether a record can be appended without waiting for disk space. This is always true unless the disk is `full` or a
   /// segment could not be created. Then the record must fit into an existing segment. Pvalues may fill half of the last segment
   /// and promises three quarters. The rest is reserved for truncation records, which free space.
@@ -73,8 +70,10 @@ public:
   caf::error settle();
 
   /// Returns the number up to which all records are durable.
-  record_number durable() const { return durable_; }
-  bool writing() const { return writing_until_ > 0; }
+  record_number durable() const { return durable_.record; }
+  /// Returns the summary of all appended records, including damaged and released ones.
+  const log_state& state() const { return state_; }
+  bool writing() const { return writing_.has_value(); }
   /// Returns the normal segment size. A large record gets a larger segment.
   size_t segment_bytes() const { return segments_->segment_bytes(); }
   uint64_t last_segment() const { return last_.number; }
@@ -85,9 +84,13 @@ public:
   /// Returns work that reads durable records into `into`, in the order of `where`.
   disk_work read(std::vector<record_position> where, std::shared_ptr<std::vector<block_ptr>> into) const;
 
-  /// Returns the record that marks a clean shutdown, placed after any write in flight. Drops the queued, unacknowledged records.
-  disk::records close();
+  /// Returns work that stores the mark for the records that are durable now.
+  disk_work mark() const;
 
+  /// Returns the damage that recovery has found.
+  const std::vector<log_damage>& damage() const { return damage_; }
+  /// Returns the doubt at the start, which includes damage in released segments.
+  const doubt& lost() const { return durable_.lost; }
   /// Returns a description of the torn write that recovery removed, or an empty string if there was none.
   const std::string& cut() const { return cut_; }
 
@@ -99,6 +102,7 @@ private:
     record_kind kind;
     block_ptr content;
     record_position where;
+    log_state before;
   };
 
   struct segment {
@@ -106,22 +110,22 @@ private:
     size_t bytes = 0;
   };
 
-  write_ahead_log(disk& files, std::shared_ptr<const log_segments> segments, log_end end);
+  write_ahead_log(disk& files, std::shared_ptr<log_segments> segments, log_end end);
   bool segment_exists(uint64_t segment) const { return segment == open_segment_ || segment == prepared_.number; }
   void enter_next(size_t record);
   appended_record enqueue(record_kind kind, const block_ptr& content);
   disk::records to_write(std::vector<queued_record> batch, record_number durable) const;
 
   disk& files_;
-  std::shared_ptr<const log_segments> segments_;
+  std::shared_ptr<log_segments> segments_;
   std::string cut_;
-  size_t closing_bytes_; // kept free at the end of each segment, for a closed record
-  log_segments::carried carried_;
+  std::vector<log_damage> damage_;
 
   // where the next record goes
   segment last_;
   size_t offset_;
-  record_number sequence_;      // of the last record
+  record_number sequence_; // of the last record
+  log_state state_;
   std::deque<segment> entered_; // segments that have queued records but no write so far
   std::vector<queued_record> queue_;
 
@@ -129,9 +133,8 @@ private:
   uint64_t open_segment_;  // the segment of the latest write
   file_ptr file_;          // of open_segment_
   file_ptr previous_file_; // closed later, in the disk's thread
-  size_t written_offset_;  // end of the latest write in open_segment_
-  record_number durable_;
-  record_number writing_until_ = 0; // last record of the write in flight, or 0
+  log_mark durable_;
+  std::optional<log_mark> writing_; // the last record of the write in flight
   segment prepared_;                // number 0 if there is none
   segment preparing_;
   std::shared_ptr<file_ptr> opened_; // the file that the last preparation opened

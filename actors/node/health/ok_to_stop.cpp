@@ -34,6 +34,9 @@ std::optional<std::string> weakness_of(const node_status* status) {
     return fmt::format("is not ready ({})", reason.cStr());
   if (runs_role(*status, "acceptor") && !voters_of(*status).contains((*status)->getId()))
     return "has a full or stalled disk";
+  for (auto role : (*status)->getRoles())
+    if (role.getAcceptor().getDoubtedSlot() != 0)
+      return "is repairing its damaged log";
   return std::nullopt;
 }
 

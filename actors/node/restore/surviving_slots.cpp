@@ -1,6 +1,6 @@
 #include "synod/actors/node/restore/surviving_slots.hpp"
 
-#include "synod/actors/acceptor/log/salvage.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/batch.hpp"
 
@@ -19,11 +19,8 @@ constexpr size_t max_read_bytes = 4u << 20;
 
 caf::error surviving_slots::add(const source& from, const progress& reading) {
   log_segments segments{{from.data_directory / "acceptor", from.cluster, from.node, log_segments::smallest_bytes, 0, true}};
+  auto voter = names_.try_emplace(from.node, names_.size()).first->second;
   auto visit = [&](record_kind kind, const block_ptr& content, const record_position& where) {
-    if (kind == record_kind::segment_start)
-      note_decided_below(message<schema::SegmentStart> { content } -> getFirstKept());
-    if (kind == record_kind::truncation)
-      note_decided_below(message<schema::Truncation> { content } -> getFirstKept());
     if (kind != record_kind::pvalue)
       return;
     message<schema::Pvalue> pvalue{content};
@@ -33,20 +30,26 @@ caf::error surviving_slots::add(const source& from, const progress& reading) {
     latest = {std::max(latest.decided_below, pvalue->getDecidedBelow()), std::max(latest.time, value.time)};
     note_decided_below(pvalue->getDecidedBelow());
     auto& values = slots_[pvalue->getSlot()].values;
-    if (std::none_of(values.begin(), values.end(),
-                     [&](auto& known) { return known.under == value.under && known.fingerprint == value.fingerprint; }))
-      values.push_back(value);
+    auto same = std::find_if(values.begin(), values.end(),
+                             [&](auto& known) { return known.under == value.under && known.fingerprint == value.fingerprint; });
+    (same == values.end() ? values.emplace_back(value) : *same).voters.set(voter % value.voters.size());
   };
-  auto damage = salvage_log(files_, segments, visit, reading);
-  if (!damage)
-    return damage.error();
-  for (auto& text : *damage)
-    note_damage(std::move(text));
+  auto log = scan_log(files_, segments, visit, reading, visit);
+  if (!log)
+    return log.error();
+  note_decided_below(log->last.state.first_kept);
+  for (auto& failure : log->missing)
+    note_damage(text_of(failure));
+  if (!log->torn.empty())
+    note_damage(log->torn + ": the last record is damaged, or its write was interrupted");
+  if (log->last.lost && (log->damage.empty() || log->damage.back().lost != log->last.lost))
+    log->damage.push_back({segments.directory().string() + ": an earlier start has found damage", log->last.lost});
+  doubts_.insert(doubts_.end(), log->damage.begin(), log->damage.end());
   logs_.push_back(std::move(segments));
   return caf::none;
 }
 
-void surviving_slots::select(slot_number first) {
+void surviving_slots::select(slot_number first, size_t quorum) {
   first_ = first;
   find_divergence(); // The slots of the snapshot may be the only ones that both histories have.
   slots_.erase(slots_.begin(), slots_.lower_bound(first));
@@ -62,6 +65,21 @@ void surviving_slots::select(slot_number first) {
     if (value.time > 0) // A leader's no-op has no time.
       time = std::min(time, value.time);
   }
+  for (auto& [text, lost] : doubts_)
+    if (divergence_ || may_hide_a_value(lost, quorum))
+      note_damage(text);
+    else
+      harmless_.push_back(text + "; no write is lost by that");
+}
+
+/// A lost vote cannot matter if its slot has a value that is chosen, or whose ballot is at least as high (D2).
+bool surviving_slots::may_hide_a_value(const doubt& lost, size_t quorum) const {
+  for (auto slot = first_; slot <= lost.max_slot; ++slot) {
+    auto* value = has(slot) ? &slots_.at(slot).values.front() : nullptr;
+    if (!value || (lost.may_hide(slot, value->under) && value->voters.count() < quorum))
+      return true;
+  }
+  return false;
 }
 
 /// Looks for a value that was proposed after another value for its slot had been decided, and that is not a deposed leader's.

@@ -1,11 +1,12 @@
 // Recovers accepted pvalues from the logs of surviving acceptors.
 #pragma once
 
-#include "synod/actors/acceptor/log/log_segments.hpp"
+#include "synod/actors/acceptor/log/log_scan.hpp"
 #include "synod/actors/node/restore/restore_gap.hpp"
 #include "synod/actors/role/progress.hpp"
 #include "synod/messages/message.hpp"
 
+#include <bitset>
 #include <functional>
 #include <map>
 #include <optional>
@@ -39,15 +40,15 @@ public:
 
   explicit surviving_slots(disk& files) : files_{files} {}
 
-  /// Reads a whole log. Damage is a gap. Blocks.
+  /// Reads a whole log. Blocks.
   caf::error add(const source& from, const progress& reading);
   /// Records that a log cannot be read at all.
   void note_damage(std::string text) { damage_.push_back({restore_gap::kind::damage, std::move(text)}); }
   /// Records other evidence that all lower slots were decided.
   void note_decided_below(slot_number slot) { decided_below_ = std::max(decided_below_, slot); }
   /// Selects the values from slot `first` on; a snapshot has the effects of the lower slots. Call it once, after all logs were
-  /// added and before the functions below.
-  void select(slot_number first);
+  /// added and before the functions below. `quorum` equal votes prove that a value was chosen.
+  void select(slot_number first, size_t quorum = SIZE_MAX);
 
   size_t size() const { return slots_.size(); }
   bool has(slot_number slot) const { return slots_.contains(slot); }
@@ -56,6 +57,8 @@ public:
   slot_number end() const { return slots_.empty() ? first_ : slots_.rbegin()->first + 1; }
   /// Returns the lost slots, then the damage and the divergence.
   std::vector<restore_gap> gaps() const;
+  /// Describes the damage that is no gap, because the snapshot or other logs have every value that it may have destroyed.
+  const std::vector<std::string>& harmless_damage() const { return harmless_; }
 
   /// Visits the slots that have a pvalue, in order. Stops at the first error. Blocks.
   caf::error for_each(const std::function<caf::error(const surviving_slot&)>& visit, const progress& reading) const;
@@ -67,6 +70,7 @@ private:
     int64_t time = 0;
     size_t log = 0; // in logs_
     record_position where;
+    std::bitset<64> voters{}; // by index in names_
   };
   struct slot_entry {
     std::vector<accepted> values; // after `select`, as in `surviving_slot`
@@ -81,11 +85,15 @@ private:
 
   /// Returns whether the leader that proposed the value has later reported its slot as decided.
   bool is_confirmed(slot_number slot, const accepted& value) const { return slot < ballots_.at(value.under).decided_below; }
+  bool may_hide_a_value(const doubt& lost, size_t quorum) const;
   void find_divergence();
   void select_values(slot_number slot, std::vector<accepted>& values) const;
 
   disk& files_;
   std::vector<log_segments> logs_;
+  std::map<std::string, size_t> names_; // Copies of one directory count as one voter.
+  std::vector<log_damage> doubts_;
+  std::vector<std::string> harmless_;
   std::map<slot_number, slot_entry> slots_;
   std::map<ballot, ballot_entry> ballots_;
   slot_number first_ = 1;

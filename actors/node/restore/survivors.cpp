@@ -143,7 +143,13 @@ private:
   }
 
   caf::error select_commands() {
-    slots_.select(state_.slot_out);
+    size_t acceptors = 0; // No configuration of these slots has more.
+    for (auto& node : nodes_)
+      acceptors =
+        std::max(acceptors, node.members.empty() ? file_.nodes_with("acceptor").size()
+                                                 : node.members.all().acceptors(state_.slot_out, configurations::no_end).size());
+    slots_.select(state_.slot_out, acceptors / 2 + 1);
+    report_.warnings.insert(report_.warnings.end(), slots_.harmless_damage().begin(), slots_.harmless_damage().end());
     surviving_commands::start start{state_.sessions, state_.slot_out, state_.log_time,
                                     file_.options_of("replica").duration("session-lifetime").count()};
     auto commands = options_.make_selection ? options_.make_selection(start) : std::make_unique<surviving_commands>(start);

@@ -3,6 +3,7 @@
 #include "synod/actors/role/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
+#include <xxhash.h>
 
 #include <set>
 #include <sstream>
@@ -13,7 +14,11 @@ namespace {
 
 constexpr size_t max_commands_file_bytes = 1u << 20;
 
-/// Returns an empty text if the file does not exist.
+std::string with_checksum(const std::string& text) {
+  return fmt::format("{:016x}\n{}", XXH3_64bits(text.data(), text.size()), text);
+}
+
+/// Returns an empty text if the file does not exist or is damaged. The caller then writes it again.
 caf::expected<std::string> read_commands_file(disk& files, const std::filesystem::path& path) {
   auto names = files.list(path.parent_path());
   if (!names)
@@ -24,9 +29,9 @@ caf::expected<std::string> read_commands_file(disk& files, const std::filesystem
   if (!file)
     return file.error();
   std::string text(std::min((*file)->size(), max_commands_file_bytes), '\0');
-  if (auto failure = (*file)->read(0, std::as_writable_bytes(std::span{text})))
-    return failure;
-  return text;
+  auto failure = (*file)->read(0, std::as_writable_bytes(std::span{text}));
+  auto lines = text.substr(text.find('\n') + 1);
+  return !failure && text == with_checksum(lines) ? lines : std::string{};
 }
 
 } // namespace
@@ -52,6 +57,7 @@ caf::error check_stored_commands(disk& files, const std::filesystem::path& data_
     return caf::none;
   for (auto& line : own)
     *text += line + "\n";
+  *text = with_checksum(*text);
   auto failure = write_atomically(files, path, std::as_bytes(std::span{*text}));
   return is_disk_full(failure) ? caf::error{} : failure; // The next start tries again.
 }

@@ -34,7 +34,9 @@ public:
   /// Returns the next record, or `nullopt` if it is missing or damaged. Its content is valid until the next call.
   caf::expected<std::optional<record_view>> next() {
     auto found = bytes_.record(end_);
-    if (!found || !*found)
+    if (!found)
+      return wrong(text_of(found.error()));
+    if (!*found)
       return found;
     auto& head = **found;
     auto* schema = schema_of(head.kind);
@@ -246,6 +248,20 @@ caf::expected<snapshot_description> describe_snapshot(disk& files, const fs::pat
 caf::expected<snapshot_info> check_snapshot(disk& files, const fs::path& path, const snapshot_origin& origin,
                                             const progress& on_progress) {
   return read(files, path, origin, nullptr, on_progress);
+}
+
+caf::expected<uint64_t> check_snapshot_part(const disk::file& file, const fs::path& path, log_token token, uint64_t offset,
+                                            uint64_t end) {
+  while (offset < end) {
+    std::array<std::byte, record_header_bytes> header;
+    if (auto failure = file.read(offset, header))
+      return damaged(path, offset, text_of(failure));
+    auto bytes = record_header_bytes + std::min(content_bytes(header), record_limit_bytes);
+    if (bytes > file.size() - offset || !read_record(file, path, {0, offset, bytes}, token))
+      return damaged(path, offset, "a record is invalid or unreadable");
+    offset += bytes;
+  }
+  return offset;
 }
 
 caf::expected<snapshot_info> restore_snapshot(disk& files, const fs::path& path, const snapshot_origin& origin,

@@ -44,7 +44,7 @@ struct snapshot_description {
 };
 
 // The following functions block. Their errors name the file, and the offset where useful. `caf::sec::invalid_argument` means that
-// the file is damaged, or has another origin or format version.
+// the file is damaged or has an unreadable block, or has another origin or format version.
 
 /// Reads the header of a snapshot of any origin.
 caf::expected<snapshot_description> describe_snapshot(disk& files, const std::filesystem::path& path);
@@ -53,6 +53,9 @@ caf::expected<snapshot_info> read_snapshot_header(disk& files, const std::filesy
 /// Reads the whole file and validates every record.
 caf::expected<snapshot_info> check_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& origin,
                                             const progress& on_progress = {});
+/// Validates the checksums of the records that start in [offset, end). Returns the offset of the next record.
+caf::expected<uint64_t> check_snapshot_part(const disk::file& file, const std::filesystem::path& path, log_token token,
+                                            uint64_t offset, uint64_t end);
 /// Validates the file and loads it into the fresh state `into`. After an error that state is unusable. A
 /// version in use that this release does not support is an error, but does not count as damage.
 caf::expected<snapshot_info> restore_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& origin,

@@ -112,6 +112,8 @@ snapshot_service::answer snapshot_service::on_ask(const message<schema::AskSnaps
 message<schema::SnapshotChunk> snapshot_service::on_read(const caf::strong_actor_ptr& from, const caf::error& failure) {
   if (failure)
     events_.refused("AskSnapshot", "the snapshot file cannot be read");
+  if (failure == caf::sec::invalid_argument && local_.replace_damaged(serving_.token_for(from)))
+    host_.log().error("replica: {}; a new snapshot replaces it; check the disk", text_of(failure));
   auto chunk = serving_.done(from, failure);
   return comparison_.is_quarantined() ? serving_.empty_reply() : chunk;
 }
@@ -204,6 +206,7 @@ void snapshot_service::dispose(replicated_state obsolete) {
 void snapshot_service::describe(status_entries& to) const {
   to.gauge("durable below", local_.durable_below(), "All lower slots are in two snapshots")
     .counter("snapshots taken", local_.taken(), "Completed snapshots")
+    .counter("snapshots damaged", local_.damaged(), "Snapshots that were unusable at the start or during a transfer")
     .counter("snapshots aborted", local_.aborted_for_memory(), "Snapshots that retained too much memory")
     .gauge("snapshot bytes", in_bytes(local_.bytes()), "Size of the snapshots on disk")
     .gauge("snapshot bytes held", in_bytes(local_.held_bytes()), "Memory that the snapshot in progress retains")

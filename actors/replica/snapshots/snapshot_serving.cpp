@@ -21,6 +21,11 @@ snapshot_serving::transfer* snapshot_serving::find(const requester& from, time_p
   return &transfers_.emplace_back(transfer{from, {}, now, false, 0, nullptr});
 }
 
+log_token snapshot_serving::token_for(const requester& to) const {
+  auto found = std::find_if(transfers_.begin(), transfers_.end(), [&](auto& transfer) { return transfer.handle == to; });
+  return found == transfers_.end() ? 0 : found->info.token;
+}
+
 bool snapshot_serving::is_reading_for(const requester& from) const {
   return std::any_of(transfers_.begin(), transfers_.end(),
                      [&](auto& transfer) { return transfer.handle == from && transfer.reading; });
@@ -40,17 +45,29 @@ std::optional<disk_work> snapshot_serving::on_ask(const requester& from, schema:
   auto* to = find(from, now);
   if (!to || to->reading)
     return refuse(to ? "a chunk is already being read" : "too many transfers are in progress");
+  if (offset == 0 || to->info != *info)
+    to->checked = std::make_shared<uint64_t>(0);
   to->info = *info;
   to->until = now + idle_timeout;
   to->offset = offset;
   to->reading = true;
   to->bytes = std::make_shared<std::vector<std::byte>>(std::min<uint64_t>(chunk_bytes_, info->bytes - offset));
   available.pin(*info, to->until);
-  return disk_work{disk::lane::bulk,
-                   [&files = files_, path = available.path_of(*info), offset, into = to->bytes]() -> caf::error {
-                     auto file = files.open(path);
-                     return file ? (*file)->read(offset, *into) : file.error();
-                   }};
+  auto read = [&files = files_, path = available.path_of(*info), token = info->token, offset, into = to->bytes,
+               checked = to->checked]() -> caf::error {
+    auto file = files.open(path);
+    if (!file)
+      return file.error();
+    // A transfer that has expired knows no record boundary. If its receiver finds damage, the next transfer starts at offset 0.
+    if (*checked >= offset) {
+      auto next = check_snapshot_part(**file, path, token, *checked, offset + into->size());
+      if (!next)
+        return next.error();
+      *checked = *next;
+    }
+    return (*file)->read(offset, *into);
+  };
+  return disk_work{disk::lane::bulk, std::move(read)};
 }
 
 message<schema::SnapshotChunk> snapshot_serving::empty_reply() const {

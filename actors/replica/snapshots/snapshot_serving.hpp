@@ -11,10 +11,10 @@
 namespace synod {
 
 /// Answers each AskSnapshot with one chunk. A transfer starts with the latest snapshot, and pins that file so that newer
-/// snapshots do not interrupt it.
+/// snapshots do not interrupt it. The records of each chunk are validated before it is sent, so the source notices damage itself.
 ///
-/// Bounds: `max_transfers` at a time; further requesters get an empty reply. Each transfer holds at most `chunk_bytes` in memory
-/// and one snapshot on disk. It expires after `idle_timeout` without a request.
+/// Bounds: `max_transfers` at a time; further requesters get an empty reply. Each transfer holds at most `chunk_bytes` and one
+/// record in memory, and one snapshot on disk. It expires after `idle_timeout` without a request.
 class snapshot_serving {
 public:
   using requester = caf::strong_actor_ptr; ///< used as a key; this class sends nothing
@@ -37,6 +37,8 @@ public:
   /// Call when the disk job has finished or failed. Returns the reply to send.
   message<schema::SnapshotChunk> done(const requester& to, const caf::error& failure);
 
+  /// Returns the token of the snapshot that is sent to this requester, or 0 if there is none.
+  log_token token_for(const requester& to) const;
   bool is_reading_for(const requester& from) const;
   void clear() { transfers_.clear(); }
 
@@ -48,6 +50,7 @@ private:
     bool reading = false;
     uint64_t offset = 0;
     std::shared_ptr<std::vector<std::byte>> bytes;
+    std::shared_ptr<uint64_t> checked{}; // the offset of the first record that no disk job has validated
   };
 
   transfer* find(const requester& from, time_point now);

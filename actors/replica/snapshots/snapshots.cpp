@@ -14,6 +14,8 @@ snapshots::snapshots(disk& files, options opts, inventory existing, uint64_t see
     kept_{std::move(existing.kept)},
     retry_{first_pause, last_pause},
     refused_{std::move(existing.refused)} {
+  for (auto& path : refused_)
+    want(snapshot_slot(path.filename()).value_or(0));
   set_threshold();
   retire_old();
 }
@@ -139,6 +141,18 @@ void snapshots::add(const snapshot_info& info) {
   refused_.clear();
 }
 
+bool snapshots::replace_damaged(log_token token) {
+  auto* info = find(token);
+  if (!info)
+    return false;
+  mark_rare<"snapshots: a source finds damage">();
+  ++damaged_;
+  want(info->slot_out);
+  refused_.push_back(path_of(*info));
+  kept_.erase(kept_.begin() + (info - kept_.data()));
+  return true;
+}
+
 // -- kept snapshots -----------------------------------------------------------
 
 const snapshot_info* snapshots::find(log_token token) const {
@@ -196,7 +210,7 @@ caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesys
       kept.insert(kept.begin(), *info);
       continue;
     }
-    if (info.error() != caf::sec::invalid_argument) // An I/O error does not prove that the file is damaged.
+    if (info.error() != caf::sec::invalid_argument) // A file that cannot be opened may be intact.
       return info.error();
     mark_rare<"snapshots: a start skips a damaged file">();
     result.problems.push_back(text_of(info.error()));

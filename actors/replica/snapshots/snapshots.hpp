@@ -90,6 +90,9 @@ public:
 
   /// Registers a complete snapshot file, such as one fetched from another replica.
   void add(const snapshot_info& info);
+  /// Stops counting a damaged snapshot, and requests a new one. The file stays until that is complete. Returns false if the
+  /// snapshot is not kept.
+  bool replace_damaged(log_token token);
 
   // -- kept snapshots
 
@@ -104,6 +107,7 @@ public:
   void expire_pins(time_point now);
 
   uint64_t taken() const { return count_; }
+  uint64_t damaged() const { return damaged_; }
   uint64_t aborted_for_memory() const { return aborted_; }
   /// Returns the total size of the kept snapshots.
   uint64_t bytes() const;
@@ -155,6 +159,7 @@ private:
   work in_flight_ = work::none;
   obsolete_files obsolete_;
   std::vector<std::filesystem::path> refused_;
+  uint64_t damaged_ = refused_.size();
   std::map<log_token, time_point> pinned_;
 };
 

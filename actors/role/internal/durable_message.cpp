@@ -1,5 +1,7 @@
 #include "synod/actors/role/internal/durable_message.hpp"
 
+#include "synod/actors/role/internal/salvaged_file.hpp"
+
 #include <xxhash.h>
 
 #include <algorithm>
@@ -64,7 +66,7 @@ struct stored_copies {
 };
 
 stored_copies copies_of(const disk::file& file, const std::filesystem::path& path) {
-  auto words = read_all(file, path);
+  auto words = read_all(salvaged_file{file}, path);
   if (!words || !words_of_copies(*words))
     return {};
   return {words->size() / 2, words_of_copy(std::span{*words}.last(words->size() / 2)).has_value()};
@@ -111,7 +113,8 @@ caf::expected<std::vector<uint64_t>> read_message_words(disk& files, const std::
   auto file = files.open(path);
   if (!file)
     return file.error();
-  auto words = read_all(**file, path);
+  const salvaged_file readable{**file};
+  auto words = read_all(readable, path);
   if (!words)
     return words.error();
   if (words->front() == sum_of(std::span{*words}.subspan(1))) {
@@ -120,7 +123,7 @@ caf::expected<std::vector<uint64_t>> read_message_words(disk& files, const std::
   }
   auto found = words_of_copies(*words);
   if (!found)
-    return damaged_message(path);
+    return readable.last_failure() ? readable.last_failure() : damaged_message(path);
   return std::move(*found);
 }
 

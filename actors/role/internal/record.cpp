@@ -26,19 +26,37 @@ uint64_t checksum_of(const record_header& header, std::span<const std::byte> con
 } // namespace
 
 const capnp::StructSchema* schema_of(record_kind kind) {
-  static const capnp::StructSchema schemas[] = {
-    capnp::Schema::from<schema::SegmentStart>(),     capnp::Schema::from<schema::Pvalue>(),
-    capnp::Schema::from<schema::Promise>(),          capnp::Schema::from<schema::SegmentStart>(),
-    capnp::Schema::from<schema::Truncation>(),       capnp::Schema::from<schema::SnapshotHead>(),
-    capnp::Schema::from<schema::SnapshotSessions>(), capnp::Schema::from<schema::SnapshotState>(),
-    capnp::Schema::from<schema::SnapshotEnd>(),      capnp::Schema::from<schema::SnapshotNotifications>()};
+  static const capnp::StructSchema schemas[] = {capnp::Schema::from<schema::SegmentStart>(),
+                                                capnp::Schema::from<schema::Pvalue>(),
+                                                capnp::Schema::from<schema::Promise>(),
+                                                capnp::Schema::from<schema::Truncation>(),
+                                                capnp::Schema::from<schema::SnapshotHead>(),
+                                                capnp::Schema::from<schema::SnapshotSessions>(),
+                                                capnp::Schema::from<schema::SnapshotState>(),
+                                                capnp::Schema::from<schema::SnapshotEnd>(),
+                                                capnp::Schema::from<schema::SnapshotNotifications>()};
   auto index = static_cast<uint32_t>(kind) - 1;
   return index < std::size(schemas) ? &schemas[index] : nullptr;
 }
 
+void log_state::apply(record_kind kind, const block_ptr& content) {
+  if (kind == record_kind::pvalue) {
+    message<schema::Pvalue> pvalue{content};
+    promised = std::max(promised, ballot_of(pvalue->getBallot()));
+    highest = std::max(highest, pvalue->getSlot());
+  } else if (kind == record_kind::promise) {
+    message<schema::Promise> promise{content};
+    promised = std::max(promised, ballot_of(promise->getBallot()));
+  } else if (kind == record_kind::truncation) {
+    message<schema::Truncation> truncation{content};
+    first_kept = std::max(first_kept, truncation->getFirstKept());
+    highest = std::max(highest, first_kept - 1);
+  }
+}
+
 record_header header_of(record_number sequence, record_number durable, record_kind kind, const block_ptr& content,
-                        log_token token) {
-  record_header header{0, sequence, durable, static_cast<uint32_t>(content->words().size()), kind};
+                        log_token token, const log_state& before) {
+  record_header header{0, sequence, durable, static_cast<uint32_t>(content->words().size()), kind, before};
   header.checksum = checksum_of(header, std::as_bytes(content->words()), token);
   return header;
 }
@@ -54,8 +72,11 @@ std::optional<record_view> record_in(std::span<const std::byte> bytes, log_token
   auto content = bytes.subspan(record_header_bytes, size);
   if (header.checksum != checksum_of(header, content, token))
     return std::nullopt;
-  return record_view{
-    header.sequence, header.durable, header.kind, {reinterpret_cast<const uint64_t*>(content.data()), header.words}};
+  return record_view{header.sequence,
+                     header.durable,
+                     header.kind,
+                     {reinterpret_cast<const uint64_t*>(content.data()), header.words},
+                     header.before};
 }
 
 caf::expected<block_ptr> read_record(const disk::file& from, const std::filesystem::path& path, const record_position& where,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/disk.hpp"
+#include "synod/messages/ballot.hpp"
 #include "synod/messages/message.hpp"
 
 #include <cstdint>
@@ -14,14 +15,13 @@ enum class record_kind : uint32_t {
   segment_start = 1, ///< schema::SegmentStart, written and read by the log itself
   pvalue = 2,        ///< schema::Pvalue, accepted
   promise = 3,       ///< schema::Promise
-  closed = 4,        ///< schema::SegmentStart; marks a clean shutdown: all earlier records are durable
-  truncation = 5,    ///< schema::Truncation; records a log truncation
+  truncation = 4,    ///< schema::Truncation; records a log truncation
   // The records of a snapshot, in this order:
-  snapshot_head = 6,           ///< schema::SnapshotHead
-  snapshot_sessions = 7,       ///< schema::SnapshotSessions, any number of them
-  snapshot_chunk = 8,          ///< schema::SnapshotState, any number of them
-  snapshot_end = 9,            ///< schema::SnapshotEnd
-  snapshot_notifications = 10, ///< schema::SnapshotNotifications, any number of them, before the chunks
+  snapshot_head = 5,          ///< schema::SnapshotHead
+  snapshot_sessions = 6,      ///< schema::SnapshotSessions, any number of them
+  snapshot_chunk = 7,         ///< schema::SnapshotState, any number of them
+  snapshot_end = 8,           ///< schema::SnapshotEnd
+  snapshot_notifications = 9, ///< schema::SnapshotNotifications, any number of them, before the chunks
 };
 
 /// Returns the schema of the record's content, or null if `kind` is unknown.
@@ -29,6 +29,17 @@ const capnp::StructSchema* schema_of(record_kind kind);
 
 /// The number of a record in its log or snapshot, from 1, no gaps.
 using record_number = uint64_t;
+
+/// Summarizes an acceptor's log up to some record. No field ever decreases.
+struct log_state {
+  ballot promised;
+  slot_number highest = 0;    ///< the highest accepted or truncated slot
+  slot_number first_kept = 1; ///< lower slots were truncated
+
+  /// Includes the next record.
+  void apply(record_kind kind, const block_ptr& content);
+  bool operator==(const log_state&) const = default;
+};
 
 /// A record on disk, little-endian, at an offset that is a multiple of 8:
 ///
@@ -39,6 +50,7 @@ using record_number = uint64_t;
 /// | 8 | durable: every record up to this sequence was durable when this one was written; 0 in a snapshot |
 /// | 4 | size of the content in words of 8 bytes |
 /// | 4 | kind (`record_kind`) |
+/// | 32 | the `log_state` of all earlier records, which therefore survives their release or damage; unused in a snapshot |
 /// | 8 n | content: one Cap'n Proto message, single segment, with its header word |
 struct record_header {
   uint64_t checksum;
@@ -46,9 +58,10 @@ struct record_header {
   record_number durable;
   uint32_t words;
   record_kind kind;
+  log_state before{};
 };
 
-constexpr size_t record_header_bytes = 32;
+constexpr size_t record_header_bytes = 64;
 static_assert(sizeof(record_header) == record_header_bytes);
 
 /// The maximum size of a record's content.
@@ -73,7 +86,7 @@ using log_token = uint64_t;
 
 /// Returns the header for a record with this content, including the checksum.
 record_header header_of(record_number sequence, record_number durable, record_kind kind, const block_ptr& content,
-                        log_token token);
+                        log_token token, const log_state& before = {});
 
 /// A record with a valid checksum. `content` points into the buffer that was parsed.
 struct record_view {
@@ -81,6 +94,7 @@ struct record_view {
   record_number durable;
   record_kind kind;
   std::span<const uint64_t> content;
+  log_state before;
 
   size_t bytes() const { return record_header_bytes + content.size_bytes(); }
 };

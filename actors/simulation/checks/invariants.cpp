@@ -141,6 +141,8 @@ void invariants::leaves(uint32_t node) {
 void invariants::fail(std::string invariant, std::string what) {
   if (broken_ || (is_suspended_ && invariant != "scenario"))
     return;
+  if (invariant == "liveness" && is_blocked_by_damage())
+    invariant = stated_limit;
   trace_.record(timeline_.now(), "BROKEN: {}: {}", invariant, what);
   if (trace_.recorder)
     trace_.recorder->fail(invariant + ": " + what);
@@ -167,6 +169,8 @@ void invariants::on_start(uint32_t node, const acceptor* a, const leader* l, con
                            to_string(*view.reported_ballot), to_string(a->promised())));
   for (slot_number slot = 1; slot <= view.accepted.size(); ++slot)
     check_entry(node, slot, true);
+  if (a->accepted().lost() && !view.is_damaged)
+    fail("D1", fmt::format("acceptor {} is in doubt, although its log was not damaged", name(node)));
   for (auto& [slot, entry] : a->accepted().entries())
     if (slot > view.accepted.size() || !view.accepted[slot - 1].exists)
       check_entry(node, slot, true);

@@ -29,6 +29,7 @@ struct violation {
 /// violation. Nodes are identified by their index in the cluster file.
 ///
 /// A1-A5, C1, C2 and R1-R5 are the invariants of "Paxos Made Moderately Complex", section 2. The additional ones are:
+/// - "D1": an acceptor is in doubt only after damage. A3 then allows the loss of the votes that the doubt covers.
 /// - "stable storage": an acceptor reports only durable state, and its answers to reads cover all its votes.
 /// - "adopted": a leader sends p2a only after a complete p1b from a majority.
 /// - "truncated": acceptors truncate only slots that enough replicas hold durably.
@@ -54,6 +55,11 @@ public:
   void lost_disk(uint32_t node);
   /// Call it before the roles start. With another id, the node has neither promises nor votes nor snapshots.
   void on_id(uint32_t node, node_id id);
+  /// Allows the node's acceptor to be in doubt.
+  void damaged_log(uint32_t node) { acceptors_[node].is_damaged = true; }
+  /// Replaces "liveness" if a leader names a blocked slot whose running acceptors have no undamaged majority. The run ends, but
+  /// has not failed.
+  static constexpr const char* stated_limit = "no undamaged majority";
   /// Checks that a removed node may leave the cluster now.
   void leaves(uint32_t node);
 
@@ -117,6 +123,7 @@ private:
     slot_number highest_voted = 0;         // in any p2b
     std::vector<accepted_entry> accepted;
     uint64_t accepts = 0;
+    bool is_damaged = false;
     slot_number first_kept = 1;
     std::deque<slot_number> pending_slots; // slots of the p2a messages that may still be in the mailbox, oldest first
   };
@@ -178,6 +185,7 @@ private:
   void check_against_chosen(slot_number slot, const slot_view& view, const proposed& later);
   void check_acceptor(uint32_t node);
   bool check_entry(uint32_t node, slot_number slot, bool restarted);
+  bool is_blocked_by_damage() const;
   void check_leader(uint32_t node);
   void check_replica(uint32_t node);
   void compare_state(uint32_t node, slot_number slot_out, uint64_t expected);

@@ -84,8 +84,10 @@ bool invariants::check_entry(uint32_t node, slot_number slot, bool restarted) {
     known = {};
     return false;
   }
+  auto lost = view.role->accepted().lost();
+  auto must_have = known.reported && (slot > lost.max_slot || known.reported_under > lost.max_ballot);
   if (!found) {
-    if (known.reported)
+    if (must_have)
       fail("A3", fmt::format("acceptor {} lost slot {}, which it had reported under ballot {}", name(node), slot,
                              to_string(known.reported_under)));
     else if (known.exists && !restarted)
@@ -95,7 +97,7 @@ bool invariants::check_entry(uint32_t node, slot_number slot, bool restarted) {
     return false;
   }
   auto& entry = *found;
-  if (known.reported && entry.under < known.reported_under)
+  if (must_have && entry.under < known.reported_under)
     fail("A3", fmt::format("acceptor {} has slot {} under ballot {}, but had reported ballot {}", name(node), slot,
                            to_string(entry.under), to_string(known.reported_under)));
   auto renewed = !known.exists || entry.where != known.where;
@@ -120,6 +122,17 @@ bool invariants::check_entry(uint32_t node, slot_number slot, bool restarted) {
   if (!restarted)
     trace_.record(timeline_.now(), "acceptor {} accepts {}", name(node), describe(*entry.pvalue));
   return true;
+}
+
+bool invariants::is_blocked_by_damage() const {
+  return std::ranges::any_of(leaders_, [this](auto& view) {
+    auto slot = view.role ? view.role->status()->getLeader().getBlockedSlot() : 0;
+    uint64_t undamaged = 0;
+    for (uint32_t i = 0; i < acceptors_.size(); ++i)
+      if (auto* role = acceptors_[i].role; role && role->accepted().lost().max_slot < slot && !without_disk_.contains(i))
+        undamaged |= uint64_t{1} << i;
+    return slot != 0 && !is_majority(reference_.for_slot(slot), undamaged);
+  });
 }
 
 void invariants::check_leader(uint32_t node) {

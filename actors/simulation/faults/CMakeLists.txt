@@ -2,6 +2,7 @@ synod_sources(synod_simulation
   change_command.cpp
   clones.cpp
   disasters.cpp
+  disk_damage.cpp
   mutants.cpp
   nemesis.cpp
   nemesis_copies.cpp

@@ -1,5 +1,7 @@
 #include "synod/actors/simulation/faults/nemesis.hpp"
 
+#include "synod/actors/simulation/faults/disk_damage.hpp"
+
 #include <algorithm>
 
 namespace synod::simulation {
@@ -370,6 +372,11 @@ void nemesis::start_disk_faults() {
     later(downtime(random), [this, node] { start_node(node); });
   });
   every(fault::full, seconds{12}, [this](auto& random) { fill_disks(random); });
+  every(fault::damage, stream(fault::damage).of<seconds>({seconds{1}, seconds{5}}), [this](auto& random) {
+    auto node = random_victim(random);
+    if (damage_any_file(context_, *hosts_[node], random) && random.below(3) == 0) // Most damage shows only at a start.
+      stop_node(node, simulated_host::stop_mode::kill, downtime(random));
+  });
   every(fault::stall, seconds{4}, [this](auto& random) {
     auto node = random_victim(random);
     auto stall = random.around(

@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/faults/restore_checks.hpp"
 
-#include "synod/actors/acceptor/log/salvage.hpp"
+#include "synod/actors/acceptor/log/log_scan.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
@@ -17,30 +17,31 @@ void restore_checks::check(bool holds, const std::string& text) const {
 
 void restore_checks::add_survivor(simulated_disk::image& files, random_stream* damages) {
   const std::filesystem::path directory = simulated_host::directory;
-  for (auto& [path, bytes] : files)
-    snapshot_slot_ = std::max(snapshot_slot_, snapshot_slot(std::filesystem::path{path}.filename()).value_or(1));
   simulated_disk disk{0, 0};
   disk.put_back(files);
   auto plugged = disk.plug();
+  for (auto& [path, bytes] : files)
+    if (auto slot = snapshot_slot(std::filesystem::path{path}.filename());
+        slot > snapshot_slot_ && check_snapshot(*plugged, path, {}))
+      snapshot_slot_ = *slot;
   auto identity = read_message<schema::Identity>(*plugged, directory / data_directory::identity_file);
   if (!identity || plugged->list(directory / "acceptor")->empty())
     return;
   log_segments segments{{directory / "acceptor", (*identity)->getCluster(), (*identity)->getNode()}};
-  auto intact = log_recovery{*plugged, segments}.inspect([](auto&&...) {});
-  is_torn_ |= !intact || !intact->cut.empty() || intact->records == 0;
   std::vector<std::pair<message<schema::Pvalue>, record_position>> accepted;
   auto visit = [&](record_kind kind, const block_ptr& content, const record_position& where) {
     if (kind == record_kind::pvalue)
       accepted.emplace_back(message<schema::Pvalue>{content}, where);
   };
-  static_cast<void>(salvage_log(*plugged, segments, visit, {})); // Also finds the records after a torn one.
+  auto log = scan_log(*plugged, segments, visit, {}, visit);
+  is_torn_ |= !log || !log->missing.empty() || !log->torn.empty() || !log->damage.empty() || log->last.lost;
   if (damages && !accepted.empty()) {
     auto victim = accepted.begin() + static_cast<long>(damages->below(accepted.size()));
     auto& where = victim->second;
     files.at(segments.path_of(where.segment))[where.offset + damages->below(where.bytes)] ^= std::byte{1} << damages->below(8);
     context_.tracer.record(context_.time.now(), "a bit IS FLIPPED in the copy of {}", describe(*victim->first));
+    flipped_.push_back(victim->first);
     accepted.erase(victim);
-    is_flipped_ = true;
   }
   for (auto& [pvalue, where] : accepted)
     if (auto& known = values_[pvalue->getSlot()]; !known || ballot_of(known->getBallot()) < ballot_of(pvalue->getBallot()))
@@ -61,7 +62,13 @@ bool restore_checks::check_report(const simulated_restore& restored) {
         add_operations(pvalue, request.getCommands());
   for (auto& gap : report.gaps)
     check(exists(gap), "this gap does not exist: " + gap.text);
-  check(!is_flipped_ || restored.has_gap(restore_gap::kind::damage), "a flipped bit is not reported");
+  auto warns = std::ranges::any_of(report.warnings, [](auto& text) { return text.find(".log: offset") != std::string::npos; });
+  for (auto& lost : flipped_) {
+    auto matters = lost->getSlot() >= snapshot_slot_ && context_.checks->is_chosen(*lost) && !is_chosen(lost->getSlot())
+                   && (!values_.contains(lost->getSlot())
+                       || ballot_of(values_.at(lost->getSlot())->getBallot()) < ballot_of(lost->getBallot()));
+    check(restored.has_gap(restore_gap::kind::damage) || (warns && !matters), "a flipped bit is not reported");
+  }
   check(report.performed + report.skipped == commands_,
         fmt::format("{} commands survive, but the report has {} and {}", commands_, report.performed, report.skipped));
   return !restored.refusal && !context_.checks->broken();
@@ -141,7 +148,7 @@ bool restore_checks::exists(const restore_gap& gap) const {
                           [](auto& entry) { return entry.second.is_required; })
              && operations_.contains({gap.session, gap.last + 1});
     case restore_gap::kind::damage:
-      return is_flipped_ || is_torn_;
+      return !flipped_.empty() || is_torn_;
     case restore_gap::kind::diverged:
       break;
   }

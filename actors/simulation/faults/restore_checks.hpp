@@ -60,7 +60,7 @@ private:
   const acknowledged_writes& acknowledged_;
   slot_number snapshot_slot_ = 1;
   std::map<slot_number, message<schema::Pvalue>> values_;
-  bool is_flipped_ = false;
+  std::vector<message<schema::Pvalue>> flipped_;
   bool is_torn_ = false;
   std::map<command_id, survivor> operations_;
   uint64_t commands_ = 0; // in the surviving values, including duplicates

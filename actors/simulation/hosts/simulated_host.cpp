@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/hosts/simulated_host.hpp"
 
-#include "synod/actors/acceptor/log/log_recovery.hpp"
+#include "synod/actors/acceptor/log/log_scan.hpp"
 #include "synod/actors/node/process/waiting_node.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
@@ -206,14 +206,14 @@ void simulated_host::wait_for_cluster(std::optional<uint64_t> operations) {
 void simulated_host::check_repaired_log() {
   log_segments segments{{std::filesystem::path{directory} / "acceptor", start_->config()->name, start_->self().name,
                          log_segments::smallest_bytes, 0, true}};
-  auto found = log_recovery{environment_->files(), segments, {}}.inspect([](auto&&...) {});
+  auto found = scan_log(environment_->files(), segments, {});
   if (!found)
     return context_.checks->fail("storage", text_of(found.error()));
-  auto bytes = disk_.copy().at(segments.path_of(found->last_segment));
-  if (std::any_of(bytes.begin() + static_cast<long>(found->end_offset), bytes.end(),
+  auto bytes = disk_.copy().at(segments.path_of(found->last.segment));
+  if (std::any_of(bytes.begin() + static_cast<long>(found->end_offset.value_or(0)), bytes.end(),
                   [](auto byte) { return byte != std::byte{0}; }))
     context_.checks->fail("storage", fmt::format("node {} has cut a torn write off its log, but bytes remain after offset {}",
-                                                 name(), found->end_offset));
+                                                 name(), found->end_offset.value_or(0)));
 }
 
 caf::error simulated_host::start_roles() {
@@ -366,7 +366,8 @@ node_report simulated_host::report() const {
 void simulated_host::die(const std::string& why) {
   if (!alive_)
     return;
-  if (why.find("(simulated)") == std::string::npos)
+  auto has_read_damage = disk_.was_damaged() && why.ends_with("the record is damaged");
+  if (why.find("(simulated)") == std::string::npos && !has_read_damage)
     context_.checks->fail("storage", fmt::format("node {} exited with an unexpected error: {}", name(), why));
   if (has_started_ && why.find("No space left") != std::string::npos)
     context_.checks->fail("storage", fmt::format("node {} exited because its disk is full: {}", name(), why));

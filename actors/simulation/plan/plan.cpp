@@ -47,6 +47,7 @@ const std::array<fault_description, fault_count>& fault_descriptions() {
     {"releases", "nodes change between two releases of the state machine, and an operator raises the version"},
     {"lost-majority", "a cluster is restored from copies of a minority of the disks, some with a flipped bit"},
     {"volume-snapshots", "a cluster is restored from copies of all disks, taken at different moments"},
+    {"damage", "a bit of any file flips, or a block becomes zero or unreadable"},
   }};
   return all;
 }

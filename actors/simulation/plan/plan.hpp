@@ -57,9 +57,10 @@ enum class fault : uint8_t {
   releases,         ///< nodes change between two releases of the state machine, and an operator raises the version
   lost_majority,    ///< a majority of the disks is lost, and the cluster is restored from the others
   volume_snapshots, ///< all disks are rolled back to different moments, and the cluster is restored from all
+  damage,           ///< a bit of any file flips, or a block becomes zero or unreadable
 };
 
-constexpr size_t fault_count = 27;
+constexpr size_t fault_count = 28;
 using fault_set = std::bitset<fault_count>;
 
 struct fault_description {

@@ -95,6 +95,7 @@ public:
       client->send_final_operations();
     wait_until_idle("the last operations are still pending");
     wait_for_user_roles();
+    wait_for_repairs();
     check_convergence();
     if (!checks->broken())
       check_histories(histories_, *checks, drawn.options.user_workload, undecided_);
@@ -182,6 +183,7 @@ private:
     auto members = latest().latest();
     auto nodes = some_majority(members);
     nemesis_->restart(nodes);
+    auto has_damage = std::ranges::any_of(nodes, [this](auto node) { return hosts[node]->disk().was_damaged(); });
     std::erase_if(nodes, [&](auto node) { return !members.replicas().contains(hosts[node]->id()); });
     steady_->start_final_reads(nodes);
     auto performed = slots_performed();
@@ -193,6 +195,8 @@ private:
         // Another configuration was decided just before all nodes stopped, and its majority may be missing.
         members = now;
         nemesis_->start_all();
+      } else if (std::exchange(has_damage, false)) {
+        nemesis_->start_all(); // The restarted nodes are no undamaged majority.
       } else {
         checks->fail(
           "liveness",
@@ -202,6 +206,20 @@ private:
       }
     }
     nemesis_->start_all();
+  }
+
+  /// A repair needs snapshots of enough replicas. It is slow if the doubt extends beyond the slots that the cluster has used.
+  void wait_for_repairs() {
+    for (auto& host : hosts) {
+      auto is_done = [&] {
+        auto* role = host->inspect().find<acceptor>();
+        return !role || !role->accepted().lost() || role->accepted().lost().max_slot > checks->chosen()
+               || !latest().latest().find(host->id());
+      };
+      if (!run_until(time.now() + 2 * liveness_limit, is_done)
+          && host->inspect().find<acceptor>()->status()->getAcceptor().getAwaitedReplicas().size() == 0)
+        checks->fail("liveness", fmt::format("the damaged log of node {} is not repaired", host->name()));
+    }
   }
 
   void wait_for_user_roles() {
@@ -284,7 +302,8 @@ private:
 
   run_result result() const {
     run_result result;
-    result.broken = checks->broken();
+    if (checks->broken() && checks->broken()->invariant != invariants::stated_limit)
+      result.broken = checks->broken();
     result.last = tracer.last();
     result.faults = drawn.faults;
     result.clients = drawn.clients;

@@ -1,5 +1,6 @@
 synod_sources(synod_simulation
   cut_scenarios.cpp
+  damage_scenarios.cpp
   expiry_scenarios.cpp
   founding_scenarios.cpp
   health_scenarios.cpp

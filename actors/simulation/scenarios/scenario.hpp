@@ -38,6 +38,7 @@ std::span<const scenario> scenarios();
 
 /// The parts of `scenarios` that have a file of their own.
 std::span<const scenario> cut_scenarios();
+std::span<const scenario> damage_scenarios();
 std::span<const scenario> expiry_scenarios();
 std::span<const scenario> founding_scenarios();
 std::span<const scenario> health_scenarios();

@@ -72,6 +72,9 @@ public:
   caf::error read(size_t offset, std::span<std::byte> into) const override {
     if (offset + into.size() > content_->cached.size())
       return io_error(path_, "cannot read beyond the end of the file");
+    for (auto block : content_->unreadable)
+      if (block >= offset / disk::block_bytes && block * disk::block_bytes < offset + into.size())
+        return io_error(path_, "cannot read: Input/output error (simulated)");
     if (!into.empty())
       std::memcpy(into.data(), content_->cached.data() + offset, into.size());
     return caf::none;
@@ -254,6 +257,7 @@ void simulated_disk::write(content& to, size_t offset, std::span<const std::byte
     if (!to.is_dirty[sector]) {
       to.is_dirty[sector] = true;
       to.dirty.push_back(sector);
+      to.unreadable.erase(sector * sector_bytes / disk::block_bytes);
     }
 }
 
@@ -305,6 +309,19 @@ void simulated_disk::put_back(const image& files) {
     cached_names_[path] =
       std::make_shared<content>(content{bytes, bytes, {}, std::vector<bool>(bytes.size() / sector_bytes + 1)});
   stored_names_ = cached_names_;
+}
+
+void simulated_disk::damage(const std::string& path, size_t bit, harm how) {
+  auto& file = *cached_names_.at(path);
+  auto begin = bit / 8 / disk::block_bytes * disk::block_bytes;
+  if (how == harm::flipped_bit)
+    file.cached.at(bit / 8) ^= std::byte{1} << bit % 8;
+  else
+    std::fill_n(&file.cached.at(begin), std::min(disk::block_bytes, file.cached.size() - begin), std::byte{0});
+  if (how == harm::unreadable_block)
+    file.unreadable.insert(begin / disk::block_bytes);
+  file.stored = file.cached;
+  was_damaged_ = true;
 }
 
 void simulated_disk::cut_power() {

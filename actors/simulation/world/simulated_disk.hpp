@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 namespace synod::simulation {
@@ -63,6 +64,16 @@ public:
   /// Replaces all files durably. No process may use the disk.
   void put_back(const image& files);
 
+  enum class harm {
+    flipped_bit,
+    zeroed_block,
+    unreadable_block, ///< also zeroed; a write makes the block readable again
+  };
+  /// Harms one bit of a file, or the block with that bit, even while the file is open. Requires `is_synced`.
+  void damage(const std::string& path, size_t bit, harm how);
+  bool is_synced(const std::string& path) const { return cached_names_.at(path)->cached == cached_names_.at(path)->stored; }
+  bool was_damaged() const { return was_damaged_; }
+
   /// Limits the disk's size so that `left_bytes` are free now. `nullopt` removes the limit.
   void fill(std::optional<uint64_t> left_bytes);
   bool is_filled() const { return size_bytes_.has_value(); }
@@ -81,6 +92,7 @@ private:
     std::vector<std::byte> stored;
     std::vector<size_t> dirty; // sectors, in the order in which they became dirty
     std::vector<bool> is_dirty;
+    std::set<size_t> unreadable{}; // blocks
   };
   using content_ptr = std::shared_ptr<content>;
   using names = std::map<std::string, content_ptr>;
@@ -114,6 +126,7 @@ private:
 
   random_stream random_;
   faults faults_;
+  bool was_damaged_ = false;
   names cached_names_;
   names stored_names_;
   std::optional<uint64_t> size_bytes_;  // nullopt: unlimited

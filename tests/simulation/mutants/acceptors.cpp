@@ -47,6 +47,39 @@ caf::expected<caf::actor> truncates_for_one(const role_context& context) {
     context.environment->system().spawn<acceptor>(std::move(*before), options, context.environment));
 }
 
+template <void (*Change)(acceptor::memory&)>
+caf::expected<caf::actor> with_memory(const role_context& context) {
+  auto before = acceptor_memory(context);
+  if (!before)
+    return before.error();
+  Change(*before);
+  return caf::actor_cast<caf::actor>(
+    context.environment->system().spawn<acceptor>(std::move(*before), acceptor_options(context), context.environment));
+}
+
+void skip_damage(acceptor::memory& recovered) {
+  recovered.accepted.set_lost({});
+}
+
+void forget_damaged_promise(acceptor::memory& recovered) {
+  if (recovered.accepted.lost() && !recovered.accepted.entries().empty())
+    recovered.promised = recovered.accepted.entries().rbegin()->second.under;
+}
+
+void doubt_torn_write(acceptor::memory& recovered) {
+  if (!recovered.log->cut().empty())
+    recovered.accepted.set_lost({recovered.promised, recovered.accepted.highest() + 1});
+}
+
+caf::expected<caf::actor> without_the_mark(const role_context& context) {
+  auto& files = context.environment->files();
+  log_segments segments{{context.environment->data_directory() / "acceptor", {}, {}}};
+  if (auto extent = segments.find_extent(files); extent && *extent)
+    if (auto failure = segments.set_mark(files, {}))
+      return failure;
+  return acceptor_role().spawn(context);
+}
+
 // -- altered disks ------------------------------------------------------------
 
 /// Forwards all calls to the real disk.
@@ -330,9 +363,17 @@ role_definition acceptor_that() {
 
 std::vector<mutant> wrong_acceptors() {
   return {
-    {"replies-before-sync", "an acceptor replies before the sync", "A1, A3", acceptor_that<with_a_hasty_disk>},
+    {"replies-before-sync", "an acceptor replies before the sync", "A1, A3, D1", acceptor_that<with_a_hasty_disk>},
     {"tail-not-repaired", "an acceptor does not repair the end of its log after a crash", "storage",
      acceptor_that<with_an_unrepaired_tail>, nullptr, nullptr, "first-write-is-torn"},
+    {"no-mark", "an acceptor cuts a damaged last record as a torn write", "A3", acceptor_that<without_the_mark>, nullptr, nullptr,
+     "last-vote-is-damaged"},
+    {"skips-damage", "an acceptor skips damaged records without any doubt", "A3", acceptor_that<with_memory<skip_damage>>,
+     nullptr, nullptr, "last-vote-is-damaged"},
+    {"forgets-damaged-promise", "an acceptor forgets a promise whose record is damaged", "A1",
+     acceptor_that<with_memory<forget_damaged_promise>>, nullptr, nullptr, "promise-is-damaged"},
+    {"doubts-torn-writes", "an acceptor treats every torn write as damage", "D1", acceptor_that<with_memory<doubt_torn_write>>,
+     nullptr, nullptr, "torn-write-is-no-damage"},
     {"accepts-below-ballot", "an acceptor accepts below its ballot", "A2, A3", acceptor_that<rewritten<below_its_ballot>>},
     {"keeps-lower-pvalue", "an acceptor keeps the pvalue with the lower ballot", "A3",
      acceptor_that<rewritten<the_lower_pvalue>>},

@@ -62,6 +62,7 @@ caf::message altered(const message<schema::P1b>& p1b, Change change) {
   other->setDecidedBelow(p1b->getDecidedBelow());
   other->setPvalues(p1b->getPvalues());
   other->setFirstKept(p1b->getFirstKept());
+  other->setDoubt(p1b->getDoubt());
   other->setFull(p1b->getFull());
   other->setWallClock(p1b->getWallClock());
   change(*other);
@@ -209,6 +210,33 @@ struct with_the_acceptors_before {
   }
 };
 
+struct without_doubt {
+  std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* p1b = part<message<schema::P1b>>(content);
+    return p1b ? altered(*p1b, [](auto other) { other.initDoubt(); }) : content;
+  }
+};
+
+/// Drops p1b's with a doubt until all acceptors have answered. Their retransmissions then count in full.
+struct trusts_all_together {
+  std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
+    auto* p1b = part<message<schema::P1b>>(content);
+    if (p1b)
+      answered.insert((*p1b)->getAcceptor());
+    if (p1b && (*p1b)->hasDoubt() && answered != self.limits().members.latest().acceptors())
+      return std::nullopt;
+    return without_doubt{}(self, content, sender);
+  }
+  node_set answered;
+};
+
+struct doubts_every_ballot {
+  std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* p1b = part<message<schema::P1b>>(content);
+    return p1b ? altered(*p1b, [](auto other) { other.getDoubt().getBallot().setRound(max_round); }) : content;
+  }
+};
+
 /// Drops a proposed change of members while the latest p2b reports a full disk.
 struct blocks_changes_on_full_disks {
   std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -227,6 +255,12 @@ std::vector<mutant> wrong_leaders() {
     {"scout-minority", "a scout reports adoption with one promise too few", "adopted",
      with_options([](auto& item) { need_fewer(item, 1, 0); })},
     {"lowest-pvalue", "a scout takes the lowest ballot's pvalue", "C2", with_filter<of_p1b<with_inverted_ballots>>},
+    {"ignores-doubt", "a scout counts an acceptor in doubt like any other", "C2", with_filter<without_doubt>, nullptr, nullptr,
+     "last-vote-is-damaged"},
+    {"trusts-all-together", "a scout ignores doubts once all acceptors have answered", "C2", with_filter<trusts_all_together>,
+     nullptr, nullptr, "all-votes-are-damaged"},
+    {"always-abstains", "a scout never counts an acceptor for a doubted slot", "scenario", with_filter<doubts_every_ballot>,
+     nullptr, nullptr, "damaged-vote-has-a-copy"},
     {"time-stands-still", "a leader gives every batch the time of its first one", "log time",
      with_filter<as_if_time_stood_still>},
     {"patient", "a leader takes over only after 40 s of silence", "liveness",

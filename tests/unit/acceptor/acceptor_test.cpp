@@ -304,20 +304,20 @@ TEST_CASE_FIXTURE(fixture, "a pvalue that is lost in a crash got no vote") {
   CHECK(ask_highest()->getSlot() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a damaged log prevents the start, and the error names file and offset") {
-  p2a(value_of(low, 1, 10));
-  end(caf::actor_cast<caf::actor>(subject));
-  storage.plug();
-  host = std::make_shared<test_environment>(system, &storage.files());
-  std::vector<std::byte> damage(16, std::byte{0x55});
-  std::span<const std::byte> parts[]{damage};
-  REQUIRE(!(*storage.files().open("/data/acceptor/000000000001.log"))->write(64, parts));
-  identity who{config, 1, 1};
-  auto spawned = acceptor_role().spawn({who, options, host});
-  REQUIRE_FALSE(spawned);
-  auto why = to_string(spawned.error());
-  CHECK(why.find("/data/acceptor/000000000001.log") != std::string::npos);
-  CHECK(why.find("offset 0") != std::string::npos);
+TEST_CASE_FIXTURE(fixture, "D1: an acceptor that has lost all records keeps its promise, reports its doubt, and votes") {
+  p2a(value_of(low, 4, 10));
+  p1a(high);
+  SUBCASE("after a crash") {
+    pass(std::chrono::milliseconds{100});
+    storage.simulated_disk.unplug();
+  }
+  SUBCASE("after a clean stop") {}
+  storage.simulated_disk.damage("/data/acceptor/000000000001.log", 0, simulation::simulated_disk::harm::zeroed_block);
+  restart();
+  CHECK(ballot_of(p1a(low)->getBallot()) == high);
+  CHECK(doubt_of(p1a(high)->getDoubt()) == doubt{high, 4});
+  CHECK(ask_highest()->getSlot() == 4);
+  CHECK(p2a(value_of(high, 5, 10))->getSlots().size() == 1);
 }
 
 } // namespace synod::acceptor_test

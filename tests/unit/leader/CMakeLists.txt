@@ -2,6 +2,7 @@ synod_sources(unit-tests
   cluster_clock_test.cpp
   commander_test.cpp
   decided_slots_test.cpp
+  doubted_votes_test.cpp
   elections_test.cpp
   failure_detector_test.cpp
   full_acceptors_test.cpp

@@ -22,6 +22,7 @@ struct fixture {
     opened_log opened{files, with};
     failure = opened.failure;
     cut = opened.log ? opened.log->cut() : "";
+    damage = opened.log && !opened.log->damage().empty() ? opened.log->damage().front().text : "";
     return opened.found;
   }
   std::vector<int64_t> replayed() { return replayed(options()); }
@@ -35,17 +36,21 @@ struct fixture {
       REQUIRE(!opened.log->settle());
     }
     if (closes)
-      REQUIRE(!opened.log->close().append());
+      REQUIRE(!opened.log->mark().run());
   }
 
   fs::path segment(int number = 1) const { return log_segments{options()}.path_of(static_cast<uint64_t>(number)); }
 
   /// Returns the offset of the pvalue with this number.
   size_t offset_of(int64_t number) {
-    opened_log opened{files, options()};
-    auto found = std::find(opened.found.begin(), opened.found.end(), number);
-    REQUIRE(found != opened.found.end());
-    return opened.positions[static_cast<size_t>(found - opened.found.begin())].offset;
+    size_t offset = 0;
+    log_segments segments{options()};
+    REQUIRE(scan_log(files, segments, [&](record_kind kind, auto& content, auto& where) {
+      if (kind == record_kind::pvalue && number_of(content) == number)
+        offset = where.offset;
+    }));
+    REQUIRE(offset > 0);
+    return offset;
   }
 
   std::string bytes() const {
@@ -72,6 +77,7 @@ struct fixture {
   local_disk files;
   caf::error failure;
   std::string cut;
+  std::string damage;
 };
 
 } // namespace
@@ -115,14 +121,13 @@ TEST_CASE_FIXTURE(fixture, "a flipped bit in the header of the last record is re
 }
 
 TEST_CASE_FIXTURE(fixture, "a torn tail is zeroed, so that it cannot be mistaken for later records") {
-  write(1, 3);
+  write(1, 9);
   auto end = offset_of(3);
-  write(4, 9);
   overwrite(offset_of(3) + 40, "torn");
   // Tear records 4 to 9, too. Otherwise they would prove that record 3 was durable.
   for (auto i = 4; i <= 9; ++i)
     overwrite(end + static_cast<size_t>(i - 3) * record_bytes(numbered(1)) + 16, std::string(8, '\1'));
-  overwrite(end + 2 * disk::block_bytes, "remains"); // Rewriting the last record already zeroes the rest of its block.
+  overwrite(end + 2 * disk::block_bytes, "remains");
   replayed();
   CHECK(!failure);
   auto after = bytes();
@@ -167,45 +172,50 @@ TEST_CASE_FIXTURE(fixture, "records of one unfinished sync may be lost in any co
   CHECK(!failure);
 }
 
-TEST_CASE_FIXTURE(fixture, "damage before the last sync is refused with file and offset") {
-  write(1, 9);
-  auto offset = offset_of(4);
-  overwrite(offset + 50, "damage");
-  replayed();
-  CHECK(problem().find(segment().string()) != std::string::npos);
-  CHECK(problem().find("offset " + std::to_string(offset)) != std::string::npos);
-  CHECK(problem().find("damaged") != std::string::npos);
-}
-
-TEST_CASE_FIXTURE(fixture, "damage in an earlier segment is refused, even if the next segment is intact") {
-  write(1, 2000);
-  auto offset = offset_of(4);
-  overwrite(offset + 50, "damage");
-  replayed();
-  CHECK(problem().find("offset " + std::to_string(offset)) != std::string::npos);
-  CHECK(problem().find("damaged") != std::string::npos);
-}
-
-TEST_CASE_FIXTURE(fixture, "a single damaged byte before the last sync is refused") {
+TEST_CASE_FIXTURE(fixture, "damage before the last sync is skipped, and reported with file and offset at every start") {
   write(1, 6);
-  auto end = offset_of(6);
-  auto before = bytes();
-  for (size_t i = 0; i < end; i += 7) {
-    overwrite(i, std::string(1, static_cast<char>(before[i] ^ 0x41)));
-    replayed();
-    CHECK_MESSAGE(failure, "byte ", i);
-    overwrite(i, std::string(1, before[i]));
+  auto offset = offset_of(4);
+  overwrite(offset + 50, "damage");
+  for (int start = 0; start < 2; ++start) {
+    CHECK(replayed() == std::vector<int64_t>{1, 2, 3, 5, 6});
+    CHECK(damage == segment().string() + ": offset " + std::to_string(offset) + ": record 5 is damaged");
+    CHECK(cut.empty());
   }
-  CHECK(replayed() == numbers(1, 6));
 }
 
-TEST_CASE_FIXTURE(fixture, "after a clean shutdown, damage in the last record is detected") {
+TEST_CASE_FIXTURE(fixture, "after a damaged end, the log continues in a new segment and with new numbers") {
+  SUBCASE("marked by a stop") {
+    write(1, 5, true);
+  }
+  SUBCASE("marked by a start") {
+    write(1, 5);
+    replayed();
+  }
+  overwrite(offset_of(5) + 40, "damage");
+  auto before = bytes();
+  CHECK(opened_log{files, options()}.log->durable() == 6);
+  write(6, 6);
+  CHECK(replayed() == std::vector<int64_t>{1, 2, 3, 4, 6});
+  CHECK(damage.ends_with("record 6 is damaged"));
+  CHECK(bytes() == before);
+}
+
+TEST_CASE_FIXTURE(fixture, "D1: a doubt survives the release of its segment, and ends with the truncation of its slots") {
   write(1, 5, true);
-  auto offset = offset_of(5);
-  CHECK(replayed() == numbers(1, 5));
-  overwrite(offset + 40, "damage");
-  replayed();
-  CHECK(problem().find("damaged") != std::string::npos);
+  overwrite(offset_of(5) + 40, "damage");
+  for (slot_number first_kept : {5u, 6u}) {
+    opened_log opened{files, options()};
+    CHECK(opened.log->lost() == doubt{{1, 0, 1}, 5});
+    CHECK(opened.log->damage().empty() == (first_kept == 6));
+    builder<schema::Truncation> truncation;
+    truncation->setFirstKept(first_kept);
+    opened.log->append(record_kind::truncation, truncation.finish().content());
+    REQUIRE(!opened.log->settle());
+    opened.log->release_before(std::nullopt);
+    if (auto release = opened.log->next_release())
+      REQUIRE(!release->run());
+  }
+  CHECK(opened_log{files, options()}.log->lost() == doubt{});
 }
 
 TEST_CASE_FIXTURE(fixture, "a closed log can be reopened and extended") {

@@ -23,27 +23,19 @@ struct fixture {
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "segment numbers need not start at 1, and other files are ignored") {
-  CHECK(segments.find(*files, 1)->empty());
+  CHECK(segments.list(*files, 1)->empty());
   for (auto number : {12, 10, 11})
     REQUIRE(!segments.prepare(*files, static_cast<uint64_t>(number), 4096));
   make("note.txt");
   make("x1.log");
-  auto found = segments.find(*files, 1);
+  auto found = segments.list(*files, 1);
   REQUIRE(found);
   CHECK(*found == std::vector<uint64_t>{10, 11, 12});
 }
 
-TEST_CASE_FIXTURE(fixture, "a gap between segments is damage") {
-  REQUIRE(!segments.prepare(*files, 1, 4096));
-  REQUIRE(!segments.prepare(*files, 3, 4096));
-  auto found = segments.find(*files, 1);
-  REQUIRE(!found);
-  CHECK(to_string(found.error()).find("000000000002.log: is missing") != std::string::npos);
-}
-
 TEST_CASE_FIXTURE(fixture, "temporary files left by a crash are removed") {
   make("000000000002.log.new");
-  CHECK(segments.find(*files, 1)->empty());
+  CHECK(segments.list(*files, 1)->empty());
   REQUIRE(!segments.clean_up(*files, 1));
   CHECK(files->list("/log")->empty());
 }
@@ -51,7 +43,7 @@ TEST_CASE_FIXTURE(fixture, "temporary files left by a crash are removed") {
 TEST_CASE_FIXTURE(fixture, "segments before the first one are ignored and removed, even with gaps") {
   for (auto number : {2, 4, 5, 6})
     REQUIRE(!segments.prepare(*files, static_cast<uint64_t>(number), 4096));
-  CHECK(*segments.find(*files, 5) == std::vector<uint64_t>{5, 6});
+  CHECK(*segments.list(*files, 5) == std::vector<uint64_t>{5, 6});
   REQUIRE(!segments.clean_up(*files, 5));
   CHECK(files->list("/log")->size() == 3); // Including the extent file.
 }
@@ -62,12 +54,12 @@ TEST_CASE_FIXTURE(fixture, "a free segment is reused unchanged if its size match
   std::span<const std::byte> parts[]{content};
   REQUIRE(!(*segments.open(*files, 1))->write(0, parts));
   REQUIRE(!segments.prepare(*files, 5, 4096, 5, 1));
-  CHECK(*segments.find(*files, 1) == std::vector<uint64_t>{5});
+  CHECK(*segments.list(*files, 1) == std::vector<uint64_t>{5});
   std::vector<std::byte> bytes(4096);
   REQUIRE(!(*segments.open(*files, 5))->read(0, bytes));
   CHECK(bytes == content);
   REQUIRE(!segments.prepare(*files, 6, 8192, 6, 5));
-  CHECK(*segments.find(*files, 1) == std::vector<uint64_t>{6});
+  CHECK(*segments.list(*files, 1) == std::vector<uint64_t>{6});
   CHECK((*segments.open(*files, 6))->size() == 8192);
   auto extent = segments.find_extent(*files);
   CHECK((*extent)->first == 6);
@@ -90,7 +82,7 @@ TEST_CASE_FIXTURE(fixture, "errors for a wrong version or node name the found an
   auto refused = to_string(segments.check_start(*older.finish(), 1, 8192));
   CHECK(refused.find("has format version 1, expected 5") != std::string::npos);
   log_segments others{{"/log", "test", "b", 8192}};
-  message<schema::SegmentStart> start{others.start_of(1, 8192, {})};
+  message<schema::SegmentStart> start{others.start_of(1, 8192)};
   CHECK(to_string(segments.check_start(*start, 1, 8192)).find("belongs to node 'b' of cluster 'test', not to 'a'")
         != std::string::npos);
   CHECK(!others.check_start(*start, 1, 8192));

@@ -123,24 +123,18 @@ TEST_CASE_FIXTURE(fixture, "after a failed write, all later writes fail") {
   CHECK(first->append());
   on.on_sync = nullptr;
   on.behaviour().error_per_million = 0;
-  CHECK(x.log->close().append());
   CHECK(first->append());
 }
 
-TEST_CASE_FIXTURE(fixture, "closing a log keeps the write in flight and drops queued records") {
+TEST_CASE_FIXTURE(fixture, "the mark covers neither the write in flight nor queued records") {
   auto x = open();
   x.log->append(record_kind::pvalue, numbered(1));
-  auto write = x.log->next_write();
+  REQUIRE(x.log->next_write());
   x.log->append(record_kind::pvalue, numbered(2));
-  auto close = x.log->close();
-  REQUIRE(!write->append());
-  REQUIRE(!close.append());
+  REQUIRE(!x.log->mark().run());
   auto again = open();
-  CHECK(again.found == numbers(1, 1));
-  CHECK(again.log->cut().empty()); // The `closed` record is valid.
-  again.log->append(record_kind::pvalue, numbered(2));
-  REQUIRE(!again.log->settle());
-  CHECK(open().found == numbers(1, 2));
+  CHECK(again.log->damage().empty());
+  CHECK(again.log->state() == log_state{});
 }
 
 TEST_CASE_FIXTURE(fixture, "a log can be closed at any offset in a segment") {
@@ -151,7 +145,7 @@ TEST_CASE_FIXTURE(fixture, "a log can be closed at any offset in a segment") {
     x.log->append(record_kind::pvalue, numbered(i));
     all.push_back(i);
     REQUIRE(!x.log->settle());
-    REQUIRE(!x.log->close().append());
+    REQUIRE(!x.log->mark().run());
   }
 }
 
@@ -205,7 +199,10 @@ TEST_CASE_FIXTURE(releasing_fixture, "released segments are reused, and the prom
   size_t before = 0;
   {
     auto x = open();
-    x.log->carry({promised, 5});
+    builder<schema::Truncation> truncation;
+    truncation->setFirstKept(5);
+    x.log->append(record_kind::truncation, truncation.finish().content());
+    x.log->append(record_kind::pvalue, value_of(promised, 5, 0).content());
     fill(x), fill(x);
     fourth = fill(x);
     auto kept = x.log->kept_bytes();
@@ -217,24 +214,34 @@ TEST_CASE_FIXTURE(releasing_fixture, "released segments are reused, and the prom
     x.log->release_before(1);
     CHECK_FALSE(x.log->next_release());
   }
-  ballot found;
-  slot_number first_kept = 0;
   std::vector<int64_t> numbers_found;
   auto again =
     write_ahead_log::open(*files, {"/log", "test", "a", 64 << 10, 0, true}, [&](auto kind, auto& content, auto& where) {
       CHECK(where.segment >= fourth);
-      if (kind == record_kind::segment_start) {
-        message<schema::SegmentStart> start{content};
-        found = ballot_of(start->getPromised());
-        first_kept = start->getFirstKept();
-      } else if (kind == record_kind::pvalue) {
+      if (kind == record_kind::pvalue) {
         numbers_found.push_back(number_of(content));
       }
     });
   REQUIRE(again);
-  CHECK(found == promised);
-  CHECK(first_kept == 5);
+  CHECK((*again)->state().promised == promised);
+  CHECK((*again)->state().first_kept == 5);
   CHECK(numbers_found == numbers(numbers_found.front(), last));
+}
+
+TEST_CASE_FIXTURE(releasing_fixture, "the state survives if only leftovers of reused segments are intact") {
+  auto x = open();
+  uint64_t entered = 0;
+  for (int i = 0; i < 4; ++i)
+    release(x, entered = fill(x));
+  on.damage(log_segments{{"/log", "test", "a"}}.path_of(entered), 0, simulation::simulated_disk::harm::zeroed_block);
+  auto again = open();
+  REQUIRE(again.log);
+  CHECK(again.log->state() == x.log->state());
+  CHECK(again.log->durable() == x.log->durable());
+  CHECK(again.log->lost().max_slot == last);
+  again.log->append(record_kind::pvalue, numbered(++last));
+  REQUIRE(!again.log->settle());
+  CHECK(open().found.back() == last);
 }
 
 TEST_CASE_FIXTURE(releasing_fixture, "a segment is not reused before its release is durable") {

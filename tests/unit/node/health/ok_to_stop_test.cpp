@@ -30,12 +30,14 @@ struct fixture {
       auto roles = status->initRoles(static_cast<unsigned>(nodes[id - 1].roles.size()));
       for (unsigned i = 0; i < roles.size(); ++i)
         roles[i].setRole(nodes[id - 1].roles[i]);
+      roles[0].initAcceptor().setDoubtedSlot(id == damaged ? 7 : 0);
       reached.push_back(status.finish());
     }
     return why_not_stop(name, reached).value_or("yes");
   }
 
   std::vector<member> nodes;
+  node_id damaged = 0;
   std::map<node_id, std::vector<uint32_t>> voters; // as each node that answers sees them
 };
 
@@ -67,6 +69,13 @@ TEST_CASE("the only replica and the only gateway may not stop") {
 
 TEST_CASE("no node may stop if none answers") {
   CHECK(why_not_stop("a", {}));
+}
+
+TEST_CASE("a node may not stop if no undamaged majority would be left") {
+  fixture three{{every_role, every_role, every_role}};
+  three.damaged = 2;
+  CHECK(three.answer("a").ends_with("node b is repairing its damaged log"));
+  CHECK(three.answer("b") == "yes");
 }
 
 } // namespace synod::ok_to_stop_test

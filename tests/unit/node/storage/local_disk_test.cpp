@@ -287,7 +287,7 @@ TEST_CASE_FIXTURE(fixture, "a log on real files is written and read by both thre
     files.append(std::move(*first), around.note(1));
     auto back = opened.log->read({where}, read);
     files.submit(back.lane, std::move(back.run), around.note(2));
-    files.append(opened.log->close(), {});
+    files.submit(disk::lane::background, opened.log->mark().run, {});
     files.finish();
   }
   CHECK(around.all_completed().size() == 2);

@@ -37,7 +37,7 @@ struct fixture {
     opened_log opened{files, {path / "acceptor", "test", "a", 64 << 10, 7}};
     REQUIRE(opened.log);
     for (int64_t i = 1; i <= 20; ++i) {
-      opened.log->append(record_kind::pvalue, numbered(i));
+      last_offset = opened.log->append(record_kind::pvalue, numbered(i)).where.offset;
       REQUIRE(!opened.log->settle());
     }
   }
@@ -73,6 +73,7 @@ struct fixture {
   local_disk files;
   std::vector<std::string> problems;
   std::string all;
+  uint64_t last_offset = 0;
 };
 
 } // namespace
@@ -125,8 +126,7 @@ TEST_CASE_FIXTURE(fixture, "verify reports damaged configurations") {
 
 TEST_CASE_FIXTURE(fixture, "verify reports an unfinished write, but not as damage") {
   auto log = path / "acceptor" / "000000000001.log";
-  opened_log opened{files, {path / "acceptor", "test", "a", 64 << 10, 7}};
-  flip(log, static_cast<std::streamoff>(opened.positions.back().offset + 50));
+  flip(log, static_cast<std::streamoff>(last_offset + 50));
   CHECK(verify());
   CHECK(all.find("cut an unfinished write") != std::string::npos);
   CHECK(all.find("may have been acknowledged") != std::string::npos);

@@ -212,11 +212,27 @@ TEST_CASE_FIXTURE(fixture, "a transfer keeps its snapshot, and restarts with the
   CHECK(subject.take().state.slot_out == 300);
 }
 
+TEST_CASE_FIXTURE(fixture, "a source sends no damaged byte, and wants a new snapshot") {
+  auto info = *available.latest();
+  for (auto offset : {uint64_t{30}, info.bytes / 2, info.bytes - 1}) {
+    auto flip = [&] { there.damage(available.path_of(info), 8 * offset, simulation::simulated_disk::harm::flipped_bit); };
+    flip();
+    uint64_t sent = 0;
+    while (answer({1, 7, info.token, sent})->getToken() != 0)
+      sent += 1000;
+    CHECK(sent <= offset);
+    flip();
+  }
+  CHECK_FALSE(available.due(100, now));
+  CHECK(available.replace_damaged(serving.token_for(asker.ptr())));
+  CHECK_FALSE(available.latest());
+  CHECK(available.due(100, now));
+}
+
 TEST_CASE_FIXTURE(fixture, "a damaged snapshot is discarded, and the next replica is asked") {
-  std::byte wrong[]{std::byte{0xff}};
-  std::span<const std::byte> part{wrong};
-  REQUIRE(!(*files_there->open(available.path_of(*available.latest())))->write(500, {&part, 1}));
   subject.want(7);
+  take(answer(*to_ask())); // The source has now validated the large record.
+  there.damage(available.path_of(*available.latest()), 8 * 5000, simulation::simulated_disk::harm::flipped_bit);
   CHECK(fetch() == snapshot_copy::outcome::complete);
   CHECK(restore() == snapshot_copy::outcome::failed);
   CHECK(subject.problem().find("damaged") != std::string::npos);

@@ -35,6 +35,7 @@ struct disk_owner {
                   " were acknowledged");
     CHECK(found == numbers(1, static_cast<int64_t>(found.size())));
     acknowledged = static_cast<int64_t>(found.size());
+    CHECK(opened.log->damage().empty());
     cuts += !opened.log->cut().empty();
     append(*opened.log);
     return true;
@@ -52,7 +53,7 @@ struct disk_owner {
         acknowledged = last;
     }
     if (random.below(10) == 0)
-      static_cast<void>(log.close().append());
+      static_cast<void>(log.mark().run());
   }
 
   static std::string text_of(const caf::error& problem) { return caf::to_string(problem); }
@@ -89,8 +90,7 @@ TEST_CASE("the log keeps acknowledged records across kills, power cuts and faile
 TEST_CASE("records replayed from a completely full segment become durable") {
   constexpr int64_t count = 100;
   log_segments sizes{{"/log", "test", "a", 0}};
-  // The segment reserves space for the record that marks a clean close.
-  auto full = 2 * sizes.start_bytes() + count * record_bytes(numbered(1));
+  auto full = sizes.start_bytes() + count * record_bytes(numbered(1));
   log_segments::options options{"/log", "test", "a", full};
   simulated_disk disk{1, 0};
   {

@@ -1,4 +1,4 @@
-#include "synod/actors/acceptor/log/salvage.hpp"
+#include "synod/actors/acceptor/log/log_scan.hpp"
 
 #include "acceptor/log/logs.hpp"
 
@@ -7,55 +7,14 @@
 
 #include <doctest/doctest.h>
 
-namespace synod::salvage_test {
+namespace synod::log_scan_test {
 
 using namespace synod::test;
 
 namespace {
 
-/// A read-only view of a disk on which one block of the first segment is unreadable.
-struct worn_disk : disk {
-  struct worn_file : file {
-    worn_file(worn_disk& owner, std::unique_ptr<file> source) : on{owner}, real{std::move(source)} {}
-    size_t size() const override { return real->size(); }
-    caf::error write(size_t, std::span<const std::span<const std::byte>>) override { return refused(); }
-    caf::error sync() override { return refused(); }
-    caf::error read(size_t offset, std::span<std::byte> into) const override {
-      return on.is_bad(offset, into.size()) ? runtime_failure("Input/output error") : real->read(offset, into);
-    }
-
-    worn_disk& on;
-    std::unique_ptr<file> real;
-  };
-  using path = std::filesystem::path;
-  using opened = caf::expected<std::unique_ptr<file>>;
-
-  worn_disk(disk& source, size_t block) : real{source}, bad_offset{block * block_bytes} {}
-  static caf::error refused() { return runtime_failure("the disk is read-only"); }
-  bool is_bad(size_t offset, size_t bytes) const { return offset < bad_offset + block_bytes && offset + bytes > bad_offset; }
-
-  opened open(const path& name) override {
-    auto found = real.open(name);
-    if (found && name.filename() == "000000000001.log")
-      return std::unique_ptr<file>{std::make_unique<worn_file>(*this, std::move(*found))};
-    return found;
-  }
-  caf::expected<std::vector<std::string>> list(const path& directory) override { return real.list(directory); }
-  caf::error make_directory(const path&) override { return refused(); }
-  opened open_to_append(const path&) override { return refused(); }
-  opened create(const path&) override { return refused(); }
-  caf::error rename(const path&, const path&) override { return refused(); }
-  caf::error remove(const path&) override { return refused(); }
-  caf::error sync_directory(const path&) override { return refused(); }
-  caf::expected<uint64_t> free_bytes(const path&) override { return refused(); }
-  void submit(lane, std::function<caf::error()>, completion) override {}
-
-  disk& real;
-  size_t bad_offset;
-};
-
 struct fixture {
-  static constexpr int64_t count = 100; // fills three segments
+  static constexpr int64_t count = 100; // fills several segments
 
   fixture() {
     opened_log opened{*files, options};
@@ -65,6 +24,7 @@ struct fixture {
       REQUIRE(!opened.log->settle());
     }
     REQUIRE(positions.back().segment >= 3);
+    REQUIRE(!opened.log->mark().run());
   }
 
   /// Returns the numbers of the intact pvalues.
@@ -75,28 +35,27 @@ struct fixture {
       if (kind == record_kind::pvalue)
         found.push_back(number_of(content));
     };
-    auto result = salvage_log(*files, segments, visit, {});
+    auto result = scan_log(*files, segments, visit, {});
     REQUIRE(result);
-    damage = *result;
+    lost = result->last.lost;
+    damage.clear();
+    for (auto& failure : result->missing)
+      damage.push_back(text_of(failure));
+    for (auto& range : result->damage)
+      damage.push_back(range.text);
     return found;
   }
 
   std::filesystem::path path_of(uint64_t segment) const { return log_segments{options}.path_of(segment); }
 
-  void flip(uint64_t segment, size_t bit) {
-    auto file = std::move(*files->open(path_of(segment)));
-    std::byte changed[1];
-    REQUIRE(!file->read(bit / 8, changed));
-    changed[0] ^= std::byte{1} << bit % 8;
-    std::span<const std::byte> part{changed};
-    REQUIRE(!file->write(bit / 8, {&part, 1}));
-  }
+  void flip(uint64_t segment, size_t bit) { on.damage(path_of(segment), bit, simulation::simulated_disk::harm::flipped_bit); }
 
   simulation::simulated_disk on{1, 0};
   std::unique_ptr<disk> files = on.plug();
   log_segments::options options{"/log", "test", "a", log_segments::smallest_bytes, 0x5eed};
   std::vector<record_position> positions;
   std::vector<std::string> damage;
+  doubt lost;
 };
 
 } // namespace
@@ -115,6 +74,7 @@ TEST_CASE_FIXTURE(fixture, "any flipped bit in a record loses only that record, 
       flip(where.segment, bit);
       REQUIRE(salvage() == others);
       REQUIRE(damage.size() == 1);
+      REQUIRE(lost == doubt{{1, 0, 1}, static_cast<slot_number>(number)});
       REQUIRE(damage[0].starts_with(path_of(where.segment).string() + ": offset " + std::to_string(where.offset) + ":"));
       flip(where.segment, bit);
     }
@@ -155,27 +115,32 @@ TEST_CASE("an unreadable block loses only the records in it, and is reported") {
     positions.push_back(opened.log->append(record_kind::pvalue, numbered(i)).where);
   REQUIRE(!opened.log->settle());
   REQUIRE(positions.back().segment == 1);
-  for (size_t block = 0; block <= positions.back().offset / disk::block_bytes; ++block) {
-    worn_disk worn{*files, block};
+  REQUIRE(!opened.log->mark().run());
+  auto intact = on.copy();
+  for (size_t bad = 0; bad <= positions.back().offset; bad += disk::block_bytes) {
+    on.put_back(intact);
+    on.damage("/log/000000000001.log", 8 * bad, simulation::simulated_disk::harm::unreadable_block);
+    on.damage("/log/extent", 8 * (bad % (2 * disk::block_bytes)), simulation::simulated_disk::harm::unreadable_block);
     std::vector<int64_t> readable, found;
     for (size_t i = 0; i < positions.size(); ++i)
-      if (!worn.is_bad(positions[i].offset, positions[i].bytes))
+      if (positions[i].offset >= bad + disk::block_bytes || positions[i].offset + positions[i].bytes <= bad)
         readable.push_back(static_cast<int64_t>(i + 1));
     auto visit = [&](record_kind kind, const block_ptr& content, const record_position&) {
       if (kind == record_kind::pvalue)
         found.push_back(number_of(content));
     };
     log_segments segments{{"/log", "test", "a"}};
-    auto damage = salvage_log(worn, segments, visit, {});
-    REQUIRE(damage);
+    auto log = scan_log(*files, segments, visit);
+    REQUIRE(log);
     REQUIRE(found == readable);
-    CHECK(std::count(damage->begin(), damage->end(), "Input/output error") == 1);
+    CHECK(log->missing.empty());
+    CHECK(log->damage.size() == 1);
   }
 }
 
 TEST_CASE_FIXTURE(fixture, "the log of another node is not salvaged") {
   log_segments segments{{"/log", "test", "b"}};
-  CHECK(!salvage_log(*files, segments, [](auto...) {}, {}));
+  CHECK(!scan_log(*files, segments, [](auto...) {}, {}));
 }
 
-} // namespace synod::salvage_test
+} // namespace synod::log_scan_test

@@ -1,0 +1,48 @@
+// Reads an acceptor's log, which may be torn or damaged.
+#pragma once
+
+#include "synod/actors/acceptor/log/log_segments.hpp"
+#include "synod/actors/role/progress.hpp"
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace synod {
+
+/// Receives intact records in order, including segment starts.
+using record_visitor = std::function<void(record_kind, const block_ptr&, const record_position&)>;
+
+/// Consecutive records that were durable, and are now invalid or unreadable.
+struct log_damage {
+  std::string text; ///< names the file, the offset and the records
+  doubt lost;
+};
+
+struct scanned_log {
+  bool has_extent = false;
+  std::vector<uint64_t> segments;  ///< the existing ones that are not released
+  std::vector<caf::error> missing; ///< files that are missing, shortened or cannot be opened
+  std::vector<log_damage> damage;
+  std::string torn; ///< file and offset of a torn write; empty if there is none
+
+  log_mark last;                    ///< the last record of the log, which may be damaged
+  std::optional<size_t> end_offset; ///< in the segment of that record; `nullopt` if the record is damaged
+  size_t proven_offset = 0;         ///< nothing proves that the records from here to `end_offset` are durable
+};
+
+/// Passes every intact record of the log to `visit`. Returns an error if the log belongs to another node or has another format.
+/// Changes no files. Blocks.
+///
+/// A missing record is *damage* if the mark or a later record proves that it was durable. The scan continues after damage. The
+/// next intact header, or else the mark, bounds the lost votes. A read error loses only the records in its block.
+///
+/// Any other missing record is part of a *torn* write, and ends the log. Intact records after it go to `visit_torn`, if that is
+/// set. Records with lower numbers are leftovers in a reused segment, and are ignored.
+///
+/// Bounds: the records of one write are held in memory. At most 4 GiB of invalid records are checksummed, because a crafted value
+/// could otherwise prevent the acceptor from starting.
+caf::expected<scanned_log> scan_log(disk& files, log_segments& segments, const record_visitor& visit,
+                                    const progress& reading = {}, const record_visitor& visit_torn = {});
+
+} // namespace synod

@@ -1,0 +1,225 @@
+// Scenarios about damaged logs and snapshots.
+#include "synod/actors/acceptor/log/log_scan.hpp"
+#include "synod/actors/simulation/faults/disk_damage.hpp"
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+namespace synod::simulation {
+
+namespace damage_stories {
+
+using namespace std::chrono_literals;
+using node = scripted_cluster::node;
+using harm = simulated_disk::harm;
+
+constexpr node a = 0, b = 1, c = 2;
+
+/// Damages `text` in the latest file with this suffix that contains it.
+void damage(scripted_cluster& cluster, node at, std::string_view text, const char* suffix = ".log",
+            harm how = harm::flipped_bit) {
+  auto files = cluster.host(at).disk().copy();
+  for (auto file = files.rbegin(); file != files.rend(); ++file) {
+    auto offset = std::string_view{reinterpret_cast<const char*>(file->second.data()), file->second.size()}.find(text);
+    if (file->first.ends_with(suffix) && offset != std::string_view::npos)
+      return damage_file(cluster.context, cluster.host(at), file->first, 8 * offset, how);
+  }
+  cluster.check(false, fmt::format("a file contains '{}'", text));
+}
+
+/// Requires a stopped node.
+void damage_last_promise(scripted_cluster& cluster, node at) {
+  auto& host = cluster.host(at);
+  log_segments segments{{std::filesystem::path{simulated_host::directory} / "acceptor", host.file()->name, host.node_name()}};
+  record_position last;
+  auto visit = [&](record_kind kind, auto&, auto& where) { last = kind == record_kind::promise ? where : last; };
+  cluster.check(scan_log(*host.disk().plug(), segments, visit) && last.bytes > 0, "the log has a promise");
+  damage_file(cluster.context, host, segments.path_of(last.segment), 8 * last.offset);
+}
+
+void kill_after_mark(scripted_cluster& cluster, std::initializer_list<node> victims) {
+  cluster.wait(250ms);
+  for (auto victim : victims)
+    cluster.kill(victim);
+}
+
+void start(scripted_cluster& cluster, std::initializer_list<node> nodes) {
+  for (auto stopped : nodes)
+    cluster.start(stopped);
+}
+
+void move_leader(scripted_cluster& cluster) {
+  auto next = cluster.nodes().passive;
+  auto command = cluster.start_ctl("move-leader", next);
+  cluster.wait_until("the leader moves", 5s, [&] { return cluster.host(next).inspect().leads(); });
+}
+
+bool doubts(scripted_cluster& cluster, node at) {
+  auto* role = cluster.host(at).inspect().find<acceptor>();
+  return role && role->accepted().lost();
+}
+
+slot_number blocked(scripted_cluster& cluster) {
+  slot_number slot = 0;
+  for (auto at : {a, b, c})
+    if (auto* role = cluster.host(at).inspect().find<leader>())
+      slot = std::max(slot, role->status()->getLeader().getBlockedSlot());
+  return slot;
+}
+
+void expect_repair(scripted_cluster& cluster) {
+  cluster.wait_until("all logs are repaired", 5s,
+                     [&] { return !doubts(cluster, a) && !doubts(cluster, b) && !doubts(cluster, c); });
+}
+
+/// Lets a and b acknowledge a write while c is down, and kills both. Returns the slot.
+slot_number write_without_c(scripted_cluster& cluster) {
+  cluster.kill(c);
+  cluster.wait(3s);
+  cluster.expect(a, "SET key precious", "OK");
+  auto slot = cluster.context.checks->chosen();
+  kill_after_mark(cluster, {a, b});
+  return slot;
+}
+
+void expect_to_wait(scripted_cluster& cluster, slot_number slot) {
+  cluster.wait(8s);
+  cluster.check(blocked(cluster) == slot, "a leader names the slot");
+  auto reply = cluster.reply_to(cluster.send(b, "GET key"), 20s);
+  cluster.check(reply.starts_with("TRYAGAIN") || reply.starts_with("TIMEOUT"), "a read fails (it has returned '" + reply + "')");
+}
+
+void last_vote_is_damaged(scripted_cluster& cluster) {
+  auto slot = write_without_c(cluster);
+  damage(cluster, b, "precious");
+  start(cluster, {b, c});
+  expect_to_wait(cluster, slot);
+  cluster.start(a);
+  cluster.wait(3s);
+  for (auto at : {a, b, c})
+    cluster.expect(at, "GET key", "precious");
+  expect_repair(cluster);
+  cluster.wait(5s);
+  cluster.check(blocked(cluster) == 0, "no leader names a slot");
+}
+
+void all_votes_are_damaged(scripted_cluster& cluster) {
+  auto slot = write_without_c(cluster);
+  for (auto at : {a, b})
+    damage(cluster, at, "precious");
+  start(cluster, {a, b, c});
+  expect_to_wait(cluster, slot);
+  auto restored =
+    cluster.restore({cluster.host(a).disk().copy(), cluster.host(b).disk().copy(), cluster.host(c).disk().copy()}, true);
+  cluster.check(restored.has_gap(restore_gap::kind::damage), "the restore reports the loss");
+  cluster.expect(cluster.start(restored), "GET started", "yes");
+}
+
+void damaged_vote_has_a_copy(scripted_cluster& cluster) {
+  write_without_c(cluster);
+  damage(cluster, b, "precious");
+  start(cluster, {a, b});
+  cluster.wait(4s);
+  cluster.expect(b, "GET key", "precious");
+  expect_repair(cluster);
+}
+
+// The damaged record has a higher ballot than all pvalues, so the last slot is in doubt until a replica has learned it.
+void promise_is_damaged(scripted_cluster& cluster) {
+  move_leader(cluster);
+  kill_after_mark(cluster, {a, b, c});
+  for (auto at : {a, b, c})
+    damage_last_promise(cluster, at);
+  start(cluster, {a, b, c});
+  cluster.wait(4s);
+  cluster.expect(b, "INCR n", "1");
+  expect_repair(cluster);
+}
+
+void old_votes_are_damaged(scripted_cluster& cluster) {
+  cluster.expect(a, "SET first at-a", "OK");
+  move_leader(cluster);
+  cluster.expect(a, "SET second at-b", "OK");
+  cluster.expect(a, "SET third intact", "OK");
+  kill_after_mark(cluster, {a, b, c});
+  damage(cluster, a, "at-a");
+  damage(cluster, b, "at-b");
+  auto restored =
+    cluster.restore({cluster.host(a).disk().copy(), cluster.host(b).disk().copy(), cluster.host(c).disk().copy()}, false);
+  cluster.check(restored.report.gaps.empty() && restored.report.warnings.size() == 2, "a restore warns, and reports no gap");
+  start(cluster, {a, b, c});
+  cluster.check(doubts(cluster, a) && doubts(cluster, b), "a and b report the damage");
+  cluster.wait(2s);
+  for (auto at : {a, b, c}) {
+    cluster.expect(at, "GET first", "at-a");
+    cluster.expect(at, "GET second", "at-b");
+  }
+  expect_repair(cluster);
+  kill_after_mark(cluster, {a});
+  cluster.start(a);
+  cluster.check(!doubts(cluster, a), "the repair survives a restart");
+}
+
+// Not every power cut tears the write, so the story repeats it.
+void torn_write_is_no_damage(scripted_cluster& cluster) {
+  cluster.cut_power(c);
+  auto& victim = cluster.host(b);
+  victim.disk().behaviour().torn = true;
+  for (int cuts = 0; victim.cuts() == 0; ++cuts) {
+    cluster.check(cuts < 300, "some power cuts tear a write");
+    cluster.wait(3s);
+    victim.disk_jobs.on_next_write = [&victim, &other = cluster.host(a)] {
+      victim.stop(simulated_host::stop_mode::power);
+      other.stop(simulated_host::stop_mode::power);
+    };
+    cluster.send(a, set_command("filler", 3000));
+    cluster.wait_until("b writes", 10s, [&] { return !victim.alive(); });
+    start(cluster, {a, b});
+  }
+  cluster.wait(3s);
+  cluster.expect(b, "INCR n", "1");
+}
+
+void fetch_after_damage(scripted_cluster& cluster, harm how) {
+  auto noticed = [&](node source) { return cluster.host(source).inspect().find<replica>()->parts().snapshots.damaged(); };
+  auto before = noticed(a) + noticed(b);
+  cluster.kill(c);
+  cluster.wait(3s);
+  cluster.expect(a, "SET key precious", "OK");
+  for (int i = 0; i < 2; ++i, cluster.wait(1s))
+    cluster.request_comparison(a);
+  for (auto source : {a, b})
+    damage(cluster, source, "precious", ".snapshot", how);
+  auto target = cluster.host(a).inspect().slot_out();
+  cluster.start(c);
+  cluster.wait_until("c catches up", 5s, [&] { return cluster.host(c).inspect().slot_out() >= target; });
+  cluster.expect(c, "GET key", "precious");
+  cluster.check(noticed(a) + noticed(b) > before, "a source has noticed");
+}
+
+void snapshots_are_damaged(scripted_cluster& cluster) {
+  for (auto how : {harm::flipped_bit, harm::unreadable_block})
+    fetch_after_damage(cluster, how);
+}
+
+constexpr scenario all[] = {
+  {"last-vote-is-damaged", "the cluster waits for the only intact copy of an acknowledged write, and then returns it",
+   last_vote_is_damaged},
+  {"all-votes-are-damaged", "without any copy of an acknowledged write, a leader names the slot, and a restore reports the gap",
+   all_votes_are_damaged},
+  {"damaged-vote-has-a-copy", "two of three nodes serve, and repair a vote that one of them has lost", damaged_vote_has_a_copy},
+  {"promise-is-damaged", "an acceptor keeps a promise whose record is damaged, and the cluster serves", promise_is_damaged},
+  {"old-votes-are-damaged", "two nodes with different damaged records serve and are repaired, and a restore has no gap",
+   old_votes_are_damaged},
+  {"torn-write-is-no-damage", "after a power cut of all hosts, two of them serve although a write is torn",
+   torn_write_is_no_damage},
+  {"snapshots-are-damaged", "sources replace their damaged snapshots, and a lagging replica catches up within 5 s",
+   snapshots_are_damaged},
+};
+
+} // namespace damage_stories
+
+std::span<const scenario> damage_scenarios() {
+  return damage_stories::all;
+}
+
+} // namespace synod::simulation
