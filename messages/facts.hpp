@@ -21,10 +21,6 @@ inline std::string lease_text(schema::LeaderFacts::Reader leader) {
   return leader.getLease() == lease_state::OFF ? "off" : leader.getLease() == lease_state::HELD ? "held" : "not held";
 }
 
-inline std::string watched_text(schema::LeaderFacts::Reader leader) {
-  return leader.hasWatched() ? to_string(ballot_of(leader.getWatched())) : "-";
-}
-
 inline std::string digest_text(schema::ReplicaFacts::Comparison::Reader comparison) {
   return comparison.getDigestSlot() != 0 ? fmt::format("{:016x}", comparison.getDigest()) : "-";
 }

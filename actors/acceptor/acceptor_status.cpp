@@ -59,7 +59,7 @@ message<schema::RoleStatus> acceptor::status() const {
   }
   auto pending = pending_write_time();
   status_entries all;
-  all.text("ballot", to_string(ballot_), "The highest promised ballot")
+  all.text("ballot", ballot_name(ballot_, &truncation_.members()), "The highest promised ballot")
     .gauge("ballot round", ballot_.round, "Round of the highest promised ballot")
     .gauge("accepted slots", accepted_.entries().size(), "Slots with an accepted pvalue that is not truncated")
     .gauge("highest slot", accepted_.highest_durable(), "The highest slot with a durable pvalue")
@@ -71,7 +71,8 @@ message<schema::RoleStatus> acceptor::status() const {
     .gauge("disk free bytes", in_bytes(disk_space_.free_bytes().value_or(0)), "Free space on the disk of the log")
     .gauge("disk reserve bytes", in_bytes(options_.reserve_bytes), "With less free space, the disk counts as full")
     .flag("full", disk_space_.full(), "Whether the disk is full")
-    .text("lease", lease_forbids({}) ? to_string(lease_.holder()) : "-", "The ballot to which a lease is granted")
+    .text("lease", lease_forbids({}) ? ballot_name(lease_.holder(), &truncation_.members()) : "-",
+          "The ballot to which a lease is granted")
     .flag("lease granted", lease_forbids({}), "Whether a leader holds a lease of this acceptor")
     .gauge("decided below", accepted_.decided_below(), "All lower slots are known to be decided")
     .counter("accepts", accepts_, "Accepted pvalues")

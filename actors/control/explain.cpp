@@ -9,19 +9,11 @@
 
 namespace synod::ctl {
 
-namespace {
-
-std::string full_ballot(ballot value) {
-  return synod::to_string(value);
-}
-
-} // namespace
-
 nlohmann::json explain_json(uint64_t slot, const std::vector<node_report>& reports) {
   auto chosen = chosen_in(reports);
   nlohmann::json result{{"slot", slot}, {"chosen", nullptr}, {"nodes", nlohmann::json::array()}};
   if (chosen) {
-    auto& to = result["chosen"] = {{"ballot", full_ballot(chosen->under)}};
+    auto& to = result["chosen"] = {{"ballot", to_string(chosen->under)}};
     if (chosen->proposer != 0)
       to["proposer"] = proposer_name(chosen->proposer, reports);
     if (chosen->value)
@@ -44,7 +36,7 @@ nlohmann::json explain_json(uint64_t slot, const std::vector<node_report>& repor
       }
     result["nodes"].push_back(std::move(node));
   }
-  result["not known"] = unknown_in(slot, reports, full_ballot);
+  result["not known"] = unknown_in(slot, reports);
   return result;
 }
 
@@ -54,7 +46,7 @@ std::string explain_text(uint64_t slot, const std::vector<node_report>& reports)
   if (!chosen) {
     all = fmt::format("Slot {}: no queried node has a record of a decision.\n", slot);
   } else {
-    all = fmt::format("Slot {}: chosen under ballot {}, proposed by node {}.\n", slot, full_ballot(chosen->under),
+    all = fmt::format("Slot {}: chosen under ballot {}, proposed by node {}.\n", slot, ballot_in(reports, chosen->under),
                       proposer_name(chosen->proposer, reports));
     if (auto& value = chosen->value) {
       std::string commands = value->getCommands().size() == 0 ? "nothing to perform (a no-op)" : value->getCommands().cStr();
@@ -63,11 +55,11 @@ std::string explain_text(uint64_t slot, const std::vector<node_report>& reports)
     }
   }
   table rows{{{"when (UTC, each host's own clock)", false}, {"node", false}, {"role", false}, {"event", false}}};
-  for (auto& moment : moments_of(reports, full_ballot))
+  for (auto& moment : moments_of(reports))
     rows.add({time_text(moment.ms), moment.node, moment.role, moment.text});
   if (!rows.empty())
     all += "\n" + rows.text();
-  if (auto unknown = unknown_in(slot, reports, full_ballot); !unknown.empty()) {
+  if (auto unknown = unknown_in(slot, reports); !unknown.empty()) {
     all += "\n";
     for (auto& sentence : unknown)
       all += sentence + "\n";

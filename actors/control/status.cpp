@@ -96,8 +96,8 @@ std::string leaders_table(reports_ref reports) {
     {{"leader", false}, {"state", false}, {"ballot", false}, {"decided below"}, {"proposals"}, {"watched ballot", false}}};
   for (auto& report : reports)
     if (auto facts = report.leader(); report.answers("leader"))
-      rows.add({report.node.name, state_text(facts), to_string(ballot_of(facts.getBallot())), cell(facts.getDecidedBelow()),
-                cell(facts.getProposals()), watched_text(facts)});
+      rows.add({report.node.name, state_text(facts), ballot_in(reports, ballot_of(facts.getBallot())),
+                cell(facts.getDecidedBelow()), cell(facts.getProposals()), ballot_in(reports, ballot_of(facts.getWatched()))});
   return rows.empty() ? "" : "\n" + rows.text();
 }
 
@@ -134,7 +134,7 @@ std::string acceptors_table(reports_ref reports) {
   auto max_slot = highest(reports, [](auto& report) { return report.acceptor().getHighestSlot(); });
   for (auto& report : reports)
     if (auto facts = report.acceptor(); report.answers("acceptor"))
-      rows.add({report.node.name, to_string(ballot_of(facts.getBallot())), cell(facts.getHighestSlot()),
+      rows.add({report.node.name, ballot_in(reports, ballot_of(facts.getBallot())), cell(facts.getHighestSlot()),
                 cell(max_slot - facts.getHighestSlot()), cell(facts.getDecidedBelow()), cell(facts.getFirstKept()),
                 mib(facts.getLogBytes())});
   return rows.empty() ? "" : "\n" + rows.text();
@@ -193,7 +193,8 @@ std::string active_leaders_text(reports_ref reports) {
   std::string all;
   for (auto& report : reports)
     if (auto facts = report.leader(); report.leads())
-      all += fmt::format("Node {} leads: state active, ballot {}{}.\n", report.node.name, to_string(ballot_of(facts.getBallot())),
+      all += fmt::format("Node {} leads: state active, ballot {}{}.\n", report.node.name,
+                         ballot_in(reports, ballot_of(facts.getBallot())),
                          facts.getLease() == lease_state::OFF ? "" : ", lease " + lease_text(facts));
   return all;
 }

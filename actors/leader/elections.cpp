@@ -61,7 +61,7 @@ ballot elections::start(const cause& why, time_point now) {
   started_at_ = now;
   ++started_;
   host_.log().info("leader starts an election: {}; candidate={} ballot={}", why.text, node_name(latest_.leader),
-                   to_string(latest_));
+                   name_of(latest_));
   events_.changed("candidate", "an election starts", {{"ballot", latest_}, {"cause", why.text}});
   return latest_;
 }
@@ -77,8 +77,8 @@ void elections::on_preempted(ballot by, time_point now) {
   ++preemptions_;
   detector_.preempted(by, now);
   host_.log().info("leader is passive: {} a higher ballot of node {}; ballot={} higher_ballot={} timeout_ms={}",
-                   last_won_ == latest_ ? "preempted by" : "lost the election to", node_name(by.leader), to_string(latest_),
-                   to_string(by), detector_.timeout().count());
+                   last_won_ == latest_ ? "preempted by" : "lost the election to", node_name(by.leader), name_of(latest_),
+                   name_of(by), detector_.timeout().count());
   events_.changed("passive", "preempted by a higher ballot", {{"by", by}, {"leader", node_ref{by.leader}}});
 }
 
@@ -94,7 +94,7 @@ std::optional<ballot> elections::on_pong(schema::Pong::Reader pong, const node_s
   if (!pong.getActive() || reported.leader != pong.getNode() || detector_.watched() != reported)
     return std::nullopt;
   if (std::exchange(logged_winner_, reported) != reported)
-    host_.log().info("the active leader is on node {0}; ballot={1} leader={0}", node_name(reported.leader), to_string(reported));
+    host_.log().info("the active leader is on node {0}; ballot={1} leader={0}", node_name(reported.leader), name_of(reported));
   return reported;
 }
 
@@ -104,7 +104,7 @@ bool elections::yields_to(ballot active, time_point now) const {
   if (trigger_ != trigger::timeout || (active <= latest_ && now - started_at_ < min_timeout_))
     return false;
   host_.log().info("leader cancels its election: the active leader on node {} answers; ballot={}", node_name(active.leader),
-                   to_string(latest_));
+                   name_of(latest_));
   events_.changed("passive", "the active leader answers", {{"leader", node_ref{active.leader}}});
   return true;
 }

@@ -76,6 +76,9 @@ public:
   std::string node_name(node_id id) const {
     return name_or_id(id, &members_.latest(), &members_.for_slot(decided_below_), &initial_members_);
   }
+  std::string name_of(ballot value) const {
+    return ballot_name(value, &members_.latest(), &members_.for_slot(decided_below_), &initial_members_);
+  }
 
 private:
   node_id chosen(node_id successor, const char* reason) const;

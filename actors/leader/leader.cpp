@@ -138,8 +138,8 @@ void leader::on_adopted(adopted& result) {
                     pmax != result.pvalues.end() ? pmax->second
                                                  : no_op(ballot_, slot, leading.first_slot, peers_->configuration_of(slot)));
   }
-  environment_->log().info("leader is active under ballot {}: node {} won the election; first_slot={}", to_string(ballot_),
-                           elections_.node_name(options_.node), leading.first_slot);
+  environment_->log().info("leader is active under ballot {}: node {} won the election; first_slot={}",
+                           elections_.name_of(ballot_), elections_.node_name(options_.node), leading.first_slot);
   elections_.transfer().on_proposal(clock().now());
   update_full_acceptors(leading); // Before the heartbeat, or replicas would accept writes that cannot be decided.
   send_heartbeat(leading);
@@ -387,7 +387,7 @@ void leader::reconfigure(const configurations& members) {
     start_election(elections_.repetition());
   } else if (is_candidate()) {
     auto* cause = elections_.is_retiring() ? "this node is stopping" : "it was removed from the configuration";
-    environment_->log().info("leader cancels its election: {}; ballot={}", cause, to_string(ballot_));
+    environment_->log().info("leader cancels its election: {}; ballot={}", cause, elections_.name_of(ballot_));
     events_.changed("passive", cause);
     step_down();
   }

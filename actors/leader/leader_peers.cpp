@@ -36,7 +36,7 @@ caf::result<caf::ok_atom> leader::on_retire() {
   // A candidate's p1a may have preempted the active leader, so a candidate first finishes its election.
   if (std::holds_alternative<passive>(state_) || leaders_.empty())
     return caf::ok_atom::value;
-  environment_->log().info("leader hands over, because this node is stopping; ballot={}", to_string(ballot_));
+  environment_->log().info("leader hands over, because this node is stopping; ballot={}", elections_.name_of(ballot_));
   handover_ = make_response_promise<caf::ok_atom>();
   if (auto* leading = std::get_if<active>(&state_)) {
     send_heartbeat(*leading); // The next request to take over then waits for a whole ping interval.

@@ -27,7 +27,7 @@ message<schema::RoleStatus> leader::status() const {
   status_entries all;
   all.text("state", state_text(facts), "Passive, candidate or active")
     .flag("active", leading != nullptr, "Whether the ballot of this leader is adopted")
-    .text("ballot", to_string(ballot_), "The latest ballot of this leader")
+    .text("ballot", elections_.name_of(ballot_), "The latest ballot of this leader")
     .gauge("ballot round", ballot_.round, "Round of the latest ballot of this leader")
     .text("majority",
           !leading         ? "-"
@@ -37,7 +37,8 @@ message<schema::RoleStatus> leader::status() const {
     .gauge("configuration", peers_->members.latest().number(), "Number of the latest known configuration")
     .text("lease", lease_text(facts), "State of the lease")
     .flag("lease held", has_lease, "Whether this leader holds a lease")
-    .text("watched ballot", watched_text(facts), "The ballot of the leader that seems to be active")
+    .text("watched ballot", facts.hasWatched() ? elections_.name_of(ballot_of(facts.getWatched())) : "-",
+          "The ballot of the leader that seems to be active")
     .gauge("decided below", facts.getDecidedBelow(), "All lower slots are known to be decided")
     .gauge("proposals", proposals(), "Slots with a running commander")
     .gauge("proposals limit", options_.max_proposals(), "Limit for the slots with a running commander")

@@ -31,7 +31,7 @@ void lease_service::on_grant(schema::Lease::Reader grant, undecided_slots slots)
     events_.ignored("Lease", "its request time is in the future", {{"acceptor", node_ref{grant.getAcceptor()}}});
   if (!was_logged_ && is_held(slots)) {
     was_logged_ = true;
-    host_.log().info("leader holds the lease under ballot {}", to_string(ballot_));
+    host_.log().info("leader holds the lease");
   }
 }
 

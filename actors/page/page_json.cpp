@@ -17,17 +17,6 @@ std::string dumped(const json& value) {
   return value.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
-cluster names_in(reports_ref reports) {
-  cluster names;
-  for (auto& report : reports)
-    names.nodes.push_back(report.node);
-  return names;
-}
-
-std::string short_ballot(ballot value, const cluster& names) {
-  return value.leader == 0 ? "none" : ballot_name(value.round, name_or_id(value.leader, &names));
-}
-
 /// Returns the number of writes, their total time, and the counts of the buckets up to the last one in use.
 json writes_of(schema::Histogram::Reader times) {
   std::vector<uint64_t> counts;
@@ -38,7 +27,7 @@ json writes_of(schema::Histogram::Reader times) {
   return {{"us", times.getSumNs() / 1000}, {"buckets", counts}};
 }
 
-json node_json(const node_report& from, const cluster& names) {
+json node_json(const node_report& from, reports_ref reports) {
   json node{{"name", from.node.name}, {"roles", from.node.roles}, {"reached", static_cast<bool>(from.status)}};
   if (!from.status)
     return node;
@@ -54,7 +43,7 @@ json node_json(const node_report& from, const cluster& names) {
     node["mode"] = state_text(from.leader());
   for (auto [key, value] : {std::pair{"ballot", from.leader().getBallot()}, {"promised", from.acceptor().getBallot()}})
     if (value.getLeader() != 0)
-      node[key] = short_ballot(ballot_of(value), names);
+      node[key] = ballot_in(reports, ballot_of(value));
   if (from.answers("replica"))
     node.update({{"slot_out", from.replica().getSlotOut()}, {"performed", from.replica().getCommandsPerformed()}});
   if (from.answers("gateway"))
@@ -66,9 +55,8 @@ json node_json(const node_report& from, const cluster& names) {
 
 std::string health_json(reports_ref reports, const cluster& config) {
   json sample{{"nodes", json::array()}, {"problems", json::array()}, {"bounds_us", latency_histogram::bounds_us}};
-  auto names = names_in(reports);
   for (auto& report : reports)
-    sample["nodes"].push_back(node_json(report, names));
+    sample["nodes"].push_back(node_json(report, reports));
   for (auto& [code, node, text] : problems_of(reports, static_cast<uint64_t>(config.options_of("replica").number("window"))))
     sample["problems"].push_back({{"code", code}, {"node", node}, {"text", text}});
   if (auto count = failures_tolerated(reports))
@@ -77,11 +65,11 @@ std::string health_json(reports_ref reports, const cluster& config) {
 }
 
 std::string slot_json(uint64_t slot, reports_ref reports) {
-  auto format = [names = names_in(reports)](ballot value) { return short_ballot(value, names); };
-  json history{{"slot", slot}, {"events", json::array()}, {"unknown", unknown_in(slot, reports, format)}};
+  json history{{"slot", slot}, {"events", json::array()}, {"unknown", unknown_in(slot, reports)}};
   if (auto chosen = chosen_in(reports))
-    history.update({{"ballot", format(chosen->under)}, {"commands", chosen->value ? chosen->value->getCommands().cStr() : ""}});
-  for (auto& [ms, node, role, text] : moments_of(reports, format))
+    history.update(
+      {{"ballot", ballot_in(reports, chosen->under)}, {"commands", chosen->value ? chosen->value->getCommands().cStr() : ""}});
+  for (auto& [ms, node, role, text] : moments_of(reports))
     history["events"].push_back({{"ms", ms}, {"actor", role + " " + node}, {"text", text}});
   return dumped(history);
 }

@@ -116,4 +116,11 @@ std::string name_or_id(node_id id, const auto*... sources) {
   return std::to_string(id);
 }
 
+/// Returns "1c" for round 1 of node c, and "none" for the bottom ballot. Other names follow a slash, as in "1/node-2", to keep
+/// them apart from the round. `sources` are those of `name_or_id`.
+std::string ballot_name(ballot value, const auto*... sources) {
+  auto node = name_or_id(value.leader, sources...);
+  return value == ballot{} ? "none" : std::to_string(value.round) + (node.size() == 1 && node[0] > '9' ? "" : "/") + node;
+}
+
 } // namespace synod

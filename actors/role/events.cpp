@@ -11,7 +11,7 @@ namespace {
 struct field_printer {
   std::string operator()(std::integral auto number) const { return std::to_string(number); }
   std::string operator()(std::string_view text) const { return std::string{text}; }
-  std::string operator()(ballot number) const { return to_string(number); }
+  std::string operator()(ballot number) const { return names ? ballot_name(number, names) : to_string(number); }
   std::string operator()(node_ref node) const { return name_or_id(node.id, names); }
 
   const cluster* names;

@@ -170,7 +170,7 @@ class Hosts:
         by_round = {}
         for name in HOSTS:
             for line in open(os.path.join(self.dir, name + ".log")):
-                found = re.search(r"leader is active under ballot <(\d+),", line)
+                found = re.search(r"leader is active under ballot (\d+)", line)
                 if found:
                     by_round[int(found.group(1))] = name
         return by_round[max(by_round)]

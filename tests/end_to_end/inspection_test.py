@@ -83,7 +83,7 @@ def test_explain_shows_the_steps_of_a_recent_slot_in_order(cluster):
     when = [before - 2, own["proposed at ms"], own["decided at ms"], role(report, leader, "replica")["performed at ms"] + 1, after + 1000]
     assert when == sorted(when), "the times are out of order: %s" % when
     text = ctl(cluster, "explain", str(slot))[1]
-    for part in ("Slot %d: chosen under ballot %s, proposed by node %s" % (slot, chosen["ballot"], leader), "SETRANGE",
+    for part in ("Slot %d: chosen under ballot %s, proposed by node %s" % (slot, re.search(r"\d+", chosen["ballot"])[0] + leader, leader), "SETRANGE",
                  "starts a commander", "vote is durable", "performs the commands"):
         assert part in text, "%r is not in\n%s" % (part, text)
 

@@ -30,4 +30,15 @@ void collect_problems(schema::NodeStatus::Builder status) {
   }
 }
 
+std::string ballot_in(const std::vector<node_report>& reports, ballot value) {
+  std::vector<member> known;
+  for (auto& report : reports) {
+    known.push_back({report.node.id, report.node.name, {}, 0, {}});
+    for (auto node : report.status->getMembers().getNodes())
+      known.push_back({node.getId(), node.getName().cStr(), {}, 0, {}});
+  }
+  configuration names{0, std::move(known)};
+  return ballot_name(value, &names);
+}
+
 } // namespace synod

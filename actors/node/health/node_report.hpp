@@ -33,4 +33,7 @@ struct node_report {
 /// Completes a status with the list of the present problems of all its parts.
 void collect_problems(schema::NodeStatus::Builder status);
 
+/// Returns the ballot's name, with the names of the nodes and members in `reports`.
+std::string ballot_in(const std::vector<node_report>& reports, ballot value);
+
 } // namespace synod

@@ -27,7 +27,7 @@ std::optional<ballot> deciding_ballot(const std::vector<node_report>& reports) {
 }
 
 /// Returns why an acceptor's report is incomplete, or `nullopt` if it is complete.
-std::optional<std::string> unknown_of_acceptor(schema::SlotFacts::Reader facts, const ballot_format& format) {
+std::optional<std::string> unknown_of_acceptor(schema::SlotFacts::Reader facts, const std::vector<node_report>& reports) {
   using vote_state = schema::SlotFacts::Vote;
   auto acceptor = facts.getAcceptor();
   if (acceptor.getVote() == vote_state::TRUNCATED)
@@ -41,7 +41,7 @@ std::optional<std::string> unknown_of_acceptor(schema::SlotFacts::Reader facts, 
     return "has accepted a pvalue that is not durable yet";
   if (!acceptor.hasLastBallot())
     return fmt::format("has a vote under {} in its log; it keeps times only for the last {} slots since its start",
-                       format(ballot_of(facts.getBallot())), remembered_slots);
+                       ballot_in(reports, ballot_of(facts.getBallot())), remembered_slots);
   return std::nullopt;
 }
 
@@ -81,7 +81,7 @@ std::string proposer_name(node_id id, const std::vector<node_report>& reports) {
   return id == 0 ? "unknown" : fmt::format("id {}", id);
 }
 
-std::vector<slot_moment> moments_of(const std::vector<node_report>& reports, const ballot_format& format) {
+std::vector<slot_moment> moments_of(const std::vector<node_report>& reports) {
   std::vector<slot_moment> all;
   for (auto& report : reports) {
     auto add = [&](const char* role, int64_t ms, std::string text) {
@@ -90,11 +90,11 @@ std::vector<slot_moment> moments_of(const std::vector<node_report>& reports, con
     };
     auto proposal = slot_of(report, "leader");
     add("leader", proposal.getLeader().getProposedAt(),
-        fmt::format("starts a commander under {}, for the proposal of {}", format(ballot_of(proposal.getBallot())),
+        fmt::format("starts a commander under {}, for the proposal of {}", ballot_in(reports, ballot_of(proposal.getBallot())),
                     proposer_name(proposal.getProposer(), reports)));
     add("leader", proposal.getLeader().getDecidedAt(), "decided: a quorum has accepted");
     auto acceptor = slot_of(report, "acceptor").getAcceptor();
-    add("acceptor", acceptor.getAcceptedAt(), "accepts under " + format(ballot_of(acceptor.getLastBallot())));
+    add("acceptor", acceptor.getAcceptedAt(), "accepts under " + ballot_in(reports, ballot_of(acceptor.getLastBallot())));
     add("acceptor", acceptor.getDurableAt(), "vote is durable, sends p2b");
     auto replica = slot_of(report, "replica").getReplica();
     add("replica", replica.getReceivedAt(), "receives the decision");
@@ -104,7 +104,7 @@ std::vector<slot_moment> moments_of(const std::vector<node_report>& reports, con
   return all;
 }
 
-std::vector<std::string> unknown_in(uint64_t slot, const std::vector<node_report>& reports, const ballot_format& format) {
+std::vector<std::string> unknown_in(uint64_t slot, const std::vector<node_report>& reports) {
   std::vector<std::string> all;
   auto say = [&](const node_report& of, const char* role, const std::optional<std::string>& text) {
     if (text)
@@ -119,7 +119,7 @@ std::vector<std::string> unknown_in(uint64_t slot, const std::vector<node_report
     }
     led |= slot_of(report, "leader").hasBallot();
     if (report.answers("acceptor"))
-      say(report, "acceptor", unknown_of_acceptor(slot_of(report, "acceptor"), format));
+      say(report, "acceptor", unknown_of_acceptor(slot_of(report, "acceptor"), reports));
     if (report.answers("replica"))
       say(report, "replica", unknown_of_replica(slot_of(report, "replica").getReplica(), slot));
   }

@@ -3,7 +3,6 @@
 
 #include "synod/actors/node/health/node_report.hpp"
 
-#include <functional>
 #include <vector>
 
 namespace synod {
@@ -24,17 +23,14 @@ struct slot_moment {
   std::string text;
 };
 
-/// Formats the ballots in a sentence.
-using ballot_format = std::function<std::string(ballot)>;
-
 /// Returns the decided value, or `nullopt` if no node reports a decision.
 std::optional<chosen_value> chosen_in(const std::vector<node_report>& reports);
 
 /// Returns the events in the order of their times.
-std::vector<slot_moment> moments_of(const std::vector<node_report>& reports, const ballot_format& format);
+std::vector<slot_moment> moments_of(const std::vector<node_report>& reports);
 
 /// Returns one sentence for each reason why the history is incomplete.
-std::vector<std::string> unknown_in(uint64_t slot, const std::vector<node_report>& reports, const ballot_format& format);
+std::vector<std::string> unknown_in(uint64_t slot, const std::vector<node_report>& reports);
 
 /// Returns the name of the node with this id, or a placeholder if that node was not asked.
 std::string proposer_name(node_id id, const std::vector<node_report>& reports);

@@ -104,7 +104,7 @@ void recorder::implementation::print_changes(const json& frame) const {
 
 /// Returns the round and the node, such as "1a". Adds the incarnation only if another ballot has that name.
 std::string recorder::implementation::name_of(ballot number) {
-  auto name = ballot_name(number.round, name_or_id(number.leader, around.names.get()));
+  auto name = ballot_name(number, around.names.get());
   return ballots.try_emplace(name, number).first->second == number ? name : fmt::format("{}.{}", name, number.incarnation);
 }
 

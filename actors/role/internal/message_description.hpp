@@ -44,11 +44,6 @@ inline constexpr size_t max_explained_name_bytes = 24;
 /// Returns a short hash and the first command, such as "#d58b SET greeting hello".
 std::string value_text(schema::Batch::Reader value);
 
-/// Returns "1c" for round 1 of node c. Other names follow a slash, as in "1/node-2", to keep them apart from the round.
-inline std::string ballot_name(uint64_t round, const std::string& node) {
-  return std::to_string(round) + (node.size() == 1 && node[0] > '9' ? "" : "/") + node;
-}
-
 /// Returns `text` with each ballot in the form of the page: "<1,3.2>" becomes "1c". `names` is a cluster or a configuration.
 template <class Names>
 std::string with_short_ballots(const std::string& text, const Names* names) {
@@ -61,7 +56,7 @@ std::string with_short_ballots(const std::string& text, const Names* names) {
       result += text[i];
       continue;
     }
-    result += leader == 0 ? "none" : ballot_name(round, name_or_id(leader, names));
+    result += ballot_name({round, leader}, names);
     i += static_cast<size_t>(length) - 1;
   }
   return result;

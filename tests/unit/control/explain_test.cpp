@@ -72,9 +72,9 @@ role_report leader() {
 TEST_CASE("explain lists the events of a slot in chronological order") {
   auto text = ctl::explain_text(
     42, {reached("a", 1, {acceptor(deciding), leader(), replica()}), reached("b", 2, {acceptor(deciding), replica()})});
-  CHECK(text.starts_with("Slot 42: chosen under ballot <3,1.1>, proposed by node b.\n1 request, 200 bytes: SET 2\n"));
-  CHECK(has(text, "2025-11-26 12:00:00.000            a     leader    starts a commander under <3,1.1>, for the proposal of b\n"
-                  "2025-11-26 12:00:00.001            a     acceptor  accepts under <3,1.1>\n"));
+  CHECK(text.starts_with("Slot 42: chosen under ballot 3a, proposed by node b.\n1 request, 200 bytes: SET 2\n"));
+  CHECK(has(text, "2025-11-26 12:00:00.000            a     leader    starts a commander under 3a, for the proposal of b\n"
+                  "2025-11-26 12:00:00.001            a     acceptor  accepts under 3a\n"));
   CHECK(text.find("decided: a quorum has accepted") < text.find("receives the decision"));
   CHECK(text.find("receives the decision") < text.find("performs the commands"));
   CHECK_FALSE(has(text, "not"));
@@ -100,7 +100,7 @@ TEST_CASE("explain gives the reason for missing information") {
   CHECK(has(text, "The acceptor of node a has truncated the slot (its first kept slot is 900)"));
   CHECK(
     has(text, "The replica of node a has performed the slot or loaded a later snapshot; it keeps times only for the last 4096 "));
-  CHECK(has(text, "The acceptor of node b has a vote under <3,1.1> in its log"));
+  CHECK(has(text, "The acceptor of node b has a vote under 3a in its log"));
   CHECK(has(text, "The replica of node b has not performed the slot: its slot_out is 42.\n"));
   CHECK(has(text, "Node c at 127.0.0.1:7303 is unreachable: it is gone.\n"));
   CHECK(has(text, "No leader has a record of the slot"));
@@ -112,7 +112,7 @@ TEST_CASE("explain gives the reason for missing information") {
 TEST_CASE("explain reports that the commands of a truncated slot are unknown") {
   auto truncated = restarted_acceptor(schema::SlotFacts::Vote::TRUNCATED, 900);
   auto text = ctl::explain_text(42, {reached("a", 1, {truncated, leader(), replica()})});
-  CHECK(text.starts_with("Slot 42: chosen under ballot <3,1.1>, proposed by node id 2.\n1 request, 200 bytes\n"));
+  CHECK(text.starts_with("Slot 42: chosen under ballot 3a, proposed by node id 2.\n1 request, 200 bytes\n"));
   CHECK(has(text, "The commands are unknown, because no acceptor reported the decided value.\n"));
 }
 
