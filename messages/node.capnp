@@ -163,6 +163,7 @@ struct NodeStatus {
     node @0 :Text;
     up @1 :Bool;
     problem @2 :Text;        # why the connection was refused
+    failure @3 :Text;        # why the latest attempt has reached no process; may be empty
   }
   residentBytes @4 :UInt64;  # memory of the node's process; 0: not known
   uptimeMs @5 :UInt64;

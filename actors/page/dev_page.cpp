@@ -39,12 +39,12 @@ std::string await_reply(int socket) {
 
 /// Uses the Redis port like any other client, so the page gains no rights that the users file denies.
 std::string send_inline(const std::optional<endpoint>& to, const std::string& line) {
-  auto socket = to ? connect_to(*to, page_command_timeout) : -1;
-  if (socket < 0)
+  auto socket = to ? connect_to(*to, page_command_timeout) : caf::sec::cannot_connect_to_node;
+  if (!socket)
     return "(connection refused)";
-  ::send(socket, line.data(), line.size(), MSG_NOSIGNAL);
-  auto reply = await_reply(socket);
-  ::close(socket);
+  ::send(*socket, line.data(), line.size(), MSG_NOSIGNAL);
+  auto reply = await_reply(*socket);
+  ::close(*socket);
   return reply;
 }
 

@@ -69,9 +69,10 @@ private:
     if (other_ && !remote_link::is_gone(other_) && to_string(where) == to_string(where_))
       return {};
     drop();
-    auto socket = connect_to(where, connect_limit);
-    if (socket < 0)
-      return caf::sec::cannot_connect_to_node;
+    auto connected = connect_to(where, connect_limit);
+    if (!connected)
+      return caf::make_error(caf::sec::cannot_connect_to_node, text_of(connected.error()));
+    auto socket = *connected;
     link_handshake handshake{tls_side::connects, options_};
     run_handshake(socket, handshake);
     if (!handshake.is_complete()) {

@@ -28,7 +28,7 @@ caf::expected<address_list> addresses_of(const endpoint& where, int flags) {
   hints.ai_flags = flags;
   addrinfo* found = nullptr;
   if (auto failure = ::getaddrinfo(where.host.c_str(), std::to_string(where.port).c_str(), &hints, &found); failure != 0)
-    return runtime_failure(::gai_strerror(failure));
+    return runtime_failure("the name " + where.host + " does not resolve (" + ::gai_strerror(failure) + ")");
   return address_list{found, ::freeaddrinfo};
 }
 
@@ -41,16 +41,18 @@ void set_no_delay(int socket) {
   ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
 }
 
-bool connects(int socket, const addrinfo& address, std::chrono::milliseconds limit) {
+/// Returns 0, or the error number.
+int try_connect(int socket, const addrinfo& address, std::chrono::milliseconds limit) {
   if (::connect(socket, address.ai_addr, address.ai_addrlen) == 0)
-    return true;
+    return 0;
   if (errno != EINPROGRESS)
-    return false;
+    return errno;
   pollfd wait{socket, POLLOUT, 0};
-  int failure = 0;
+  int failure = ETIMEDOUT;
   socklen_t size = sizeof failure;
-  return ::poll(&wait, 1, static_cast<int>(limit.count())) == 1
-         && ::getsockopt(socket, SOL_SOCKET, SO_ERROR, &failure, &size) == 0 && failure == 0;
+  if (::poll(&wait, 1, static_cast<int>(limit.count())) == 1)
+    ::getsockopt(socket, SOL_SOCKET, SO_ERROR, &failure, &size);
+  return failure;
 }
 
 /// Returns a bound socket that is not listening, or the error.
@@ -163,19 +165,22 @@ void acknowledge_now(int socket) {
   ::setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
 }
 
-int connect_to(const endpoint& where, std::chrono::milliseconds limit) {
+caf::expected<int> connect_to(const endpoint& where, std::chrono::milliseconds limit) {
   auto all = addresses_of(where, 0);
-  for (auto* address = all ? all->get() : nullptr; address; address = address->ai_next) {
+  if (!all)
+    return all.error();
+  auto failure = EADDRNOTAVAIL;
+  for (auto* address = all->get(); address; address = address->ai_next) {
     auto socket = new_socket(*address);
-    if (socket < 0)
-      continue;
-    if (connects(socket, *address, limit)) {
+    failure = socket < 0 ? errno : try_connect(socket, *address, limit);
+    if (failure == 0) {
       set_no_delay(socket);
       return socket;
     }
-    ::close(socket);
+    if (socket >= 0)
+      ::close(socket);
   }
-  return -1;
+  return runtime_failure(std::string{"cannot connect ("} + std::strerror(failure) + ")");
 }
 
 } // namespace synod

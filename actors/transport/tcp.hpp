@@ -60,7 +60,7 @@ void limit_unsent(int socket, int bytes);
 /// Acknowledges the received bytes now, instead of with the next reply.
 void acknowledge_now(int socket);
 
-/// Returns a connected socket, or -1 on failure. Blocks for at most `limit` per address of the host, after name resolution.
-int connect_to(const endpoint& where, std::chrono::milliseconds limit);
+/// Returns a connected socket, or the error. Blocks for at most `limit` per address of the host, after name resolution.
+caf::expected<int> connect_to(const endpoint& where, std::chrono::milliseconds limit);
 
 } // namespace synod

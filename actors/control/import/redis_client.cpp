@@ -1,5 +1,6 @@
 #include "synod/actors/control/import/redis_client.hpp"
 
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/tcp.hpp"
 
 #include <hiredis/hiredis.h>
@@ -85,10 +86,12 @@ redis_client::owned_socket::~owned_socket() {
 redis_client::redis_client(std::string name, const redis_url& url, const tls_context& tls, std::chrono::seconds timeout)
   : name_{std::move(name) + " at " + to_string(url.address)},
     timeout_{timeout},
-    socket_{connect_to(url.address, timeout)},
+    socket_{-1},
     parser_{make_bounded_parser(reply_bytes_), redisReaderFree} {
-  if (socket_.descriptor < 0)
-    disconnect("cannot connect; check the address, and that the server is running");
+  if (auto connected = connect_to(url.address, timeout))
+    socket_.descriptor = *connected;
+  else
+    disconnect(text_of(connected.error()) + "; check the address, and that the server is running");
   if (tls)
     tls_.emplace(tls, tls_side::connects).expect_host(url.address.host);
   if (!url.user.empty())

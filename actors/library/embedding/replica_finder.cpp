@@ -146,11 +146,9 @@ private:
     });
   }
 
-  void on_failure(const std::string& key, const caf::error& why) {
+  void on_failure(const std::string& key, const caf::error& problem) {
     auto& to = targets_.at(key);
     to.is_busy = false;
-    auto problem =
-      why == caf::sec::cannot_connect_to_node && why.context().empty() ? runtime_failure("nothing accepts the connection") : why;
     if (text_of(std::exchange(to.problem, problem)) != text_of(problem))
       options_->log->warn("cannot use node {0} at {1}: {2}; retrying; peer={0}", to.name, key, text_of(problem));
     answer_waiter();

@@ -8,6 +8,15 @@
 
 namespace synod {
 
+namespace {
+
+void log_unreachable(spdlog::logger& log, const peer_link& link) {
+  log.warn("node {0} is unreachable at {1}: {2}; retrying; peer={0}", link.name, to_string(link.address),
+           link.failure.empty() ? "it does not answer" : link.failure);
+}
+
+} // namespace
+
 constexpr std::chrono::seconds refusal_lifetime{20}; // A refused node that still runs retries sooner than this.
 
 link_table::link_table(node_description self, const membership& members, transport functions, uint64_t seed, spdlog::logger& log)
@@ -185,6 +194,12 @@ void link_table::note_stranger(const std::string& name, const std::string& why) 
     log_.warn("refused a node: {}", why);
 }
 
+void link_table::note_failure(node_id other, const std::string& why) {
+  if (auto* link = find(other);
+      link && !link->connection() && std::exchange(link->failure, why) != why && link->is_absence_logged)
+    log_unreachable(log_, *link);
+}
+
 std::vector<node_id> link_table::report_absent(time_point now) {
   std::vector<node_id> absent;
   for (auto& [other, link] : links_) {
@@ -195,7 +210,7 @@ std::vector<node_id> link_table::report_absent(time_point now) {
       continue;
     link.is_absence_logged = true;
     if (link.connector)
-      log_.warn("node {0} is unreachable at {1}; retrying; peer={0}", link.name, to_string(link.address));
+      log_unreachable(log_, link);
     else
       log_.warn("node {0} has not connected to this node at {1}; connecting to it at {2} instead; peer={0}", link.name,
                 to_string(self_.address), to_string(link.address));
@@ -214,6 +229,7 @@ void link_table::describe(schema::NodeStatus::Builder status, status_entries& en
     auto& link = *shown[i];
     auto is_namesake = link.connection() && link.connection()->is_joiner && members_.all().latest().find(link.name);
     connections[i].setNode(link.name + (is_namesake ? "(not-a-member)" : ""));
+    connections[i].setFailure(link.failure);
     if (link.connection()) {
       connections[i].setUp(true);
     } else if (link.refused) {

@@ -78,6 +78,8 @@ public:
 
   /// Keeps the reason for the status, and logs it unless it repeats the previous one.
   void note_refusal(node_id other, const std::string& why, time_point now);
+  /// Notes why an attempt has reached no process. Logs a new cause if the absence was already reported.
+  void note_failure(node_id other, const std::string& why);
   /// Logs the refusal of a node that has no link, once for each name.
   void note_stranger(const std::string& name, const std::string& why);
   /// Logs and returns the peers that stay disconnected without a refusal, once for each absence. Call it every second.

@@ -23,6 +23,7 @@ void peer_link::end_attempt() {
 }
 
 void peer_link::set_up(up established) {
+  failure.clear();
   check_invariant(!connection(), "links", "node {} has a second connection", name);
   established.has_attempt = has_attempt();
   trusted_start = established.start;

@@ -56,6 +56,7 @@ public:
   std::string name;
   endpoint address;
   connector_actor connector;           ///< null if the peer connects to this node
+  std::string failure;                 ///< why the latest attempt has reached no process; empty otherwise
   std::optional<refusal> refused;      ///< the latest refusal by either node
   std::optional<slot_number> slot_out; ///< as the peer's replica has last reported it
   uint64_t trusted_start = 0;          ///< a start of the peer whose address needs no check, because this node has reached it

@@ -42,6 +42,8 @@ void node_manager::connect(node_id other) {
           events_.delayed("hello", "cannot connect to the peer", {{"peer", node_ref{other}}, {"error", text_of(why)}});
         if (why == caf::sec::invalid_argument) // A process answered, but the handshake failed.
           links_.note_refusal(other, text_of(why), clock().now());
+        else
+          links_.note_failure(other, text_of(why));
         connect_later(other);
       });
 }

@@ -24,7 +24,7 @@ namespace {
 /// A blocking client of the listener. Its timeouts are reached only if a test fails.
 class test_peer {
 public:
-  explicit test_peer(uint16_t port) : socket_{connect_to({"127.0.0.1", port}, std::chrono::seconds{10})} {
+  explicit test_peer(uint16_t port) : socket_{*connect_to({"127.0.0.1", port}, std::chrono::seconds{10})} {
     REQUIRE(socket_ >= 0);
   }
   ~test_peer() { ::close(socket_); }

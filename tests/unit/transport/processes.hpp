@@ -77,7 +77,7 @@ inline socket_pair local_sockets() {
 /// Returns both ends of a TCP connection over loopback.
 inline socket_pair tcp_sockets() {
   auto listening = listen_at({"127.0.0.1", 0}, 1).value();
-  auto one = connect_to({"127.0.0.1", listening.bound.port}, 10s);
+  auto one = *connect_to({"127.0.0.1", listening.bound.port}, 10s);
   REQUIRE(one >= 0);
   pollfd wait{listening.socket, POLLIN, 0};
   REQUIRE(::poll(&wait, 1, 20'000) == 1);

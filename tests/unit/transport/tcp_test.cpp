@@ -24,7 +24,7 @@ void wait_for(int socket, short event) {
 TEST_CASE("only bytes that reached the peer's kernel count as acknowledged") {
   auto listening = listen_at({"127.0.0.1", 0}, 5).value();
   REQUIRE(listening.socket >= 0);
-  auto connected = connect_to({"127.0.0.1", listening.bound.port}, std::chrono::seconds{10});
+  auto connected = *connect_to({"127.0.0.1", listening.bound.port}, std::chrono::seconds{10});
   REQUIRE(connected >= 0);
   wait_for(listening.socket, POLLIN);
   auto accepted = accept_at(listening.socket);
