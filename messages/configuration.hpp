@@ -108,7 +108,7 @@ public:
       promises_needed_{acceptors_.size() / 2 + 1},
       accepts_needed_{promises_needed_} {}
 
-  /// Returns a copy with other quorum sizes. Their sum must exceed the number of acceptors.
+  /// Returns a copy with other quorum sizes. Only tests and mutants use it: the sizes are neither stored nor sent.
   configuration with_quorums(size_t promises_needed, size_t accepts_needed) const {
     auto copy = *this;
     copy.promises_needed_ = promises_needed;

@@ -116,8 +116,8 @@ role_definition acceptor_role() {
           "votes on proposals and stores its votes durably",
           {{"segment-size", kind::bytes, "16MiB", "size of each log file", 64 << 10, 1 << 30},
            {"cache-size", kind::bytes, "4MiB", "maximum size of durable accepted values cached in memory", 0},
-           {"piece-size", kind::bytes, "1MiB", "maximum size of one reply to a scout or a lagging replica", 4096, 16 << 20},
-           {"peer-limit", kind::bytes, "16MiB", "maximum unacknowledged bytes sent to one lagging replica", 64 << 10},
+           {"piece-size", kind::bytes, "1MiB", "", 4096, 16 << 20},
+           {"peer-limit", kind::bytes, "16MiB", "", 64 << 10},
            {"spare-limit", kind::bytes, "1GiB", "maximum extra log kept for replicas that are fetching a snapshot", 0},
            {"disk-reserve", kind::bytes, "256MiB", "with less free space, the disk counts as full and gets no new slots", 0}},
           [](const role_context& context) -> caf::expected<caf::actor> {

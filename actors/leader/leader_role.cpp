@@ -61,8 +61,7 @@ role_definition leader_role() {
       60'000},
      {"lease-clock-drift", kind::number, "10000",
       "maximum error of any node's clock rate that leases tolerate, in parts per million", 0, 500'000},
-     {"peer-limit", kind::bytes, "16MiB", "maximum of unacknowledged bytes sent to one acceptor, replica or other leader",
-      64 << 10}},
+     {"peer-limit", kind::bytes, "16MiB", "", 64 << 10}},
     [](const role_context& context) -> caf::expected<caf::actor> {
       return caf::actor_cast<caf::actor>(
         context.environment->system().spawn<leader>(context.environment, leader_options(context)));

@@ -48,7 +48,7 @@ message<schema::RoleStatus> leader::status() const {
     .gauge("deferred acceptors", leading ? peers_->deferred.size() : 0, "Acceptors outside the thrifty quorum");
   elections_.describe(all);
   all.gauge("max unacknowledged peer bytes", in_bytes(max_unacknowledged_bytes()), "Most bytes in flight to one peer")
-    .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one peer (peer-limit)")
+    .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one peer")
     .problem("slot-blocked", facts.getBlockedSlot() != 0,
              fmt::format("the leader of this node waits for slot {}, because damaged logs may have lost its value; start all "
                          "acceptors, and if all are running, use synod-ctl restore with all data directories",

@@ -128,18 +128,17 @@ role_definition replica_role() {
           "performs decided commands on the state machine",
           {{"window", kind::number, "256", "WINDOW: how far slot_in may run ahead of slot_out", 1, 1024},
            {"batch-limit", kind::bytes, "1MiB", "maximum size of a batch; a larger request gets its own slot", 1024, 16 << 20},
-           {"batch-count", kind::number, "4096", "maximum number of requests in a batch", 1, int64_t{max_requests}},
+           {"batch-count", kind::number, "4096", "", 1, int64_t{max_requests}},
            {"waiting-limit", kind::bytes, "96MiB", "maximum size of waiting requests, of waiting reads and of waiting decisions",
             16 << 20},
-           {"peer-limit", kind::bytes, "16MiB", "maximum unacknowledged bytes to each replica, leader or client", 64 << 10},
+           {"peer-limit", kind::bytes, "16MiB", "", 64 << 10},
            {"session-lifetime", kind::duration, "1h", "idle time after which a session expires", 1000},
            {"snapshot-after", kind::bytes, "64MiB",
             "decided bytes between snapshots; at least a quarter of the last snapshot's size", 4096},
            {"compare-interval", kind::duration, "10min",
             "minimum time between snapshots at which the replicas compare their states; 0 means only on request"},
            {"snapshot-rate", kind::bytes, "64MiB", "maximum bytes per second when fetching a snapshot", 64 << 10},
-           {"snapshot-chunk", kind::bytes, "256KiB", "chunk size when sending a snapshot to another replica", 1024,
-            snapshot_serving::max_chunk_bytes}},
+           {"snapshot-chunk", kind::bytes, "256KiB", "", 1024, snapshot_serving::max_chunk_bytes}},
           [](const role_context& context) -> caf::expected<caf::actor> {
             auto options = replica_options(context);
             auto before = restored_state(context, options);

@@ -77,7 +77,7 @@ message<schema::RoleStatus> replica::status() const {
            "Most bytes in flight to one replica or leader")
     .gauge("max unacknowledged client bytes", in_bytes(outbox_.flow().max_unacknowledged_bytes()),
            "Most bytes in flight to one client")
-    .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one peer (peer-limit)");
+    .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one peer");
   reads_.describe(all);
   snapshots_.describe(all);
   builder<schema::RoleStatus> built{2 * status_bytes};

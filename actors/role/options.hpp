@@ -20,7 +20,7 @@ struct option_spec {
   std::string name;
   kind type;
   std::string initial; ///< the default, written as in a cluster file
-  std::string help;
+  std::string help;    ///< empty for an option that only tests set; --help omits it
   int64_t min_value = 0;
   int64_t max_value = INT64_MAX;
   /// Only for a number or size of a state machine: the option is the first value of a setting that commands can change. Each node

@@ -57,6 +57,8 @@ std::string describe_options(const registry& known) {
   auto list = [&](const std::string& name, const std::string& help, const std::vector<option_spec>& options) {
     text += "[" + name + "]  # " + help + "\n";
     for (auto& option : options) {
+      if (option.help.empty())
+        continue;
       auto quote = option.type == option_spec::kind::number || option.type == option_spec::kind::flag ? "" : "\"";
       text += "  " + option.name + " = " + quote + option.initial + quote + "  # " + option.help + "\n";
     }
