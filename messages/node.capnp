@@ -186,5 +186,6 @@ struct NodeStatus {
   struct Replacement {
     node @0 :Text;           # a disconnected member, under whose name a new node has joined
     needsOperator @1 :Bool;  # the problem not-replaced has the cause; otherwise the replacement is in progress
+    text @2 :Text;           # of the problem
   }
 }

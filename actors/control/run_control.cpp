@@ -34,7 +34,7 @@
 namespace {
 
 /// Prints the status of the nodes. Returns exit status 1 if there is a problem.
-int show_status(const synod::cluster& config, const std::string& only, bool json) {
+int show_status(const synod::cluster& config, const std::string& only, bool json, bool with_tables) {
   auto reports = synod::ctl::ask_nodes(config, only);
   if (reports.empty())
     return synod::bad_arguments("unknown node '" + only + "'");
@@ -42,7 +42,8 @@ int show_status(const synod::cluster& config, const std::string& only, bool json
   if (json)
     std::cout << synod::ctl::status_json(reports, window, only.empty()).dump(2) << std::endl;
   else
-    std::cout << synod::ctl::status_text(reports, window, only.empty()) << std::flush;
+    std::cout << synod::ctl::status_text(reports, window, only.empty()) << (with_tables ? synod::ctl::status_tables(reports) : "")
+              << std::flush;
   return synod::problems_of(reports, window, only.empty()).empty() ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
@@ -150,7 +151,9 @@ int run(const synod::registry& known, int argc, char** argv) {
   app.add_flag("--json", json, "Print JSON");
   app.set_version_flag("--version", synod::release_version);
   auto* status = app.add_subcommand(
-    "status", "Shows the active leader, the progress of each role, connections and problems; exits with 1 if there is a problem");
+    "status", "Shows whether the cluster serves, each node, and the cause of each problem; exits with 1 if there is a problem");
+  auto with_tables = false;
+  status->add_flag("--tables", with_tables, "Also prints the figures of each role");
   auto* explain =
     app.add_subcommand("explain", "Shows the history of a slot: its proposer, the ballot of its decision, and when each node "
                                   "accepted and performed it");
@@ -245,7 +248,7 @@ int run(const synod::registry& known, int argc, char** argv) {
   if (restore->parsed())
     return restore_from(known, *config, node, paths, survivors, json);
   if (status->parsed())
-    return show_status(*config, node, json);
+    return show_status(*config, node, json, with_tables);
   if (explain->parsed())
     return show_slot(*config, node, slot, json);
   if (compare->parsed())

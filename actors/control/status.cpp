@@ -80,12 +80,11 @@ std::string connections_of(const node_report& report) {
 }
 
 std::string nodes_table(reports_ref reports) {
-  table rows{{{"node", false}, {"address", false}, {"version", false}, {"uptime"}, {"memory MiB"}, {"connected with", false}}};
+  table rows{{{"process", false}, {"version", false}, {"memory MiB"}, {"connected with", false}}};
   for (auto& report : reports) {
     auto& status = report.status;
     auto resident = status ? static_cast<int64_t>(status->getResidentBytes()) : 0;
-    rows.add({report.node.name, to_string(report.node.address), status ? status->getVersion().cStr() : "",
-              status ? duration_text(status->getUptimeMs()) : "", resident > 0 ? mib(resident) : "",
+    rows.add({report.node.name, status ? status->getVersion().cStr() : "", resident > 0 ? mib(resident) : "",
               status ? connections_of(report) : "unreachable"});
   }
   return rows.text();
@@ -102,7 +101,7 @@ std::string leaders_table(reports_ref reports) {
 }
 
 /// A later version is no problem, because operators wait for a status without problems during an upgrade.
-std::string versions_text(reports_ref reports) {
+std::string upgrade_text(reports_ref reports) {
   auto in_use = version_in_use(reports);
   if (!in_use.is_set())
     return "";
@@ -110,10 +109,9 @@ std::string versions_text(reports_ref reports) {
   for (auto& report : reports)
     if (auto newest = cluster_version::of(report.replica().getNewestVersion()); !in_use.includes(newest))
       later += fmt::format("{}node {} supports {}", later.empty() ? "" : ", ", report.node.name, to_string(newest));
-  auto text = fmt::format("\nVersion {} of the state machine is in use", to_string(in_use));
   if (later.empty())
-    return text + ".\n";
-  return text + "; " + later
+    return "";
+  return "\nVersion " + to_string(in_use) + " of the state machine is in use; " + later
          + ".\nAfter all nodes are upgraded, run synod-ctl raise-version. Until then, new commands are refused and nodes can go "
            "back.\n";
 }
@@ -189,24 +187,47 @@ constexpr const char* legend =
   "durable below: all lower slots are in two snapshots of the replica; first kept slot: all lower slots were truncated;\n"
   "memory: resident size of the node's process.\n";
 
-std::string active_leaders_text(reports_ref reports) {
-  std::string all;
-  for (auto& report : reports)
-    if (auto facts = report.leader(); report.leads())
-      all += fmt::format("Node {} leads: state active, ballot {}{}.\n", report.node.name,
-                         ballot_in(reports, ballot_of(facts.getBallot())),
-                         facts.getLease() == lease_state::OFF ? "" : ", lease " + lease_text(facts));
-  return all;
+bool serves_clients(const node_report& report) {
+  return report.status && (report.node.has("replica") || report.node.has("gateway"));
 }
 
-std::string health_text(reports_ref reports) {
-  std::string text;
+std::string verdict_of(reports_ref reports, bool has_problems) {
+  auto any_server = [&](auto test) {
+    return std::ranges::any_of(reports, [&](auto& report) { return serves_clients(report) && test(report.status->getHealth()); });
+  };
+  if (std::ranges::none_of(reports, [](auto& report) { return static_cast<bool>(report.status); }))
+    return "No node answers.\n";
+  if (!any_server([](auto health) { return health.getNoReads().size() == 0; }))
+    return "The cluster cannot serve.\n";
+  if (!any_server([](auto health) { return health.getNoWrites().size() == 0; }))
+    return "The cluster serves only reads.\n";
+  auto spare = failures_tolerated(reports).value_or(0);
+  return fmt::format("The cluster {}, and survives {} more failure{}.\n", has_problems ? "serves" : "is healthy", spare,
+                     spare == 1 ? "" : "s");
+}
+
+std::string state_of(reports_ref reports, const node_report& report) {
+  if (!report.status)
+    return "unreachable";
+  if (report.status->getStanding() != schema::Standing::RUNNING)
+    return "not ready: waiting";
+  auto health = report.status->getHealth();
+  auto text =
+    health.getNoWrites().size() == 0
+      ? "ready"
+      : fmt::format("not ready{}: {}", health.getNoReads().size() > 0 ? "" : " for writes", health.getNoWrites().cStr());
+  if (auto facts = report.leader(); report.leads())
+    text += fmt::format(", leads under ballot {}{}", ballot_in(reports, ballot_of(facts.getBallot())),
+                        facts.getLease() == lease_state::OFF ? "" : ", lease " + lease_text(facts));
+  return text;
+}
+
+std::string summary_table(reports_ref reports) {
+  table rows{{{"node", false}, {"address", false}, {"uptime"}, {"state", false}}};
   for (auto& report : reports)
-    if (auto reason = report.status ? report.status->getHealth().getNoWrites() : ""; reason.size() > 0)
-      text += fmt::format("Node {} is not ready{}: {}.\n", report.node.name,
-                          report.status->getHealth().getNoReads().size() > 0 ? "" : " for writes", reason.cStr());
-  auto count = failures_tolerated(reports);
-  return count ? text + fmt::format("The cluster survives {} more failure{}.\n", *count, count == 1u ? "" : "s") : text;
+    rows.add({report.node.name, to_string(report.node.address), report.status ? duration_text(report.status->getUptimeMs()) : "",
+              state_of(reports, report)});
+  return rows.text();
 }
 
 } // namespace
@@ -216,23 +237,29 @@ nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all
   auto problems = problems_of(reports, window, covers_all_nodes);
   for (auto& report : reports) {
     all.push_back(json_of(report));
-    auto& listed = all.back()["problems"] = nlohmann::json::array();
+    all.back()["consequences"] = all.back()["problems"] = nlohmann::json::array();
     for (auto& problem : problems)
       if (problem.node.empty() || problem.node == report.node.name)
-        listed.push_back({{"code", problem.code}, {"text", problem.text}});
+        all.back()[problem.is_consequence ? "consequences" : "problems"].push_back(
+          {{"code", problem.code}, {"text", problem.text}});
   }
   return all;
 }
 
 std::string status_text(reports_ref reports, uint64_t window, bool covers_all_nodes) {
-  auto text = active_leaders_text(reports) + health_text(reports) + nodes_table(reports) + leaders_table(reports)
-              + replicas_table(reports) + acceptors_table(reports) + gateways_table(reports) + credentials_table(reports)
-              + other_roles(reports) + versions_text(reports) + legend;
   auto problems = problems_of(reports, window, covers_all_nodes);
-  text += problems.empty() ? "" : "\n";
+  auto text = (covers_all_nodes ? verdict_of(reports, !problems.empty()) : "") + summary_table(reports) + upgrade_text(reports);
   for (auto& problem : problems)
-    text += "PROBLEM: " + problem.text + "\n";
+    if (!problem.is_consequence)
+      text += fmt::format("\nPROBLEM: {} [{}]\n", problem.text, problem.code);
   return text;
+}
+
+std::string status_tables(reports_ref reports) {
+  auto in_use = version_in_use(reports);
+  return "\n" + nodes_table(reports) + leaders_table(reports) + replicas_table(reports) + acceptors_table(reports)
+         + gateways_table(reports) + credentials_table(reports) + other_roles(reports)
+         + (in_use.is_set() ? "\nVersion " + to_string(in_use) + " of the state machine is in use.\n" : "") + legend;
 }
 
 } // namespace synod::ctl

@@ -15,7 +15,10 @@ namespace synod::ctl {
 /// Returns the status and the problems of each node as JSON.
 nlohmann::json status_json(const std::vector<node_report>& reports, uint64_t window, bool covers_all_nodes = true);
 
-/// Returns one table per role with one row per node, followed by one line per problem.
+/// Returns a verdict, one line for each node, and one for each cause of problems.
 std::string status_text(const std::vector<node_report>& reports, uint64_t window, bool covers_all_nodes = true);
+
+/// Returns one table for each role, with one row for each node.
+std::string status_tables(const std::vector<node_report>& reports);
 
 } // namespace synod::ctl

@@ -57,8 +57,10 @@ std::string health_json(reports_ref reports, const cluster& config) {
   json sample{{"nodes", json::array()}, {"problems", json::array()}, {"bounds_us", latency_histogram::bounds_us}};
   for (auto& report : reports)
     sample["nodes"].push_back(node_json(report, reports));
-  for (auto& [code, node, text] : problems_of(reports, static_cast<uint64_t>(config.options_of("replica").number("window"))))
-    sample["problems"].push_back({{"code", code}, {"node", node}, {"text", text}});
+  for (auto& [code, node, text, peer, is_consequence] :
+       problems_of(reports, static_cast<uint64_t>(config.options_of("replica").number("window"))))
+    if (!is_consequence)
+      sample["problems"].push_back({{"code", code}, {"node", node}, {"text", text}});
   if (auto count = failures_tolerated(reports))
     sample["tolerated"] = *count;
   return dumped(sample);

@@ -333,12 +333,17 @@ class Cluster:
 
     def problems(self):
         """Returns the texts of the problems that `status` reports, by their code."""
-        return {problem["code"]: problem["text"] for node in self.status().values() for problem in node["problems"]}
+        return {problem["code"]: problem["text"] for node in self.status().values() for problem in node["consequences"] + node["problems"]}
+
+    def causes(self):
+        """Returns the codes of the problems that `status` prints."""
+        return [code for code, _ in sorted({(x["code"], x["text"]) for node in self.status().values() for x in node["problems"]})]
 
     def refusal(self, at, of):
         """Returns why node `at` refuses node `of` according to its status, or an empty string."""
         begin = "node %s refuses node %s: " % (at, of)
-        texts = [x["text"] for x in self.status().get(at, {}).get("problems", [])]
+        node = self.status().get(at, {})
+        texts = [x["text"] for x in node.get("problems", []) + node.get("consequences", [])]
         return "".join(x[len(begin):] for x in texts if x.startswith(begin))
 
     def leader(self):

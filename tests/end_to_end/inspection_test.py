@@ -5,7 +5,9 @@ import json
 import os
 import pathlib
 import pty
+import pathlib
 import re
+import shutil
 import socket
 import subprocess
 import time
@@ -48,14 +50,16 @@ def cluster(serving):
 
 
 @pytest.mark.main_use
-def test_status_prints_a_table_for_each_role(cluster):
+def test_status_prints_a_verdict_and_on_request_a_table_for_each_role(cluster):
     leader = cluster.leader()
     status, text = ctl(cluster, "status")
     assert status == 0, "status exited with %d" % status
-    assert "Node %s leads: state active" % leader in text, text
+    assert len(text.splitlines()) == 5 and re.search(r"leads under ballot \d+%s$" % leader, text, re.M), text
+    wait_until(lambda: ctl(cluster, "status")[1].startswith("The cluster is healthy, and survives 1 more failure.\n"), "the verdict")
+    text = ctl(cluster, "status", "--tables")[1]
     for title in ("node ", "leader ", "replica ", "acceptor ", "gateway "):
         assert len(re.findall("^" + title, text, re.M)) == 1, "expected one table per role:\n" + text
-    assert len(re.findall("^[abc] ", text, re.M)) == 15, "expected one row per node in each of five tables:\n" + text
+    assert len(re.findall("^[abc] ", text, re.M)) == 18, "expected one row per node in each of six tables:\n" + text
     assert "PROBLEM" not in text, text
     wait_until(lambda: "synod_majority:yes\r\nsynod_leader:%s\r\nsynod_slots_behind:0\r\n" % leader
                in cluster.client("c")("INFO", "replication").decode(), "INFO names the leader")
@@ -122,6 +126,24 @@ def test_status_and_explain_name_a_node_that_is_down(cluster):
     assert status == 1 and "PROBLEM: node c at" in text, text
     status, text = ctl(cluster, "explain", "1")
     assert status == 1 and "Node c at" in text, text
+
+
+def test_a_lost_majority_has_one_problem_for_each_missing_node(cluster):
+    cluster.kill("b", "c")
+    wait_until(lambda: "no-majority" in cluster.problems(), "node a notices the outage", 60)
+    assert cluster.causes() == ["not-reached", "not-reached"]
+    assert ctl(cluster, "status")[1].startswith("The cluster cannot serve.")
+
+
+def test_a_name_that_does_not_resolve_is_reported_as_that(start):
+    cluster = start(Cluster(secret="0123456789abcdef" * 4))
+    cluster.kill("a", "b", "c")
+    shutil.rmtree(cluster.data("a"))
+    config = pathlib.Path(cluster.config)
+    config.write_text(config.read_text().replace("127.0.0.1:%d" % cluster.address["c"], "x" * 64 + ".invalid:1"))  # Needs no name server.
+    assert ".invalid does not resolve" in ctl(cluster, "status")[1]
+    cluster.launch("a")
+    wait_until(lambda: cluster.logged("a", ".invalid does not resolve"), "the node logs the cause", 60)
 
 
 def test_nodes_are_asked_in_parallel(cluster):

@@ -4,5 +4,6 @@ synod_sources(synod
   health_probes.cpp
   node_report.cpp
   ok_to_stop.cpp
+  problem_causes.cpp
   slot_history.cpp
 )

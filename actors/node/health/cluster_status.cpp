@@ -66,7 +66,7 @@ std::optional<cluster_problem> difference_in(reports_ref reports, const char* op
 
 /// Adds the problems that a node knows by itself, except those that the reports of all nodes show better.
 void add_own_problems(std::vector<cluster_problem>& all, const node_report& from, bool covers_all_nodes) {
-  std::set<std::string> covered{"not-connected", covers_all_nodes ? "no-leader" : ""};
+  std::set<std::string> covered{"not-connected", "replacing", "not-replaced", covers_all_nodes ? "no-leader" : ""};
   for (auto& found : all)
     if (found.node == from.node.name)
       covered.insert(found.code);
@@ -77,17 +77,91 @@ void add_own_problems(std::vector<cluster_problem>& all, const node_report& from
 
 constexpr uint64_t connected_after_ms = 5000; // of uptime: until then nodes may still be connecting
 
+std::string nodes_text(const std::vector<std::string>& names) {
+  return fmt::format("node{} {}", names.size() == 1 ? "" : "s", fmt::join(names, ", "));
+}
+
+void add_link_problems(std::vector<cluster_problem>& all, const node_report& from, reports_ref reports) {
+  auto may_lack_connection = [&](const std::string& node) { // An unreachable node is reported separately.
+    return std::ranges::any_of(
+      reports, [&](auto& report) { return report.node.name == node && report.status->getUptimeMs() < connected_after_ms; });
+  };
+  auto& name = from.node.name;
+  std::vector<std::string> missing;
+  std::string failure;
+  for (auto link : from.status->getConnections()) {
+    std::string peer = link.getNode().cStr();
+    if (link.getProblem().size() > 0) {
+      all.push_back(
+        {"node-refused", name, fmt::format("node {} refuses node {}: {}", name, peer, link.getProblem().cStr()), peer});
+    } else if (!link.getUp() && !may_lack_connection(name) && !may_lack_connection(peer)) {
+      missing.push_back(peer);
+      if (link.getFailure().size() > 0)
+        failure = fmt::format(": {}", link.getFailure().cStr());
+    }
+  }
+  for (auto& peer : missing)
+    all.push_back({"not-connected", name,
+                   fmt::format("node {} is not connected to {}{}; check the network and firewalls between them", name,
+                               nodes_text(missing), failure),
+                   peer});
+}
+
+/// Returns the best news that any member has about the new node of that name, because one member can replace a node.
+cluster_problem replacement_of(const std::string& name, reports_ref reports) {
+  cluster_problem best{"replacing", name,
+                       "node " + name + " has a new data directory, and waits for the members to connect to it"};
+  for (auto needs_operator : {true, false})
+    for (auto& report : reports)
+      for (auto known : report.status->getReplacements())
+        if (known.getNode() == name.c_str() && known.getNeedsOperator() == needs_operator)
+          best = {needs_operator ? "not-replaced" : "replacing", name, known.getText().cStr()};
+  return best;
+}
+
+/// Adds the problems of nodes that run, but not as members.
+void add_member_problems(std::vector<cluster_problem>& all, reports_ref reports) {
+  configuration members;
+  for (auto& report : reports)
+    if (report.status->hasMembers() && report.status->getMembers().getNumber() >= members.number())
+      members = configuration_of(report.status->getMembers());
+  node_set lost_ids;
+  std::vector<std::string> lost, joiners;
+  for (auto& report : reports) {
+    auto* known = members.find(report.node.name);
+    auto has_roles = report.status->getStanding() == schema::Standing::RUNNING;
+    if (!known) {
+      if (report.status->hasMembers() && !members.has_removed(report.node.id))
+        joiners.push_back(report.node.name);
+    } else if (report.status && (!has_roles || known->id != report.node.id)) {
+      lost_ids.insert(known->id);
+      lost.push_back(known->name);
+      if (has_roles)
+        all.push_back(replacement_of(known->name, reports));
+    }
+  }
+  if (!joiners.empty())
+    all.push_back(
+      {"not-a-member", "", fmt::format("{} joined, and must still be added; run synod-ctl apply", nodes_text(joiners))});
+  if (!lost.empty() && members.quorum(phase::promise).needs_one_of(lost_ids) && !failures_tolerated(reports))
+    all.push_back({"data-lost", "",
+                   fmt::format("no majority is left, because the data of {} is missing or outdated; unless a volume is only not "
+                               "mounted, stop all nodes and run synod-ctl restore with the data directories that remain",
+                               nodes_text(lost))});
+}
+
+/// Before the founding, the first node's reason names every node that is absent or differs.
+void keep_first_wait(std::vector<cluster_problem>& all, reports_ref reports) {
+  auto first = std::ranges::find(all, "waiting", &cluster_problem::code);
+  if (first != all.end() && std::ranges::all_of(reports, [](auto& report) { return report.cluster_id == 0; }))
+    for (auto& problem : all)
+      problem.is_consequence = &problem != &*first;
+}
+
 } // namespace
 
 std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, bool covers_all_nodes) {
   std::vector<cluster_problem> all;
-  auto has_just_started = [](const node_report& report) {
-    return report.status && report.status->getUptimeMs() < connected_after_ms;
-  };
-  auto may_lack_connection = [&](const std::string& node) { // An unreachable node is reported separately.
-    return std::any_of(reports.begin(), reports.end(),
-                       [&](auto& report) { return report.node.name == node && (!report.status || has_just_started(report)); });
-  };
   auto slot_out = highest_slot_out(reports);
   auto knows_progress = covers_all_nodes && slot_out != 0;
   for (auto& node_status : reports) {
@@ -103,13 +177,7 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
     for (auto& role : silent_roles(node_status))
       report("role-silent",
              fmt::format("role {} of node {} is not running or does not answer; check the node's log", role, name));
-    for (auto link : node_status.status->getConnections())
-      if (link.getProblem().size() > 0)
-        report("node-refused", fmt::format("node {} refuses node {}: {}; check the logs of both nodes", name,
-                                           link.getNode().cStr(), link.getProblem().cStr()));
-      else if (!link.getUp() && !has_just_started(node_status) && !may_lack_connection(link.getNode().cStr()))
-        report("not-connected", fmt::format("node {} is not connected to node {}; check the network and firewalls between them",
-                                            name, link.getNode().cStr()));
+    add_link_problems(all, node_status, reports);
     if (auto decided = node_status.leader().getDecidedBelow();
         knows_progress && node_status.leads() && decided >= slot_out + window)
       report("not-performed",
@@ -147,6 +215,9 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
   if (covers_all_nodes && has_leader && std::ranges::none_of(reports, &node_report::leads))
     all.push_back(
       {"no-leader", "", "no reachable leader is active; check that a majority of acceptors is running and connected"});
+  add_member_problems(all, reports);
+  mark_consequences(all);
+  keep_first_wait(all, reports);
   return all;
 }
 

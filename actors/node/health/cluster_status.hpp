@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/health/node_report.hpp"
+#include "synod/actors/node/health/problem_causes.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <vector>
@@ -10,15 +11,8 @@ namespace synod {
 
 using reports_ref = const std::vector<node_report>&;
 
-/// A condition that needs an operator's attention.
-struct cluster_problem {
-  std::string code; ///< for alerts: it stays the same from version to version
-  std::string node; ///< empty: the whole cluster
-  std::string text; ///< states the problem and what to do
-};
-
-/// Returns the problems in `reports`. A lag of `window` slots or more is a problem. Cluster-wide checks run only if
-/// `covers_all_nodes`.
+/// Returns the causes and consequences in `reports`. A lag of `window` slots or more is a problem. Cluster-wide checks run only
+/// if `covers_all_nodes`.
 std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, bool covers_all_nodes = true);
 
 /// Returns how many more nodes may fail, or `nullopt` if no node reaches a majority. Each node knows some weaknesses that the

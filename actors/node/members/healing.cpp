@@ -80,10 +80,11 @@ void healing::describe(schema::NodeStatus::Builder status, status_entries& entri
   unsigned i = 0;
   for (auto& [name, delayed] : waiting_) {
     list[i].setNode(name);
+    auto text = fmt::format("node {} has a new data directory, and {} a member by itself: {}", name,
+                            delayed.needs_operator ? "does not become" : "becomes", delayed.text);
+    list[i].setText(text);
     list[i++].setNeedsOperator(delayed.needs_operator);
-    entries.problem(delayed.needs_operator ? "not-replaced" : "replacing", true,
-                    fmt::format("node {} has a new data directory, and {} a member by itself: {}", name,
-                                delayed.needs_operator ? "does not become" : "becomes", delayed.text));
+    entries.problem(delayed.needs_operator ? "not-replaced" : "replacing", true, text);
   }
 }
 

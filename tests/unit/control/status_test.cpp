@@ -59,13 +59,17 @@ TEST_CASE("bytes, durations and times are formatted in readable units") {
   CHECK(ctl::time_text(1'764'200'310'042) == "2025-11-26 23:38:30.042");
 }
 
-TEST_CASE("a cluster's status is a table for each role, and a line for each node") {
-  auto text = ctl::status_text({reached("a", 1, {leader(leader_state::ACTIVE, 120), replica(120)}, {{"b", "up"}}),
-                                reached("b", 2, {leader(leader_state::PASSIVE, 120), replica(110)}, {{"a", "up"}})},
-                               256);
-  CHECK(text.starts_with("Node a leads: state active, ballot <3,1.1>.\n"));
-  CHECK(has(text, "node  address         version     uptime  memory MiB  connected with\n"
-                  "a     127.0.0.1:7301  0.1.0    1 h 2 min       150.0  b\n"));
+TEST_CASE("a cluster's status is a verdict and a line for each node, and a table for each role on request") {
+  std::vector reports{reached("a", 1, {leader(leader_state::ACTIVE, 120), replica(120)}, {{"b", "up"}}),
+                      reached("b", 2, {leader(leader_state::PASSIVE, 120), replica(110)}, {{"a", "up"}})};
+  CHECK(ctl::status_text(reports, 256)
+        == "The cluster is healthy, and survives 0 more failures.\n"
+           "node  address            uptime  state\n"
+           "a     127.0.0.1:7301  1 h 2 min  ready, leads under ballot 3a\n"
+           "b     127.0.0.1:7301  1 h 2 min  ready\n");
+  auto text = ctl::status_tables(reports);
+  CHECK(has(text, "process  version  memory MiB  connected with\n"
+                  "a        0.1.0         150.0  b\n"));
   CHECK(has(text, "replica  slot_out  lag  durable below  snapshots MiB  commands  sessions\n"
                   "a             120    0            100            1.5         7         2\n"
                   "b             110   10            100            1.5         7         2\n"));
@@ -75,9 +79,9 @@ TEST_CASE("a cluster's status is a table for each role, and a line for each node
 
 TEST_CASE("status shows whether the active leader holds its lease, if leases are on") {
   auto with = [](auto lease) { return ctl::status_text({reached("a", 1, {leader(leader_state::ACTIVE, 1, lease)})}, 256); };
-  CHECK(with(lease_state::HELD).starts_with("Node a leads: state active, ballot <3,1.1>, lease held.\n"));
-  CHECK(with(lease_state::NOT_HELD).starts_with("Node a leads: state active, ballot <3,1.1>, lease not held.\n"));
-  CHECK(with(lease_state::OFF).starts_with("Node a leads: state active, ballot <3,1.1>.\n"));
+  CHECK(with(lease_state::HELD).ends_with("leads under ballot 3a, lease held\n"));
+  CHECK(with(lease_state::NOT_HELD).ends_with("leads under ballot 3a, lease not held\n"));
+  CHECK(with(lease_state::OFF).ends_with("leads under ballot 3a\n"));
 }
 
 TEST_CASE("a node that has just started may still be connecting") {
@@ -93,19 +97,29 @@ TEST_CASE("a node that has just started may still be connecting") {
   CHECK(problem_count(5000) == 1);
 }
 
-TEST_CASE("status states each problem and what to do") {
+TEST_CASE("status states each cause and what to do, and omits the consequences") {
   auto a = reached("a", 1, {leader(leader_state::PASSIVE, 1000), replica(1000)}, {{"b", "down"}, {"c", "down"}});
   a.node.roles.push_back("gateway");
-  auto text =
-    ctl::status_text({a, reached("b", 2, {replica(744)}, {{"a", "no, thanks"}}), not_reached("c", 3, "connection refused")}, 256);
-  CHECK(has(text, "PROBLEM: role gateway of node a is not running or does not answer; check the node's log\n"));
-  CHECK(has(text, "PROBLEM: node b refuses node a: no, thanks; check the logs of both nodes\n"));
-  CHECK(has(text, "PROBLEM: node a is not connected to node b; check the network and firewalls between them\n"));
-  CHECK_FALSE(has(text, "connected to node c")); // Node c is reported as unreachable instead.
-  CHECK(has(text, "PROBLEM: the replica of node b lags by 256 slots; wait for it to catch up"));
-  CHECK(has(text, "PROBLEM: node c at 127.0.0.1:7303 is unreachable: connection refused; check the node's process"));
-  CHECK(has(text, "PROBLEM: no reachable leader is active; check that a majority of acceptors is running and connected\n"));
-  CHECK(has(text, "c     127.0.0.1:7303  -                -           -  unreachable\n"));
+  std::vector reports{a, reached("b", 2, {replica(744)}, {{"a", "no, thanks"}}), not_reached("c", 3, "connection refused")};
+  CHECK(
+    ctl::status_text(reports, 256)
+      .ends_with("unreachable\n\n"
+                 "PROBLEM: role gateway of node a is not running or does not answer; check the node's log [role-silent]\n\n"
+                 "PROBLEM: node b refuses node a: no, thanks [node-refused]\n\n"
+                 "PROBLEM: node c at 127.0.0.1:7303 is unreachable: connection refused; check the node's process, its address "
+                 "and the network [not-reached]\n"));
+  CHECK(problems_of(reports, 256).size() == 6);
+}
+
+TEST_CASE("a node that is cut off is one problem") {
+  auto found = problems_of(
+    {reached("a", 1, {leader(leader_state::ACTIVE, 1000), replica(1000)}, {{"c", "down"}}, {{"truncation-waits", "x"}}),
+     reached("b", 2, {replica(1000)}, {{"c", "down"}}),
+     reached("c", 3, {replica(1)}, {{"a", "down"}, {"b", "down"}}, {{"no-majority", "y"}})},
+    256);
+  std::erase_if(found, std::mem_fn(&cluster_problem::is_consequence));
+  REQUIRE(found.size() == 1);
+  CHECK(found[0].text.starts_with("node c is not connected to nodes a, b; "));
 }
 
 TEST_CASE("status adds the problems that a node knows, unless the reports of all nodes show them better") {
@@ -127,14 +141,15 @@ TEST_CASE("status reports unperformed decisions") {
 
 TEST_CASE("status lists all entries of a user-defined role") {
   auto text =
-    ctl::status_text({reached("a", 1, {role_status("auditor", {{"slots", int64_t{7}}, {"mood", std::string{"fine"}}})})}, 256);
+    ctl::status_tables({reached("a", 1, {role_status("auditor", {{"slots", int64_t{7}}, {"mood", std::string{"fine"}}})})});
   CHECK(has(text, "auditor of node a: slots 7, mood fine\n"));
 }
 
 TEST_CASE("status tolerates missing facts and unknown states") {
   auto bare = [](const char* role) { return role_status(role, status_entries{}); };
   auto strange = leader(leader_state{99}, UINT64_MAX, lease_state{99});
-  auto text = ctl::status_text({reached("a", 1, {strange, bare("acceptor"), bare("replica"), bare("gateway")})}, 256);
+  std::vector reports{reached("a", 1, {strange, bare("acceptor"), bare("replica"), bare("gateway")})};
+  auto text = ctl::status_text(reports, 256) + ctl::status_tables(reports);
   CHECK(has(text, "PROBLEM: no reachable leader is active"));
 }
 
@@ -142,8 +157,7 @@ TEST_CASE("the JSON status contains roles, connections and problems") {
   auto json = ctl::status_json({reached("a", 1, {replica(120)}, {{"b", "why not"}}), not_reached("c", 3, "it is gone")}, 256);
   CHECK(json[0]["roles"]["replica"]["slot_out"] == 120);
   CHECK(json[0]["connections"]["b"] == false);
-  CHECK(json[0]["problems"]
-        == nlohmann::json{{{"code", "node-refused"}, {"text", "node a refuses node b: why not; check the logs of both nodes"}}});
+  CHECK(json[0]["problems"] == nlohmann::json{{{"code", "node-refused"}, {"text", "node a refuses node b: why not"}}});
   CHECK(json[0]["resident bytes"] == 150 << 20);
   CHECK(json[0]["uptime ms"] == 3'723'000);
   CHECK(json[1]["reached"] == false);

@@ -1,0 +1,62 @@
+#include "synod/actors/node/health/problem_causes.hpp"
+
+#include <algorithm>
+
+namespace synod {
+
+namespace {
+
+bool has_code(const cluster_problem& problem, std::initializer_list<std::string_view> codes) {
+  return std::ranges::find(codes, problem.code) != codes.end();
+}
+
+bool concerns(const cluster_problem& problem, const std::string& node) {
+  return node.empty() || problem.node == node || problem.peer == node;
+}
+
+bool explains(const cluster_problem& cause, const cluster_problem& effect) {
+  auto lacks_data = has_code(cause, {"data-lost", "different-clusters", "waiting", "replacing", "not-replaced"});
+  auto is_absent = lacks_data || has_code(cause, {"not-reached", "not-connected", "node-refused", "role-silent"});
+  auto stops_service = is_absent || has_code(cause, {"slot-blocked", "state-lost", "disk-silent"});
+  if (has_code(effect, {"no-majority", "no-leader", "not-performed"}))
+    return stops_service || cause.code == "no-majority";
+  if (effect.code == "truncation-waits")
+    return is_absent || has_code(cause, {"disk-full", "replica-quarantined"});
+  if (effect.code == "replica-behind")
+    return (stops_service || has_code(cause, {"snapshots-in-vain", "replica-quarantined", "release-too-old"}))
+           && (cause.node.empty() || concerns(cause, effect.node));
+  if (has_code(effect, {"not-connected", "node-refused"}))
+    return (lacks_data && concerns(effect, cause.node))
+           || (cause.code == "node-refused" && concerns(effect, cause.node) && concerns(effect, cause.peer));
+  if (has_code(effect, {"data-lost", "waiting", "replacing", "not-replaced"}))
+    return has_code(cause, {"data-lost", "older-copy-voted"}) && concerns(effect, cause.node);
+  if (effect.code == "credentials-differ")
+    return cause.code == "reload-failed";
+  return effect.code == "file-differs" && has_code(cause, {"not-a-member", "not-replaced", "different-clusters"});
+}
+
+bool repeats(const cluster_problem& first, const cluster_problem& second) {
+  if (first.code != second.code)
+    return false;
+  if (!first.peer.empty())
+    return concerns(second, first.node);
+  return first.text == second.text
+         || has_code(first, {"no-leader", "store-full", "states-differ", "file-differs", "truncation-waits", "slot-blocked"});
+}
+
+} // namespace
+
+void mark_consequences(std::vector<cluster_problem>& all) {
+  // The node with the most broken links is the likeliest cause, so its problems are the last to be given up.
+  std::vector<std::pair<ptrdiff_t, size_t>> order;
+  for (size_t i = 0; i < all.size(); ++i)
+    order.emplace_back(-std::ranges::count_if(all, [&](auto& link) { return !link.peer.empty() && concerns(link, all[i].node); }),
+                       i);
+  std::ranges::sort(order, std::greater{});
+  for (auto [links, i] : order)
+    all[i].is_consequence = std::ranges::any_of(all, [&effect = all[i]](auto& cause) {
+      return &cause != &effect && !cause.is_consequence && (explains(cause, effect) || repeats(cause, effect));
+    });
+}
+
+} // namespace synod
