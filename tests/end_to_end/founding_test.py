@@ -1,5 +1,6 @@
 """A cluster forms once. Nodes with empty or unusable data directories wait for it, and never form a second one."""
 
+import glob
 import os
 import shutil
 import subprocess
@@ -140,9 +141,10 @@ def test_a_removed_node_joins_again_with_its_old_directory(cluster):
     expect_healing(cluster, "c")
 
 
-def test_an_incomplete_directory_is_set_aside_only_while_a_majority_serves(cluster):
+@pytest.mark.parametrize("missing", ["nodes", "acceptor/extent", "acceptor/0*"])
+def test_an_incomplete_directory_is_set_aside_only_while_a_majority_serves(cluster, missing):
     cluster.kill("b", "c")
-    os.remove(cluster.data("c") + "/nodes")
+    os.remove(min(glob.glob(cluster.data("c") + "/" + missing)))
     cluster.launch("c")
     wait_for_problem(cluster, "waiting", "no majority")
     assert "previous" not in os.listdir(cluster.data("c"))

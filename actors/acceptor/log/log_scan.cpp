@@ -44,6 +44,8 @@ public:
     return std::move(log_);
   }
 
+  caf::error first_missing() { return find_segments() || log_.missing.empty() ? caf::error{} : log_.missing.front(); }
+
 private:
   struct intact_record {
     record_number number;
@@ -254,6 +256,11 @@ private:
 caf::expected<scanned_log> scan_log(disk& files, log_segments& segments, const record_visitor& visit, const progress& reading,
                                     const record_visitor& visit_torn) {
   return log_scanner{files, segments, visit, reading}.run(visit_torn);
+}
+
+caf::error missing_log_file(disk& files, const std::filesystem::path& directory) {
+  log_segments segments{{.directory = directory, .cluster = {}, .node = {}, .must_exist = true}};
+  return segments.find_extent(files) ? log_scanner{files, segments, {}, {}}.first_missing() : caf::error{};
 }
 
 } // namespace synod

@@ -21,9 +21,7 @@ caf::error log_problem(const fs::path& file, const std::string& problem) {
 }
 
 caf::error log_part_missing(const fs::path& file, const std::string& why) {
-  return caf::make_error(caf::sec::invalid_argument,
-                         file.string() + ": is missing, although " + why
-                           + ": the log is damaged; put the missing file back, or replace this node with a new one");
+  return caf::make_error(caf::sec::invalid_argument, file.string() + ": is missing, although " + why + ": the log is damaged");
 }
 
 fs::path log_segments::path_of(uint64_t number) const {

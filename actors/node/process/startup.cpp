@@ -1,5 +1,6 @@
 #include "synod/actors/node/process/startup.hpp"
 
+#include "synod/actors/acceptor/log/log_scan.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/node/storage/stored_commands.hpp"
 #include "synod/actors/role/command_table.hpp"
@@ -33,6 +34,7 @@ cluster startup::file_with(node_id id, uint64_t cluster_id, const std::string& s
 
 caf::error startup::load(disk& files) {
   members_ = {};
+  missing_log_file_ = {};
   if (auto problem = directory_.read(files); problem || directory_.id() == 0)
     return problem;
   id_ = directory_.id();
@@ -48,6 +50,8 @@ caf::error startup::load(disk& files) {
     return problem;
   if (auto differs = members_.role_mismatch(*file_, id_))
     return invalid_input(*differs);
+  if (!defect() && directory_.has_stored("acceptor"))
+    missing_log_file_ = missing_log_file(files, path() / "acceptor");
   if (!defect())
     config_ = std::make_shared<const cluster>(members_.now(*file_, id_));
   else if (!file_->self_healing || rule().peers().empty())
@@ -58,6 +62,8 @@ caf::error startup::load(disk& files) {
 }
 
 std::optional<std::string> startup::defect() const {
+  if (missing_log_file_)
+    return text_of(missing_log_file_);
   return members_.has_left() ? path().string() + ": its node was removed from the cluster" : directory_.defect();
 }
 
