@@ -104,7 +104,7 @@ def test_an_address_that_leads_to_the_wrong_node_is_reported():
 
 
 def names_remedy(text):
-    return "Put the latest data directory back" in text or "put the missing file back" in text
+    return "Put the latest data directory back" in text
 
 
 def test_without_healing_a_node_refuses_an_incomplete_directory_and_names_the_missing_part():

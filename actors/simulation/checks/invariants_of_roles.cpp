@@ -129,7 +129,7 @@ bool invariants::is_blocked_by_damage() const {
     auto slot = view.role ? view.role->status()->getLeader().getBlockedSlot() : 0;
     uint64_t undamaged = 0;
     for (uint32_t i = 0; i < acceptors_.size(); ++i)
-      if (auto* role = acceptors_[i].role; role && role->accepted().lost().max_slot < slot && !without_disk_.contains(i))
+      if (auto* role = acceptors_[i].role; role && role->accepted().lost().max_slot < slot)
         undamaged |= uint64_t{1} << i;
     return slot != 0 && !is_majority(reference_.for_slot(slot), undamaged);
   });
