@@ -164,7 +164,7 @@ def test_the_commands_for_monitoring_backups_and_disasters_work(folder):
                  *MONITOR, *RAISE_VERSION, compare,
                  *BACK_UP, STOP_NODES, *RESTORE_COPIES,
                  "%s || %s --past-gaps" % (restore, restore), start, wait_for(7201), STOP_NODES, repair)
-    assert "\nOK\nhello\n" in output and "state active" in output, "three processes: %s" % output
+    assert "\nOK\nhello\n" in output and "leads under ballot" in output, "three processes: %s" % output
     assert "identity" in os.listdir(folder + "/data/restored"), "restore creates a data directory"
 
 
