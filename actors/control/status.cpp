@@ -191,7 +191,9 @@ bool serves_clients(const node_report& report) {
   return report.status && (report.node.has("replica") || report.node.has("gateway"));
 }
 
-std::string verdict_of(reports_ref reports, bool has_problems) {
+std::string verdict_of(reports_ref reports, const std::vector<cluster_problem>& problems) {
+  if (std::ranges::count(problems, "different-clusters", &cluster_problem::code) > 0)
+    return "The nodes belong to more than one cluster.\n";
   auto any_server = [&](auto test) {
     return std::ranges::any_of(reports, [&](auto& report) { return serves_clients(report) && test(report.status->getHealth()); });
   };
@@ -202,7 +204,7 @@ std::string verdict_of(reports_ref reports, bool has_problems) {
   if (!any_server([](auto health) { return health.getNoWrites().size() == 0; }))
     return "The cluster serves only reads.\n";
   auto spare = failures_tolerated(reports).value_or(0);
-  return fmt::format("The cluster {}, and survives {} more failure{}.\n", has_problems ? "serves" : "is healthy", spare,
+  return fmt::format("The cluster {}, and survives {} more failure{}.\n", problems.empty() ? "is healthy" : "serves", spare,
                      spare == 1 ? "" : "s");
 }
 
@@ -248,7 +250,7 @@ nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all
 
 std::string status_text(reports_ref reports, uint64_t window, bool covers_all_nodes) {
   auto problems = problems_of(reports, window, covers_all_nodes);
-  auto text = (covers_all_nodes ? verdict_of(reports, !problems.empty()) : "") + summary_table(reports) + upgrade_text(reports);
+  auto text = (covers_all_nodes ? verdict_of(reports, problems) : "") + summary_table(reports) + upgrade_text(reports);
   for (auto& problem : problems)
     if (!problem.is_consequence)
       text += fmt::format("\nPROBLEM: {} [{}]\n", problem.text, problem.code);

@@ -136,6 +136,8 @@ std::vector<node_description> nodes_to_ask(node_group& group, const cluster& fil
         return !trusts_stored_address(latest.all(), entry.first, entry.second, node.id);
       });
       auto found = std::find_if(running.begin(), running.end(), [&](auto& other) { return other.id == node.id; });
+      if (found == running.end()) // A successor may run at another address.
+        found = std::ranges::find(running, node.name, &node_description::name);
       auto* listed = found != running.end() ? &*found : any_has_moved ? file.find(node.name) : nullptr;
       nodes.push_back(description_of(node, file));
       if (listed)

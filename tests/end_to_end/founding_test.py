@@ -152,6 +152,32 @@ def test_an_incomplete_directory_is_set_aside_only_while_a_majority_serves(clust
     expect_healing(cluster, "c")
 
 
+@pytest.mark.parametrize("shortened", ["nodes", "configurations", "acceptor/extent", "acceptor/0*"])
+def test_a_shortened_file_heals(cluster, shortened):
+    cluster.kill("c")
+    path = min(glob.glob(cluster.data("c") + "/" + shortened))
+    os.truncate(path, os.path.getsize(path) // 2)
+    cluster.launch("c")
+    expect_healing(cluster, "c")
+
+
+def test_copies_from_before_the_founding_count_as_wiped(start):
+    cluster = start(Cluster())
+    for name in "abc":
+        wipe(cluster, name)
+    for name in "bc":
+        cluster.launch(name)
+        wait_until(lambda: cluster.status()[name]["reached"], "the node waits")
+        shutil.copytree(cluster.data(name), cluster.data(name + "-copy"))
+    cluster.start("a")
+    wait_until(lambda: not cluster.problems() and all(cluster.status()["a"]["connections"].values()), "node a knows both", 60)
+    for name in "bc":
+        wipe(cluster, name)
+        os.rename(cluster.data(name + "-copy"), cluster.data(name))
+    cluster.start("b", "c")
+    wait_until(lambda: cluster.causes() == ["data-lost"], "status names one cause", 60)
+
+
 @pytest.mark.parametrize("was_replaced", [False, True], ids=["older copy", "volume that returns"])
 def test_an_outdated_directory_heals_after_one_restart(cluster, was_replaced):
     cluster.kill("c")

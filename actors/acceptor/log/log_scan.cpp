@@ -44,7 +44,15 @@ public:
     return std::move(log_);
   }
 
-  caf::error first_missing() { return find_segments() || log_.missing.empty() ? caf::error{} : log_.missing.front(); }
+  caf::error first_missing() {
+    if (find_segments())
+      return caf::none;
+    for (auto number : log_.segments)
+      if (auto file = files_.open(segments_.path_of(number)); file && is_shortened(**file, number))
+        return log_problem(segments_.path_of(number),
+                           fmt::format("is only {} bytes long: the log is damaged (truncated)", (*file)->size()));
+    return log_.missing.empty() ? caf::error{} : log_.missing.front();
+  }
 
 private:
   struct intact_record {
@@ -79,6 +87,19 @@ private:
       log_.missing.push_back(
         log_part_missing(segments_.path_of(expected), fmt::format("the log extends to segment {}", (*extent)->last)));
     return caf::none;
+  }
+
+  bool is_shortened(disk::file& file, uint64_t number) {
+    if (file.size() < log_segments::smallest_bytes)
+      return true;
+    salvaged_file salvaged{file};
+    record_window bytes{salvaged, segments_.token()};
+    auto first = record_at(bytes, salvaged, {number, 0}, true);
+    if (!first || first->kind != record_kind::segment_start)
+      return false;
+    return message<schema::SegmentStart> {
+      check(first->content, *schema_of(first->kind))
+      } -> getSize() > file.size();
   }
 
   caf::error read_segment(uint64_t number) {

@@ -45,7 +45,8 @@ struct scanned_log {
 caf::expected<scanned_log> scan_log(disk& files, log_segments& segments, const record_visitor& visit,
                                     const progress& reading = {}, const record_visitor& visit_torn = {});
 
-/// Returns an error that names a missing file of the log in `directory`. Reads no segment, and leaves other errors to `scan_log`.
+/// Returns an error that names a missing or shortened file of the log in `directory`. Reads only the first records, and leaves
+/// other errors to `scan_log`.
 caf::error missing_log_file(disk& files, const std::filesystem::path& directory);
 
 } // namespace synod

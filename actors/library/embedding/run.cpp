@@ -52,6 +52,8 @@ std::string describe_options(const registry& known) {
                      "drain-time = \"2s\"  # after SIGTERM, a node is unready and keeps serving for this time; without the key "
                      "http, the default is 0\n"
                      "may-found = true  # empty nodes may form a new cluster; set it to false after the first start\n"
+                     "self-healing = true  # a node with an empty or outdated data directory becomes a member again by itself\n"
+                     "healing-interval = \"10min\"  # least time between two such replacements of one node\n"
                      "http-tls = false  # the HTTP ports use the certificate of [resp-tls]\n"
                      "metrics-open = false  # other hosts may read /metrics without a login\n";
   auto list = [&](const std::string& name, const std::string& help, const std::vector<option_spec>& options) {

@@ -109,8 +109,10 @@ void add_link_problems(std::vector<cluster_problem>& all, const node_report& fro
 
 /// Returns the best news that any member has about the new node of that name, because one member can replace a node.
 cluster_problem replacement_of(const std::string& name, reports_ref reports) {
-  cluster_problem best{"replacing", name,
-                       "node " + name + " has a new data directory, and waits for the members to connect to it"};
+  cluster_problem best{
+    "replacing", name,
+    "node " + name
+      + " lacks the data directory of that member, and waits for its replacement; run synod-ctl apply if this lasts"};
   for (auto needs_operator : {true, false})
     for (auto& report : reports)
       for (auto known : report.status->getReplacements())
@@ -136,7 +138,7 @@ void add_member_problems(std::vector<cluster_problem>& all, reports_ref reports)
     } else if (report.status && (!has_roles || known->id != report.node.id)) {
       lost_ids.insert(known->id);
       lost.push_back(known->name);
-      if (has_roles)
+      if (has_roles && failures_tolerated(reports)) // Without a majority, the missing members are the cause.
         all.push_back(replacement_of(known->name, reports));
     }
   }
@@ -144,10 +146,12 @@ void add_member_problems(std::vector<cluster_problem>& all, reports_ref reports)
     all.push_back(
       {"not-a-member", "", fmt::format("{} joined, and must still be added; run synod-ctl apply", nodes_text(joiners))});
   if (!lost.empty() && members.quorum(phase::promise).needs_one_of(lost_ids) && !failures_tolerated(reports))
-    all.push_back({"data-lost", "",
-                   fmt::format("no majority is left, because the data of {} is missing or outdated; unless a volume is only not "
-                               "mounted, stop all nodes and run synod-ctl restore with the data directories that remain",
-                               nodes_text(lost))});
+    all.push_back(
+      {"data-lost", "",
+       fmt::format("no majority is left, because the data of {} is missing or outdated; mount any missing volume, or else "
+                   "stop all nodes and run synod-ctl restore with the data directories that remain; "
+                   "then empty the directories of all other nodes",
+                   nodes_text(lost))});
 }
 
 /// Before the founding, the first node's reason names every node that is absent or differs.
@@ -209,7 +213,7 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
     all.push_back(
       {"state-lost", "",
        fmt::format("the slots below {} were truncated, but no reachable replica has performed slot {}; start a replica "
-                   "that has its data directory, or restore a backup",
+                   "that has its data directory, or run synod-ctl restore with its directory or a backup",
                    kept, slot_out)});
   auto has_leader = std::any_of(reports.begin(), reports.end(), [](auto& report) { return report.answers("leader"); });
   if (covers_all_nodes && has_leader && std::ranges::none_of(reports, &node_report::leads))

@@ -15,6 +15,14 @@ bool concerns(const cluster_problem& problem, const std::string& node) {
 }
 
 bool explains(const cluster_problem& cause, const cluster_problem& effect) {
+  if (cause.code == "slot-blocked" && has_code(effect, {"log-damaged", "replacing", "not-reached"}))
+    return true;
+  if (cause.code == "no-space-for-snapshot")
+    return has_code(effect, {"replacing", "replica-behind", "disk-full"}) && effect.node == cause.node;
+  if (cause.code == "older-copy-voted" && has_code(effect, {"node-refused", "not-replaced", "waiting"}))
+    return true;
+  if (cause.code == "state-lost" && effect.code == "data-lost")
+    return true;
   auto lacks_data = has_code(cause, {"data-lost", "different-clusters", "waiting", "replacing", "not-replaced"});
   auto is_absent = lacks_data || has_code(cause, {"not-reached", "not-connected", "node-refused", "role-silent"});
   auto stops_service = is_absent || has_code(cause, {"slot-blocked", "state-lost", "disk-silent"});
@@ -28,8 +36,8 @@ bool explains(const cluster_problem& cause, const cluster_problem& effect) {
   if (has_code(effect, {"not-connected", "node-refused"}))
     return (lacks_data && concerns(effect, cause.node))
            || (cause.code == "node-refused" && concerns(effect, cause.node) && concerns(effect, cause.peer));
-  if (has_code(effect, {"data-lost", "waiting", "replacing", "not-replaced"}))
-    return has_code(cause, {"data-lost", "older-copy-voted"}) && concerns(effect, cause.node);
+  if (has_code(effect, {"data-lost", "waiting", "replacing", "not-replaced", "not-a-member"}))
+    return has_code(cause, {"data-lost", "different-clusters"}) && concerns(effect, cause.node);
   if (effect.code == "credentials-differ")
     return cause.code == "reload-failed";
   return effect.code == "file-differs" && has_code(cause, {"not-a-member", "not-replaced", "different-clusters"});

@@ -156,7 +156,11 @@ std::optional<found_cluster> admission::try_to_join(const answers& all) {
     if (configuration_number_of(*hello) > configuration_number_of(*best))
       best = hello;
   }
-  return found_cluster{best->getClusterId(), configurations_of(best->getConfigurations()), best->getSharedSettings().cStr()};
+  auto is_id_used = !own_.defect && std::ranges::any_of(all, [this](auto& entry) {
+    return entries_of(entry.second.hello->getKnown()).contains(self().id);
+  });
+  return found_cluster{best->getClusterId(), configurations_of(best->getConfigurations()), best->getSharedSettings().cStr(),
+                       is_id_used};
 }
 
 } // namespace synod

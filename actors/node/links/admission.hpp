@@ -12,6 +12,7 @@ struct found_cluster {
   uint64_t id = 0;
   configurations members;
   std::string shared_settings;
+  bool is_id_used = false; ///< the node has run with its id before, so its directory is a copy from the time of its wait
 };
 
 /// Judges the answers of the other Paxos nodes of the cluster file. Sends and stores nothing.

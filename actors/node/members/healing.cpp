@@ -29,9 +29,9 @@ healing::step healing::on_tick(const change_context& node) {
 }
 
 std::optional<healing::delay> healing::delay_of(const member& old, const member& successor, const change_context& node) const {
-  node_set lost; // These replicas never take a snapshot, so waiting for them could block their own replacement.
+  node_set lost; // These replicas report no snapshot, so waiting for them could block every replacement.
   for (auto replica : node.latest().replicas())
-    if (node.links.found_instead_of(replica) != 0)
+    if (!node.reachable().contains(replica))
       lost.insert(replica);
   successor_facts found{
     .is_alike = has_same_address(old, successor) && has_same_roles(old, successor),

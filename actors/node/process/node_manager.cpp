@@ -530,8 +530,12 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
       of_node.problem("older-copy-voted", true, voting_copy_error(known.name));
   auto is_member = options_.members.is_member(options_.self);
   auto difference = options_.members.contradiction(*next_file_);
+  auto lacks_member = std::ranges::any_of(latest.nodes(), [this](auto& node) { return !next_file_->find(node.name); });
   of_node.problem("file-differs", is_member && difference,
-                  "on this node, " + difference.value_or("") + "; correct the file, or run synod-ctl apply to add a node");
+                  "on this node, " + difference.value_or("")
+                    + (lacks_member
+                         ? "; update the file on every host, or a node could found a second cluster after losing its disk"
+                         : "; start the new nodes and run synod-ctl apply, or delete them from the file"));
   of_node.problem(
     "data-lost",
     !is_member && latest.find(self().name) && !judged->getHasMajority() && history_.uptime(now) >= absence_warning_delay,

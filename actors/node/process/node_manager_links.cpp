@@ -349,6 +349,7 @@ void node_manager::exit_as_older_copy(const std::string& witness, const handle& 
       peers.push_back(link.connection()->actor);
       link_down(other, "this node is an older copy");
     }
+  text += "; " + voting_copy_error(self().name);
   auto on_reply = [this, text, waiting = std::make_shared<size_t>(peers.size())] {
     if (--*waiting == 0)
       options_.refuse_directory(text, false);

@@ -11,6 +11,29 @@
 
 namespace synod {
 
+namespace {
+
+template <class Content>
+caf::error damage_in(disk& files, const std::filesystem::path& path) {
+  auto found = read_message<Content>(files, path);
+  return !found && found.error() == caf::sec::invalid_argument ? found.error() : caf::error{};
+}
+
+/// Returns the error for a necessary file that is missing, shortened, or damaged in both copies. Read errors may pass, so they
+/// are left to the start.
+caf::error find_lost_file(disk& files, const data_directory& directory) {
+  auto& path = directory.path();
+  for (auto& damage : {damage_in<schema::Incarnation>(files, path / data_directory::incarnation_file),
+                       damage_in<schema::KnownNodes>(files, path / peer_identities::file_name),
+                       damage_in<schema::KnownConfigurations>(files, path / membership::file_name),
+                       damage_in<schema::LogExtent>(files, path / "acceptor" / "extent")})
+    if (damage)
+      return damage;
+  return directory.has_stored("acceptor") ? missing_log_file(files, path / "acceptor") : caf::error{};
+}
+
+} // namespace
+
 node_id random_node_id() {
   return std::max<node_id>(1, std::random_device{}());
 }
@@ -34,7 +57,7 @@ cluster startup::file_with(node_id id, uint64_t cluster_id, const std::string& s
 
 caf::error startup::load(disk& files) {
   members_ = {};
-  missing_log_file_ = {};
+  lost_file_ = {};
   if (auto problem = directory_.read(files); problem || directory_.id() == 0)
     return problem;
   id_ = directory_.id();
@@ -46,12 +69,11 @@ caf::error startup::load(disk& files) {
       fmt::format("{}: was created with \"{}\", but the cluster file says \"{}\". Undo this edit: leases, window, "
                   "session lifetime and state machine options are fixed",
                   path().string(), differs->first, differs->second));
-  if (auto problem = members_.read(files, path()))
+  lost_file_ = directory_.defect() ? caf::error{} : find_lost_file(files, directory_);
+  if (auto problem = members_.read(files, path()); problem && !defect())
     return problem;
   if (auto differs = members_.role_mismatch(*file_, id_))
     return invalid_input(*differs);
-  if (!defect() && directory_.has_stored("acceptor"))
-    missing_log_file_ = missing_log_file(files, path() / "acceptor");
   if (!defect())
     config_ = std::make_shared<const cluster>(members_.now(*file_, id_));
   else if (!file_->self_healing || rule().peers().empty())
@@ -62,8 +84,8 @@ caf::error startup::load(disk& files) {
 }
 
 std::optional<std::string> startup::defect() const {
-  if (missing_log_file_)
-    return text_of(missing_log_file_);
+  if (lost_file_)
+    return text_of(lost_file_);
   return members_.has_left() ? path().string() + ": its node was removed from the cluster" : directory_.defect();
 }
 
@@ -89,6 +111,8 @@ caf::error startup::open(disk& files, const std::function<node_id()>& draw_id, u
 caf::error startup::enter(disk& files, const found_cluster& found) {
   if (auto problem = defect() ? directory_.set_aside(files, next_id_, self().roles) : caf::error{})
     return problem;
+  if (found.is_id_used)
+    next_id_ = std::max<node_id>(1, static_cast<node_id>(random_));
   // A node without a Paxos role has promised nothing, so it needs no replacement.
   auto* namesake = found.members.latest().find(name_);
   auto id = namesake && !self().has_paxos_role() && !description_of(*namesake, *file_).has_paxos_role() ? namesake->id : next_id_;
@@ -115,8 +139,10 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
       return definitions.role(role)->spawn(
         {own_identity(), config_->options_of(role), host, directory_.has_stored(role), actors, role});
     };
-    if (auto problem = steps.start_role(role, spawn))
-      return with_context(fmt::format("node {}: role {} failed to start", name_, role), problem);
+    if (auto problem = steps.start_role(role, spawn)) {
+      auto* hint = directory_.has_previous() ? " (if space is short, move the folder 'previous' to another disk)" : "";
+      return with_context(fmt::format("node {}: role {} failed to start{}", name_, role, hint), problem);
+    }
   }
   auto record_number = self().has("acceptor") ? steps.last_record() : uint64_t{0};
   return record_number ? seal(host->files(), host->random(), *record_number) : record_number.error();

@@ -81,7 +81,7 @@ private:
   release release_;
   membership members_;
   data_directory directory_;
-  caf::error missing_log_file_;
+  caf::error lost_file_;
   std::shared_ptr<peer_identities> known_ = std::make_shared<peer_identities>();
 };
 

@@ -66,7 +66,8 @@ caf::error data_directory::read(disk& files) {
       return caf::none;
     return wrong_directory("is not empty and not a data directory (it has no file 'identity', but '" + *other + "')");
   }
-  has_previous_ = has(*names, previous_folder);
+  auto previous = files.list(path_ / previous_folder);
+  has_previous_ = previous && has(*previous, identity_file); // An operator may have a folder of that name.
   if (auto problem = read_identity(files))
     return problem;
   return is_empty() ? caf::error{} : find_missing(files, *names);
@@ -156,7 +157,8 @@ caf::error data_directory::mark_as_older_copy(disk& files) {
 /// Moves only entries that a node creates, because the folder is deleted later.
 caf::error data_directory::set_aside(disk& files, node_id next_id, const std::vector<std::string>& roles) {
   auto previous = path_ / previous_folder;
-  auto problem = has_previous_ ? files.remove(previous) : caf::error{};
+  auto earlier = files.list(previous);
+  auto problem = earlier && !earlier->empty() ? files.remove(previous) : caf::error{};
   if (!problem)
     problem = files.make_directory(previous);
   if (!problem)

@@ -77,6 +77,15 @@ bool membership::is_self_sufficient() const {
   return all_.latest().replicas().size() - replicas_without_snapshot().size() >= all_.latest().durable_needed();
 }
 
+bool membership::may_leave(node_id node) const {
+  if (!was_removed(node))
+    return false;
+  auto* old = last_description(all_, node);
+  auto is_displaced = [&](node_id replica) { return old && !has_moved(all_, replica, {old->host, old->port}); };
+  return is_self_sufficient()
+         || (all_.latest().replicas().size() > 1 && std::ranges::all_of(replicas_without_snapshot(), is_displaced));
+}
+
 std::function<caf::error()> membership::remember(disk& files, const std::filesystem::path& directory) const {
   builder<schema::KnownConfigurations> known;
   write(initial_, known->initInitial());

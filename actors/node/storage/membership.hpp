@@ -49,7 +49,8 @@ public:
   /// Returns whether enough current replicas have such a snapshot (section 4.2). The data of removed nodes is then not needed.
   bool is_self_sufficient() const;
 
-  bool may_leave(node_id node) const { return was_removed(node) && is_self_sufficient(); }
+  /// Returns whether the node was removed and is not needed. A replica at the same address cannot run, so it is not awaited.
+  bool may_leave(node_id node) const;
 
   void leave() { left_ = true; }
   /// Returns a disk job that stores the current state. The job may outlive this object. Run jobs in the order of their creation.

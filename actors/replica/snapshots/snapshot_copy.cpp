@@ -104,6 +104,7 @@ snapshot_copy::outcome snapshot_copy::done(const caf::error& failure, time_point
   offset_ += std::exchange(writing_bytes_, 0);
   if (failure) {
     problem_ = text_of(failure);
+    lacked_space_ = is_disk_full(failure);
     next_source();
     if (is_first && is_disk_full(failure)) // Retrying the first chunk is cheap, and space may be freed soon.
       after_failure_.reset();

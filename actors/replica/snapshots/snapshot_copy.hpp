@@ -39,6 +39,7 @@ public:
 
   /// Starts or continues to look for a snapshot above `slot_out`.
   void want(slot_number slot_out) {
+    lacked_space_ = lacks_space();
     wanted_ = true;
     slot_out_ = slot_out;
   }
@@ -74,6 +75,8 @@ public:
   };
   outcome done(const caf::error& failure, time_point now);
   const std::string& problem() const { return problem_; }
+  /// Returns whether a full disk has stopped an attempt to fetch the snapshot that is wanted now.
+  bool lacks_space() const { return wanted() && lacked_space_; }
 
   /// Returns the disk job that loads the downloaded file into `fresh`.
   disk_work restore(replicated_state fresh);
@@ -141,6 +144,7 @@ private:
   std::vector<download> dropped_;
   backoff after_failure_; // delays the next download after a failed one
   std::string problem_;
+  bool lacked_space_ = false; // at the latest failure
   const char* ignore_reason_ = "";
   int64_t credit_bytes_ = 0;
   time_point credited_{};

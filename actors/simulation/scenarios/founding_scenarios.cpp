@@ -226,10 +226,7 @@ void older_copy_is_set_aside(scripted_cluster& cluster) {
 void moving_survives_power_cuts(scripted_cluster& cluster) {
   delete_entry(cluster, b, "nodes");
   start_with_power_cuts(cluster, b);
-  simulated_disk::image previous;
-  for (auto& [path, bytes] : cluster.host(b).disk().copy())
-    if (std::string_view folder = "/data/previous"; path.starts_with(folder))
-      previous["/data" + path.substr(folder.size())] = bytes;
+  auto previous = cluster.host(b).disk().copy(); // The restore must find the folder by itself.
   expect_replacement(cluster, b);
   cluster.expect(cluster.start(cluster.restore({previous}, false)), "GET started", "yes");
 }
@@ -248,8 +245,9 @@ void unusable_directories_stay(scripted_cluster& cluster) {
 }
 
 void volume_returns(scripted_cluster& cluster) {
-  edit_file(cluster, c, [](auto& file) { file.healing_interval = 1s; });
-  restart(cluster, {c});
+  edit_file(cluster, a, [](auto& file) { file.healing_interval = 1s; });
+  restart(cluster, {a});
+  cluster.expect(a, "SET key old", "OK");
   cluster.kill(b);
   auto volume = cluster.host(b).disk().copy();
   wipe(cluster, {b});
@@ -289,6 +287,10 @@ constexpr scenario all[] = {
   {"unusable-directories-stay", "without a majority, incomplete directories are neither moved nor counted as empty",
    unusable_directories_stay},
   {"volume-returns", "a node whose volume returns after its replacement becomes a member again", volume_returns},
+  {"volume-returns-with-witness",
+   "such a node does not wait for a snapshot of the successor that it has displaced",
+   volume_returns,
+   {.full_nodes = 2, .witnesses = 1}},
 };
 
 } // namespace founding_stories

@@ -20,7 +20,7 @@ struct fixture {
     return subject.first_blocked(first, end, members, promised, pmax).value_or(0);
   }
 
-  configurations members{configuration{{1}, {1}, {1, 2, 3}}};
+  configurations members{configuration{node_set{1}, node_set{1}, node_set{1, 2, 3}}};
   pvalue_map pmax;
   doubted_votes subject;
 };
