@@ -1,5 +1,7 @@
 #include "own_cluster.hpp"
 
+#include "synod/actors/library/embedding/local_directories.hpp"
+#include "synod/actors/library/errors.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/logging.hpp"
@@ -77,7 +79,6 @@ caf::error own_cluster::start() {
     node.resp->port = 0;
     node.roles.push_back(clients_name);
   }
-  config_ = std::make_shared<const cluster>(std::move(config));
   auto where = options_.data_directory;
   if (where.empty()) {
     std::error_code missing;
@@ -86,6 +87,13 @@ caf::error own_cluster::start() {
       return runtime_failure("cannot make a temporary directory " + pattern);
     where = temporary_ = pattern;
   }
+  try {
+    prepare_directories(config, where);
+  } catch (const start_error& refusal) {
+    delete_temporary();
+    return invalid_input(refusal.what());
+  }
+  config_ = std::make_shared<const cluster>(std::move(config));
   running_ = new process{
     known_, config_, {[](auto& node) { return make_logger(node, "warn", false); }, [this](auto&) { delete_temporary(); }}};
   caf::error failure;

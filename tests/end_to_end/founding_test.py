@@ -156,7 +156,7 @@ def test_an_incomplete_directory_is_set_aside_only_while_a_majority_serves(clust
 def test_a_shortened_file_heals(cluster, shortened):
     cluster.kill("c")
     path = min(glob.glob(cluster.data("c") + "/" + shortened))
-    os.truncate(path, os.path.getsize(path) // 2)
+    os.truncate(path, os.path.getsize(path) // 3)
     cluster.launch("c")
     expect_healing(cluster, "c")
 

@@ -2,6 +2,7 @@ synod_sources(synod
   connect.cpp
   embedding.cpp
   local_cluster.cpp
+  local_directories.cpp
   node.cpp
   replica_finder.cpp
   run.cpp

@@ -1,64 +1,11 @@
 #include "synod/actors/library/embedding/local_cluster.hpp"
 
 #include "synod/actors/library/embedding/embedding.hpp"
-#include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/node/storage/shared_settings.hpp"
+#include "synod/actors/library/embedding/local_directories.hpp"
 
 #include <deque>
 
 namespace synod {
-
-namespace {
-
-/// Returns the cluster of any node that has one. Otherwise applies the rule for founding, without a network.
-found_cluster cluster_of_nodes(const std::map<std::string, startup>& nodes, const cluster& file) {
-  for (auto& [name, node] : nodes)
-    if (!node.must_wait())
-      return {node.config()->id, node.members().all(), shared_settings_of(*node.config())};
-  auto founder = nodes.at(file.founder().name).rule();
-  admission::answers all;
-  for (auto& other : founder.peers())
-    all[other.name] = {nodes.at(other.name).rule().hello()};
-  for (int round = 0; round < 2; ++round)
-    if (auto founded = founder.on_poll(all))
-      return *founded;
-  throw start_error{"cannot found the cluster: " + founder.reason(), true};
-}
-
-/// Gives all data directories one cluster, and `file` the ids of its nodes. Nodes in one process cannot change their members.
-void prepare_directories(cluster& file, const std::filesystem::path& parent) {
-  local_disk files;
-  std::deque<directory_lock> locks;
-  std::map<std::string, startup> nodes;
-  auto next_id = random_node_id() / 2; // Ascending ids list the nodes in the order of the file.
-  for (auto& described : file.nodes) {
-    auto& node = nodes.try_emplace(described.name, std::make_shared<const cluster>(file), described.name, parent / described.name)
-                   .first->second;
-    throw_start_error(node.load(files));
-    if (auto defect = node.defect())
-      throw start_error{*defect, true};
-    throw_start_error(locks.emplace_back().acquire(node.path()));
-    throw_start_error(node.open(
-      files, [&] { return ++next_id; }, uint64_t{random_node_id()} << 32 | random_node_id()));
-  }
-  auto found = cluster_of_nodes(nodes, file);
-  for (auto& described : file.nodes) {
-    auto& node = nodes.at(described.name);
-    if ((described.has_paxos_role() && !found.members.latest().find(node.self().id))
-        || (!node.must_wait() && node.config()->id != found.id))
-      throw start_error{node.path().string()
-                          + ": is new, was wiped, or belongs to another cluster than the other directories. Nodes "
-                            "in one process cannot change their members: use the original nodes and directories",
-                        true};
-    if (node.must_wait())
-      throw_start_error(node.enter(files, found));
-    if (auto differs = node.members().contradiction(file))
-      throw start_error{node.path().string() + ": " + *differs + ". Nodes in one process cannot change their members", true};
-    described.id = node.self().id;
-  }
-}
-
-} // namespace
 
 basic_local_cluster::basic_local_cluster(const registry* known, const basic_machine* described, size_t size,
                                          local_cluster_options options, const program_hooks* hooks)
