@@ -19,6 +19,7 @@ struct surviving_node {
   membership members{};
   std::vector<std::string> unreadable{}; ///< errors about files that a restore can do without
   std::vector<std::string> missing{};    ///< entries that the directory had at the node's last start
+  bool has_log = false;                  ///< false also if the first start has ended before the log existed
 };
 
 /// Returns an error if the directory is not a data directory, or has other shared settings than `file`. Blocks.

@@ -102,10 +102,7 @@ private:
           slots_.note_damage(text);
         else if (entry == "replica") // As with a damaged snapshot, the logs may have all its slots.
           report_.warnings.push_back(text);
-      auto names = tools_.files.list(node.directory);
-      if (!names)
-        return names.error();
-      if (std::find(names->begin(), names->end(), "acceptor") == names->end())
+      if (!node.has_log)
         continue;
       if (auto failure = slots_.add({node.directory, file_.name, node.name},
                                     tools_.progress_of("reading the log in " + node.directory.string())))
