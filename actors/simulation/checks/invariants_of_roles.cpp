@@ -129,7 +129,8 @@ bool invariants::is_blocked_by_damage() const {
     auto slot = view.role ? view.role->status()->getLeader().getBlockedSlot() : 0;
     uint64_t undamaged = 0;
     for (uint32_t i = 0; i < acceptors_.size(); ++i)
-      if (auto* role = acceptors_[i].role; role && role->accepted().lost().max_slot < slot)
+      if (auto* role = acceptors_[i].role;
+          role && role->accepted().lost().max_slot < slot && reference_.for_slot(slot).acceptors().contains(ids_[i]))
         undamaged |= uint64_t{1} << i;
     return slot != 0 && !is_majority(reference_.for_slot(slot), undamaged);
   });

@@ -140,7 +140,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a p1b with a higher ballot preempts a scout")
   promise(2, request);
   CHECK_FALSE(active());
   CHECK(outside->logged().find("lost the election to a higher ballot of node ") != std::string::npos);
-  CHECK(std::string{status("watched ballot").getText().cStr()} == "3/1");
+  CHECK(std::string{status("watched ballot").getText().cStr()} == "3/node-1");
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a scout ignores a p1b with a lower ballot") {

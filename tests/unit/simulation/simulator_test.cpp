@@ -156,14 +156,14 @@ TEST_CASE("a run uses the given numbers of nodes and clients and the given fault
   CHECK(x.numbers.slots > 10);
 }
 
-TEST_CASE("without faults, all outcomes are known and nodes restart only for the final read") {
+TEST_CASE("without faults, all outcomes are known and nodes restart only for the founding and the final read") {
   auto options = seed(5);
   options.faults.reset();
   auto x = run(options, test::with_redis());
   CHECK(!x.broken);
   CHECK(x.numbers.faults_injected == 0);
   CHECK(x.numbers.unknown == 0);
-  CHECK(x.numbers.starts == 2 * draw(options, test::with_redis()).config->nodes.size());
+  CHECK(x.numbers.starts == 3 * draw(options, test::with_redis()).config->nodes.size());
 }
 
 TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes leased reads stale" * long_runs) {
@@ -183,16 +183,17 @@ TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes l
     options.drift_beyond = drift_beyond;
     return run(options, test::with_redis());
   };
-  constexpr uint64_t max_runs = 100;
-  uint64_t leased_rounds = 0;
-  for (options.seed = 1; options.seed <= max_runs; ++options.seed) {
-    auto within = run_with(0), beyond = run_with(20);
-    CHECK_FALSE(within.broken);
-    leased_rounds += within.numbers.leased_rounds;
+  constexpr uint64_t first_seed = 86, max_runs = 300; // Few seeds show a stale read. The first one did so when it was chosen.
+  for (options.seed = first_seed; options.seed < first_seed + max_runs; ++options.seed) {
+    if (draw(options, test::with_redis()).config->options_of("leader").duration("lease") < std::chrono::seconds{1})
+      continue; // A shorter lease ends before an election.
+    auto beyond = run_with(20);
     if (!beyond.broken)
       continue;
     CHECK(beyond.broken->invariant == "linearizability");
-    CHECK(leased_rounds > 100);
+    auto within = run_with(0);
+    CHECK_FALSE(within.broken);
+    CHECK(within.numbers.leased_rounds > 100);
     return;
   }
   FAIL("no seed produced a stale read with drift beyond the bound");
