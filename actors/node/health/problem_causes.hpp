@@ -15,7 +15,7 @@ struct cluster_problem {
   bool is_consequence = false; ///< the remedy for another problem ends this one too
 };
 
-/// One fault shows at several nodes and under several codes. Sets `is_consequence` for each problem that another one explains or
+/// A fault shows at several nodes and under several codes. Sets `is_consequence` for each problem that another one explains or
 /// repeats. At least one problem remains a cause. The codes of users' roles are causes.
 void mark_consequences(std::vector<cluster_problem>& all);
 

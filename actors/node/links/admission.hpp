@@ -49,7 +49,7 @@ public:
   /// Returns the cluster to enter, or `nullopt` if the node must wait. The requests must have been sent after the previous call.
   std::optional<found_cluster> on_poll(const answers& all);
 
-  /// Returns for whom the node waits, why, and what the operator can do.
+  /// Returns the awaited nodes, the reason, and what the operator can do.
   const std::string& reason() const { return reason_; }
   const std::vector<std::string>& waits_for() const { return waits_for_; }
   /// Returns whether the latest poll has completed the first round, so that the next one should follow at once.

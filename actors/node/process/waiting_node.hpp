@@ -18,7 +18,7 @@ struct waiting_options {
 };
 
 /// Spawns an actor that polls the peers of `rule`, all at once, with pauses of up to half a second. In place of the node actor,
-/// it reports to peers, synod-ctl and the HTTP port for whom the node waits.
+/// it reports the awaited nodes to peers, synod-ctl and the HTTP port.
 caf::actor spawn_waiting_node(waiting_options options);
 
 } // namespace synod

@@ -83,7 +83,7 @@ private:
       if (!node)
         return node.error();
       nodes_.push_back(std::move(*node));
-      auto set_aside = directory / data_directory::previous_folder; // It has the last copy if the healing was interrupted.
+      auto set_aside = directory / data_directory::previous_folder; // The last copy, if the healing was interrupted.
       if (auto old = read_surviving_node(tools_.files, set_aside, file_);
           old && std::ranges::count(options_.directories, set_aside) == 0)
         nodes_.push_back(std::move(*old));

@@ -24,8 +24,8 @@ namespace synod {
 ///
 ///     no identity --open--> empty --enter--> in use --set_aside--> empty, with a new id and the same cluster id
 ///
-/// One write of `identity` decides each of these steps. All functions with a `disk` block. The error for a foreign or damaged
-/// directory is `invalid_argument`. Other errors mean that the directory is unreadable or unwritable.
+/// A single write of `identity` decides each of these steps. All functions with a `disk` block. The error for a foreign or
+/// damaged directory is `invalid_argument`. Other errors mean that the directory is unreadable or unwritable.
 class data_directory {
 public:
   static constexpr uint32_t format_version = 7;
