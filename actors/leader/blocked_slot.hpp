@@ -15,7 +15,7 @@ public:
   static constexpr std::chrono::seconds min_wait{1}, lifetime{5};
 
   void note(slot_number slot, time_point now) {
-    if (slot != slot_ || now - noted_ >= lifetime)
+    if (now - noted_ >= lifetime) // Another slot continues the wait, because each p1b of a repeated recovery may change it.
       since_ = now;
     slot_ = slot;
     noted_ = now;
