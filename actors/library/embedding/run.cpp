@@ -313,9 +313,8 @@ int run_node(const registry& known, int argc, char** argv) try {
     forbid_core_dumps();
 
   membership stored;
-  if (local_disk files; auto problem = stored.read(files, options.data_directory))
-    return bad_arguments(text_of(problem));
-  if (stored.has_left()) // A node that its cluster file still names joins again.
+  // A node that its cluster file still names joins again. The start reports or heals a file that cannot be read.
+  if (local_disk files; !stored.read(files, options.data_directory) && stored.has_left())
     if (auto file = read_cluster(options.config_file, known, options.secret_file);
         !file || !file->find(name) || !file->self_healing)
       return report_removed(name, options.data_directory);
