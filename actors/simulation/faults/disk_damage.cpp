@@ -39,6 +39,12 @@ bool is_being_written(simulated_host& host, const std::filesystem::path& path) {
   return role && role->parts().snapshots.slot_in_progress() == snapshot_slot(path.filename());
 }
 
+/// Synod cannot repair such a file.
+bool is_of_user_role(const std::filesystem::path& path) {
+  auto folder = path.parent_path().filename();
+  return folder != "data" && folder != "previous" && folder != "acceptor" && folder != "replica";
+}
+
 bool has_differing_copies(std::span<const std::byte> file) {
   return file.size() % (2 * copy_unit_bytes) == 0 && !std::ranges::equal(file.first(file.size() / 2), file.last(file.size() / 2));
 }
@@ -62,7 +68,7 @@ bool damage_any_file(run_context& context, simulated_host& host, random_stream& 
   auto kind = random.of<std::string>({".log", ".log", ".snapshot", ""});
   std::vector<std::string> paths;
   for (auto& [path, bytes] : files)
-    if (std::filesystem::path{path}.extension() == kind)
+    if (std::filesystem::path{path}.extension() == kind && !is_of_user_role(path))
       paths.push_back(path);
   if (paths.empty())
     return false;

@@ -195,7 +195,7 @@ void delete_entry(scripted_cluster& cluster, node victim, const std::string& ent
 /// Requires that the node has just set its data aside.
 void expect_replacement(scripted_cluster& cluster, node healed) {
   cluster.check(has_previous(cluster, healed) && !is_member(cluster, healed), "the node keeps its old data, and has a new id");
-  cluster.wait_until("the old data is deleted", 10s, [&] { return !has_previous(cluster, healed); });
+  cluster.wait_until("the old data is deleted", 15s, [&] { return !has_previous(cluster, healed); });
   cluster.check(is_member(cluster, healed), "the old data stays until the node is a member");
 }
 

@@ -52,7 +52,7 @@ void expect_unready_when_alone(scripted_cluster& cluster, const std::function<vo
   cluster.check(cluster.problems(leader).find("no-majority: no majority of acceptors answers node") != std::string::npos,
                 "the node reports no-majority");
   regain(other);
-  cluster.wait(1500ms);
+  cluster.wait(1710ms); // The longest pause between two connection attempts, and one round of probes.
   expect_readiness(cluster, leader, "ok");
   cluster.check(info_has(cluster, leader, "synod_majority:yes"), "INFO shows the majority");
 }
