@@ -42,7 +42,7 @@ void replica_catches_up(scripted_cluster& cluster) {
 void value_survives_its_leader(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   cluster.cut(leader, other);
-  cluster.host(leader).disk_jobs.stall = 1h;
+  cluster.host(leader).disk_jobs.delay = 100ms;
   cluster.send(leader, "SET value kept");
   cluster.wait_until_sent(passive, "p2b");
   cluster.cut_power(leader); // Only one vote is durable, but the next leader cannot know that.
