@@ -134,7 +134,7 @@ catch_up::plan catch_up::on_progress(slot_number slot_out, slot_number target, c
 /// In all other cases `on_tick` retries.
 catch_up::plan catch_up::on_no_progress(slot_number slot_out, slot_number target, const node_set& connected) {
   if (slot_out >= target || slot_out < leader_asked_below_ || inconclusive_at_ == slot_out || !has_quorum(connected, slot_out)
-      || !learner_.is_inconclusive(connected))
+      || !learner_.is_inconclusive(connected, slot_out < decided_below_))
     return {};
   inconclusive_at_ = slot_out;
   return ask_leader(slot_out, target);

@@ -21,12 +21,13 @@ bool learner::needs_ballots(node_id acceptor) const {
   return found == reports_.end() || found->second.next_slot <= first_;
 }
 
-bool learner::is_inconclusive(const node_set& nodes) const {
+bool learner::is_inconclusive(const node_set& nodes, bool is_decided) const {
   std::map<ballot, node_set> accepted;
   for (auto node : nodes) {
-    if (needs_ballots(node))
+    auto known = reports_.find(node);
+    if (known == reports_.end() || (needs_ballots(node) && !(is_decided && known->second.empty_from == first_)))
       return false;
-    auto& ballots = reports_.find(node)->second.ballots;
+    auto& ballots = known->second.ballots;
     if (auto found = ballots.find(first_); found != ballots.end())
       accepted[found->second].insert(node);
   }
@@ -37,6 +38,8 @@ bool learner::is_inconclusive(const node_set& nodes) const {
 void learner::on_learned(const message<schema::Learned>& learned) {
   auto& from = reports_[learned->getAcceptor()];
   from.next_slot = std::max(from.next_slot, learned->getNextSlot());
+  if (learned->getNextSlot() <= learned->getFirstSlot())
+    from.empty_from = learned->getFirstSlot();
   for (auto vote : learned->getAccepted())
     if (vote.getSlot() >= first_)
       from.ballots[vote.getSlot()] = ballot_of(vote.getBallot());

@@ -28,8 +28,8 @@ public:
   bool needs_ballots(node_id acceptor) const;
 
   /// Returns true if all of `nodes` have reported on the first wanted slot, and no quorum accepted it under one ballot. Asking
-  /// them again would not help.
-  bool is_inconclusive(const node_set& nodes) const;
+  /// them again would not help. If the slot `is_decided`, no vote is in flight, so a log that ends before it counts as a report.
+  bool is_inconclusive(const node_set& nodes, bool is_decided) const;
 
   void on_learned(const message<schema::Learned>& learned);
   /// Returns the wanted pvalues that are known to be chosen, in slot order. Stops after WINDOW slots, because the configuration
@@ -38,7 +38,8 @@ public:
 
 private:
   struct report {
-    slot_number next_slot = 0; ///< the acceptor has reported on the slots below this one
+    slot_number next_slot = 0;  ///< the acceptor has reported on the slots below this one
+    slot_number empty_from = 0; ///< the first slot of its latest reply that covered no slot, because its log ends earlier
     std::map<slot_number, ballot> ballots;
   };
 

@@ -167,6 +167,16 @@ TEST_CASE_FIXTURE(fixture, "slots that the leader is deciding are requested agai
   CHECK(report_no_quorum(2) == 51);
 }
 
+TEST_CASE_FIXTURE(fixture, "an acceptor with an empty log does not delay the request to the leader for a decided slot") {
+  subject.next_chosen(1);
+  for (node_id acceptor : {0, 1})
+    subject.on_learned(learned(acceptor, {value_of({acceptor + 1, 0, 1}, 1, 0)}, true));
+  subject.on_learned(learned(2, {}, false));
+  CHECK(subject.on_no_progress(1, 2, connected).leader_below == 0); // Its vote may be in flight.
+  subject.note_decided_below(2);
+  CHECK(subject.on_no_progress(1, 2, connected).leader_below == 2);
+}
+
 TEST_CASE_FIXTURE(fixture, "a replica that has a reply and misses no slot sends no Learn") {
   subject.on_learned(learned(1, {}, true));
   on_tick(5, 5);
