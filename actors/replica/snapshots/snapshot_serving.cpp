@@ -1,10 +1,21 @@
 #include "synod/actors/replica/snapshots/snapshot_serving.hpp"
 
+#include "synod/actors/role/error_text.hpp"
+
 #include <xxhash.h>
 
 #include <algorithm>
 
 namespace synod {
+
+namespace {
+
+bool is_missing(disk& files, const std::filesystem::path& path) {
+  auto names = files.list(path.parent_path());
+  return names && std::ranges::count(*names, path.filename().string()) == 0;
+}
+
+} // namespace
 
 uint64_t chunk_checksum(capnp::Data::Reader bytes, log_token token, uint64_t offset) {
   return XXH3_64bits_withSeed(bytes.begin(), bytes.size(), token + offset);
@@ -57,7 +68,7 @@ std::optional<disk_work> snapshot_serving::on_ask(const requester& from, schema:
                checked = to->checked]() -> caf::error {
     auto file = files.open(path);
     if (!file)
-      return file.error();
+      return is_missing(files, path) ? invalid_input(path.string() + ": was deleted") : file.error();
     // A transfer that has expired knows no record boundary. If its receiver finds damage, the next transfer starts at offset 0.
     if (*checked >= offset) {
       auto next = check_snapshot_part(**file, path, token, *checked, offset + into->size());

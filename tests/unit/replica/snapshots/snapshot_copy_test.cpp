@@ -229,6 +229,13 @@ TEST_CASE_FIXTURE(fixture, "a source sends no damaged byte, and wants a new snap
   CHECK(available.due(100, now));
 }
 
+TEST_CASE_FIXTURE(fixture, "a source treats a deleted snapshot like a damaged one") {
+  REQUIRE_FALSE(files_there->remove(available.path_of(*available.latest())));
+  auto read = serving.on_ask(asker.ptr(), {}, available, now);
+  REQUIRE(read);
+  CHECK(read->run() == caf::sec::invalid_argument);
+}
+
 TEST_CASE_FIXTURE(fixture, "a damaged snapshot is discarded, and the next replica is asked") {
   subject.want(7);
   take(answer(*to_ask())); // The source has now validated the large record.
