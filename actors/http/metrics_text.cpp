@@ -1,5 +1,7 @@
 #include "synod/actors/http/metrics_text.hpp"
 
+#include "synod/actors/role/never_destroyed.hpp"
+
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
@@ -113,13 +115,13 @@ void metrics_text::add_entries(schema::RoleStatus::Reader part) {
 }
 
 void metrics_text::add_histogram(const std::string& name, schema::Entry::Reader entry) {
-  static const auto labels = [] {
+  static const auto& labels = never_destroyed([] {
     std::vector<std::string> all;
     for (auto bound : latency_histogram::bounds_us)
       all.push_back(fmt::format(",le=\"{}\"", decimal(bound, 6)));
     all.push_back(",le=\"+Inf\"");
     return all;
-  }();
+  }());
   auto counts = entry.getHistogram().getCounts();
   auto* to = claim(name, "histogram", (entry.hasHelp() ? entry.getHelp() : entry.getName()).cStr(), labels.size() + 2);
   if (!to)

@@ -29,6 +29,7 @@ synod_headers(synod
   flow_control.hpp
   log_throttle.hpp
   loop_activity.hpp
+  never_destroyed.hpp
   options.hpp
   peers.hpp
   progress.hpp

@@ -1,6 +1,7 @@
 #include "synod/actors/role/check_invariant.hpp"
 
 #include "synod/actors/role/loop_activity.hpp"
+#include "synod/actors/role/never_destroyed.hpp"
 
 #include <cstdio>
 #include <tuple>
@@ -16,7 +17,7 @@ namespace {
 struct violated_invariant {};
 
 violation_handler& current_handler() {
-  static violation_handler current;
+  static auto& current = never_destroyed(violation_handler{});
   return current;
 }
 

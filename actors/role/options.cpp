@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <span>
 #include <utility>
 
 namespace synod {
@@ -11,12 +12,12 @@ namespace {
 /// Ten years in milliseconds. Adding this to a clock cannot overflow, even in nanoseconds.
 constexpr int64_t max_duration = int64_t{10} * 365 * 24 * 3'600'000;
 
-using units = std::vector<std::pair<const char*, int64_t>>;
+using unit_factor = std::pair<const char*, int64_t>;
 
-const units durations{{"ms", 1}, {"s", 1000}, {"min", 60'000}, {"h", 3'600'000}};
-const units sizes{{"", 1}, {"B", 1}, {"KiB", 1ll << 10}, {"MiB", 1ll << 20}, {"GiB", 1ll << 30}};
+constexpr unit_factor durations[]{{"ms", 1}, {"s", 1000}, {"min", 60'000}, {"h", 3'600'000}};
+constexpr unit_factor sizes[]{{"", 1}, {"B", 1}, {"KiB", 1ll << 10}, {"MiB", 1ll << 20}, {"GiB", 1ll << 30}};
 
-std::optional<int64_t> parse_with_unit(const std::string& text, const units& known) {
+std::optional<int64_t> parse_with_unit(const std::string& text, std::span<const unit_factor> known) {
   int64_t number = 0;
   auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (failure != std::errc{})
@@ -67,7 +68,7 @@ std::optional<std::string> option_values::parse(const option_spec& spec, const s
       expected = "a size like \"64KiB\", \"1MiB\" or a number of bytes";
       break;
     case option_spec::kind::number:
-      number = parse_with_unit(text, {{"", 1}});
+      number = parse_with_unit(text, std::span{sizes}.first(1)); // without a unit
       expected = "a whole number";
       break;
     case option_spec::kind::flag:

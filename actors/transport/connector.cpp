@@ -30,7 +30,7 @@ bool is_readable(int socket, clock::time_point until) {
 }
 
 /// Typical of a suspended process, because its kernel still accepts connections.
-const std::string no_handshake_text = "the peer accepted the connection but did not complete the handshake";
+constexpr const char* no_handshake_text = "the peer accepted the connection but did not complete the handshake";
 
 /// Runs the handshake until it is complete or refused, or until the other side stops answering.
 void run_handshake(int socket, link_handshake& handshake) {

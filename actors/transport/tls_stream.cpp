@@ -21,6 +21,11 @@ namespace {
 
 constexpr size_t max_idle_tls_input_bytes = 16u << 10;
 
+/// OpenSSL would free its tables at `exit`, while a global node still has links. Only its first initialization can prevent that.
+[[gnu::constructor(101)]] void keep_openssl_at_exit() {
+  ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+}
+
 } // namespace
 
 std::string openssl_reason() {

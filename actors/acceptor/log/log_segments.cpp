@@ -95,7 +95,7 @@ caf::error log_segments::prepare(disk& files, uint64_t number, size_t bytes, uin
 }
 
 caf::error log_segments::write_zeros(disk& files, uint64_t number, size_t bytes) const {
-  static const std::vector<std::byte> zeros(1u << 20);
+  const std::vector<std::byte> zeros(1u << 20);
   auto left = std::max(bytes, smallest_bytes);
   return write_atomically(files, path_of(number), [&] {
     auto chunk = std::span{zeros}.first(std::min(left, zeros.size()));

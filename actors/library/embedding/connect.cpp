@@ -6,6 +6,8 @@
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/role/error_text.hpp"
 
+#include <unistd.h>
+
 #include <random>
 #include <thread>
 
@@ -76,10 +78,13 @@ private:
 
 public:
   std::shared_ptr<call_queue> queue;
+  const pid_t process_id = ::getpid();
 };
 
 /// A callback may drop the last copy of a client, and the loop cannot wait for its own end.
 void destroy_outside_loop(outside_client* ended) {
+  if (::getpid() != ended->process_id) // After `fork`, the threads and the links belong to the parent.
+    return;
   if (loop_activity::current)
     std::thread{[ended] { delete ended; }}.detach();
   else

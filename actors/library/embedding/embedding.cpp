@@ -4,6 +4,7 @@
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/never_destroyed.hpp"
 
 #include <spdlog/fmt/ranges.h>
 
@@ -54,7 +55,8 @@ embedding::embedding(const registry* known, const basic_machine* described, embe
     described_{described ? std::make_shared<const basic_machine>(*described) : nullptr},
     options_{std::move(options)},
     hooks_{hooks ? *hooks : program_hooks{library_options()}},
-    is_program_{hooks != nullptr} {
+    is_program_{hooks != nullptr},
+    process_id_{::getpid()} {
   if (!described)
     return;
   known_->add(*described);
@@ -206,7 +208,7 @@ void embedding::stop() {
     run([this] {
       if (process_ && !process_->stop()) { // The remaining actors still use these objects.
         static_cast<void>(process_.release());
-        static_cast<void>(new std::shared_ptr{shared_from_this()});
+        never_destroyed(shared_from_this());
       } else if (!is_program_) { // Synod's programs exit next, and their other threads may still use the process.
         process_.reset();
       }
@@ -230,7 +232,9 @@ void embedding::run(const std::function<void()>& work) const {
 }
 
 void embedding::stop_at_end() noexcept {
-  if (loop_activity::current)
+  if (::getpid() != process_id_) // After `fork`, the threads and the files belong to the parent.
+    never_destroyed(shared_from_this());
+  else if (loop_activity::current)
     std::thread{[self = shared_from_this()] { self->stop(); }}.detach();
   else
     stop();

@@ -60,6 +60,7 @@ private:
   embedding_options options_;
   program_hooks hooks_;
   bool is_program_; // one of Synod's own
+  pid_t process_id_;
   std::filesystem::path temporary_;
 
   std::mutex process_mutex_;

@@ -20,7 +20,8 @@ basic_local_cluster::basic_local_cluster(const registry* known, const basic_mach
   if (options.data_directory.empty())
     process_->own_directory(options.data_directory = make_temporary_directory("synod-local"));
   try {
-    prepare_directories(config, options.data_directory);
+    // During `exit`, the main thread has lost its buffer for writes.
+    run_in_own_thread([&] { prepare_directories(config, options.data_directory); });
   } catch (...) {
     process_->stop(); // Deletes a temporary directory.
     throw;

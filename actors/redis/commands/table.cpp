@@ -1,9 +1,11 @@
 #include "synod/actors/redis/commands/table.hpp"
 
+#include "synod/actors/role/never_destroyed.hpp"
+
 namespace synod::redis {
 
 const command_table<command>& all_commands() {
-  static const auto table = [] {
+  static const auto& table = never_destroyed([] {
     std::vector<command> rows;
     for (auto* prefix : {for_gateways::select, for_gateways::attempt, for_gateways::retry})
       rows.push_back(row::writes(prefix, -3, nullptr, row::no_keys));
@@ -29,7 +31,7 @@ const command_table<command>& all_commands() {
                        string_commands})
       std::ranges::copy(group(), std::back_inserter(rows));
     return command_table<command>{rows};
-  }();
+  }());
   return table;
 }
 

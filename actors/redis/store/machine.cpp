@@ -2,6 +2,7 @@
 
 #include "synod/actors/redis/protocol/redis_text.hpp"
 #include "synod/actors/redis/store/collection.hpp"
+#include "synod/actors/role/never_destroyed.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
@@ -40,14 +41,14 @@ void reply_or_refuse(reply result, work_budget& budget, auto perform, store_tran
 } // namespace
 
 std::span<const command_spec> machine::commands() const {
-  static const auto specs = [] {
+  static const auto& specs = never_destroyed([] {
     std::vector<command_spec> list;
-    static std::deque<std::any> traits;
+    static auto& traits = never_destroyed(std::deque<std::any>{});
     for (auto& row : all_commands())
       list.emplace_back(row.spec).extension =
         &traits.emplace_back(gateway_traits{row.waits, row.is_scripting, !row.apply && !row.query});
     return list;
-  }();
+  }());
   return specs;
 }
 
@@ -311,7 +312,7 @@ const entry* machine::find(std::string_view key, value_type type) const {
 }
 
 const tree& machine::items(std::string_view key, value_type type) const {
-  static const tree none;
+  static const auto& none = never_destroyed(tree{});
   auto* stored = find(key, type);
   return stored ? stored->items() : none;
 }
