@@ -6,9 +6,7 @@ synod_sources(synod_control
   backup.cpp
   changes.cpp
   compare.cpp
-  download.cpp
   explain.cpp
-  node_connection.cpp
   ok_to_stop.cpp
   restore.cpp
   run_control.cpp

@@ -1,18 +1,15 @@
 #include "synod/actors/control/backup.hpp"
 
-#include "synod/actors/control/download.hpp"
-#include "synod/actors/control/node_connection.hpp"
 #include "synod/actors/control/status_request.hpp"
 #include "synod/actors/control/table.hpp"
 
+#include "synod/actors/node/admin/snapshot_fetch.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/terminal_progress.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
-#include "synod/messages/operations.hpp"
-#include "synod/messages/roles.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
@@ -28,16 +25,7 @@ namespace synod::ctl {
 
 namespace {
 
-using std::chrono::milliseconds;
-using std::chrono::seconds;
-using clock = std::chrono::steady_clock;
-
 constexpr const char* standard_output = "-";
-constexpr seconds retry_interval{2};
-constexpr seconds read_limit{15};      // for a majority to answer
-constexpr seconds silence_limit{30};   // between two valid replies
-constexpr seconds snapshot_limit{600}; // until the first snapshot chunk arrives
-constexpr milliseconds poll_interval{200};
 
 /// Reads the whole backup. Returns its description, or an error if it is unreadable or damaged.
 caf::expected<snapshot_description> check_backup(disk& files, const std::filesystem::path& path, terminal_progress& shown) {
@@ -48,127 +36,6 @@ caf::expected<snapshot_description> check_backup(disk& files, const std::filesys
   shown.clear();
   return whole ? head : caf::expected<snapshot_description>{whole.error()};
 }
-
-/// The result of one attempt to fetch a snapshot.
-struct fetch_result {
-  std::optional<std::string> problem; ///< `nullopt` on success
-  bool is_local = false;              ///< the failure is on this host, so trying another node does not help
-};
-
-/// Fetches a snapshot from the replica of one node, with at most `bytes_per_second`. Blocks.
-class snapshot_fetch {
-public:
-  snapshot_fetch(caf::scoped_actor& self, node_connection& from, const node_description& node, unfinished_file& to,
-                 terminal_progress& shown, uint64_t bytes_per_second)
-    : self_{self}, from_{from}, node_{node}, to_{to}, shown_{shown}, bytes_per_second_{bytes_per_second} {}
-
-  fetch_result run() {
-    shown_.show("node " + node_.name + ": reading the latest slot");
-    if (!read_barrier())
-      return {"no linearizable read succeeded, because the node cannot reach a majority or does not answer"};
-    auto slot_out = node_report{node_, from_.status(), {}}.replica().getSlotOut();
-    if (slot_out == 0)
-      return {from_.problem() ? synod::text_of(from_.problem()) : "the replica did not report its status"};
-    return fetch(download{node_.id, slot_out});
-  }
-
-private:
-  template <class Schema>
-  void send(builder<Schema>& content) {
-    self_->send(caf::actor_cast<node_actor>(from_.node()), content.finish());
-  }
-
-  void pause(milliseconds duration) {
-    self_->receive([] {}, caf::after(duration) >> [] {});
-  }
-
-  /// Runs an empty linearizable read. Returns true on success: the replica has then performed all writes acknowledged earlier.
-  bool read_barrier() {
-    auto number = random_number();
-    for (auto started = clock::now(); clock::now() - started < read_limit;) {
-      builder<schema::Query> query;
-      query->setNumber(number);
-      operation_writer versions;
-      versions.versions({});
-      versions.write(query->initOperations());
-      send(query);
-      auto answered = false, refused = false;
-      self_->receive(
-        [&](const message<schema::QueryReplies>& replies) {
-          answered = replies->getNumber() == number && !replies->getRefused();
-          refused = replies->getRefused();
-        },
-        caf::after(retry_interval) >> [] {});
-      if (answered)
-        return true;
-      if (refused)
-        pause(poll_interval);
-    }
-    return false;
-  }
-
-  fetch_result fetch(download transfer) {
-    auto started = clock::now();
-    auto progressed = started; // the last valid reply, with or without bytes
-    progress shown;
-    while (!transfer.complete()) {
-      if (clock::now() - progressed > silence_limit)
-        return {fmt::format("no valid reply to a snapshot request for {} s", silence_limit.count())};
-      if (!transfer.has_started() && clock::now() - started > snapshot_limit)
-        return {fmt::format("the replica offered no snapshot of slot {} or later within {} min; check the node's log",
-                            transfer.slot_out(), std::chrono::duration_cast<std::chrono::minutes>(snapshot_limit).count())};
-      auto got = ask(transfer);
-      if (!got)
-        continue;
-      switch (transfer.on_chunk(*got)) {
-        case download::outcome::accepted:
-          if (auto failure = append(got->getBytes()))
-            return {synod::text_of(failure), true};
-          progressed = clock::now();
-          if (!shown)
-            shown = shown_.of("copying from node " + node_.name);
-          if (shown)
-            shown(transfer.received_bytes(), transfer.bytes());
-          break;
-        case download::outcome::not_ready:
-          progressed = clock::now();
-          shown_.show("node " + node_.name + ": waiting for a snapshot of slot " + std::to_string(transfer.slot_out()));
-          pause(poll_interval);
-          break;
-        case download::outcome::ignored:
-          pause(poll_interval);
-          break;
-        case download::outcome::failed:
-          return {"the snapshot became unavailable during the download; run the backup again"};
-      }
-    }
-    return {};
-  }
-
-  message<schema::SnapshotChunk> ask(const download& transfer) {
-    builder<schema::AskSnapshot> request;
-    transfer.write(*request);
-    send(request);
-    message<schema::SnapshotChunk> got;
-    self_->receive([&](const message<schema::SnapshotChunk>& chunk) { got = chunk; },
-                   [](const message<schema::QueryReplies>&) {}, // A late reply to a repeated query.
-                   caf::after(retry_interval) >> [] {});
-    return got;
-  }
-
-  caf::error append(capnp::Data::Reader chunk) {
-    std::span<const std::byte> bytes{reinterpret_cast<const std::byte*>(chunk.begin()), chunk.size()};
-    pause(milliseconds{1000 * bytes.size() / bytes_per_second_});
-    return to_.append(std::span{&bytes, 1});
-  }
-
-  caf::scoped_actor& self_;
-  node_connection& from_;
-  const node_description& node_;
-  unfinished_file& to_;
-  terminal_progress& shown_;
-  uint64_t bytes_per_second_;
-};
 
 /// Returns the reachable nodes that have a replica which is not quarantined. The active leader's node is last.
 std::vector<node_report> sources(std::vector<node_report> found) {
@@ -281,8 +148,9 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
     if (auto problem = unfinished.append({})) // Detects an unwritable file before a replica creates a snapshot.
       return failure(synod::text_of(problem));
     node_connection node{self, file, source.node.address};
-    auto end = node.problem() ? fetch_result{synod::text_of(node.problem())}
-                              : snapshot_fetch{self, node, source.node, unfinished, shown, rate}.run();
+    fetch_options how{rate, [&](auto& activity) { shown.show("node " + source.node.name + ": " + activity); },
+                      shown.of("copying from node " + source.node.name)};
+    auto end = node.problem() ? fetch_result{synod::text_of(node.problem())} : fetch_snapshot(node, unfinished, how);
     shown.clear();
     if (!end.problem)
       end = finish(files, unfinished, to, shown, json);

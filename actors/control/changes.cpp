@@ -1,8 +1,8 @@
 #include "synod/actors/control/changes.hpp"
 
-#include "synod/actors/control/node_connection.hpp"
 #include "synod/actors/control/status_request.hpp"
 
+#include "synod/actors/node/admin/node_connection.hpp"
 #include "synod/actors/node/members/change_requests.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/role/error_text.hpp"
@@ -89,18 +89,6 @@ std::optional<endpoint> find_proposer(caf::scoped_actor& self, const cluster& fi
       fallback = described.address;
   }
   return fallback;
-}
-
-/// Returns the nodes of the file as `plan_changes` needs them.
-configuration identify_nodes(caf::scoped_actor& self, const cluster& file) {
-  std::vector<member> nodes;
-  for (auto& node : file.nodes) {
-    auto hello = node_connection{self, file, node.address}.hello();
-    auto answers = hello->getNode() == node.name.c_str() && hello->getHost() == node.address.host.c_str()
-                   && hello->getPort() == node.address.port;
-    nodes.push_back({answers ? hello->getId() : 0, node.name, node.address.host, node.address.port, node.roles});
-  }
-  return {0, std::move(nodes)};
 }
 
 /// Repeats the request until the change is done or refused. Returns the exit status. Continues at another member if the node

@@ -1,9 +1,9 @@
 #include "synod/actors/control/compare.hpp"
 
-#include "synod/actors/control/node_connection.hpp"
 #include "synod/actors/control/status_request.hpp"
 #include "synod/actors/control/table.hpp"
 
+#include "synod/actors/node/admin/node_connection.hpp"
 #include "synod/actors/node/health/cluster_status.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/transport/system_config.hpp"

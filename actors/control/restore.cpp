@@ -1,7 +1,6 @@
 #include "synod/actors/control/restore.hpp"
 
-#include "synod/actors/control/node_connection.hpp"
-
+#include "synod/actors/node/admin/node_connection.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/terminal_progress.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"

@@ -1,5 +1,6 @@
 #include "synod/actors/control/status_request.hpp"
 
+#include "synod/actors/node/admin/node_connection.hpp"
 #include "synod/actors/node/links/hello_exchange.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/role/error_text.hpp"

@@ -14,7 +14,6 @@ namespace synod::ctl {
 /// non-empty `only` selects one node. Returns the answers in the order of the file, followed by members that the file does not
 /// list.
 std::vector<node_report> ask_nodes(const cluster& config, const std::string& only, std::optional<uint64_t> slot = {});
-constexpr std::chrono::seconds reply_timeout{5};
 
 /// Returns whether every node has answered.
 bool all_reached(const std::vector<node_report>& reports);

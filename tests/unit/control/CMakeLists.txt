@@ -1,5 +1,4 @@
 synod_sources(unit-tests
-  download_test.cpp
   explain_test.cpp
   status_test.cpp
 )

@@ -1,3 +1,4 @@
+add_subdirectory(admin)
 add_subdirectory(health)
 add_subdirectory(links)
 add_subdirectory(members)

@@ -1,4 +1,4 @@
-#include "synod/actors/control/download.hpp"
+#include "synod/actors/node/admin/download.hpp"
 
 #include "synod/actors/replica/snapshots/snapshot_serving.hpp"
 

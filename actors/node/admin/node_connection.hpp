@@ -13,16 +13,21 @@
 
 namespace synod::ctl {
 
+constexpr std::chrono::seconds reply_timeout{5};
+
 /// A blocking connection to one node. Connecting and each request take at most `reply_timeout`.
 class node_connection {
 public:
   node_connection(caf::scoped_actor& self, const cluster& file, const endpoint& where);
-  ~node_connection() { self_->send_exit(connector_, caf::exit_reason::user_shutdown); }
+  /// For a node actor of the same actor system.
+  node_connection(caf::scoped_actor& self, caf::strong_actor_ptr node) : self_{self}, node_{std::move(node)} {}
+  ~node_connection();
   node_connection(const node_connection&) = delete;
   node_connection& operator=(const node_connection&) = delete;
 
   /// Returns the last error of connecting or of a request.
   const caf::error& problem() const { return problem_; }
+  caf::scoped_actor& self() const { return self_; }
   const caf::strong_actor_ptr& node() const { return node_; }
 
   /// These requests return null on failure, and set `problem`.
@@ -38,6 +43,9 @@ private:
   caf::strong_actor_ptr node_;
   caf::error problem_;
 };
+
+/// Returns the nodes of the file as `plan_changes` needs them.
+configuration identify_nodes(caf::scoped_actor& self, const cluster& file);
 
 /// Returns 64 random bits, for use as the unique id of a request or a file.
 uint64_t random_number();

@@ -1,6 +1,4 @@
-#include "synod/actors/control/node_connection.hpp"
-
-#include "synod/actors/control/status_request.hpp"
+#include "synod/actors/node/admin/node_connection.hpp"
 
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/connector.hpp"
@@ -16,6 +14,11 @@ node_connection::node_connection(caf::scoped_actor& self, const cluster& file, c
     .receive([&](const caf::strong_actor_ptr& found) { node_ = found; }, [&](const caf::error& why) { problem_ = why; });
   if (!node_ && !problem_)
     problem_ = runtime_failure("the process at this address has no node actor");
+}
+
+node_connection::~node_connection() {
+  if (connector_)
+    self_->send_exit(connector_, caf::exit_reason::user_shutdown);
 }
 
 message<schema::ChangeState> node_connection::ask(const message<schema::Change>& what) {
@@ -47,8 +50,19 @@ message<schema::Hello> node_connection::hello() {
   return got;
 }
 
+configuration identify_nodes(caf::scoped_actor& self, const cluster& file) {
+  std::vector<member> nodes;
+  for (auto& node : file.nodes) {
+    auto hello = node_connection{self, file, node.address}.hello();
+    auto answers = hello->getNode() == node.name.c_str() && hello->getHost() == node.address.host.c_str()
+                   && hello->getPort() == node.address.port;
+    nodes.push_back({answers ? hello->getId() : 0, node.name, node.address.host, node.address.port, node.roles});
+  }
+  return {0, std::move(nodes)};
+}
+
 uint64_t random_number() {
-  static std::random_device device;
+  std::random_device device;
   return (uint64_t{device()} << 32) | device();
 }
 

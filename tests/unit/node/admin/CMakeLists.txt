@@ -1,0 +1,3 @@
+synod_sources(unit-tests
+  download_test.cpp
+)
