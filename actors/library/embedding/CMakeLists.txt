@@ -1,4 +1,5 @@
 synod_sources(synod
+  administration.cpp
   connect.cpp
   embedding.cpp
   local_cluster.cpp

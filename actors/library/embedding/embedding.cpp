@@ -1,6 +1,5 @@
 #include "synod/actors/library/embedding/embedding.hpp"
 
-#include "synod/actors/node/members/change_requests.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/role/error_text.hpp"
@@ -154,32 +153,12 @@ std::shared_ptr<call_queue> embedding::queue_of(const std::string& node) {
 
 void embedding::with_process(const char* caller, const std::function<void(process&)>& use) {
   check_may_wait(caller);
-  std::lock_guard guard{process_mutex_};
-  if (!process_)
+  std::shared_lock guard{process_mutex_, std::defer_lock};
+  if (!is_stopping_) // New readers would delay `stop` without a limit.
+    guard.lock();
+  if (is_stopping_ || !process_)
     throw stopped{"the node has stopped"};
   run([&] { use(*process_); });
-}
-
-/// The node repeats its checks and its proposal whenever it is asked, as by synod-ctl.
-std::string embedding::raise_version(const std::string& node) {
-  constexpr std::chrono::milliseconds poll_interval{50};
-  builder<schema::Change> raise;
-  raise->setRaiseVersion();
-  change_poller poller;
-  for (auto start = std::chrono::steady_clock::now();; std::this_thread::sleep_for(poll_interval)) {
-    message<schema::ChangeState> state;
-    auto change = poller.next(raise->asReader(), std::chrono::steady_clock::now());
-    with_process("raise_version", [&](process& running) { state = running.ask(node, change); });
-    if (!state)
-      throw outcome_unknown{"node " + node + " does not answer"};
-    poller.on_reply(state);
-    if (state->getOutcome() == schema::ChangeState::Outcome::DONE)
-      return state->getText().cStr();
-    if (state->getOutcome() == schema::ChangeState::Outcome::REFUSED)
-      throw not_performed{state->getText().cStr()};
-    if (std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - start) >= options_.client.timeout)
-      throw outcome_unknown{std::string{"the version has not risen in time: "} + state->getText().cStr()};
-  }
 }
 
 void embedding::note_end(std::optional<std::string> failure) {
@@ -203,6 +182,7 @@ void embedding::stop() {
   check_may_wait("node::stop");
   stop_singletons({});
   stop_singletons(handover_time); // A function may wait for a call, which fails only when the roles stop.
+  is_stopping_ = true;
   {
     std::lock_guard stopping{process_mutex_};
     run([this] {

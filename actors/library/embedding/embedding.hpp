@@ -5,6 +5,8 @@
 #include "synod/actors/library/embedding/node.hpp"
 #include "synod/actors/library/embedding/program_hooks.hpp"
 
+#include <shared_mutex>
+
 namespace synod {
 
 /// Throws `problem` as a `start_error`, if it is an error.
@@ -37,13 +39,15 @@ public:
   /// Calls `use`, and delays `stop` meanwhile. Throws `stopped` if the process has stopped.
   void with_process(const char* caller, const std::function<void(process&)>& use);
   std::shared_ptr<call_queue> queue_of(const std::string& node);
-  std::string raise_version(const std::string& node);
+  /// Returns whether `stop` waits for the callers of `with_process`.
+  bool is_stopping() const { return is_stopping_; }
   void wait();
   void stop();
   /// Like `stop`, for a destructor. In the loop's thread, another thread does the work.
   void stop_at_end() noexcept;
 
   const std::shared_ptr<const basic_machine>& described() const { return described_; }
+  std::chrono::milliseconds timeout() const { return options_.client.timeout; }
   const program_hooks& hooks() const { return hooks_; }
   std::shared_ptr<spdlog::logger> log_of(const std::string& node) const { return hooks_.process_options.make_log(node); }
 
@@ -63,7 +67,8 @@ private:
   pid_t process_id_;
   std::filesystem::path temporary_;
 
-  std::mutex process_mutex_;
+  std::atomic<bool> is_stopping_ = false;
+  std::shared_mutex process_mutex_;
   std::unique_ptr<process> process_;
 
   std::mutex mutex_; // for the members below

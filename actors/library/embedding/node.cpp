@@ -1,5 +1,6 @@
 #include "synod/actors/library/embedding/node.hpp"
 
+#include "synod/actors/library/embedding/administration.hpp"
 #include "synod/actors/library/embedding/embedding.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/logging.hpp"
@@ -39,8 +40,16 @@ node_options node_options::parse(int argc, char** argv) {
   return options;
 }
 
+node_status basic_member::status() const {
+  return administration::status(*process_, name_);
+}
+
+void basic_member::backup(const std::filesystem::path& file) const {
+  administration::backup(*process_, name_, file);
+}
+
 std::string basic_member::raise_version() const {
-  return process_->raise_version(name_);
+  return administration::raise_version(*process_, name_);
 }
 
 std::shared_ptr<call_backend> basic_member::backend() const {
@@ -57,6 +66,8 @@ basic_node::basic_node(const registry* known, const basic_machine* described, no
   if (!hooks) // The program may change its working directory later.
     for (auto* path : {&options.config_file, &options.data_directory, &options.secret_file})
       *path = absolute_or_empty(*path);
+  config_file_ = options.config_file;
+  secret_file_ = options.secret_file;
   auto config = cluster_of(*process_, options);
   auto connects = !options.config_file.empty();
   if (!connects)
@@ -82,6 +93,18 @@ void basic_node::wait() const {
 void basic_node::stop() {
   auto kept = process_;
   kept->stop();
+}
+
+std::string basic_node::apply() const try {
+  if (config_file_.empty())
+    throw not_performed{"this node has no cluster file"};
+  return administration::apply(*process_, name_, process_->read(config_file_, secret_file_));
+} catch (const start_error& why) {
+  throw not_performed{why.what()};
+}
+
+std::string basic_node::remove_node(const std::string& name) const {
+  return administration::remove_node(*process_, name_, name);
 }
 
 } // namespace synod

@@ -40,7 +40,32 @@ struct node_options : embedding_options {
   static node_options parse(int argc, char** argv);
 };
 
-/// The functions that a `node` and the members of a `local_cluster` have in common. Any thread may call them.
+/// One node's view of itself and its cluster. It may be outdated by a second, so use a singleton for exclusive work.
+struct node_status {
+  /// A node of the latest configuration.
+  struct member {
+    std::string name;
+    std::string address; ///< HOST:PORT, for other nodes
+    std::vector<std::string> roles;
+    bool is_connected; ///< with this node; true for this node itself
+  };
+  /// A condition that needs an operator's attention.
+  struct problem {
+    std::string code; ///< as in the runbook; stays the same in later releases
+    std::string text; ///< says what is wrong and what to do
+  };
+
+  bool is_ready = false; ///< reads succeed, as /readyz reports
+  bool is_ready_for_writes = false;
+  std::string why_not_ready;         ///< empty if both are true
+  std::optional<std::string> leader; ///< the node of the active leader, or `nullopt` if no heartbeat arrives
+  unsigned failures_tolerated = 0;   ///< how many more nodes may fail before writes stop
+  std::vector<member> members;       ///< sorted by name; empty until the node has found its cluster
+  std::vector<problem> problems;     ///< of this node, its roles and its links
+};
+
+/// The functions that a `node` and the members of a `local_cluster` have in common. Any thread may call them. Those that wait
+/// throw `std::logic_error` in the loop's thread, and `stopped` if the node has stopped.
 class basic_member {
 public:
   const std::string& name() const { return name_; }
@@ -49,6 +74,13 @@ public:
   running_singleton singleton(std::string name, singleton_options options, std::function<void(tenure&)> run) const {
     return typed_client<>{backend(), nullptr}.singleton(std::move(name), options, std::move(run));
   }
+
+  /// Waits only for this node, for at most 5 s. A node that does not answer in that time is not ready.
+  node_status status() const;
+
+  /// Writes a new file with every write that was acknowledged before the call, like `synod-ctl backup`. Waits until the file is
+  /// verified and synced. Needs a replica on this node, and a majority. Otherwise throws `not_performed`, and leaves no file.
+  void backup(const std::filesystem::path& file) const;
 
   /// Starts to use the newest version that all replicas support, like `synod-ctl raise-version`. No node can go back to an
   /// earlier release afterwards. Waits, and returns a description. Throws `not_performed` if a replica is missing or outdated,
@@ -81,6 +113,17 @@ public:
   /// directory. Returns after the functions of singletons have returned. Later calls do nothing. Throws `std::logic_error` in the
   /// loop's thread.
   void stop();
+
+  /// Reads the cluster file again, and adds, moves or replaces members to match it, like `synod-ctl apply`. The new nodes must
+  /// run. Waits, and returns a description. Throws `not_performed` if the file or the next change is refused; earlier changes
+  /// remain. Throws `outcome_unknown` after the client's timeout; another call continues.
+  std::string apply() const;
+  /// Removes a member, like `synod-ctl remove-node`. Waits, returns and throws like `apply`.
+  std::string remove_node(const std::string& name) const;
+
+private:
+  std::filesystem::path config_file_;
+  std::filesystem::path secret_file_;
 };
 
 /// A node of a cluster, in the caller's process. The constructor needs no other node, so one thread can start several. Calls wait

@@ -240,15 +240,12 @@ std::optional<endpoint> process::clients_at(const std::string& node) const {
   return std::nullopt;
 }
 
-message<schema::ChangeState> process::ask(const std::string& name, const message<schema::Change>& change) {
+caf::strong_actor_ptr process::actor_of(const std::string& name) const {
   std::lock_guard guard{mutex_};
-  message<schema::ChangeState> reply;
-  caf::scoped_actor asker{system_};
   for (auto& node : nodes_)
-    if (node->self().name == name && node->actor())
-      asker->request(caf::actor_cast<node_actor>(node->actor()), std::chrono::seconds{5}, change)
-        .receive([&](const message<schema::ChangeState>& state) { reply = state; }, [](const caf::error&) {});
-  return reply;
+    if (node->self().name == name)
+      return caf::actor_cast<caf::strong_actor_ptr>(node->actor());
+  return nullptr;
 }
 
 void process::reload_credentials() {

@@ -62,8 +62,10 @@ public:
   /// Makes the nodes unready. They keep serving until `stop`, which the caller delays by `drain_time`. Safe from any thread after
   /// the start.
   void announce_stop(std::chrono::milliseconds drain_time);
-  /// Sends a request of synod-ctl to a node. Returns null if the node does not run or does not answer.
-  message<schema::ChangeState> ask(const std::string& node, const message<schema::Change>& change);
+  /// Returns the actor that answers the requests of synod-ctl, or null if the node does not run.
+  caf::strong_actor_ptr actor_of(const std::string& node) const;
+  caf::actor_system& system() { return system_; }
+  const cluster& config() const { return *config_; }
   /// Stops all roles, the draining ones first, and waits for them and their disk jobs. Returns false if actors that the roles
   /// have spawned are still running after `max_leftover_time`. This object must then never be destroyed.
   bool stop();

@@ -1,4 +1,5 @@
 synod_sources(unit-tests
+  administration_test.cpp
   calls_test.cpp
   node_test.cpp
   roles_test.cpp

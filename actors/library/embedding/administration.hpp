@@ -1,0 +1,14 @@
+// The operations of synod-ctl, for a node of this process. embedding/node.hpp describes their results and exceptions.
+#pragma once
+
+#include "synod/actors/library/embedding/embedding.hpp"
+
+namespace synod::administration {
+
+node_status status(embedding& host, const std::string& node);
+void backup(embedding& host, const std::string& node, const std::filesystem::path& file);
+std::string raise_version(embedding& host, const std::string& node);
+std::string apply(embedding& host, const std::string& node, const cluster& file);
+std::string remove_node(embedding& host, const std::string& node, const std::string& removed);
+
+} // namespace synod::administration
