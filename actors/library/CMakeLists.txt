@@ -1,6 +1,8 @@
 synod_sources(synod
   call_queue.cpp
+  decision_order.cpp
   encoding.cpp
+  follower.cpp
   future.cpp
   machine.cpp
   replies.cpp
@@ -16,12 +18,15 @@ synod_headers(synod
   call_backend.hpp
   capnp_messages.hpp
   command_encoding.hpp
+  decision_order.hpp
   encoded_types.hpp
   encoding.hpp
   errors.hpp
+  follower.hpp
   future.hpp
   machine.hpp
   role_client.hpp
+  role_of.hpp
   singleton.hpp
   subscription.hpp
   tenure.hpp

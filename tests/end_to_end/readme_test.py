@@ -36,6 +36,7 @@ covered = {
     (OPERATIONS, "Installing"),  # the stage `package` of tests/run
     (EXAMPLE, "The counter"),  # tests/end_to_end/installed
     (EXAMPLE, "Redis clients for the counter"),
+    ("apps/examples/roles.md", "A whole role"),  # tests/end_to_end/installed
     (EXAMPLE, "The scheduler"),  # tests/end_to_end/installed
     (EXAMPLE, "The bank"),  # tests/package/check and tests/end_to_end/installed
     (EXAMPLE, "The reference"),  # tests/end_to_end/installed
@@ -223,3 +224,10 @@ def test_a_page_has_no_untested_command_and_no_broken_link(page):
 def test_the_counter_is_printed_completely_in_20_lines(page, title):
     source = (ROOT / "apps/examples/counter/counter.cpp").read_text()
     assert blocks(page, title, language="cpp")[0] == source and source.count("\n") <= 20
+
+
+@pytest.mark.main_use
+@pytest.mark.parametrize("file, language", [("learner.cpp", "cpp"), ("cluster.conf", "toml")])
+def test_the_role_is_printed_completely_in_20_lines(file, language):
+    source = (ROOT / "apps/examples/learner" / file).read_text()
+    assert blocks("apps/examples/roles.md", "A whole role", language=language)[0] == source and source.count("\n") <= 20

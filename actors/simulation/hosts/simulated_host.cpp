@@ -243,7 +243,7 @@ caf::error simulated_host::start_roles() {
 }
 
 remote_actors simulated_host::start_actor_directory() {
-  if (!context_.drawn.options.user_workload) // Only users' roles need the actor directory.
+  if (!context_.drawn.options.user_workload && users_roles(context_.known).empty()) // Only users' roles need the actor directory.
     return {};
   context_.time.as(main_, [&] {
     roles_.push_back({actor_directory_name, spawn_actor_directory(context_.known, environment_, start_->self().id), &main_});

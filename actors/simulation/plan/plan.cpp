@@ -244,6 +244,14 @@ bool has_scripts(const registry& known) {
   return store && command_table<>{store->make(option_values{store->options}, 0)->commands()}.find("eval");
 }
 
+std::vector<std::string> users_roles(const registry& known) {
+  std::vector<std::string> names;
+  for (auto& [name, role] : known.roles())
+    if (name != "acceptor" && name != "leader" && name != "replica" && name != "gateway")
+      names.push_back(name);
+  return names;
+}
+
 plan draw(const run_options& options, const registry& known) {
   plan plan;
   plan.options = options;
@@ -276,6 +284,8 @@ plan draw(const run_options& options, const registry& known) {
   plan.clones = plan.has(fault::clone) ? 3 : plan.has(fault::lost_majority) || plan.has(fault::volume_snapshots) ? 1 : 0;
   if (options.user_workload)
     assign_roles(*options.user_workload, options.seed, layout);
+  else
+    assign_roles({{}, {}, users_roles(known), {}, {}}, options.seed, layout);
   plan.cluster_file = write_cluster(shape, plan, layout);
   auto config = parse_cluster(plan.cluster_file, "simulated cluster", known);
   if (!config) { // The generated text or the user's options are invalid.

@@ -138,6 +138,8 @@ struct plan {
 
 /// Returns whether the program has the store with its scripts, which `data_type_clients` and some scenarios need.
 bool has_scripts(const registry& known);
+/// Returns the names of the roles that are not built in.
+std::vector<std::string> users_roles(const registry& known);
 
 /// Draws the plan for `options.seed`. `known` provides the roles and state machines.
 plan draw(const run_options& options, const registry& known);

@@ -1,6 +1,6 @@
 #include "auditor.hpp"
 
-#include <synod/actors/role/error_handlers.hpp>
+#include <synod/actors/library/role_of.hpp>
 #include <synod/actors/role/peers.hpp>
 #include <synod/messages/batch.hpp>
 #include <synod/messages/roles.hpp>
@@ -22,7 +22,8 @@ constexpr std::chrono::milliseconds tick_interval{50};
 /// Follows every replica and compares, slot by slot, what they performed.
 class auditor : public auditor_actor::base {
 public:
-  auditor(caf::actor_config& config, uint64_t window) : auditor_actor::base{config}, window_{window} {}
+  auditor(caf::actor_config& config, const synod::role_context& context)
+    : auditor_actor::base{config}, window_{static_cast<uint64_t>(context.options.number("window"))} {}
 
   behavior_type make_behavior() override {
     delayed_send(this, tick_interval, synod::tick_atom_v);
@@ -94,12 +95,8 @@ private:
 
 synod::role_definition auditor_role() {
   using kind = synod::option_spec::kind;
-  return {"auditor",
-          "checks that replicas agree",
-          {{"window", kind::number, "4096", "slots remembered", 16, 65536}},
-          [](const synod::role_context& context) -> caf::expected<caf::actor> {
-            return synod::spawn_role<auditor>(context, static_cast<uint64_t>(context.options.number("window")));
-          }};
+  return synod::role_of<auditor>("auditor", "checks that replicas agree",
+                                 {{"window", kind::number, "4096", "slots remembered", 16, 65536}});
 }
 
 } // namespace bank

@@ -1,4 +1,5 @@
 synod_sources(unit-tests
+  decision_order_test.cpp
   encoding_test.cpp
   machine_test.cpp
   singleton_election_test.cpp
