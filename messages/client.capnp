@@ -58,6 +58,9 @@ struct Query {
   streams @2 :List(UInt32);  # for each command, such as its connection; a client's reads stay in order only within a stream.
                              # Without this list, all operations belong to stream 0.
   isProbe @3 :Bool;          # a node checks its readiness; the replica also sends Performed, without delay
+  first @4 :UInt32;          # index of the first operation that the client awaits; the replica skips earlier ones
+  isCheck @5 :Bool;          # has no operations. The replica drops this client's reads before <number, first>, and replies
+                             # only if it is busy.
 }
 
 struct Reply {
@@ -122,6 +125,12 @@ struct QueryReplies {
   replyCount @3 :UInt32;     # number of valid entries at the front of `replies`; the rest follows in another message
   refused @4 :Bool;          # nothing was read, because too many reads wait at the replica
   ackOffset @5 :UInt64;      # flow control; the client returns it in Received
+  busy @6 :Busy;             # only in the reply to a check
+  enum Busy {
+    no @0;
+    reading @1;              # the client's reads wait for their turn
+    performing @2;           # everything waits for decided commands, which the other replicas must perform too
+  }
 }
 
 struct Position {

@@ -3,6 +3,7 @@
 #include "synod/actors/library/replies.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"
+#include "synod/actors/role/error_text.hpp"
 
 #include <algorithm>
 #include <system_error>
@@ -15,6 +16,10 @@ uint64_t step::random() {
   bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
   bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
   return bits ^ bits >> 31;
+}
+
+void step::pause() {
+  state_machine::pause();
 }
 
 void step::emit_bytes(std::string_view content) {
@@ -106,6 +111,11 @@ private:
     write_reply(entry.perform(state_.get(), command, at), result);
   } catch (const command_error& refusal) {
     result.error(std::string{refused_prefix} + refusal.what());
+  } catch (...) {
+    if (!entry.is_read || !at)
+      throw;
+    // A read in a slot, as in a transaction, changes no state. A fatal exception would stop all replicas, also in each replay.
+    throw std::runtime_error{text_of(std::current_exception())};
   }
 
   position emit(std::string_view content) override {

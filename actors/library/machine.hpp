@@ -29,6 +29,11 @@ public:
   /// Returns 64 pseudo-random bits. They are predictable, so they must not be used for secrets.
   uint64_t random();
 
+  /// Lets the node send heartbeats and votes, while all other commands and reads wait. A long `apply` should call this every few
+  /// milliseconds. Never call it in a `catch` block or a destructor. `describe` may run meanwhile. If the replica discards this
+  /// state instead, the function throws an exception that is no `std::exception`, which `apply` must pass on.
+  void pause();
+
   /// Sends a notification to all subscribers of its type. Throws `std::length_error` if its encoding exceeds 1 MiB.
   ///
   /// The name of the type, with its namespaces, is part of the replicated state. To rename or move the type, keep the old name in

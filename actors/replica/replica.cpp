@@ -34,6 +34,7 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
 
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
+  execution_->use_clock(clock());
   execution_->on_failed = [this](const std::string& text) { failure_log_.log({}, text, clock().now()); };
   set_down_handler([this](const caf::down_msg& down) {
     outbox_.forget(down.source);

@@ -40,6 +40,10 @@ void replica::on_query(const message<schema::Query>& query) {
   auto client = current_sender();
   if (!client)
     return events_.ignored("Query", "it has no sender", {{"number", query->getNumber()}});
+  if (query->getIsCheck()) {
+    reads_.on_check(*query, client, waits_for_turn(*execution_, decisions_) && !is_catching_up(clock().now()));
+    return send_replies();
+  }
   if (query->getIsProbe() && !execution_->members().empty())
     send(caf::actor_cast<node_actor>(client), progress_report());
   if (!reads_.on_query(query, client))
@@ -346,7 +350,7 @@ message<schema::Performed> replica::progress_report() const {
   performed->setBelow(slot_out());
   performed->setMissing(gap().missing());
   performed->setIsCatchingUp(is_catching_up(now));
-  performed->setIsPaused(execution_->is_paused());
+  performed->setIsPaused(execution_->is_timed() ? execution_->is_in_batch() : execution_->is_paused());
   performed->setIsBehind(catch_up_.is_behind(gap(), now));
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());
@@ -425,8 +429,8 @@ void replica::yield(std::chrono::nanoseconds pause) {
 /// After a very long command, the other actors first get a sixteenth of its counted work. Each message of their exchanges
 /// would otherwise wait for a further long command, and the node would conclude that no majority answers.
 void replica::resume_work() {
-  constexpr uint64_t long_work = 8 * state_machine::work_per_turn;
-  constexpr uint64_t max_work = 1'000'000'000; // A user's state machine may count too much.
+  auto long_work = (execution_->is_timed() ? 1 : 8) * state_machine::work_per_turn; // Counted work is only an estimate.
+  constexpr uint64_t max_work = 1'000'000'000;                                      // A user's state machine may count too much.
   resumes_at_.reset();
   if (auto work = execution_->take_excess_work(); work >= long_work) {
     mark_rare<"replica: pauses after a long command">();

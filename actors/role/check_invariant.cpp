@@ -13,9 +13,6 @@ namespace synod {
 
 namespace {
 
-/// Ends the role's handler. Not a `std::exception`, so that it never counts as a failed command.
-struct violated_invariant {};
-
 violation_handler& current_handler() {
   static auto& current = never_destroyed(violation_handler{});
   return current;

@@ -9,6 +9,9 @@
 
 namespace synod {
 
+/// Ends the role's handler. Not a `std::exception`, so that it never counts as a failed command.
+struct violated_invariant {};
+
 /// Receives the name of a violated invariant and a description. Unless the handler throws, the process exits afterwards.
 using violation_handler = std::function<void(std::string_view invariant, const std::string& details)>;
 

@@ -270,7 +270,8 @@ public:
 
   /// Returns the total work of this object's commands and queries. A unit is about a nanosecond. The replica lets other actors
   /// run after `work_per_turn` units, even within a batch, and waits for up to 62 ms after a very long command. It also takes
-  /// snapshots by work, which limits the time of a replay. The result need not be equal on all replicas.
+  /// snapshots by work, which limits the time of a replay. The result need not be equal on all replicas. While it is 0, the
+  /// replica measures the time of each command and query instead.
   virtual uint64_t work() const { return 0; }
   static constexpr uint64_t work_per_turn = 4'000'000;
 
@@ -291,7 +292,7 @@ public:
   /// must. The replica copies arguments to achieve that. Return false to save the copies.
   virtual bool needs_aligned_arguments() const { return true; }
 
-  /// Answers a command of kind `read` from the current state. Exceptions are handled as for `apply`.
+  /// Answers a command of kind `read` from the current state. After an exception of any type, the client gets an error.
   virtual void query(arguments command, reply result) const = 0;
 
   /// Returns the version of a key, for WATCH. The version must change whenever the key changes, even if the key is created and

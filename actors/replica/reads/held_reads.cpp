@@ -94,6 +94,16 @@ void held_reads::end_turn() {
     served_streams_.push_back(*std::exchange(current_, std::nullopt));
 }
 
+void held_reads::remove_if(const std::function<bool(pending_read&)>& drops) {
+  end_turn();
+  for (auto* order : {&new_streams_, &served_streams_})
+    std::erase_if(*order, [&](uint32_t stream) {
+      auto& queue = streams_.at(stream);
+      std::erase_if(queue, drops);
+      return queue.empty() && streams_.erase(stream) > 0;
+    });
+}
+
 size_t held_reads::counted_bytes() const {
   size_t sum = 0;
   for (auto& [stream, queue] : streams_)

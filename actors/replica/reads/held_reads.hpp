@@ -1,9 +1,10 @@
-// The reads of one client that wait for flow control.
+// The reads of one client that wait for flow control or for their turn.
 #pragma once
 
 #include "synod/messages/roles.hpp"
 
 #include <deque>
+#include <functional>
 #include <optional>
 #include <unordered_map>
 
@@ -38,6 +39,9 @@ public:
   pending_read take();
   /// Call when a message or the window is full.
   void end_turn();
+
+  /// Removes the reads for which `drops` returns true. That function may change a read.
+  void remove_if(const std::function<bool(pending_read&)>& drops);
 
   bool empty() const { return streams_.empty(); }
   size_t counted_bytes() const;

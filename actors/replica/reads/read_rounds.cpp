@@ -23,7 +23,8 @@ bool read_rounds::add(const message<schema::Query>& query, const client& from) {
   if (bytes_ + query_bytes > (holds(from) ? limit_bytes_ / 2 : limit_bytes_))
     return false;
   bytes_ += query_bytes;
-  waiting_.push_back({query, from, query_bytes});
+  auto first = std::min(query->getFirst(), query->getOperations().getCount());
+  waiting_.push_back({query, from, query_bytes, first});
   return true;
 }
 
@@ -181,19 +182,22 @@ void read_rounds::done(const read& query) {
 }
 
 void read_rounds::hold(read query) {
-  auto& queues = held_[query.from];
-  queues.add(std::move(query));
+  auto& held = held_[query.from];
+  if (held.reads.empty())
+    held.turn = ++last_turn_;
+  held.reads.add(std::move(query));
 }
 
 void read_rounds::end_turn(const client& from) {
   if (auto found = held_.find(from); found != held_.end())
-    found->second.end_turn();
+    found->second.reads.end_turn();
 }
 
 std::vector<read_rounds::client> read_rounds::holding() const {
   std::vector<client> all;
   for (auto& [from, queue] : held_)
     all.push_back(from);
+  std::ranges::sort(all, {}, [this](auto& from) { return held_.at(from).turn; });
   return all;
 }
 
@@ -201,17 +205,42 @@ std::optional<read_rounds::read> read_rounds::take_held(const client& from) {
   auto found = held_.find(from);
   if (found == held_.end())
     return std::nullopt;
-  auto next = found->second.take();
-  if (found->second.empty())
+  found->second.turn = ++last_turn_;
+  auto next = found->second.reads.take();
+  if (found->second.reads.empty())
     held_.erase(found);
   return next;
+}
+
+void read_rounds::drop_before(const client& from, uint64_t number, unsigned first) {
+  auto drops = [&](read& query) {
+    if (query.from != from || query.content->getNumber() > number)
+      return false;
+    query.first = std::max(query.first, first - std::min(first, query.offset));
+    if (query.content->getNumber() == number && query.first < query.content->getOperations().getCount())
+      return false;
+    done(query);
+    return true;
+  };
+  std::erase_if(waiting_, drops);
+  for (auto& round : rounds_)
+    std::erase_if(round.reads, drops);
+  for (auto& round : indexed_)
+    std::erase_if(round.reads, drops);
+  std::erase_if(indexed_, [](auto& round) { return round.reads.empty(); });
+  std::erase_if(answerable_, drops);
+  if (auto found = held_.find(from); found != held_.end()) {
+    found->second.reads.remove_if(drops);
+    if (found->second.reads.empty())
+      held_.erase(found);
+  }
 }
 
 void read_rounds::forget(const caf::actor_addr& ended) {
   std::erase_if(held_, [&](auto& entry) {
     auto ends = entry.first->address() == ended;
     if (ends)
-      bytes_ -= entry.second.counted_bytes();
+      bytes_ -= entry.second.reads.counted_bytes();
     return ends;
   });
 }

@@ -22,7 +22,7 @@ namespace synod {
 /// 2. In a round. A thrifty quorum of acceptors reports its highest accepted slot. After four times the usual duration
 ///    of a round, all acceptors are asked.
 /// 3. Indexed. No earlier decision is above that slot (the read index), so the query is answered once that slot is performed.
-/// 4. Held, only if flow control blocks the reply. See held_reads.hpp for the order.
+/// 4. Held, only if flow control or the end of a turn delays the reply. See held_reads.hpp for the order.
 ///
 /// While the local leader holds a lease, it provides the read index and no round is needed.
 ///
@@ -77,11 +77,14 @@ public:
   /// Keeps a query whose remaining answers are blocked by flow control.
   void hold(read query);
   bool holds(const client& from) const { return held_.contains(from); }
+  /// Returns the clients with held queries, starting with the one that has waited longest for a `take_held`.
   std::vector<client> holding() const;
   /// Removes and returns the client's next held query, or `nullopt` if there is none.
   std::optional<read> take_held(const client& from);
   /// Lets the client's next stream continue.
   void end_turn(const client& from);
+  /// Drops a client's queries with a lower `number`, and the operations before `first` in the query with that number.
+  void drop_before(const client& from, uint64_t number, unsigned first);
   /// Drops the held queries of a terminated client.
   void forget(const caf::actor_addr& ended);
 
@@ -112,6 +115,11 @@ private:
     std::vector<read> reads;
   };
 
+  struct held_client {
+    held_reads reads;
+    uint64_t turn = 0; // the lowest is next
+  };
+
   bool complete(const asked_round& in_flight, slot_number slot_out) const;
   bool may_start_round(time_point now) const;
   node_set thrifty_quorum(const node_set& connected, slot_number slot_out) const;
@@ -130,7 +138,8 @@ private:
   std::deque<asked_round> rounds_;     // in flight, oldest first
   std::deque<answered_round> indexed_; // until slot_out has passed the slot
   std::vector<read> answerable_;       // in reverse order
-  std::unordered_map<client, held_reads> held_;
+  std::unordered_map<client, held_client> held_;
+  uint64_t last_turn_ = 0;
   message<schema::Leased> leased_; // null before the first report
   uint64_t round_ = 0;
   uint64_t leased_rounds_ = 0;

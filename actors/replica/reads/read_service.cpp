@@ -38,6 +38,17 @@ bool read_service::on_query(const message<schema::Query>& query, const caf::stro
   return false;
 }
 
+void read_service::on_check(schema::Query::Reader check, const caf::strong_actor_ptr& client, bool is_performing) {
+  using busy = schema::QueryReplies::Busy;
+  rounds_.drop_before(client, check.getNumber(), check.getFirst());
+  auto is_reading = !execution_.can_read() && rounds_.holds(client);
+  if (!(is_performing || is_reading) || comparison_.is_quarantined() || !outbox_.flow().can_send_refusals(client))
+    return;
+  builder<schema::QueryReplies> reply;
+  reply->setBusy(is_performing ? busy::PERFORMING : busy::READING);
+  outbox_.add(client, reply);
+}
+
 void read_service::refuse(uint64_t number, const caf::strong_actor_ptr& client, std::string_view reason) {
   if (!outbox_.flow().can_send_refusals(client))
     return events_.ignored("Query", "flow control allows no reply to this client", {{"number", number}});
@@ -90,11 +101,13 @@ std::pair<message<schema::AskHighest>, node_set> read_service::next_round(const 
 }
 
 void read_service::answer_ready(std::optional<int64_t> present, time_point now) {
-  if (!execution_.can_read())
+  // A user's reads have no limit on their work. Held reads are served in turns, so that no client waits for all of another one.
+  auto may_take = [this] { return execution_.can_read() || execution_.is_timed(); };
+  if (!may_take())
     return;
   auto until = fresh_until(present, now);
-  for (std::optional<pending_read> next; execution_.can_read() && (next = rounds_.take(execution_.slot_out(), until));)
-    rounds_.holds(next->from) ? hold(std::move(*next)) : answer(std::move(*next));
+  for (std::optional<pending_read> next; may_take() && (next = rounds_.take(execution_.slot_out(), until));)
+    rounds_.holds(next->from) || !execution_.can_read() ? hold(std::move(*next)) : answer(std::move(*next));
   if (until < now && execution_.can_read() && rounds_.has_ready(execution_.slot_out())) {
     mark_rare<"replica: a read waits for log time">();
     events_.delayed("Query", present ? "log time must pass a deadline first" : "no leader has reported cluster time");

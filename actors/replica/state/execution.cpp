@@ -59,6 +59,7 @@ replicated_state execution::install(replicated_state later) {
 std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>& decided, replies& to) {
   check_invariant(decided->getSlot() == slot_out(), "R2", "cannot perform slot {} while slot_out is {}", decided->getSlot(),
                   slot_out());
+  take_time(); // Other actors have run since the last call.
   if (!batch_)
     begin_batch(decided);
   is_paused() ? stack_.resume() : stack_.start([this, &to] { perform_requests(to); });
@@ -128,7 +129,15 @@ bool execution::perform_request(schema::Request::Reader request, replies& to) {
 /// Returns the state machine's work since the last call.
 uint64_t execution::take_work() {
   auto before = std::exchange(counted_work_, state_.machine->work());
-  return counted_work_ - before;
+  return counted_work_ != 0 ? counted_work_ - before : take_time();
+}
+
+/// Returns the nanoseconds since the last call, or 0 unless `is_timed`.
+uint64_t execution::take_time() {
+  if (!is_timed())
+    return 0;
+  auto before = std::exchange(counted_until_, clock_->now());
+  return static_cast<uint64_t>(std::chrono::nanoseconds{counted_until_ - before}.count());
 }
 
 uint64_t execution::take_excess_work() {
@@ -227,6 +236,12 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
   for_each(commands.getOperations(), skip, [&](auto& op) {
     auto output = replies ? replies->next() : reply{};
     is_open ? apply(session, cid, keep_results, op, output) : output.error("ERR the session has ended");
+    if (!replies && keep_results && batch_->was_interrupted && to.wanted(session)) { // The client has arrived during a pause.
+      auto index = static_cast<unsigned>(cid - first);
+      output = replies.emplace(commands_format{session, first}, index, count - index, to).next();
+      auto kept = sessions.result(session, cid);
+      kept ? output.copy(*kept) : output.error(result_not_kept_error);
+    }
     // A paused command must not count as performed, or its repetition would get "the result is no longer kept".
     is_open = sessions.advance(session, state_.log_time);
     ++cid;
@@ -342,33 +357,39 @@ void execution::apply_to_machine(arguments command, reply result) {
   }
   if (auto error = check(command))
     return result.error(*error);
-  if (!succeeds(command, result, [&] { state_.machine->apply(aligned_arguments{command, aligns_}, result); }))
+  auto taken = result.taken();
+  try {
+    state_.machine->apply(aligned_arguments{command, aligns_}, result);
+  } catch (const std::bad_alloc&) {
+    throw std::runtime_error{describe_exception(command) + restore_hint};
+  } catch (const std::system_error&) {
+    throw std::runtime_error{describe_exception(command) + restore_hint};
+  } catch (const std::exception&) {
+    fail_command(command, result, taken);
     ++state_.commands_failed;
+  } catch (...) {
+    throw std::runtime_error{describe_exception(command) + restore_hint};
+  }
 }
 
-/// Runs `perform`. Returns false, and replaces the reply by an error, if the command throws.
-template <class Perform>
-bool execution::succeeds(arguments command, reply result, Perform perform) const {
-  auto taken = result.taken();
-  auto describe = [&](const std::string& why) {
-    return fmt::format("slot {}: command '{}' has thrown: {}", slot_out(), excerpt(command[0]), why);
-  };
+/// Call it in a `catch` block.
+std::string execution::describe_exception(arguments command) const {
+  auto start = fmt::format("slot {}: command '{}' has thrown: ", slot_out(), excerpt(command[0]));
   try {
-    perform();
-    return true;
-  } catch (const std::bad_alloc& why) {
-    throw std::runtime_error{describe(why.what()) + restore_hint};
-  } catch (const std::system_error& why) {
-    throw std::runtime_error{describe(why.what()) + restore_hint};
+    throw;
   } catch (const std::exception& why) {
-    mark_rare<"replica: a command throws">();
-    result.replace_by_error(command_failed_error, taken);
-    if (on_failed)
-      on_failed(describe(why.what()));
+    return start + why.what();
   } catch (...) {
-    throw std::runtime_error{describe("an exception that is not a std::exception") + restore_hint};
+    return start + "an exception that is not a std::exception";
   }
-  return false;
+}
+
+/// Replaces the reply by an error, and reports the current exception. `taken` is `result.taken()` before the command.
+void execution::fail_command(arguments command, reply result, size_t taken) const {
+  mark_rare<"replica: a command throws">();
+  result.replace_by_error(command_failed_error, taken);
+  if (on_failed)
+    on_failed(describe_exception(command));
 }
 
 unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_sink<query_format>& sink) {
@@ -379,6 +400,7 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
     whole |= op.what() == operation::kind::versions;
   reply_packer<query_format> replies{{query.getNumber()}, first, count - first, sink, &query_replies_};
   auto i = first;
+  take_time(); // Other actors have run since the last call.
   for_each(query.getOperations(), first, [&](auto& next) {
     if (!can_read() && (i == first || !whole))
       return false;
@@ -413,7 +435,14 @@ void execution::answer_operation(const operation& requested, reply result) const
 void execution::query_machine(arguments command, reply result) const {
   if (auto error = check(command))
     return result.error(*error);
-  succeeds(command, result, [&] { state_.machine->query(aligned_arguments{command, aligns_}, result); });
+  auto taken = result.taken();
+  try {
+    state_.machine->query(aligned_arguments{command, aligns_}, result);
+  } catch (const violated_invariant&) {
+    throw;
+  } catch (...) { // If this process stopped, the client would repeat the query at the next replica.
+    fail_command(command, result, taken);
+  }
 }
 
 bool execution::is_performed(schema::Request::Reader request) const {

@@ -55,6 +55,7 @@ struct replicated_state {
 ///
 /// A command whose `apply` throws has failed: every replica returns the same error, and the command's earlier changes remain.
 /// `std::bad_alloc`, `std::system_error` and non-standard exceptions propagate instead, because they may occur on one host only.
+/// A query changes nothing, so each of its exceptions becomes an error reply.
 class execution {
 public:
   /// Receives the replies to commands.
@@ -93,6 +94,10 @@ public:
   bool is_paused() const { return stack_.is_paused(); }
   /// Unwinds a paused command. The state is unusable afterwards.
   void abandon() { stack_.abandon(); }
+  /// Counts nanoseconds of `clock` as the work of a state machine that counts none itself. `clock` must outlive this object.
+  void use_clock(const caf::actor_clock& clock) { clock_ = &clock; }
+  /// Returns whether work is measured by that clock.
+  bool is_timed() const { return counted_work_ == 0 && clock_; }
   /// Allows `state_machine::work_per_turn` for batches, and the same for reads.
   void begin_turn() { batch_work_ = read_work_ = 0; }
   bool can_perform() const { return batch_work_ < work_per_turn; }
@@ -150,6 +155,7 @@ private:
   void perform_requests(replies& to);
   bool perform_request(schema::Request::Reader request, replies& to);
   uint64_t take_work();
+  uint64_t take_time();
   void count_batch_work();
   void adopt_version(schema::Batch::Reader batch);
   std::optional<std::string> check(arguments command) const;
@@ -165,8 +171,8 @@ private:
   void apply_command(arguments command, reply result);
   void apply_reserved(arguments command, reply result);
   void apply_to_machine(arguments command, reply result);
-  template <class Perform>
-  bool succeeds(arguments command, reply result, Perform perform) const;
+  std::string describe_exception(arguments command) const;
+  void fail_command(arguments command, reply result, size_t taken) const;
   void write_versions(arguments keys, reply result) const;
   void answer_operation(const operation& requested, reply result) const;
   void answer_reserved(arguments command, reply result) const;
@@ -182,6 +188,8 @@ private:
   recent_replies query_replies_;
   std::optional<unfinished_batch> batch_;
   uint64_t counted_work_ = state_.machine->work();
+  const caf::actor_clock* clock_ = nullptr;
+  caf::actor_clock::time_point counted_until_{};
   uint64_t batch_work_ = 0; // in this turn
   uint64_t read_work_ = 0;  // in this turn
   uint64_t last_batch_work_ = 0;

@@ -298,4 +298,33 @@ TEST_CASE_FIXTURE(fixture, "an acceptor that was slow is asked last, until it an
   CHECK(to_ask() == node_set{1, 2});
 }
 
+TEST_CASE_FIXTURE(fixture, "reads that a client no longer awaits are dropped in every stage") {
+  auto index = [&] {
+    for (auto acceptor : to_ask())
+      send_highest(acceptor, 0);
+  };
+  add(1);
+  add(2);
+  index();
+  subject.hold(*subject.take(1));
+  add(3);
+  index();
+  add(4);
+  to_ask();
+  add(5);
+  subject.add(query_of(6, {{"GET", "a"}, {"GET", "b"}}), client.ptr());
+  probe other{*this};
+  subject.add(query_of(1, {{"GET", "a"}}), other.ptr());
+  subject.drop_before(client.ptr(), 6, 1);
+  CHECK(subject.holding().empty());
+  report_lease(1);
+  subject.use_lease(noon, now);
+  auto rest = subject.take(1).value();
+  CHECK(rest.content->getNumber() == 6);
+  CHECK(rest.first == 1);
+  subject.done(rest);
+  CHECK(next(1) == 1);
+  CHECK(subject.bytes() == 0);
+}
+
 } // namespace synod::read_rounds_test
