@@ -229,12 +229,15 @@ using subscriber_actor = caf::typed_actor<caf::reacts_to<message<schema::Notific
 using session_actor =
   role_actor::extend<caf::replies_to<perform_atom, message<schema::Operations>>::with<message<schema::Replies>>,
                      caf::replies_to<query_atom, message<schema::Operations>>::with<message<schema::Replies>>, // read-only
+                     // The same two with a timeout in milliseconds.
+                     caf::replies_to<perform_atom, message<schema::Operations>, int64_t>::with<message<schema::Replies>>,
+                     caf::replies_to<query_atom, message<schema::Operations>, int64_t>::with<message<schema::Replies>>,
                      caf::replies_to<subscribe_atom, message<schema::Subscribe>>::with<message<schema::Notifications>>,
                      caf::reacts_to<message<schema::Notifications>>,  // from a replica
                      caf::reacts_to<message<schema::Opened>>,         // from a replica
                      caf::reacts_to<message<schema::CommandReplies>>, // from a replica
                      caf::reacts_to<message<schema::QueryReplies>>,   // from a replica
-                     caf::reacts_to<wake_atom>,                       // for a derived class
+                     caf::reacts_to<wake_atom>,                       // for timeouts, and for a derived class
                      caf::reacts_to<tick_atom>>;
 
 /// Lets clients of some protocol use the state machine.

@@ -14,6 +14,8 @@ namespace {
 constexpr std::chrono::milliseconds client_tick_interval{50};
 constexpr std::chrono::milliseconds health_request_interval{400};
 constexpr std::chrono::milliseconds max_replica_timeout{5000};
+constexpr std::chrono::milliseconds timeout_resolution{2}; // Each expiry scans all operations.
+constexpr int64_t max_timeout_ms = std::chrono::milliseconds{std::chrono::years{100}}.count();
 constexpr std::chrono::seconds subscription_heartbeat{1};           // A replica answers a Subscribe within this time.
 constexpr size_t max_operations_bytes = request_limit_bytes - 1024; // Leaves space for the request's other fields.
 constexpr auto category = caf::atom("synod");
@@ -62,7 +64,8 @@ client::client(caf::actor_config& config, environment_ptr environment, options o
               .lifetime = opts.session.lifetime,
               .outstanding_limit_bytes = opts.session.outstanding_limit_bytes,
               .max_in_flight = opts.session.max_in_flight,
-              .seed = environment_->random()},
+              .seed = environment_->random(),
+              .has_independent_reads = true},
              events_},
     replicas_{opts.local_node},
     replica_timeout_{opts.session.replica_timeout} {}
@@ -78,6 +81,8 @@ client::behavior_type client::make_behavior() {
     [this](status_atom) { return status(); },
     [this](perform_atom, const operations& batch) { return on_request(batch, false); },
     [this](query_atom, const operations& batch) { return on_request(batch, true); },
+    [this](perform_atom, const operations& batch, int64_t timeout_ms) { return on_request(batch, false, timeout_ms); },
+    [this](query_atom, const operations& batch, int64_t timeout_ms) { return on_request(batch, true, timeout_ms); },
     [this](subscribe_atom, const message<schema::Subscribe>& wanted) { return on_subscribe(*wanted); },
     [this](const message<schema::Notifications>& reply) { on_notifications(reply); },
     [this](const message<schema::Opened>& opened) { on_opened(opened); },
@@ -90,6 +95,7 @@ client::behavior_type client::make_behavior() {
 
 void client::on_exit() {
   is_exiting_ = true;
+  leave_replica();
   session_.end(*this);
   for (auto& [number, pending] : std::exchange(subscriptions_, {}))
     pending.to.deliver(client_error(client_fault::not_read, "the client has stopped"));
@@ -102,7 +108,7 @@ void client::on_exit() {
 
 // -- operations -------------------------------------------------------------------
 
-client::reply_promise client::on_request(const operations& requested, bool is_query) {
+client::reply_promise client::on_request(const operations& requested, bool is_query, std::optional<int64_t> timeout_ms) {
   auto promise = make_response_promise<message<schema::Replies>>();
   if (auto reason = check_operations(requested, is_query ? session_.read_bytes() : session_.outstanding_bytes())) {
     refuse(promise, client_fault::not_performed, *reason);
@@ -117,16 +123,21 @@ client::reply_promise client::on_request(const operations& requested, bool is_qu
   auto pack = [&](auto& to) { to.append(*requested); };
   const ticket origin{++last_request_, 0};
   start_timeout(is_query, now);
-  if (is_query ? session_.read_alone(origin, now, pack) : session_.submit(origin, now, pack))
-    pending_.emplace(origin.connection, pending_request{promise, requested->getCount()});
+  auto deadline =
+    timeout_ms ? now + std::chrono::milliseconds{std::clamp<int64_t>(*timeout_ms, 0, max_timeout_ms)} : time_point::max();
+  expire_at(deadline);
+  auto is_independent = timeout_ms && requested->getCount() == 1;
+  if (!is_query        ? session_.submit(origin, now, pack)
+      : is_independent ? session_.read(origin, now, pack)
+                       : session_.read_alone(origin, now, pack))
+    pending_.emplace(origin.connection, pending_request{promise, requested->getCount(), is_query, deadline});
   else
     refuse(promise, client_fault::not_performed, "too many operations are in flight");
   flush();
   return promise;
 }
 
-std::optional<uint64_t> client::submit(std::span<const std::string> words, bool is_query) {
-  auto now = clock().now();
+std::optional<uint64_t> client::submit(std::span<const std::string> words, bool is_query, time_point now) {
   auto pack = [&](operation_writer& to) { to.command(words); };
   const ticket origin{++last_request_, 0};
   start_timeout(is_query, now);
@@ -139,6 +150,35 @@ void client::start_timeout(bool is_query, caf::actor_clock::time_point now) {
     query_answered_ = now;
   if (!is_query && session_.waiting() == 0)
     request_answered_ = now;
+}
+
+void client::expire_at(time_point deadline) {
+  if (deadline >= expires_at_ - timeout_resolution)
+    return;
+  auto now = clock().now();
+  if (auto due = std::max(deadline, now) + timeout_resolution; due < expires_at_) {
+    expires_at_ = due;
+    delayed_send(this, std::chrono::ceil<std::chrono::microseconds>(due - now), wake_atom_v);
+  }
+}
+
+void client::expire(time_point now) {
+  std::vector<uint64_t> expired;
+  auto earliest = time_point::max();
+  for (auto& [number, pending] : pending_)
+    if (pending.deadline <= now)
+      expired.push_back(number);
+    else
+      earliest = std::min(earliest, pending.deadline);
+  auto withdrawn = withdraw(expired);
+  for (auto number : expired) {
+    auto pending = std::move(pending_.extract(number).mapped());
+    if (!pending.is_query && std::ranges::binary_search(withdrawn, number))
+      refuse(pending.to, client_fault::not_performed, unsent_timeout_text);
+    else
+      pending.to.deliver(caf::make_error(caf::sec::request_timeout));
+  }
+  expire_at(earliest);
 }
 
 caf::error client::error_of(session_failure failure, std::string_view why) const {
@@ -211,9 +251,17 @@ void client::on_command_replies(const message<schema::CommandReplies>& replies) 
 
 void client::on_query_replies(const message<schema::QueryReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
+  if (auto busy = replies->getBusy(); busy != schema::QueryReplies::Busy::NO) {
+    busy_at_ = clock().now();
+    if (busy == schema::QueryReplies::Busy::PERFORMING)
+      performing_at_ = busy_at_;
+    return events_.delayed("operations", "the replica is busy");
+  }
   if (replies->getReplyCount() > 0)
     note_reply(query_answered_);
   session_.on_query_replies(replies, clock().now(), *this);
+  if (session_.needs_check())
+    flush();
 }
 
 void client::note_reply(caf::actor_clock::time_point& last) {
@@ -265,8 +313,15 @@ void client::on_peer(const peer& change) {
   auto is_local = change.node == options_.local_node && change.handle;
   if (!is_local && replicas_.current())
     return;
+  leave_replica();
   is_local ? replicas_.choose() : replicas_.choose_next();
   use_chosen_replica(change.handle ? "a replica has connected" : "the connection to a replica was lost");
+}
+
+/// Lets the current replica drop this client's reads. Answers that are in flight may still be used.
+void client::leave_replica() {
+  if (replicas_.current() && (session_.has_pending_reads() || session_.needs_check()))
+    send(replicas_.current(), session_.make_check(true));
 }
 
 /// Sends all unanswered operations to the replica that was just chosen.
@@ -306,35 +361,56 @@ void client::on_health(node_id from, const message<schema::Health>& health) {
 }
 
 void client::flush() {
+  if (auto now = clock().now(); now >= expires_at_) {
+    expires_at_ = time_point::max();
+    expire(now);
+  }
+  if (replicas_.current() && session_.needs_check())
+    send(replicas_.current(), session_.make_check());
   if (auto* why = waits_to_leave_ ? replicas_.reason_to_leave() : nullptr) {
     if (session_.in_flight() > 0 && !replicas_.must_leave())
       return; // The next replica may not have kept large results.
+    leave_replica();
     replicas_.choose();
     return use_chosen_replica(why);
   }
   replicas_.flush(*this, session_);
 }
 
-/// Returns whether the replica has timed out. If so, doubles the timeout for the next replica.
-bool client::check_timeout() {
+/// Returns whether some operation or subscription has had neither a reply nor a report of a busy replica for `length`.
+bool client::has_waited(time_point::duration length) const {
+  auto is_late = [&, now = clock().now()](time_point since, time_point busy) {
+    return now - std::clamp(busy, since, since + options_.session.max_busy_time) >= length;
+  };
+  return (session_.waiting() > 0 && is_late(request_answered_, performing_at_))
+         || (session_.has_pending_reads() && is_late(query_answered_, busy_at_))
+         || std::ranges::any_of(
+           subscriptions_, [&](auto& entry) { return is_late(entry.second.sent_at + subscription_heartbeat, performing_at_); });
+}
+
+/// Asks a silent replica whether it is busy. After the timeout, tries the next replica with twice that time.
+void client::check_replica() {
   auto now = clock().now();
-  auto expired = (session_.waiting() > 0 && now - request_answered_ >= replica_timeout_)
-                 || (session_.has_pending_reads() && now - query_answered_ >= replica_timeout_);
-  for (auto& [number, pending] : subscriptions_)
-    expired |= now - pending.sent_at >= subscription_heartbeat + replica_timeout_;
-  if (expired)
+  auto check_interval = options_.session.replica_timeout / 4;
+  // A long command may have blocked this thread, which then could not receive replies.
+  if (now - std::exchange(last_tick_, now) > client_tick_interval + options_.session.replica_timeout / 2)
+    busy_at_ = performing_at_ = now;
+  if (has_waited(replica_timeout_)) {
     replica_timeout_ = std::min(2 * replica_timeout_, std::max(max_replica_timeout, options_.session.replica_timeout));
-  return expired;
+    leave_replica();
+    replicas_.choose_next();
+    use_chosen_replica("the previous replica did not answer in time");
+  } else if (replicas_.current() && now - checked_at_ >= check_interval && has_waited(check_interval)) {
+    checked_at_ = now;
+    send(replicas_.current(), session_.make_check());
+  }
 }
 
 void client::on_tick() {
   delayed_send(this, client_tick_interval, tick_atom_v);
   replicas_.send_acks(*this);
   request_health();
-  if (check_timeout()) {
-    replicas_.choose_next();
-    use_chosen_replica("the previous replica did not answer in time");
-  }
+  check_replica();
   session_.on_tick(clock().now(), *this);
   flush();
 }

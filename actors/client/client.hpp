@@ -25,7 +25,10 @@ enum class client_fault : uint8_t {
 
 /// An actor that submits operations to the replicas in its own session (client_session.hpp). Send it `perform` with
 /// any operations, or `query` with read-only ones. The client tries one replica after another until it has the replies, and each
-/// operation is still performed only once. To limit the wait, give the request a timeout. See `fault_of` for errors.
+/// operation is still performed only once. See `fault_of` for errors.
+///
+/// An optional third element is a timeout in milliseconds. After it, unsent operations fail with `not_performed`, and other
+/// requests with `caf::sec::request_timeout`. The replica then drops the reads. A single read with a timeout keeps no order.
 ///
 ///     auto mine = spawn<client, caf::linked>(environment, client::options{});
 ///     send(mine, peer_from_node);   // each `peer` that the role receives from its node
@@ -35,8 +38,9 @@ enum class client_fault : uint8_t {
 /// `subscribe` returns the notifications that follow a position, or an empty reply after about a second (messages/client.capnp).
 /// `typed_client` in library/ is an easier way to use all three.
 ///
-/// The client asks its node for its health, and leaves a stopping or unusable replica as a gateway does (`replica_selector`).
-/// A client outside the cluster asks the node of its replica instead.
+/// A client that waits asks its replica whether it is busy. If so, the client stays, because its work would slow the next one
+/// too. The client asks its node for its health, and leaves a stopping or unusable replica as a gateway does
+/// (`replica_selector`). A client outside the cluster asks the node of its replica instead.
 ///
 /// Replicas keep a bounded amount of results for retries (replica/state/session_table.hpp). If a retry needs a result that was
 /// not kept, the reply is "ERR the command was performed, its result is no longer kept". With the default `max_in_flight`, that
@@ -56,6 +60,7 @@ public:
     std::chrono::milliseconds lifetime = std::chrono::hours{1}; ///< `session-lifetime` of [replica]
     size_t outstanding_limit_bytes = 16u << 20;                 ///< at most `waiting-limit` of [replica]
     size_t max_in_flight = 128;                                 ///< operations; a single request may exceed this
+    std::chrono::seconds max_busy_time{60};                     ///< how long to wait for a replica that reports that it is busy
   };
   struct options {
     node_id local_node = 0; ///< the replica on this node is preferred; 0 means no preference
@@ -72,13 +77,26 @@ public:
   const client_session& session() const { return session_; }
 
 protected:
+  using time_point = caf::actor_clock::time_point;
+
+  static constexpr const char* unsent_timeout_text =
+    "the command timed out before it was sent: no majority answers, or earlier commands are slow";
+
   // For a derived class, which submits its own operations and overrides the functions of `recipient` to get their outcomes.
 
   /// Queues one command for the next `flush`. Returns the connection number of its ticket, or `nullopt` at a limit.
-  std::optional<uint64_t> submit(std::span<const std::string> words, bool is_query);
+  std::optional<uint64_t> submit(std::span<const std::string> words, bool is_query, time_point now);
   void flush();
   /// Handles `wake_atom`.
-  virtual void on_wake() {}
+  virtual void on_wake() { flush(); }
+  /// Makes `flush` call `expire` soon after `deadline`, before it sends anything. Only the earliest deadline is kept.
+  void expire_at(time_point deadline);
+  /// Fails the operations whose time has passed, and calls `expire_at` for the others.
+  virtual void expire(time_point now);
+  /// See `client_session::withdraw`.
+  std::vector<uint64_t> withdraw(const std::vector<uint64_t>& numbers) {
+    return numbers.empty() ? numbers : session_.withdraw(numbers);
+  }
   virtual void on_peer(const peer& change);
 
   // recipient
@@ -94,6 +112,8 @@ private:
   struct pending_request {
     reply_promise to;
     uint32_t operations;
+    bool is_query;
+    time_point deadline;
     std::unique_ptr<builder<schema::Replies>> replies{}; // received so far
   };
 
@@ -104,7 +124,7 @@ private:
   };
 
   void start_timeout(bool is_query, caf::actor_clock::time_point now);
-  reply_promise on_request(const operations& requested, bool is_query);
+  reply_promise on_request(const operations& requested, bool is_query, std::optional<int64_t> timeout_ms = {});
   std::optional<std::string> check_operations(const operations& requested, size_t outstanding_bytes) const;
   void refuse(reply_promise& promise, client_fault fault, const std::string& reason);
   void on_opened(const message<schema::Opened>& opened);
@@ -115,10 +135,12 @@ private:
   void on_notifications(const message<schema::Notifications>& reply);
   void note_reply(caf::actor_clock::time_point& last);
   void on_tick();
+  void leave_replica();
   void use_chosen_replica(const char* reason);
   void request_health();
   void on_health(node_id from, const message<schema::Health>& health);
-  bool check_timeout();
+  bool has_waited(time_point::duration length) const;
+  void check_replica();
   message<schema::RoleStatus> status() const;
 
   environment_ptr environment_;
@@ -136,6 +158,11 @@ private:
   // queries.
   caf::actor_clock::time_point request_answered_{};
   caf::actor_clock::time_point query_answered_{};
+  time_point busy_at_{};       // the replica's last report that it is reading or performing
+  time_point performing_at_{}; // the same, only for performing
+  time_point checked_at_{};
+  time_point last_tick_ = clock().now();
+  time_point expires_at_ = time_point::max();
   std::chrono::milliseconds replica_timeout_;
   bool is_exiting_ = false;
 };

@@ -164,8 +164,9 @@ std::optional<message<schema::Query>> client_session::next_query(time_point now)
   if (unsent_reads_.empty())
     return std::nullopt;
   auto before = unsent_reads_.size();
-  auto request = unsent_reads_.take_query(
-    next_query_, [this](size_t i) { return static_cast<uint32_t>(read_submissions_[i].origin.connection); });
+  auto stream_of = [this](size_t i) { return static_cast<uint32_t>(read_submissions_[i].origin.connection); };
+  auto request =
+    options_.has_independent_reads ? unsent_reads_.take_query(next_query_) : unsent_reads_.take_query(next_query_, stream_of);
   auto count = static_cast<ptrdiff_t>(before - unsent_reads_.size());
   std::vector<submission> submissions;
   if (unsent_reads_.empty()) {
@@ -176,7 +177,29 @@ std::optional<message<schema::Query>> client_session::next_query(time_point now)
     read_submissions_.erase(read_submissions_.begin(), read_submissions_.begin() + count);
   }
   add_query(request, std::move(submissions));
+  if (options_.has_independent_reads)
+    queries_.rbegin()->second.is_independent = true;
   return request;
+}
+
+uint32_t client_session::query::first_awaited() const {
+  auto found = std::ranges::find_if(submissions, [](auto& submitted) { return submitted.answered < submitted.operations; });
+  return found == submissions.end() ? 0 : found->index;
+}
+
+client_session::read_position client_session::first_awaited() const {
+  if (queries_.empty())
+    return {next_query_, 0};
+  return {queries_.begin()->first, queries_.begin()->second.first_awaited()};
+}
+
+message<schema::Query> client_session::make_check(bool leaves) {
+  checked_ = leaves ? read_position{next_query_, 0} : first_awaited();
+  builder<schema::Query> check;
+  check->setIsCheck(true);
+  check->setNumber(checked_.first);
+  check->setFirst(checked_.second);
+  return check.finish();
 }
 
 /// Replies may arrive in several messages. Those of one connection arrive in order.
@@ -234,7 +257,7 @@ void client_session::remove_query(query_map::iterator position) {
 
 void client_session::lose_replica(recipient& to) {
   has_replica_ = false;
-  renumber_queries();
+  repeat_queries();
   opening_pauses_ = {first_pause, last_pause}; // The next replica is asked at once.
   if (!options_.keep_results)
     return lose_session(to);
@@ -242,25 +265,32 @@ void client_session::lose_replica(recipient& to) {
   next_sent_ = 0;
 }
 
-/// Gives all queries new numbers, because a late reply of the lost replica may be older than answers of the next one. An
+/// Gives ordered queries new numbers, because a late reply of the lost replica may be older than answers of the next one. An
 /// incomplete submission starts over, because all its replies must come from the same state.
-void client_session::renumber_queries() {
+void client_session::repeat_queries() {
   queries_to_send_.clear();
   refused_reads_.clear();
   query_bytes_ = 0;
   for (auto& [number, query] : std::exchange(queries_, {})) {
     mark_rare<"client: repeats a query at another replica">();
     builder<schema::Query> again{query.request.size_bytes()};
-    again->setNumber(next_query_);
+    auto new_number = query.is_independent ? number : next_query_++;
+    again->setNumber(new_number);
+    again->setFirst(query.first_awaited());
     again->setOperations(query.request->getOperations());
     if (query.request->hasStreams())
       again->setStreams(query.request->getStreams());
     for (auto& submitted : query.submissions)
       if (submitted.answered < submitted.operations)
         submitted.answered = 0;
-    queries_to_send_.push_back(add_query(again.finish(), std::move(query.submissions)));
-    queries_.rbegin()->second.complete = query.complete;
+    query.request = again.finish();
+    query_bytes_ += query.request.size_bytes();
+    if (query.is_independent)
+      doubtful_below_ = next_query_;
+    queries_to_send_.push_back(new_number);
+    queries_.emplace(new_number, std::move(query));
   }
+  checked_ = first_awaited();
 }
 
 /// Fails all sent operations. Those from `refused_from_cid` on were not performed; the outcome of the others is unknown. Unsent
@@ -320,6 +350,44 @@ void client_session::on_tick(time_point now, recipient& to) {
   unsent_.add([](auto& packed) { packed.keep_alive(); });
   submissions_.push_back(submission_of({}, unsent_, now));
   last_used_ = now;
+}
+
+std::vector<uint64_t> client_session::withdraw(const std::vector<uint64_t>& connections) {
+  std::vector<uint64_t> removed;
+  auto removes = [&](const submission& submitted) {
+    auto is_listed =
+      submitted.answered < submitted.operations && std::ranges::binary_search(connections, submitted.origin.connection);
+    if (is_listed)
+      removed.push_back(submitted.origin.connection);
+    return is_listed;
+  };
+  auto remove_unsent = [&](auto& all, operation_buffer& unsent) {
+    std::vector<size_t> indexes;
+    auto first = all.size() - unsent.size();
+    for (auto i = first; i < all.size(); ++i)
+      if (removes(all[i]))
+        indexes.push_back(i - first);
+      else
+        all[i - indexes.size()] = all[i];
+    all.erase(all.end() - std::ssize(indexes), all.end());
+    unsent.remove(indexes);
+  };
+  remove_unsent(submissions_, unsent_);
+  remove_unsent(read_submissions_, unsent_reads_);
+  for (auto i = queries_.begin(); i != queries_.end();) {
+    auto position = i++;
+    auto& [number, query] = *position;
+    for (auto& submitted : query.submissions)
+      if (removes(submitted)) {
+        submitted.answered = submitted.operations;
+        ++query.complete;
+        doubtful_below_ = std::max(doubtful_below_, number + 1);
+      }
+    if (query.complete == query.submissions.size())
+      remove_query(position);
+  }
+  std::ranges::sort(removed);
+  return removed;
 }
 
 /// Deadlines increase in the order of submission. A sent operation keeps its cid, because it may still be performed. An unsent

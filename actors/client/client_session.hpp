@@ -72,6 +72,8 @@ public:
     size_t outstanding_limit_bytes = 0;
     size_t max_in_flight = SIZE_MAX; ///< sent, unanswered operations; a single submission may exceed this
     uint64_t seed = 0;               ///< for the random numbers that identify open requests
+    /// Each `read` has one operation and needs no order, so the late answer of an earlier replica is valid.
+    bool has_independent_reads = false;
   };
 
   /// The session reports ignored replies and delayed requests to `events`, its owner's reporter.
@@ -122,6 +124,11 @@ public:
   /// Returns the request that frees the session at the replicas, or `nullopt` if no session is open. Call it after `end`.
   std::optional<message<schema::Request>> closing_request();
 
+  /// Returns a check (client.capnp) that names the first awaited read. If the client `leaves` the replica, it awaits none.
+  message<schema::Query> make_check(bool leaves = false);
+  /// Returns whether a check may save the replica some reads that were withdrawn, or that an earlier replica has answered.
+  bool needs_check() const { return checked_.first < doubtful_below_ && checked_ != first_awaited(); }
+
   /// Returns the message that keeps a session without `keep_results` open. `node` is the owner's node.
   message<schema::Alive> alive(node_id node) const;
 
@@ -142,6 +149,9 @@ public:
   void abandon(recipient& to);
   /// Fails operations that have timed out, and keeps an idle session alive.
   void on_tick(time_point now, recipient& to);
+  /// Removes the reads and the unsent operations of these ascending `ticket::connection`s. Returns the connections of the
+  /// removed submissions in ascending order; these get no outcome. Requires that `options::timeout` is not set.
+  std::vector<uint64_t> withdraw(const std::vector<uint64_t>& connections);
   /// Gives all operations that wait now more time.
   void extend_timeouts(std::chrono::milliseconds by) { extension_ += by; }
 
@@ -180,7 +190,12 @@ private:
     std::vector<submission> submissions;
     message<schema::Query> request;
     size_t complete = 0; // number of answered submissions
+    bool is_independent = false;
+
+    /// Returns the index at which the first incomplete submission starts.
+    uint32_t first_awaited() const;
   };
+  using read_position = std::pair<uint64_t, uint32_t>; // the number of a query, and the index of an operation
   using query_map = std::map<uint64_t, query>;
 
   submission submission_of(ticket origin, const operation_buffer& in, time_point now);
@@ -192,7 +207,8 @@ private:
   void expire_operations(time_point now, recipient& to);
   void expire_reads(time_point now, recipient& to);
   uint64_t add_query(message<schema::Query> request, std::vector<submission> submissions);
-  void renumber_queries();
+  read_position first_awaited() const;
+  void repeat_queries();
   void fail_query(query_map::iterator position, session_failure failure, recipient& to);
   void remove_query(query_map::iterator position);
 
@@ -235,7 +251,9 @@ private:
   std::deque<uint64_t> queries_to_send_; // keys of queries_
   std::vector<uint64_t> refused_reads_;  // keys of queries_, to resend after a pause
   backoff read_pauses_{first_pause, last_pause};
-  size_t query_bytes_ = 0; // total size of queries_
+  size_t query_bytes_ = 0;      // total size of queries_
+  read_position checked_{};     // the replica has no reads before this one
+  uint64_t doubtful_below_ = 0; // queries with lower numbers may have reads that are not awaited
 };
 
 } // namespace synod

@@ -21,6 +21,31 @@ void operation_buffer::drop() {
   take({1, front()});
 }
 
+void operation_buffer::remove(const std::vector<size_t>& indexes) {
+  operation_buffer kept;
+  auto keep = [&](size_t count) {
+    part run{count};
+    for (size_t i = 0; i < count; ++i) {
+      auto& next = kept.submissions_.emplace_back(submissions_[taken_submissions_ + i]);
+      run.size = {run.size.count + next.count, run.size.bytes + next.bytes};
+    }
+    builder<schema::Operations> copy{message_bytes + run.size.bytes};
+    packed_.write(*copy, run.size, taken_);
+    kept.packed_.append(copy->asReader());
+    take(run);
+  };
+  for (size_t oldest = 0; auto index : indexes) {
+    if (index > oldest)
+      keep(index - oldest);
+    drop();
+    oldest = index + 1;
+  }
+  if (kept.empty())
+    return; // Usually the oldest submissions are removed, which needs no copy.
+  keep(size());
+  *this = std::move(kept);
+}
+
 operation_buffer::part operation_buffer::next_message(size_t max_count) const {
   part all{size(), {packed_.count() - taken_.count, bytes()}};
   if (all.size.bytes <= full_bytes && all.size.count <= std::min(full_count, max_count))

@@ -32,6 +32,8 @@ public:
   void clear();
   /// Removes the oldest submission. Requires `!empty()`.
   void drop();
+  /// Removes the submissions with these ascending indexes, counted from the oldest.
+  void remove(const std::vector<size_t>& indexes);
   /// Returns the size of the oldest submission. Requires `!empty()`.
   const extent& front() const { return submissions_[taken_submissions_]; }
   /// Returns the size of the newest submission. Requires `!empty()`.

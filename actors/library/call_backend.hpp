@@ -26,6 +26,7 @@ struct call_request {
   std::optional<std::chrono::milliseconds> timeout{}; // `nullopt`: the client's default
   position after{};                                   // for `subscribe`
   bool continues = false;
+  std::shared_ptr<const tenure> fence{}; // if set, the call ends with this tenure
 };
 
 /// The reply to `subscribe` has the packed notifications as its text, and the next position as its element. Its integer is 1 if
@@ -40,9 +41,6 @@ public:
   virtual running_singleton start_singleton(std::shared_ptr<call_backend> owner, std::string name, singleton_options options,
                                             singleton_function run) = 0;
 };
-
-/// Returns true if this thread runs the function of a singleton, and its tenure has ended.
-bool has_tenure_ended();
 
 /// Returns the reply, or throws the exception for an error reply.
 const reply_value& unless_error(const reply_value& reply);

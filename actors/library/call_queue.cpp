@@ -12,8 +12,7 @@ namespace {
 
 using steady_time = std::chrono::steady_clock::time_point;
 
-constexpr size_t word_overhead_bytes = 32;                 // Also keeps the words of a call below `operation::max_texts`.
-constexpr std::chrono::milliseconds timeout_resolution{2}; // Each check scans all calls.
+constexpr size_t word_overhead_bytes = 32; // Also keeps the words of a call below `operation::max_texts`.
 
 } // namespace
 
@@ -48,24 +47,23 @@ private:
     client::on_peer(change);
   }
 
-  void on_wake() override {
-    start_all(queue_->take(false));
-    if (auto now = clock().now(); now >= next_check_)
-      expire(now);
-  }
+  void on_wake() override { start_all(queue_->take(false)); }
 
   void start_all(std::vector<queued_call> calls) {
+    auto now = clock().now();
     for (auto& call : calls)
-      call.request.what == call_request::kind::subscribe ? start_subscribe(std::move(call)) : start_command(std::move(call));
+      call.request.what == call_request::kind::subscribe ? start_subscribe(std::move(call)) : start_command(std::move(call), now);
     flush();
   }
 
-  void start_command(queued_call call) {
-    auto number = submit(call.request.words, call.request.what == call_request::kind::read);
+  void start_command(queued_call&& call, steady_time now) {
+    if (has_expired(call, now))
+      return complete(call, [&] { call.state->fail(expiry_error(call, true)); });
+    auto number = submit(call.request.words, call.request.what == call_request::kind::read, now);
     if (!number)
       return complete(call, [&] { call.state->fail(std::make_exception_ptr(not_performed{"too many calls are in flight"})); });
     call.request.words = {};
-    check_at(call.deadline);
+    expire_at(next_check(call, now));
     running_.emplace_hint(running_.end(), *number, std::move(call));
   }
 
@@ -107,31 +105,50 @@ private:
     queue_->log_->error("the callback of a call has thrown: {}", text_of(std::current_exception()));
   }
 
-  void check_at(steady_time deadline) {
-    if (deadline >= next_check_)
-      return;
-    next_check_ = deadline;
-    delayed_send(this, std::max<steady_time::duration>(deadline - clock().now(), {}) + timeout_resolution, wake_atom_v);
+  static bool is_stale(const queued_call& call) { return call.request.fence && !call.request.fence->is_held(); }
+  static bool has_expired(const queued_call& call, steady_time now) { return call.deadline <= now || is_stale(call); }
+  static steady_time next_check(const queued_call& call, steady_time now) {
+    return call.request.fence ? std::min(call.deadline, now + tenure_poll_interval) : call.deadline;
   }
 
-  void expire(steady_time now) {
-    next_check_ = steady_time::max();
+  static std::exception_ptr expiry_error(const queued_call& call, bool is_withdrawn) {
+    if (is_stale(call) && is_withdrawn)
+      return std::make_exception_ptr(stale_token{"the tenure has ended"});
+    if (is_stale(call))
+      return std::make_exception_ptr(outcome_unknown{"the tenure has ended; the command may still be performed"});
+    if (is_withdrawn && call.request.what == call_request::kind::write)
+      return std::make_exception_ptr(not_performed{unsent_timeout_text});
+    return exception_of(caf::sec::request_timeout);
+  }
+
+  void expire(steady_time now) override {
+    std::vector<uint64_t> expired;
     auto earliest = drained_at_;
     for (auto& [number, call] : running_)
-      if (call.deadline > now) {
-        earliest = std::min(earliest, call.deadline);
+      if (has_expired(call, now))
+        expired.push_back(number);
+      else
+        earliest = std::min(earliest, next_check(call, now));
+    auto withdrawn = withdraw(expired);
+    for (auto number : expired) {
+      auto& call = running_.at(number);
+      if (std::ranges::binary_search(withdrawn, number)) {
+        complete(call, [&] { call.state->fail(expiry_error(call, true)); });
+        running_.erase(number);
       } else {
+        run_callback([&] { call.state->fail(expiry_error(call, false)); });
         call.deadline = steady_time::max();
-        run_callback([&state = *call.state] { state.fail(exception_of(caf::sec::request_timeout)); });
+        call.request.fence = nullptr;
       }
-    check_at(earliest);
+    }
+    expire_at(earliest);
     quit_if_drained();
   }
 
   void drain() {
     drained_at_ = clock().now() + drain_time;
     start_all(queue_->take(true));
-    check_at(drained_at_);
+    expire_at(drained_at_);
     quit_if_drained();
   }
 
@@ -145,7 +162,6 @@ private:
   std::map<uint64_t, queued_call> running_; // by the number of the ticket
   std::map<uint64_t, queued_call> subscribing_;
   uint64_t subscribes_ = 0;
-  steady_time next_check_ = steady_time::max();
   steady_time drained_at_ = steady_time::max(); // the end of the wait, once a stop was requested
 };
 
@@ -153,6 +169,7 @@ caf::actor call_queue::attach(const environment_ptr& environment, const cluster&
   client::options options{local_node, {.lifetime = config.options_of("replica").duration("session-lifetime")}};
   auto of_elections = options;
   of_elections.session.replica_timeout = std::chrono::milliseconds{250};
+  of_elections.session.max_busy_time = {}; // A faster replica may confirm a renewal in time.
   options.session.max_in_flight = std::max<size_t>(1, options_.max_in_flight);
   if (!elections_) { // The first start precedes every other use.
     elections_ = std::make_shared<call_queue>(client_options{}, log_);
@@ -184,7 +201,6 @@ std::shared_ptr<call_state> call_queue::submit(call_request request) {
   for (auto& word : request.words)
     bytes += word.size() + word_overhead_bytes;
   auto timeout = request.timeout.value_or(options_.timeout);
-  auto deadline = timeout < no_timeout ? std::chrono::steady_clock::now() + std::max(timeout, {}) : steady_time::max();
   auto max_bytes = std::min(options_.max_bytes, client::session_options{}.outstanding_limit_bytes);
   std::unique_lock guard{mutex_};
   if (!actor_) {
@@ -195,6 +211,7 @@ std::shared_ptr<call_state> call_queue::submit(call_request request) {
       fmt::format("the client is at its limit: {} of {} calls and {} of {} bytes have no reply, and this call has {} bytes",
                   calls_.load(), options_.max_calls, bytes_.load(), max_bytes, bytes)}));
   } else {
+    auto deadline = timeout < no_timeout ? actor_->home_system().clock().now() + std::max(timeout, {}) : steady_time::max();
     ++calls_;
     bytes_ += bytes;
     waiting_.push_back({std::move(request), state, deadline, bytes});

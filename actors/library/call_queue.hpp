@@ -12,7 +12,8 @@ namespace synod {
 /// session. The queue outlives its actors: a node of a `local_cluster` attaches a new one at each start. Without an actor, calls
 /// fail with `stopped`.
 ///
-/// Bounds: `client_options::max_calls` and `max_bytes`. A call counts until it has its reply, also after its timeout.
+/// Bounds: `client_options::max_calls` and `max_bytes`. A write that was sent counts until it has its reply, also after its
+/// timeout.
 class call_queue : public call_backend, public std::enable_shared_from_this<call_queue> {
 public:
   /// After an exit message with the reason `normal`, the actor waits this long for the replies to its writes.

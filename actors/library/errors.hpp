@@ -40,7 +40,7 @@ public:
   using not_performed::not_performed;
 };
 
-/// The replicas have refused the command, because its singleton was released or has another holder.
+/// The command was not performed, because the tenure that it carries has ended.
 class stale_token : public not_performed {
 public:
   using not_performed::not_performed;

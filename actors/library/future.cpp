@@ -1,8 +1,25 @@
 #include "synod/actors/library/future.hpp"
 
+#include "synod/actors/library/tenure.hpp"
 #include "synod/actors/role/loop_activity.hpp"
 
 namespace synod {
+
+namespace {
+
+thread_local const tenure* tenure_of_thread = nullptr;
+// The function of a singleton may clean up with further calls, but must not delay a stop if no majority answers.
+thread_local std::chrono::nanoseconds wait_after_tenure = std::chrono::milliseconds{500};
+
+} // namespace
+
+bool has_tenure_ended() {
+  return tenure_of_thread && !tenure_of_thread->is_held();
+}
+
+void set_tenure_of_thread(const tenure* held) {
+  tenure_of_thread = held;
+}
 
 void check_may_wait(const char* what) {
   if (loop_activity::current)
@@ -26,15 +43,24 @@ void call_state::complete(reply_value reply, std::exception_ptr why) {
 
 bool call_state::wait_for(std::chrono::nanoseconds limit) {
   std::unique_lock guard{mutex_};
-  if (is_complete_ || limit.count() <= 0)
-    return is_complete_;
-  check_may_wait("future::get or future::wait_for");
-  return completed_.wait_for(guard, limit, [this] { return is_complete_; });
+  while (!is_complete_ && wait_after_tenure.count() > 0) {
+    if (limit.count() <= 0)
+      return false;
+    check_may_wait("future::get or future::wait_for");
+    auto part = tenure_of_thread ? std::min<std::chrono::nanoseconds>(limit, tenure_poll_interval) : limit;
+    if (!completed_.wait_for(guard, part, [this] { return is_complete_; }) && has_tenure_ended())
+      wait_after_tenure -= part;
+    limit -= part;
+  }
+  return true;
 }
 
 const reply_value& call_state::get() {
   while (!wait_for(no_timeout)) {
   }
+  if (wait_after_tenure.count() <= 0)
+    if (std::lock_guard guard{mutex_}; !is_complete_) // The call continues, because other threads may wait for it too.
+      throw outcome_unknown{"the tenure has ended, and the call has no result; a command may still be performed"};
   if (failure_)
     std::rethrow_exception(failure_);
   return reply_;

@@ -11,6 +11,8 @@
 
 namespace synod {
 
+class tenure;
+
 /// \cond
 /// The outcome that a call and its futures share. Thread-safe. Only the first completion counts.
 class call_state {
@@ -34,6 +36,13 @@ private:
   std::function<void()> callback_;
 };
 
+/// Returns true if this thread runs the function of a singleton, and its tenure has ended.
+bool has_tenure_ended();
+/// Declares that this thread runs the function of a singleton, or with null that it no longer does.
+void set_tenure_of_thread(const tenure* held);
+/// The time between two checks whether a tenure has ended.
+constexpr std::chrono::milliseconds tenure_poll_interval{50};
+
 /// Throws `std::logic_error` in the loop's thread. `what` names the function.
 void check_may_wait(const char* what);
 /// \endcond
@@ -53,6 +62,9 @@ constexpr std::chrono::nanoseconds bounded(std::chrono::duration<Rep, Period> le
 ///
 /// Roles and callbacks run in the loop's thread, which also produces the results. A wait in that thread throws
 /// `std::logic_error`.
+///
+/// After its tenure, the function of a singleton can wait for 500 ms in total. In that thread, a call without a result then
+/// counts as ready, and `get` throws `outcome_unknown`.
 template <class Result>
 class future {
 public:

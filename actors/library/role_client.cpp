@@ -18,10 +18,13 @@ struct open_call {
 
 class role_backend : public call_backend {
 public:
-  role_backend(caf::scheduled_actor& self, const role_context& context, std::chrono::milliseconds replica_timeout)
+  role_backend(caf::scheduled_actor& self, const role_context& context, std::optional<std::chrono::milliseconds> replica_timeout)
     : self_{self}, fence_{context.tenure} {
     auto options = client_options_of(context);
-    options.session.replica_timeout = replica_timeout;
+    if (replica_timeout) {
+      options.session.replica_timeout = *replica_timeout;
+      options.session.max_busy_time = {};
+    }
     auto spawned = self.spawn<client, caf::linked>(context.environment, options);
     client_ = caf::actor_cast<caf::actor_addr>(spawned); // Its timer keeps the client alive. A handle would form a cycle.
   }
@@ -40,8 +43,6 @@ public:
     }
     auto id = self_.new_request_id(caf::message_priority::normal);
     to->enqueue(self_.ctrl(), id, message_of(request), self_.context());
-    if (auto timeout = request.timeout.value_or(client_options{}.timeout); timeout < no_timeout)
-      self_.request_response_timeout(caf::duration{std::max(timeout, std::chrono::milliseconds{1})}, id);
     auto open = std::make_shared<open_call>(call);
     self_.add_multiplexed_response_handler(
       id.response_id(),
@@ -64,8 +65,9 @@ private:
     auto first = words.begin() + (words.front() == reserved::at);
     if (fence_ && first != words.end() && !first->starts_with(reserved::prefix))
       words.insert(first, {reserved::fenced, fence_->name(), token});
-    return request.what == call_request::kind::read ? caf::make_message(query_atom_v, command(words))
-                                                    : caf::make_message(perform_atom_v, command(words));
+    int64_t timeout_ms = request.timeout.value_or(client_options{}.timeout).count();
+    return request.what == call_request::kind::read ? caf::make_message(query_atom_v, command(words), timeout_ms)
+                                                    : caf::make_message(perform_atom_v, command(words), timeout_ms);
   }
 
   caf::scheduled_actor& self_;
@@ -76,7 +78,7 @@ private:
 } // namespace
 
 std::shared_ptr<call_backend> make_role_backend(caf::scheduled_actor& self, const role_context& context,
-                                                std::chrono::milliseconds replica_timeout) {
+                                                std::optional<std::chrono::milliseconds> replica_timeout) {
   return std::make_shared<role_backend>(self, context, replica_timeout);
 }
 

@@ -8,9 +8,10 @@
 namespace synod {
 
 /// \cond
-/// Sends each call as a request of `self` to a client actor, which is linked to `self`.
+/// Sends each call as a request of `self` to a client actor, which is linked to `self`. With a `replica_timeout`, the client
+/// also leaves a busy replica after that time.
 std::shared_ptr<call_backend> make_role_backend(caf::scheduled_actor& self, const role_context& context,
-                                                std::chrono::milliseconds replica_timeout = std::chrono::seconds{1});
+                                                std::optional<std::chrono::milliseconds> replica_timeout = {});
 void forward_peer(call_backend& role_backend, const peer& change);
 /// \endcond
 

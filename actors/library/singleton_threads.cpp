@@ -7,16 +7,6 @@
 
 namespace synod {
 
-namespace {
-
-thread_local const tenure* tenure_of_thread = nullptr;
-
-} // namespace
-
-bool has_tenure_ended() {
-  return tenure_of_thread && !tenure_of_thread->is_held();
-}
-
 std::shared_ptr<singleton_threads> singleton_threads::start(std::shared_ptr<call_backend> backend,
                                                             singleton_election::options terms,
                                                             call_backend::singleton_function run,
@@ -63,12 +53,13 @@ void singleton_threads::work(tenure& held, const call_backend::singleton_functio
     std::lock_guard guard{mutex_}; // Waits until `worker_id_` is set.
     log_->info("singleton {} is active on this node: token={}", name_, held.fencing_token());
   }
-  tenure_of_thread = &held;
+  set_tenure_of_thread(&held);
   try {
     run(held);
   } catch (...) {
     log_->warn("singleton {} has thrown: {}", name_, text_of(std::current_exception()));
   }
+  set_tenure_of_thread(nullptr);
   log_->info("singleton {} is no longer active on this node: token={}", name_, held.fencing_token());
   std::lock_guard guard{mutex_};
   election_.on_finished();

@@ -92,7 +92,7 @@ public:
     iterator& operator++() {
       try {
         for (current_.clear(); current_.empty() && !has_tenure_ended();)
-          if (auto coming = of_.next(); coming.wait_for(std::chrono::milliseconds{50}))
+          if (auto coming = of_.next(); coming.wait_for(tenure_poll_interval))
             current_ = coming.get();
       } catch (const stopped&) { // The empty batch marks the end.
       }

@@ -26,7 +26,7 @@ struct singleton_options {
 /// one can start, if the rates of all clocks stay within `lease-clock-drift`. However, a process can be paused between `is_held`
 /// and its next action, and then acts too late. Only the fencing token protects against that. Replicas refuse a call with a stale
 /// token. Pass the token to other systems too, and let them refuse a token that is lower than one that they have seen.
-class tenure {
+class tenure : public std::enable_shared_from_this<tenure> {
 public:
   using time = std::chrono::nanoseconds; ///< of `environment::boot_clock`
 

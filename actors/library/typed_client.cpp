@@ -20,7 +20,10 @@ std::shared_ptr<call_state> basic_client::submit(mode how, std::vector<std::stri
   if (how == mode::positioned_read)
     words.emplace(words.begin(), reserved::at);
   auto what = how == mode::write ? call_request::kind::write : call_request::kind::read;
-  return backend_->submit({what, std::move(words), options.timeout});
+  return backend_->submit({.what = what,
+                           .words = std::move(words),
+                           .timeout = options.timeout,
+                           .fence = options.fence ? options.fence->weak_from_this().lock() : nullptr});
 }
 
 void basic_client::throw_undecodable(const decode_error& why) {

@@ -9,11 +9,12 @@ namespace synod {
 /// The options of one call: a timeout, a tenure, or both.
 struct call_options {
   call_options() = default;
-  /// After `limit`, the call fails with `outcome_unknown`. That cancels nothing.
+  /// After `limit`, the call fails with `outcome_unknown`, or with `not_performed` if it is a write that was not sent.
   template <class Rep, class Period>
   call_options(std::chrono::duration<Rep, Period> limit)
     : timeout{std::chrono::ceil<std::chrono::milliseconds>(bounded(limit))} {}
   /// The call fails with `stale_token` if the singleton was released, or has another holder, when the replicas perform it.
+  /// The call also ends with the tenure: a write that was sent gets `outcome_unknown`, and any other call `stale_token`.
   call_options(const tenure& holder) : fence{&holder} {}
   call_options(const tenure& holder, std::chrono::milliseconds limit) : timeout{limit}, fence{&holder} {}
 

@@ -237,4 +237,53 @@ TEST_CASE_FIXTURE(fixture, "waiting requests get an error when the client exits"
   CHECK(fault_of(caf::sec::request_timeout) == std::nullopt);
 }
 
+TEST_CASE_FIXTURE(fixture, "operations that have timed out are not sent, and the others keep their order") {
+  probe asker{in};
+  for (std::string_view key : {"late", "1", "late", "late", "2", "3", "late"}) {
+    int64_t timeout_ms = key == "late" ? 100 : 10'000;
+    asker.send(subject, perform_atom_v, command({"INCR", key}), timeout_ms);
+    asker.send(subject, query_atom_v, command({"GET", key}), timeout_ms);
+  }
+  in.run();
+  in.jump_clock(105ms);
+  reach(2, b);
+  open(b, 7);
+  auto [request] = b->take<message<schema::Request>>();
+  auto [query] = b->take<message<schema::Query>>();
+  for (auto sent : {request->getCommands().getOperations(), query->getOperations()}) {
+    REQUIRE(sent.getCount() == 3);
+    for (unsigned i = 0; i < 3; ++i)
+      CHECK(operation_of(sent, i).texts()[1] == std::to_string(i + 1));
+  }
+}
+
+TEST_CASE("a write waits a minute for a replica that performs, but a second for one that only reads") {
+  using busy = schema::QueryReplies::Busy;
+  for (auto [reason, limit] : {std::pair{busy::PERFORMING, 61s}, {busy::READING, 1s}}) {
+    fixture with;
+    with.reach(2, with.b);
+    with.reach(3, with.c);
+    with.ask(perform_atom_v, {"SET", "k", "v"});
+    with.open(with.b, 7);
+    auto waited = 0ms;
+    for (; !with.c->has<message<schema::Request>>() && waited < 100s; waited += 500ms) {
+      builder<schema::QueryReplies> report;
+      report->setBusy(reason);
+      with.b.send(with.subject, report.finish());
+      with.in.pass(500ms);
+    }
+    CHECK(waited.count() == limit / 1ms);
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a client does not blame its replica for a stall of its own thread") {
+  reach(2, b);
+  reach(3, c);
+  ask(query_atom_v, {"GET", "k"});
+  in.jump_clock(3s);
+  CHECK_FALSE(c->has<message<schema::Query>>());
+  in.pass(1s);
+  CHECK(c->has<message<schema::Query>>());
+}
+
 } // namespace synod::client_test

@@ -64,10 +64,11 @@ TEST_CASE("each error says whether the command may have been performed") {
   CHECK_THROWS_AS(client.call_words({"add", "five"}).get(), not_performed);
   CHECK_THROWS_AS(client.query_words({"add", "5"}).get(), not_performed);
   CHECK_THROWS_AS(client.call_words({"add", std::string(17 << 20, '1')}).get(), not_performed);
+  CHECK_THROWS_AS(client.call(add{100}, 0s).get(), not_performed);
   cluster.stop(1);
   cluster.stop(2);
   CHECK_THROWS_AS(cluster[1].client().call(add{100}).get(), stopped);
-  CHECK_THROWS_AS(client.call(add{1}, 20ms).get(), outcome_unknown);
+  CHECK_THROWS_AS(client.call(add{1}, 1s).get(), outcome_unknown); // The loop must send it in this time.
   auto waiting = client.call(add{2}, patience);
   CHECK_THROWS_AS(client.call(add{100}).get(), not_performed);
   cluster.start(1);
@@ -184,6 +185,8 @@ TEST_CASE("a singleton moves when its node is lost, and its stale token is refus
   CHECK(awaited(second_token) > token);
   may_continue.set_value();
   CHECK_THROWS_AS(awaited(stale_call).get(), stale_token);
+  const tenure unaware{"job", token, 1h, [] { return 0s; }}; // Only the replicas can refuse this one.
+  CHECK_THROWS_AS(client.call(add{100}, unaware).get(), stale_token);
   CHECK(client.call(value{}).get() == 1);
 }
 
@@ -212,6 +215,33 @@ TEST_CASE("a singleton works with the key-value store, and a clean stop does not
   first.stop();
   awaited(started[1]);
   CHECK(cluster[2].client().query_words({"GET", "tenures"}).get().text == "2");
+}
+
+TEST_CASE("every wait of a singleton ends with its tenure, also without a majority") {
+  auto options = with_snapshots();
+  options.client.timeout = no_timeout;
+  local_cluster cluster{counting, 3, options};
+  auto client = cluster[0].client();
+  client.call(add{0}).get();
+  std::promise<void> started, is_alone, has_sent;
+  auto job = cluster[0].singleton("job", {1h}, [&](tenure& held) {
+    started.set_value();
+    awaited(is_alone);
+    auto write = client.call(add{1}, held), read = client.call(value{}, held);
+    client.call(value{}, 0s).wait_for(patience);
+    has_sent.set_value();
+    CHECK_THROWS_AS(write.get(), outcome_unknown);
+    CHECK_THROWS_AS(read.get(), error);
+    CHECK_THROWS_AS(client.call(add{1}).get(), outcome_unknown);
+    CHECK(client.call(value{}).wait_for(no_timeout));
+    CHECK_THROWS_AS(client.subscribe<changed>(), outcome_unknown);
+  });
+  awaited(started);
+  cluster.stop(1);
+  cluster.stop(2);
+  is_alone.set_value();
+  awaited(has_sent);
+  job.stop();
 }
 
 } // namespace synod::embedding_test
