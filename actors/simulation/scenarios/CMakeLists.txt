@@ -7,6 +7,7 @@ synod_sources(synod_simulation
   library_client.cpp
   limit_scenarios.cpp
   member_scenarios.cpp
+  overload_scenarios.cpp
   paper_scenarios.cpp
   queue_scenarios.cpp
   rare_scenarios.cpp

@@ -47,7 +47,12 @@ plan plan_of_scenario(const run_options& options, const registry& known) {
 
 } // namespace
 
-run_result run_scenario(const run_options& options, const registry& known, tracing traced) {
+run_result run_scenario(const run_options& options, const registry& given, tracing traced) {
+  auto known = given;
+  if (auto* machine = options.story->cluster.machine) {
+    known.add(machine());
+    known.set_default_machine(machine().name);
+  }
   simulated_cluster world{plan_of_scenario(options, known), known, traced};
   scripted_cluster cluster{world};
   cluster.play(options.story->play);

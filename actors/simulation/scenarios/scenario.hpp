@@ -1,6 +1,7 @@
 // Stories about a whole cluster, in virtual time.
 #pragma once
 
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/simulation/checks/run_result.hpp"
 
 #include <span>
@@ -11,15 +12,16 @@ class scripted_cluster;
 
 /// The initial members of a scenario, named a, b, c, ... Three idle hosts for new nodes follow them.
 struct scenario_cluster {
-  unsigned full_nodes = 3;                 ///< with all roles
-  unsigned witnesses = 0;                  ///< with only an acceptor
-  const char* options = "";                ///< tables of the cluster file; `[acceptor]` is open at the start
-  std::optional<orders_release> release{}; ///< if set, the state machine has the commands of orders.hpp
-  unsigned gateways = 0;                   ///< with only a gateway; they follow the witnesses
-  bool full_nodes_vote = true;             ///< false: only the witnesses have acceptors
-  bool full_nodes_lead = true;             ///< false: only the witnesses have leaders
-  bool needs_scripts = false;              ///< a build without Lua skips the scenario
-  bool is_running = true;                  ///< false: the script starts the nodes, whose disks are empty
+  unsigned full_nodes = 3;                         ///< with all roles
+  unsigned witnesses = 0;                          ///< with only an acceptor
+  const char* options = "";                        ///< tables of the cluster file; `[acceptor]` is open at the start
+  std::optional<orders_release> release{};         ///< if set, the state machine has the commands of orders.hpp
+  unsigned gateways = 0;                           ///< with only a gateway; they follow the witnesses
+  bool full_nodes_vote = true;                     ///< false: only the witnesses have acceptors
+  bool full_nodes_lead = true;                     ///< false: only the witnesses have leaders
+  bool needs_scripts = false;                      ///< a build without Lua skips the scenario
+  bool is_running = true;                          ///< false: the script starts the nodes, whose disks are empty
+  state_machine_definition (*machine)() = nullptr; ///< replaces the store; needs a command `set` with two arguments
 
   static constexpr unsigned idle_hosts = 3;
   unsigned members() const { return full_nodes + witnesses + gateways; }
@@ -44,6 +46,7 @@ std::span<const scenario> founding_scenarios();
 std::span<const scenario> health_scenarios();
 std::span<const scenario> limit_scenarios();
 std::span<const scenario> member_scenarios();
+std::span<const scenario> overload_scenarios();
 std::span<const scenario> paper_scenarios();
 std::span<const scenario> queue_scenarios();
 std::span<const scenario> rare_scenarios();

@@ -148,8 +148,9 @@ void snapshot_overtakes_script(scripted_cluster& cluster) {
 }
 
 void client_switches_during_script(scripted_cluster& cluster) {
-  with_speeds(cluster, 2ns, 2ns, 2ns);
+  auto first = with_speeds(cluster, 2ns, 2ns, 2ns).passive;
   library_client subject{cluster};
+  cluster.context.time.after(500ms, [&cluster, first] { cluster.host(first).pause(true); });
   subject.expect({"EVAL", source_of(near_limit), "0"}, "2", 4s);
   subject.expect({"INCR", "n"}, "3", 100ms);
   subject.stop();
@@ -172,7 +173,7 @@ constexpr scenario all_script_scenarios[] = {
    with_snapshots},
   {"truncation-during-script", "a slow replica finishes a script whose slot the others have truncated", truncation_during_script,
    with_snapshots},
-  {"client-switches-during-script", "a library client that tries other replicas during its script gets one result",
+  {"client-switches-during-script", "a library client that switches to a replica within its script gets one result",
    client_switches_during_script, with_scripts},
 };
 

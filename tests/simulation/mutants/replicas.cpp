@@ -167,6 +167,19 @@ public:
   }
 };
 
+class measures_no_time : public execution {
+public:
+  measures_no_time(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
+
+  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
+    use_clock(stopped_);
+    return execution::perform(decided, to);
+  }
+
+private:
+  caf::detail::test_actor_clock stopped_;
+};
+
 /// Detaches the snapshot in progress from the store, so that changed entries are not saved for it.
 struct saves_nothing_for_snapshots : execution {
   saves_nothing_for_snapshots(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
@@ -538,6 +551,8 @@ std::vector<mutant> wrong_replicas() {
      execution_variant<forgets_scripts>},
     {"never-yields", "a replica lets no other role run between long commands", "scenario", execution_variant<never_yields>,
      nullptr, nullptr, "pipeline-of-long-scripts"},
+    {"measures-no-time", "a replica lets no other role run between a user's slow commands", "scenario",
+     execution_variant<measures_no_time>, nullptr, nullptr, "slow-commands"},
     {"compares-across-formats", "a replica compares digests of different snapshot formats", "one state",
      filtered<ignores_formats>},
     {"configuration-at-once", "a configuration applies from the slot in which it is decided", "members", applies_at_once},

@@ -1,0 +1,303 @@
+// Scenarios about a user's state machine with slow or failing functions, and about the library's clients.
+#include "synod/actors/library/call_queue.hpp"
+#include "synod/actors/library/typed_client.hpp"
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+#include "synod/messages/reserved_commands.hpp"
+
+namespace synod::simulation {
+
+namespace overload_stories {
+
+using namespace std::chrono_literals;
+using node = scripted_cluster::node;
+
+struct set_key {
+  std::string key, value;
+};
+struct add {};
+struct add_in_steps {
+  int steps;
+};
+struct total {};
+struct scan {};
+struct explode {
+  int kind;
+};
+
+/// The running story, which the state machines cannot reach in another way.
+thread_local scripted_cluster* story = nullptr;
+thread_local std::multiset<const strand*> scans; // by process
+
+struct service {
+  int64_t sum = 0;
+
+  void apply(const set_key&) {}
+  int64_t apply(const add&) { return ++sum; }
+  int64_t apply(const add_in_steps& command, step& at) {
+    for (int i = 0; i < command.steps && is_in_replica(); ++i) {
+      story->context.time.occupy_current(10ms);
+      at.pause();
+    }
+    return ++sum;
+  }
+  int64_t query(const total&) const { return sum; }
+  int64_t query(const scan&) const {
+    scans.insert(story->context.time.current());
+    return sum;
+  }
+  int64_t query(const explode& command) const {
+    if (command.kind == 0)
+      throw std::bad_alloc{};
+    if (command.kind == 1)
+      throw std::system_error{std::make_error_code(std::errc::io_error)};
+    if (command.kind == 2)
+      throw std::length_error{"too long"};
+    throw command.kind;
+  }
+
+  /// The checks have a state machine too, which must take no time.
+  static bool is_in_replica() {
+    for (node at = 0; at < 3; ++at)
+      if (auto& host = story->host(at); host.alive() && host.roles().front().on == story->context.time.current())
+        return host.inspect().find<replica>()->performed().is_in_batch();
+    return false;
+  }
+};
+
+machine<service> described() {
+  return machine<service>("service")
+    .command<set_key>("set")
+    .command<add>("add")
+    .command<add_in_steps>("steps")
+    .command<total>("total")
+    .command<scan>("scan")
+    .command<explode>("explode");
+}
+
+/// A typed client on a host without a replica. Its first replica is that of node `first`.
+class caller {
+public:
+  using results = std::vector<future<int64_t>>;
+
+  caller(scripted_cluster& cluster, node first, client_options options = {})
+    : cluster_{cluster}, queue_{std::make_shared<call_queue>(options, std::make_shared<spdlog::logger>("caller"))} {
+    story = &cluster;
+    scans.clear();
+    using handles = std::vector<caf::strong_actor_ptr>;
+    handles others;
+    home_.ask_now(home_.roles().back().handle, caf::make_message(peers_atom_v),
+                  [&](const caf::message& reply) { others = reply.get_as<handles>(0); });
+    at_home([&] {
+      actor_ = queue_->attach({environment_ptr{}, &home_.process_environment()}, *cluster.context.drawn.config, 0);
+      for (node_id i = 0; i < 3; ++i)
+        caf::anon_send(actor_, peer{i + 1, "replica", others.at((first + i) % 3)});
+    });
+  }
+  ~caller() {
+    at_home([&] { caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown); });
+    cluster_.context.time.settle({&strand_});
+  }
+
+  template <class Command>
+  results call(const Command& command, size_t count = 1, const call_options& options = {}) {
+    results all;
+    at_home([&] {
+      while (all.size() < count)
+        all.push_back(client_.call(command, options));
+    });
+    return all;
+  }
+  void call_words(std::vector<std::string> words) {
+    at_home([&] { client_.call_words(std::move(words)); });
+  }
+
+  /// Checks that all calls end within `limit`, and that the last one has this result or kind of error.
+  void expect(const results& calls, const std::string& expected, duration limit) {
+    cluster_.wait_until("the calls end with " + expected, limit,
+                        [&] { return calls.back().is_ready() && std::ranges::all_of(calls, &future<int64_t>::is_ready); });
+    cluster_.check(outcome_of(calls.back()) == expected, "expected " + expected + ", found " + outcome_of(calls.back()));
+  }
+
+private:
+  static std::string outcome_of(const future<int64_t>& call) {
+    try {
+      return std::to_string(call.get());
+    } catch (const stale_token&) {
+      return "stale_token";
+    } catch (const command_error&) {
+      return "command_error";
+    } catch (const error& why) {
+      return why.may_have_been_performed() ? "outcome_unknown" : "not_performed";
+    }
+  }
+  void at_home(const std::function<void()>& action) { cluster_.context.time.as(strand_, action); }
+
+  scripted_cluster& cluster_;
+  simulated_host& home_ = cluster_.host(3);
+  strand& strand_ = *home_.roles().front().on;
+  std::shared_ptr<call_queue> queue_;
+  typed_client<service> client_{queue_, std::make_shared<const basic_machine>(described())};
+  caf::actor actor_;
+};
+
+void expect_scans(scripted_cluster& cluster, size_t limit) {
+  cluster.wait(2s);
+  cluster.check(scans.size() <= limit, fmt::format("at most {} queries run, found {}", limit, scans.size()));
+}
+
+void slow_queries(scripted_cluster& cluster) {
+  auto leader = cluster.nodes().leader;
+  cluster.slow_down({"scan", 10ms, 0});
+  caller reader{cluster, leader}, other{cluster, leader};
+  auto reads = reader.call(scan{}, 300);
+  for (int i = 1; i <= 4; ++i) {
+    other.expect(other.call(add{}), std::to_string(i), 200ms);
+    other.expect(other.call(total{}), std::to_string(i), 200ms);
+  }
+  reader.expect(reads, "4", 3200ms);
+  expect_scans(cluster, 300);
+  cluster.check(cluster.elections() == 0, "there is no election");
+}
+
+void slow_queries_of_many(scripted_cluster& cluster) {
+  auto passive = cluster.nodes().passive;
+  cluster.slow_down({"scan", 50ms, 0});
+  std::deque<caller> readers;
+  caller::results reads;
+  for (int i = 0; i < 40; ++i)
+    std::ranges::copy(readers.emplace_back(cluster, passive).call(scan{}, 2), std::back_inserter(reads));
+  cluster.on_message = [&](node from, const caf::message& content) {
+    if (content.match_elements<message<schema::QueryReplies>>() && from != passive)
+      if (auto replies = content.get_as<message<schema::QueryReplies>>(0)->getReplies();
+          replies.size() > 0 && replies[0].isInteger())
+        cluster.context.checks->fail("scenario", "a client has left a busy replica");
+  };
+  readers.front().expect(reads, "0", 4400ms);
+  expect_scans(cluster, 80);
+}
+
+void very_slow_query(scripted_cluster& cluster) {
+  for (auto length : {1s, 3s, 30s}) {
+    cluster.slow_down({"scan", length, 0});
+    auto first = cluster.nodes().passive;
+    caller reader{cluster, first};
+    // A simulated node sends its messages at the start of a step, so the network must delay the answer.
+    cluster.on_message = [&cluster, length](node from, const caf::message&) {
+      if (from < 3 && cluster.host(from).roles().front().on->free_at >= cluster.now() + length) {
+        auto usual = std::exchange(cluster.context.net->between(from, 3).latency, length);
+        if (usual != length)
+          cluster.context.time.after(1us, [&cluster, from, usual] { cluster.context.net->between(from, 3).latency = usual; });
+      }
+    };
+    auto read = reader.call(scan{}, 1, no_timeout);
+    cluster.wait(length);
+    cluster.check(!read.back().is_ready(), "the query takes its time");
+    reader.expect(read, "0", 100ms);
+    cluster.wait(5s);
+    for (auto* process : scans)
+      cluster.check(scans.count(process) == 1, "no replica repeats the query");
+  }
+}
+
+void impatient_callers(scripted_cluster& cluster) {
+  cluster.slow_down({"scan", 10ms, 0});
+  caller reader{cluster, cluster.nodes().leader, {.max_calls = 300}};
+  for (int i = 0; i < 5; ++i)
+    reader.expect(reader.call(scan{}, 300, 200ms), "outcome_unknown", 205ms);
+  reader.call(scan{}, 299, 100ms);
+  reader.expect(reader.call(total{}), "0", 200ms);
+  expect_scans(cluster, 120);
+}
+
+void busy_replica_freezes(scripted_cluster& cluster) {
+  auto passive = cluster.nodes().passive;
+  cluster.slow_down({"scan", 10ms, 0});
+  caller reader{cluster, passive};
+  auto reads = reader.call(scan{}, 200);
+  cluster.wait_until("most queries have run", 3s, [] { return scans.size() == 190; });
+  cluster.freeze(passive);
+  reader.expect(reads, "0", 1300ms);
+  expect_scans(cluster, 201);
+}
+
+void slow_commands(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.slow_down({"add", 10ms, 0});
+  caller writer{cluster, leader};
+  cluster.kill(other);
+  auto writes = writer.call(add{}, 300);
+  cluster.wait(2800ms);
+  cluster.check(cluster.readiness(passive) == "ok", "the node stays ready");
+  writer.expect(writes, "300", 400ms);
+  cluster.start(other);
+  cluster.wait(1s);
+  cluster.kill(passive);
+  writer.expect(writer.call(add{}), "301", 500ms); // Needs the vote of the node that catches up.
+  cluster.check(cluster.elections() == 0, "there is no election");
+}
+
+void long_command(scripted_cluster& cluster) {
+  caller writer{cluster, cluster.nodes().passive};
+  writer.expect(writer.call(add_in_steps{3000}, 1, no_timeout), "1", 31300ms);
+  writer.expect(writer.call(add{}), "2", 200ms);
+  cluster.check(cluster.elections() == 0, "there is no election");
+}
+
+void throwing_queries(scripted_cluster& cluster) {
+  caller reader{cluster, cluster.nodes().leader};
+  for (int kind = 0; kind < 4; ++kind) {
+    reader.expect(reader.call(explode{kind}), "command_error", 20ms);
+    reader.call_words({"explode", std::to_string(kind)}); // in a slot
+  }
+  reader.expect(reader.call(add{}), "1", 100ms);
+}
+
+void calls_without_majority(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  caller holder{cluster, leader, {.max_in_flight = 1}};
+  holder.call_words({std::string{reserved::acquire}, "job", "0", "0", "7", "2000"});
+  auto end = cluster.now() + 1800ms;
+  auto held = std::make_shared<tenure>("job", 7, end, [&] { return cluster.now(); });
+  holder.expect(holder.call(add{}, 1, *held), "1", 100ms);
+  cluster.kill(passive);
+  cluster.kill(other);
+  auto sent = holder.call(add{}, 1, *held);
+  auto patient = holder.call(add{});
+  auto unsent = holder.call(add{}, 1, *held);
+  holder.expect(holder.call(add{}, 5, 1s), "not_performed", 1005ms);
+  auto read = holder.call(total{}, 1, *held);
+  holder.expect(sent, "outcome_unknown", end - cluster.now() + 55ms);
+  for (auto& calls : {unsent, read, holder.call(add{}, 1, *held)})
+    holder.expect(calls, "stale_token", 1ms);
+  cluster.start(passive);
+  holder.expect(patient, "3", 15s);
+  holder.expect(holder.call(add{}), "4", 1s);
+}
+
+constexpr scenario_cluster with_service{.gateways = 1, .machine = []() -> state_machine_definition { return described(); }};
+
+constexpr scenario all_overload_scenarios[] = {
+  {"slow-queries", "300 queries of 10 ms run once each, while another client writes and reads", slow_queries, with_service},
+  {"slow-queries-of-many", "40 clients stay with a busy replica, although each waits 2 s for its turn", slow_queries_of_many,
+   with_service},
+  {"very-slow-query", "a query that blocks its node for 1, 3 or 30 s returns its first answer, and no replica repeats it",
+   very_slow_query, with_service},
+  {"impatient-callers", "a replica drops the queries of callers that time out and retry", impatient_callers, with_service},
+  {"busy-replica-freezes", "a client leaves a frozen replica after 1 s, and repeats only its unanswered queries",
+   busy_replica_freezes, with_service},
+  {"slow-commands", "a batch of 300 commands of 10 ms causes no election, and a node votes while it catches up", slow_commands,
+   with_service},
+  {"long-command", "a command of 30 s that pauses causes no election", long_command, with_service},
+  {"throwing-queries", "no exception of a query stops a node", throwing_queries, with_service},
+  {"calls-without-majority", "calls end with their tenure or timeout, and unsent ones are never performed",
+   calls_without_majority, with_service},
+};
+
+} // namespace overload_stories
+
+std::span<const scenario> overload_scenarios() {
+  return overload_stories::all_overload_scenarios;
+}
+
+} // namespace synod::simulation
