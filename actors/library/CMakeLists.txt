@@ -4,6 +4,7 @@ synod_sources(synod
   encoding.cpp
   follower.cpp
   future.cpp
+  layout_builder.cpp
   machine.cpp
   replies.cpp
   role_client.cpp
@@ -12,6 +13,7 @@ synod_sources(synod
   singleton_threads.cpp
   subscription.cpp
   tenure.cpp
+  type_facts.cpp
   typed_client.cpp
 )
 synod_headers(synod
@@ -30,6 +32,8 @@ synod_headers(synod
   singleton.hpp
   subscription.hpp
   tenure.hpp
+  type_checks.hpp
+  type_facts.hpp
   typed_client.hpp
 )
 synod_folders(embedding COLD embedding)

@@ -38,8 +38,6 @@ namespace internal {
 
 template <class T>
 constexpr bool is_integer = !has_codec<T> && std::is_integral_v<T> && !std::is_same_v<T, char>;
-template <class T>
-constexpr bool is_real = std::is_same_v<T, float> || std::is_same_v<T, double>;
 /// A codec may provide the bytes of a whole argument.
 template <class T>
 concept has_own_argument = has_codec<T> && requires(const T& value) {
@@ -50,7 +48,7 @@ concept has_own_argument = has_codec<T> && requires(const T& value) {
 /// \endcond
 
 template <class T>
-std::string to_argument(const T& value) {
+std::string to_argument(const T& value, bool is_command = true) {
   using namespace internal;
   if constexpr (has_own_argument<T>)
     return codec<T>::to_argument(value);
@@ -64,13 +62,17 @@ std::string to_argument(const T& value) {
     return double_text(value);
   else if constexpr (is_bytes<T>)
     return {reinterpret_cast<const char*>(value.data()), value.size()};
-  else
-    return encoding::encode(value);
+  else {
+    writer to;
+    to.is_tagged = !is_command;
+    encoding::write(to, value);
+    return std::move(to.bytes);
+  }
 }
 
 /// Throws `decode_error`.
 template <class T>
-T from_argument(std::string_view text, bool is_command = true) {
+T from_argument(std::string_view text, bool is_command = true, const known_fields& known = {}) {
   using namespace internal;
   if constexpr (has_own_argument<T>)
     return codec<T>::from_argument(text);
@@ -87,8 +89,12 @@ T from_argument(std::string_view text, bool is_command = true) {
   else if constexpr (is_bytes<T>) {
     auto* first = reinterpret_cast<const typename T::value_type*>(text.data());
     return T(first, first + text.size());
-  } else
-    return encoding::decode<T>(text, is_command);
+  } else {
+    reader from{text, is_command};
+    from.is_tagged = !is_command;
+    from.known = known;
+    return encoding::decode<T>(from);
+  }
 }
 
 /// Returns references to the values that become the arguments of a command.
@@ -114,13 +120,17 @@ std::vector<std::string> to_words(const std::string& name, const Command& comman
     arguments_of(command));
 }
 
-/// Returns the command whose name and arguments are `words`. Their number must be right. Throws `decode_error`.
+/// Returns the command whose name and arguments are `words`. Further fields keep their initial values. Throws `decode_error`.
 template <class Command>
-Command from_words(std::span<const std::string_view> words) {
+Command from_words(std::span<const std::string_view> words, const known_fields& known = {}) {
   Command command{};
   size_t index = 0;
   try {
-    std::apply([&]<class... Ts>(Ts&... fields) { ((fields = from_argument<Ts>(words[++index])), ...); }, arguments_of(command));
+    std::apply(
+      [&]<class... Ts>(Ts&... fields) {
+        ((++index < words.size() ? void(fields = from_argument<Ts>(words[index], true, known)) : void()), ...);
+      },
+      arguments_of(command));
   } catch (const decode_error& why) {
     throw decode_error{"argument " + std::to_string(index) + ": " + why.what()};
   }
@@ -133,9 +143,9 @@ reply_value to_reply(const T& value) {
   if constexpr (is_integer<T>)
     return {reply_value::kind::integer, static_cast<int64_t>(value)};
   else if constexpr (is_a<T, std::optional>)
-    return value ? reply_value{reply_value::kind::bulk, 0, encoding::to_argument(*value)} : reply_value{};
+    return value ? reply_value{reply_value::kind::bulk, 0, encoding::to_argument(*value, false)} : reply_value{};
   else
-    return {reply_value::kind::bulk, 0, encoding::to_argument(value)};
+    return {reply_value::kind::bulk, 0, encoding::to_argument(value, false)};
 }
 
 /// Throws `decode_error`.

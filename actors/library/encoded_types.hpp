@@ -13,10 +13,20 @@
 #include <variant>
 #include <vector>
 
+/// Lists the replicated fields of a class, including those of its bases: `SYNOD_FIELDS(first_, second_)`. Put it in a public
+/// section, after these fields. A plain struct does not need it.
+#define SYNOD_FIELDS(...)                                                                                                        \
+  static constexpr const char* synod_field_names() {                                                                             \
+    return #__VA_ARGS__;                                                                                                         \
+  }                                                                                                                              \
+  auto fields() {                                                                                                                \
+    return std::tie(__VA_ARGS__);                                                                                                \
+  }
+
 namespace synod::encoding {
 
 /// Specialize this for your own encoding, with `static void write(writer&, const T&)` and `static void read(reader&, T&)`. A
-/// value must take at least one byte, and the single byte 0 must be readable.
+/// value must take at least one byte. Synod cannot notice changes of this encoding.
 template <class T>
 struct codec;
 
@@ -52,30 +62,58 @@ concept has_fields = requires(T value) {
   std::tuple_size<decltype(value.fields())>::value;
 };
 template <class T>
-constexpr bool is_struct =
-  !has_codec<
-    T> && !is_array<T> && std::is_class_v<T> && (has_fields<T> || is_a<T, std::tuple> || is_a<T, std::pair> || std::is_aggregate_v<T>);
+constexpr bool is_tuple = is_a<T, std::tuple> || is_a<T, std::pair>;
+template <class T>
+constexpr bool is_time = is_a<T, std::chrono::duration> || is_a<T, std::chrono::time_point>;
+template <class T>
+constexpr bool is_real = std::is_same_v<T, float> || std::is_same_v<T, double>;
+template <class T>
+concept is_struct =
+  std::is_class_v<T> && !has_codec<T> && !is_array<T> && (is_tuple<T> || has_fields<T> || std::is_aggregate_v<T>);
 
+template <class... Ts>
+struct type_list {};
+
+template <size_t>
 struct any_field {
   template <class T>
   operator T() const;
 };
 
-template <class T, class... Fields>
+/// Has the addresses of a `T` at compile time, without constructing it.
+template <class T>
+union unconstructed {
+  constexpr unconstructed() : unused{} {}
+  constexpr ~unconstructed() {}
+  char unused;
+  T value;
+};
+template <class T>
+inline unconstructed<T> specimen;
+
+constexpr size_t max_fields = 20;
+
+/// Counts up to `max_fields` + 1. Each base and each element of a C array counts too.
+template <class T, size_t... Is>
 constexpr size_t count_fields() {
-  if constexpr (requires { T{Fields{}..., any_field{}}; })
-    return count_fields<T, Fields..., any_field>();
+  if constexpr (sizeof...(Is) <= max_fields && requires { T{any_field<Is>{}..., any_field<0>{}}; })
+    return count_fields<T, Is..., 0>();
   else
-    return sizeof...(Fields);
+    return sizeof...(Is);
+}
+
+constexpr bool bind_as_constants(const auto&...) {
+  return true;
 }
 
 // clang-format off
-#define SYNOD_TIE(COUNT, ...) else if constexpr (count == COUNT) { auto& [__VA_ARGS__] = value; return std::tie(__VA_ARGS__); }
-template <class T>
-auto tie_aggregate([[maybe_unused]] T& value) {
+#define SYNOD_TIE(COUNT, ...) else if constexpr (count == COUNT) { auto& [__VA_ARGS__] = value; \
+  if constexpr (OnlyBinds) return bind_as_constants(__VA_ARGS__); else return std::tie(__VA_ARGS__); }
+/// With `OnlyBinds`, this compiles for bit-fields too, but reads them.
+template <bool OnlyBinds = false, class T>
+constexpr auto tie_aggregate([[maybe_unused]] T& value) {
   constexpr auto count = count_fields<T>();
-  static_assert(count <= 20, "Synod encodes structs of at most 20 fields. Nest some, or define fields().");
-  if constexpr (count == 0 || count > 20) { return std::tuple{}; }
+  if constexpr (count == 0) { return std::tuple{}; }
   SYNOD_TIE(1, a)
   SYNOD_TIE(2, a, b)
   SYNOD_TIE(3, a, b, c)
@@ -106,80 +144,37 @@ auto fields_of(const T& constant) {
   auto& value = const_cast<T&>(constant);
   if constexpr (has_fields<T>)
     return value.fields();
-  else if constexpr (is_a<T, std::tuple> || is_a<T, std::pair>)
+  else if constexpr (is_tuple<T>)
     return std::apply([](auto&... fields) { return std::tie(fields...); }, value);
   else
     return tie_aggregate(value);
 }
 
-/// Returns a tuple of null pointers to the direct parts of a type: its fields, alternatives or element.
+template <class T>
+using field_references = decltype(internal::fields_of(std::declval<T&>()));
+
+template <template <class...> class Template, class... Ts>
+type_list<std::remove_cvref_t<Ts>...> plain_arguments(Template<Ts...>*);
+
+/// Returns a `type_list` of the direct parts of a type: its fields, alternatives, element or representation.
 template <class T>
 constexpr auto parts_of() {
-  if constexpr (is_struct<T>)
-    return []<class... Ts>(std::tuple<Ts...>*) {
-      return std::tuple<std::remove_cvref_t<Ts>*...>{};
-    }(static_cast<decltype(fields_of(std::declval<T>()))*>(nullptr));
-  else if constexpr (is_a<T, std::variant>)
-    return []<class... Ts>(std::variant<Ts...>*) { return std::tuple<Ts*...>{}; }(static_cast<T*>(nullptr));
-  else if constexpr (!has_codec<T> && !is_bytes<T> && (is_container<T> || is_array<T> || is_a<T, std::optional>) )
-    return std::tuple<typename T::value_type*>{};
+  if constexpr (has_codec<T> || is_bytes<T>)
+    return type_list<>{};
+  else if constexpr (is_tuple<T> || is_a<T, std::variant>)
+    return decltype(plain_arguments(std::declval<T*>())){};
+  else if constexpr (is_struct<T>)
+    return decltype(plain_arguments(std::declval<field_references<T>*>())){};
+  else if constexpr (std::is_enum_v<T>)
+    return type_list<std::underlying_type_t<T>>{};
+  else if constexpr (is_time<T>)
+    return type_list<typename T::rep>{};
+  else if constexpr (is_container<T> && requires { typename T::mapped_type; })
+    return type_list<std::pair<typename T::key_type, typename T::mapped_type>>{};
+  else if constexpr (is_container<T> || is_array<T> || is_a<T, std::optional>)
+    return type_list<typename T::value_type>{};
   else
-    return std::tuple{};
-}
-
-template <class T>
-constexpr bool is_supported =
-  has_codec<
-    T> || std::is_integral_v<T> || std::is_enum_v<T> || std::is_same_v<T, float> || std::is_same_v<T, double> || is_a<T, std::chrono::duration> || is_a<T, std::chrono::time_point> || is_a<T, std::optional> || is_a<T, std::variant> || is_array<T> || is_struct<T> || is_container<T>;
-
-/// Returns a null pointer to the first type within `Ts` that has no encoding, or `nullptr`. Searches a few levels.
-template <int Levels, class... Ts>
-constexpr auto find_unsupported(std::tuple<Ts*...>) {
-  if constexpr (sizeof...(Ts) == 0 || Levels == 0)
-    return nullptr;
-  else
-    return []<class First, class... Rest>(First*, Rest*...) {
-      if constexpr (!is_supported<First>)
-        return static_cast<First*>(nullptr);
-      else if constexpr (auto inner = find_unsupported<Levels - 1>(parts_of<First>()); !std::is_null_pointer_v<decltype(inner)>)
-        return inner;
-      else
-        return find_unsupported<Levels>(std::tuple<Rest*...>{});
-    }(static_cast<Ts*>(nullptr)...);
-}
-
-template <class Type>
-constexpr bool report_unsupported(Type*) {
-  static_assert(sizeof(Type*) == 0,
-                "Synod cannot encode this type. Use numbers, std::string, std::vector, std::map and plain structs, "
-                "or give the class a function fields(). Pointers and views cannot be replicated.");
-  return false;
-}
-
-/// Reports a type without an encoding before any code uses it, which keeps the compiler's message short.
-template <class T>
-constexpr bool check_type() {
-  if constexpr (std::is_void_v<T>)
-    return true;
-  else if constexpr (constexpr auto found = find_unsupported<6>(std::tuple<T*>{}); std::is_null_pointer_v<decltype(found)>)
-    return true;
-  else
-    return report_unsupported(found);
-}
-
-/// Estimates `sizeof(T)`. Unlike that, the result is the same on every host.
-template <class T>
-constexpr size_t weight() {
-  if constexpr (std::is_scalar_v<T>) {
-    return sizeof(T);
-  } else if constexpr (has_codec<T> || is_container<T>) {
-    return 48;
-  } else {
-    auto sum = std::apply([]<class... Ts>(Ts*...) { return (size_t{0} + ... + weight<Ts>()); }, parts_of<T>());
-    if constexpr (is_array<T>)
-      sum *= std::tuple_size_v<T>;
-    return 8 + sum;
-  }
+    return type_list<>{};
 }
 
 } // namespace internal

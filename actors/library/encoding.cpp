@@ -22,6 +22,12 @@ void writer::text(std::string_view value) {
   bytes += value;
 }
 
+void writer::insert_size(size_t start) {
+  std::string size;
+  write_varint(std::back_inserter(size), bytes.size() - start);
+  bytes.insert(start, size);
+}
+
 void writer::sorted(std::vector<std::string> elements) {
   std::sort(elements.begin(), elements.end());
   number(elements.size());
@@ -36,7 +42,7 @@ uint64_t reader::number(uint64_t max) {
     throw decode_error{rest_.size() < max_varint_bytes ? "the bytes end too early" : "a number has more than 64 bits"};
   rest_ = {from, end};
   if (value > max)
-    throw decode_error{"a number, a size or a count of fields is too large for its type"};
+    throw decode_error{"a number or a size is too large for its type"};
   return value;
 }
 
@@ -56,6 +62,21 @@ size_t reader::enter(size_t element_bytes) {
   bytes_left_ -= count * element_bytes;
   --depth_left_;
   return count;
+}
+
+size_t reader::field_count(const type_facts& owner) {
+  auto count = number();
+  // The reply to a command is replicated state, so it must not contain a name that a release may change.
+  if (count > known.count(*owner.type, owner.part_count))
+    throw decode_error{(is_command() ? "a struct" : type_name(*owner.type))
+                       + " has further fields; a new field must keep its initial value until the version is raised"};
+  return count;
+}
+
+void reader::expect_tag(uint16_t tag, const type_facts& owner, size_t index) {
+  if (number() != tag)
+    throw decode_error{"the type " + type_name(*owner.type) + " has \"" + owner.field_definitions()[index]
+                       + "\" where the sender has another field; fields can only be appended"};
 }
 
 void reader::expect_end() const {

@@ -1,8 +1,9 @@
 // The binary encoding of plain structs.
 #pragma once
 
-#include "synod/actors/library/encoded_types.hpp"
 #include "synod/actors/library/errors.hpp"
+#include "synod/actors/library/type_checks.hpp"
+#include "synod/actors/library/type_facts.hpp"
 
 #include <bit>
 #include <cstddef>
@@ -13,21 +14,24 @@
 
 /// Encodes values so that equal values give equal bytes on every host. Supported are integers, `bool`, enums, `float`, `double`,
 /// `std::string`, durations and time points, the standard containers, `optional`, `variant`, `pair`, `tuple`, and structs of up
-/// to 20 such public fields. Any other class can define `auto fields() { return std::tie(first_, second_); }`, or specialize
-/// `codec`.
+/// to 20 such public fields. Any other class can use `SYNOD_FIELDS`, or specialize `codec`.
 ///
-/// Numbers are varints (LEB128). A struct is its number of fields, followed by the fields. Fields at its end that are zero or
-/// empty are left out. A later release may therefore add fields at the end, if their initial value is zero or empty.
+/// Numbers are varints (LEB128). A struct is its number of fields, followed by the fields. Fields at its end that have their
+/// initial values are left out, so appending a field changes no bytes until the field is set.
+///
+/// Results and notifications are *tagged*. A struct then starts with its size in bytes, so that clients can skip appended fields.
+/// Each field starts with a hash of its definition, so that clients notice other changes.
 namespace synod::encoding {
 
 /// Appends values to `bytes`.
 struct writer {
   std::string bytes;
+  bool is_tagged = false;
 
   void number(uint64_t value);
   void text(std::string_view value);
-  /// Returns whether the bytes from `start` on encode zero or an empty value.
-  bool is_zero(size_t start) const { return bytes.size() == start + 1 && bytes[start] == 0; }
+  /// Inserts the size of the bytes from `start` on before them.
+  void insert_size(size_t start);
   /// Appends the encoded elements of an unordered container, in the order of their bytes.
   void sorted(std::vector<std::string> elements);
 };
@@ -53,6 +57,16 @@ public:
   void expect_end() const;
   std::string_view rest() const { return rest_; }
 
+  /// \cond
+  bool is_tagged = false;
+  known_fields known; // for commands
+
+  bool is_command() const { return depth_left_ <= max_command_depth; }
+  /// Reads the number of fields of a struct.
+  size_t field_count(const type_facts& owner);
+  void expect_tag(uint16_t tag, const type_facts& owner, size_t index);
+  /// \endcond
+
 private:
   std::string_view rest_;
   size_t bytes_left_;
@@ -60,11 +74,123 @@ private:
 };
 
 template <class T>
+void write(writer& to, const T& value);
+template <class T>
+void read(reader& from, T& value);
+
+/// \cond
+namespace internal {
+
+template <class T>
+using field_indices = std::make_index_sequence<std::tuple_size_v<field_references<T>>>;
+
+// The next two values are never freed, because a node may still run while the process exits.
+template <class T>
+const T& initial_value() {
+  static const T* const value = new T{};
+  return *value;
+}
+template <class T>
+uint16_t field_tag(size_t index) {
+  static const auto* const tags = facts_of<T>().make_field_tags();
+  return tags[index];
+}
+
+template <class T>
+bool has_same_bytes(const T& value, const T& initial);
+
+/// Returns the number of fields up to the last one that differs.
+template <class T, size_t... Is>
+size_t count_set_fields(const T& value, const T& initial, std::index_sequence<Is...>) {
+  constexpr auto all = sizeof...(Is);
+  [[maybe_unused]] auto first = internal::fields_of(value), second = internal::fields_of(initial);
+  auto count = all;
+  static_cast<void>(
+    ((internal::has_same_bytes(std::get<all - 1 - Is>(first), std::get<all - 1 - Is>(second)) && --count) && ...));
+  return count;
+}
+
+/// Avoids encoding `value`, which may be most of the state.
+template <class T>
+bool has_same_bytes(const T& value, const T& initial) {
+  if constexpr (has_codec<T> || is_real<T> || is_time<T>) {
+    return encoding::encode(value) == encoding::encode(initial);
+  } else if constexpr (std::is_scalar_v<T> || is_bytes<T>) {
+    return value == initial;
+  } else if constexpr (is_struct<T>) {
+    return internal::count_set_fields(value, initial, field_indices<T>{}) == 0;
+  } else if constexpr (is_a<T, std::optional>) {
+    return value && initial ? internal::has_same_bytes(*value, *initial) : !value && !initial;
+  } else if constexpr (is_a<T, std::variant>) {
+    auto compare = [&]<size_t... Is>(std::index_sequence<Is...>) {
+      return ((value.index() == Is && internal::has_same_bytes(std::get<Is>(value), std::get<Is>(initial))) || ...);
+    };
+    return value.index() == initial.index() && compare(std::make_index_sequence<std::variant_size_v<T>>{});
+  } else if constexpr (requires { typename T::hasher; }) {
+    return value.size() == initial.size() && encoding::encode(value) == encoding::encode(initial);
+  } else {
+    if (value.size() != initial.size())
+      return false;
+    for (auto first = value.begin(), second = initial.begin(); first != value.end(); ++first, ++second)
+      if (!internal::has_same_bytes<typename T::value_type>(*first, *second))
+        return false;
+    return true;
+  }
+}
+
+template <class T, size_t... Is>
+void write_struct(writer& to, const T& value, std::index_sequence<Is...> indices) {
+  [[maybe_unused]] auto all = internal::fields_of(value);
+  if constexpr (is_tuple<T> && sizeof...(Is) > 0) {
+    (encoding::write(to, std::get<Is>(all)), ...);
+  } else {
+    auto count = internal::count_set_fields(value, initial_value<T>(), indices);
+    auto start = to.bytes.size();
+    if (!to.is_tagged)
+      to.number(count);
+    ((Is < count ? (to.is_tagged ? to.number(field_tag<T>(Is)) : void(), encoding::write(to, std::get<Is>(all))) : void()), ...);
+    if (to.is_tagged)
+      to.insert_size(start);
+  }
+}
+
+template <class Owner, class Field>
+void read_field(reader& from, size_t index, size_t count, Field& field, const Field& initial) {
+  if (from.is_tagged ? !from.rest().empty() : index < count) {
+    if (from.is_tagged)
+      from.expect_tag(field_tag<Owner>(index), facts_of<Owner>(), index);
+    encoding::read(from, field);
+  } else if (!internal::has_same_bytes(field, initial)) { // An enclosing struct has initialized the field differently.
+    auto bytes = encoding::encode(initial);               // The type need not be copyable.
+    reader copy{bytes};
+    encoding::read(copy, field);
+  }
+}
+
+template <class T, size_t... Is>
+void read_struct(reader& from, T& value, std::index_sequence<Is...>) {
+  [[maybe_unused]] auto all = internal::fields_of(value);
+  if constexpr (is_tuple<T> && sizeof...(Is) > 0) {
+    (encoding::read(from, std::get<Is>(all)), ...);
+  } else {
+    reader tagged{from.is_tagged ? from.text() : std::string_view{}};
+    tagged.is_tagged = true;
+    [[maybe_unused]] auto count = from.is_tagged ? 0 : from.field_count(facts_of<T>());
+    [[maybe_unused]] auto initial = internal::fields_of(initial_value<T>());
+    (internal::read_field<T>(from.is_tagged ? tagged : from, Is, count, std::get<Is>(all), std::get<Is>(initial)), ...);
+  }
+}
+
+} // namespace internal
+/// \endcond
+
+template <class T>
 void write(writer& to, const T& value) {
   using namespace internal;
-  [[maybe_unused]] auto start = to.bytes.size();
   if constexpr (has_codec<T>) {
     codec<T>::write(to, value);
+  } else if constexpr (!is_tuple<T> && flaw_of<T>() != flaw::none) {
+    check_type<T>();
   } else if constexpr (std::is_same_v<T, char>) { // Its sign differs between processors.
     to.number(static_cast<unsigned char>(value));
   } else if constexpr (std::is_unsigned_v<T>) {
@@ -88,32 +214,19 @@ void write(writer& to, const T& value) {
     if (value)
       encoding::write(to, *value);
   } else if constexpr (is_a<T, std::variant>) {
-    to.number(value.index() + 1);
+    to.number(value.index());
     std::visit([&](auto& held) { encoding::write(to, held); }, value);
-    if (value.index() == 0 && to.is_zero(start + 1))
-      to.bytes.erase(start, 1);
   } else if constexpr (is_array<T>) {
-    to.number(1);
+    to.number(0); // Even an empty array needs a byte.
     for (auto& element : value)
       encoding::write(to, element);
-    if (to.bytes.find_first_not_of('\0', start + 1) == to.bytes.npos)
-      to.bytes.replace(start, to.bytes.npos, 1, '\0');
   } else if constexpr (is_struct<T>) {
-    to.number(0);
-    char count = 0;
-    auto end = to.bytes.size(); // of the last field that is not zero
-    [[maybe_unused]] auto write_field = [&](auto& field) {
-      auto before = to.bytes.size();
-      encoding::write(to, field);
-      if (++count; !to.is_zero(before))
-        std::tie(to.bytes[start], end) = std::pair{count, to.bytes.size()};
-    };
-    std::apply([&](auto&... fields) { (write_field(fields), ...); }, fields_of(value));
-    to.bytes.resize(end);
+    internal::write_struct(to, value, field_indices<T>{});
   } else if constexpr (is_container<T> && requires { typename T::hasher; }) {
     std::vector<std::string> elements;
     for (auto& element : value) {
       writer one;
+      one.is_tagged = to.is_tagged;
       encoding::write(one, element);
       elements.push_back(std::move(one.bytes));
     }
@@ -122,20 +235,16 @@ void write(writer& to, const T& value) {
     to.number(value.size());
     for (const typename T::value_type& element : value)
       encoding::write(to, element);
-  } else {
-    report_unsupported(static_cast<T*>(nullptr));
   }
 }
 
 template <class T>
 void read(reader& from, T& value) {
   using namespace internal;
-  [[maybe_unused]] auto read_or_zero = [&from](bool is_present, auto& into) {
-    reader zero{{"\0", 1}};
-    encoding::read(is_present ? from : zero, into);
-  };
   if constexpr (has_codec<T>) {
     codec<T>::read(from, value);
+  } else if constexpr (flaw_of<T>() != flaw::none) {
+    check_type<T>();
   } else if constexpr (std::is_same_v<T, char>) {
     value = static_cast<char>(from.number(UINT8_MAX));
   } else if constexpr (std::is_unsigned_v<T>) {
@@ -164,22 +273,21 @@ void read(reader& from, T& value) {
   } else if constexpr (is_a<T, std::optional>) {
     from.number(1) == 1 ? encoding::read(from, value.emplace()) : value.reset();
   } else if constexpr (is_a<T, std::variant>) {
-    auto tag = from.number(std::variant_size_v<T>);
+    auto index = from.number(std::variant_size_v<T> - 1);
     [&]<size_t... Is>(std::index_sequence<Is...>) {
-      ((Is == (tag > 0 ? tag - 1 : 0) ? read_or_zero(tag > 0, value.template emplace<Is>()) : void()), ...);
+      ((Is == index ? encoding::read(from, value.template emplace<Is>()) : void()), ...);
     }
     (std::make_index_sequence<std::variant_size_v<T>>{});
   } else if constexpr (is_array<T>) {
-    auto is_present = from.number(1) == 1;
+    from.number(0);
     for (auto& element : value)
-      read_or_zero(is_present, element);
+      encoding::read(from, element);
   } else if constexpr (is_struct<T>) {
-    auto all = fields_of(value);
-    [[maybe_unused]] auto left = static_cast<int64_t>(from.number(std::tuple_size_v<decltype(all)>));
-    std::apply([&](auto&... fields) { (read_or_zero(left-- > 0, fields), ...); }, all);
+    internal::read_struct(from, value, field_indices<T>{});
   } else if constexpr (is_container<T>) {
     value.clear();
-    for (auto left = from.enter(32 + weight<typename T::value_type>()); left > 0; --left) {
+    auto weight = from.is_command() ? from.known.weight(facts_of<T>().parts[0]()) : 0;
+    for (auto left = from.enter(32 + weight); left > 0; --left) {
       auto element = [] {
         if constexpr (requires { typename T::mapped_type; })
           return std::pair<typename T::key_type, typename T::mapped_type>{};
@@ -187,33 +295,12 @@ void read(reader& from, T& value) {
           return typename T::value_type{};
       }();
       encoding::read(from, element);
+      auto before = value.size();
       value.insert(value.end(), std::move(element));
+      if (value.size() == before && !from.is_command() && !from.is_tagged)
+        throw decode_error{"two keys of a container are equal; their comparison must not change"};
     }
     from.leave();
-  } // `write` reports any other type.
-}
-
-/// Returns a text that changes if the fields of a type change, down to a few levels.
-template <class T, int Levels = 5>
-std::string shape_of() {
-  using namespace internal;
-  if constexpr (std::is_enum_v<T>) {
-    return shape_of<std::underlying_type_t<T>>();
-  } else if constexpr (std::is_arithmetic_v<T>) {
-    auto is_unsigned = std::is_unsigned_v<T> || std::is_same_v<T, char>;
-    return (std::is_floating_point_v<T> ? "f" : is_unsigned ? "u" : "i") + std::to_string(8 * sizeof(T));
-  } else if constexpr (is_a<T, std::chrono::duration> || is_a<T, std::chrono::time_point>) {
-    return "time/" + std::to_string(T::period::num) + "/" + std::to_string(T::period::den);
-  } else if constexpr (is_bytes<T> || has_codec<T> || Levels == 0) {
-    return "bytes";
-  } else {
-    std::string text = is_struct<T> ? "struct" : is_container<T> ? "list" : is_a<T, std::variant> ? "variant" : "optional";
-    if constexpr (is_array<T>)
-      text = "array" + std::to_string(std::tuple_size_v<T>);
-    text += "(";
-    std::apply([&]<class... Ts>(Ts*...) { ((text += (text.back() == '(' ? "" : " ") + shape_of<Ts, Levels - 1>()), ...); },
-               parts_of<T>());
-    return text + ")";
   }
 }
 
@@ -225,14 +312,20 @@ std::string encode(const T& value) {
   return std::move(to.bytes);
 }
 
-/// Returns the value in the output of `encode`. Throws `decode_error`.
+/// Returns the value in all remaining bytes. Throws `decode_error`.
 template <class T>
-T decode(std::string_view bytes, bool is_command = false) {
-  reader from{bytes, is_command};
+T decode(reader& from) {
   T value{};
   encoding::read(from, value);
   from.expect_end();
   return value;
+}
+
+/// Returns the value in the output of `encode`. Throws `decode_error`.
+template <class T>
+T decode(std::string_view bytes, bool is_command = false) {
+  reader from{bytes, is_command};
+  return encoding::decode<T>(from);
 }
 
 } // namespace synod::encoding

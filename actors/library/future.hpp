@@ -85,27 +85,37 @@ public:
   /// the future is ready already, it runs in this call. For a `role_client`, it runs as a handler of the role.
   template <class Callback>
   void then(Callback callback) const {
-    state_->then([ready = *this, held = std::make_shared<Callback>(std::move(callback))] { (*held)(ready); });
+    constexpr bool accepts_future = std::is_invocable_v<Callback&, const future&>;
+    static_assert(accepts_future,
+                  "A single callback must accept a const synod::future<Result>&; or use then(on_result, on_error).");
+    if constexpr (accepts_future)
+      state_->then([ready = *this, held = std::make_shared<Callback>(std::move(callback))] { (*held)(ready); });
   }
 
   /// Like the other form, but calls `on_result(result)` or `on_error(const synod::error&)`. A `void` result has no argument.
   template <class OnResult, class OnError>
   void then(OnResult on_result, OnError on_error) const {
-    then([on_result = std::move(on_result), on_error = std::move(on_error)](const future& ready) mutable {
-      std::optional<std::conditional_t<std::is_void_v<Result>, bool, Result>> result;
-      try {
+    constexpr bool accepts_result =
+      std::conditional_t<std::is_void_v<Result>, std::is_invocable<OnResult&>, std::is_invocable<OnResult&, Result>>::value;
+    constexpr bool accepts_error = std::is_invocable_v<OnError&, const error&>;
+    static_assert(accepts_result, "The first callback must accept the command's result, or nothing if that is void.");
+    static_assert(accepts_error || !accepts_result, "The second callback must accept a const synod::error&.");
+    if constexpr (accepts_result && accepts_error)
+      then([on_result = std::move(on_result), on_error = std::move(on_error)](const future& ready) mutable {
+        std::optional<std::conditional_t<std::is_void_v<Result>, bool, Result>> result;
+        try {
+          if constexpr (std::is_void_v<Result>)
+            ready.get();
+          else
+            result.emplace(ready.get());
+        } catch (const error& why) {
+          return static_cast<void>(on_error(why));
+        }
         if constexpr (std::is_void_v<Result>)
-          ready.get();
+          on_result();
         else
-          result.emplace(ready.get());
-      } catch (const error& why) {
-        return static_cast<void>(on_error(why));
-      }
-      if constexpr (std::is_void_v<Result>)
-        on_result();
-      else
-        on_result(std::move(*result));
-    });
+          on_result(std::move(*result));
+      });
   }
 
 private:

@@ -1,5 +1,6 @@
 #include "synod/actors/library/machine.hpp"
 
+#include "synod/actors/library/layout_builder.hpp"
 #include "synod/actors/library/replies.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"
@@ -26,28 +27,47 @@ void step::emit_bytes(std::string_view content) {
   position = sink_.emit(content);
 }
 
+namespace {
+
+/// Starts a snapshot with the layout. The digest excludes it, so that different releases can compare their states.
+class snapshot_with_layout final : public snapshot_source {
+public:
+  snapshot_with_layout(std::string_view types, std::unique_ptr<snapshot_source> state)
+    : types_{types}, state_{std::move(state)} {}
+
+  std::string_view next() override { return types_.empty() ? state_->next() : std::exchange(types_, {}); }
+  bool is_empty_chunk() const override { return state_->is_empty_chunk(); }
+  size_t held_bytes() const override { return state_->held_bytes(); }
+  uint64_t digest() const override { return state_->digest(); }
+
+private:
+  std::string_view types_;
+  std::unique_ptr<snapshot_source> state_;
+};
+
+} // namespace
+
 /// Runs a `machine` through the interface that replicas use.
 class basic_machine::adapter final : public state_machine, private notification_sink {
 public:
-  adapter(std::shared_ptr<const basic_machine> described, size_t kept_bytes)
-    : described_{std::move(described)}, kept_bytes_{kept_bytes} {}
+  adapter(std::shared_ptr<const basic_machine> described, std::string types, size_t kept_bytes)
+    : described_{std::move(described)}, layout_{std::move(types)}, kept_bytes_{kept_bytes} {}
 
-  /// The names belong to `described`.
+  /// The names belong to `described`. The arity has no upper limit, because it must be equal in releases that append fields.
   static std::vector<command_spec> specs_of(const basic_machine& described) {
     std::vector<command_spec> all;
     for (auto& command : described.commands_)
       all.push_back({.name = command.name.c_str(),
-                     .arity = command.arity,
+                     .arity = -static_cast<int>(described.arity_in(command.since, command)),
                      .access = command.is_read ? command_spec::read : command_spec::write,
                      .since = command.since,
-                     .shape = command.shape.c_str()});
+                     .shape = "typed"});
     return all;
   }
 
   std::span<const command_spec> commands() const override { return specs_; }
-  version_range supported_versions() const override {
-    return {1, std::max(described_->newest_version_, state_machine::supported_versions().newest)};
-  }
+  version_range supported_versions() const override { return {1, described_->newest_version()}; }
+  std::string layout() const override { return layout_; }
   bool needs_aligned_arguments() const override { return false; }
   size_t kept_notification_bytes() const override { return kept_bytes_; }
 
@@ -79,12 +99,19 @@ public:
 
   void snapshot(const std::function<void(std::string_view)>& write) const override { functions_.snapshot(state_.get(), write); }
   std::unique_ptr<snapshot_source> begin_snapshot() override {
-    return functions_.begin_snapshot ? functions_.begin_snapshot(state_.get()) : state_machine::begin_snapshot();
+    auto state = functions_.begin_snapshot ? functions_.begin_snapshot(state_.get()) : state_machine::begin_snapshot();
+    return std::make_unique<snapshot_with_layout>(layout_, std::move(state));
   }
 
   std::optional<std::string> restore(const std::function<std::string()>& read) override try {
+    std::optional<std::string> first = read();
+    if (synod::layout::parse(*first)) { // The output of `snapshot` has no layout.
+      if (auto problem = layout_conflict(layout_, *first, "the snapshot", synod::layout::scope::stored))
+        return problem;
+      first.reset();
+    }
     state_ = functions_.make();
-    functions_.restore(state_.get(), read);
+    functions_.restore(state_.get(), [&] { return first ? *std::exchange(first, std::nullopt) : read(); });
     return std::nullopt;
   } catch (const std::bad_alloc&) {
     throw; // The snapshot is not damaged.
@@ -108,7 +135,9 @@ private:
   const command_entry& entry_of(arguments command) const { return *table_.find(command[0])->entry; }
 
   void perform(const command_entry& entry, arguments command, step* at, reply result) const try {
-    write_reply(entry.perform(state_.get(), command, at), result);
+    if (command.size() > described_->arity_in(version_in_use(), entry))
+      return result.error(wrong_arity_error(entry.name) + "; a new field needs a raised version");
+    write_reply(entry.perform(state_.get(), command, at, {&described_->appended_, version_in_use()}), result);
   } catch (const command_error& refusal) {
     result.error(std::string{refused_prefix} + refusal.what());
   } catch (...) {
@@ -124,6 +153,7 @@ private:
   }
 
   std::shared_ptr<const basic_machine> described_;
+  std::string layout_;
   const state_functions& functions_ = described_->state_;
   std::vector<command_spec> specs_ = specs_of(*described_);
   command_table<row> table_{rows()};
@@ -134,10 +164,15 @@ private:
   uint64_t writes_ = 0; // in this batch
 };
 
-const std::string& basic_machine::name_of(const std::type_info& command) const {
+basic_machine::basic_machine(std::string name) : name_{std::move(name)} {}
+basic_machine::basic_machine(const basic_machine&) = default;
+basic_machine& basic_machine::operator=(const basic_machine&) = default;
+basic_machine::~basic_machine() = default;
+
+const basic_machine::command_entry& basic_machine::registered(const std::type_info& command) const {
   for (auto& known : commands_)
     if (known.type == command)
-      return known.name;
+      return known;
   auto type = encoding::type_name(command);
   throw std::logic_error{"the machine '" + name_ + "' lacks this command; add .command<" + type + ">(NAME) to it"};
 }
@@ -150,6 +185,42 @@ void basic_machine::add(command_entry command) {
     throw std::invalid_argument{*problem};
 }
 
+void basic_machine::add_field(const encoding::type_facts& owner, std::string_view name, since first) {
+  for (size_t i = 0; owner.what == encoding::type_facts::kind::structure && i < owner.part_count; ++i)
+    if (owner.name_of(i) == name)
+      return appended_.push_back({owner.type, i, first.version});
+  throw std::invalid_argument{encoding::type_name(*owner.type) + " has no field '" + std::string{name}
+                              + "'; a class names its fields with SYNOD_FIELDS"};
+}
+
+size_t basic_machine::arity_in(uint16_t version, const command_entry& command) const {
+  auto all = static_cast<size_t>(command.arity);
+  return appended_.empty() ? all : 1 + encoding::known_fields{&appended_, version}.count(*command.facts->type, all - 1);
+}
+
+void basic_machine::drop_unset_fields(const command_entry& command, std::vector<std::string>& all,
+                                      const std::vector<std::string>& initial) const {
+  for (auto required = arity_in(command.since, command); all.size() > required && all.back() == initial[all.size() - 1];)
+    all.pop_back();
+}
+
+uint16_t basic_machine::newest_version() const {
+  auto newest = std::max<uint16_t>(newest_version_, 1);
+  for (auto& command : commands_)
+    newest = std::max(newest, command.since);
+  for (auto& field : appended_)
+    newest = std::max(newest, field.since);
+  return newest;
+}
+
+std::string basic_machine::layout() const {
+  layout_builder types{newest_version(), appended_};
+  types.add_state(state_facts_);
+  for (auto& command : commands_)
+    types.add_command(command.name, command.is_read, *command.facts, command.result);
+  return types.text();
+}
+
 reply_value basic_machine::undecodable(const decode_error& why) {
   return {reply_value::kind::error, 0, std::string{undecodable_prefix} + why.what()};
 }
@@ -159,8 +230,8 @@ basic_machine::operator state_machine_definition() const {
           "the program's own state machine",
           {{"keep-notifications", option_spec::kind::bytes, std::to_string(kept_notification_bytes_),
             "size of the latest notifications, from which subscribers can resume"}},
-          [described = std::make_shared<const basic_machine>(*this)](const option_values& options, uint64_t) {
-            return std::make_unique<adapter>(described, options.bytes("keep-notifications"));
+          [described = std::make_shared<const basic_machine>(*this), types = layout()](const option_values& options, uint64_t) {
+            return std::make_unique<adapter>(described, types, options.bytes("keep-notifications"));
           }};
 }
 

@@ -42,7 +42,9 @@ public:
   void emit(const Notification& notification) {
     encoding::writer to;
     to.text(encoding::notification_name<Notification>());
-    encoding::write(to, notification);
+    to.is_tagged = true;
+    if constexpr (encoding::internal::check_type<Notification>())
+      encoding::write(to, notification);
     emit_bytes(to.bytes);
   }
 
@@ -53,7 +55,7 @@ private:
   notification_sink& sink_;
 };
 
-/// The version of the state machine that introduces a command.
+/// The version of the state machine that introduces a command or a field.
 struct since {
   uint16_t version = 1;
 };
@@ -96,6 +98,42 @@ constexpr bool check_command() {
   return has_function && encoding::internal::check_type<Command>() && encoding::internal::check_type<result>();
 }
 
+template <class State>
+concept writes_snapshot = requires(State& state, const std::function<void(std::string_view)>& write) {
+  state.snapshot(write);
+};
+template <class State>
+concept reads_snapshot = requires(State& state, const std::function<std::string()>& read) {
+  requires std::is_void_v<decltype(state.restore(read))>;
+};
+template <class State>
+concept describes = requires(State& state, status_entries& to) {
+  state.describe(to);
+};
+
+/// Reports optional members of a state that would otherwise be ignored. Fields may have any name.
+template <class State>
+void check_optional_members() {
+#define SYNOD_DECLARES(NAME) (requires { requires !std::is_member_object_pointer_v<decltype(&State::NAME)>; })
+  constexpr bool wants_snapshots = SYNOD_DECLARES(snapshot) || SYNOD_DECLARES(restore) || SYNOD_DECLARES(begin_snapshot)
+                                   || writes_snapshot<State> || reads_snapshot<State>;
+  constexpr bool has_snapshots = writes_snapshot<const State> && reads_snapshot<State>;
+  static_assert(has_snapshots || !wants_snapshots,
+                "A state with its own snapshots needs both void snapshot(const "
+                "std::function<void(std::string_view)>&) const and void restore(const std::function<std::string()>&).");
+  constexpr bool can_begin = !SYNOD_DECLARES(begin_snapshot) || requires(State & state) {
+    state.begin_snapshot();
+  };
+  static_assert(can_begin, "Declare the function as std::unique_ptr<synod::snapshot_source> begin_snapshot().");
+  constexpr bool can_describe = describes<const State> || !describes<State>;
+  static_assert(can_describe, "Declare the function as void describe(synod::status_entries&) const.");
+  constexpr bool has_version = SYNOD_DECLARES(version) || SYNOD_DECLARES(use_version) || SYNOD_DECLARES(supported_versions);
+  static_assert(
+    !has_version,
+    "Synod would ignore the version that this state declares: use machine.version(N) and step.version, or rename the member.");
+#undef SYNOD_DECLARES
+}
+
 } // namespace internal
 /// \endcond
 
@@ -107,9 +145,25 @@ using result_of = decltype(internal::perform<State, Command>(std::declval<std::a
 /// The part of a `machine` that does not depend on its types.
 class basic_machine {
 public:
+  // These functions are not inline, which shortens the compilation of each program.
+  basic_machine(const basic_machine&);
+  basic_machine& operator=(const basic_machine&);
+  ~basic_machine();
+
   const std::string& name() const { return name_; }
-  /// Returns the name of a command. Throws `std::logic_error` if the type was not registered.
-  const std::string& name_of(const std::type_info& command) const;
+  /// Returns the name and the arguments of a command. Omits appended fields that are not set, so that earlier versions accept the
+  /// command. Throws `std::logic_error` if the type was not registered.
+  template <class Command>
+  std::vector<std::string> words_of(const Command& command) const {
+    auto& entry = registered(typeid(Command));
+    auto all = encoding::to_words(entry.name, command);
+    if (!appended_.empty())
+      drop_unset_fields(entry, all, encoding::to_words(entry.name, encoding::internal::initial_value<Command>()));
+    return all;
+  }
+  /// Returns a description of all types, which releases compare. Throws `std::invalid_argument` if the initial value of a field
+  /// is not constant.
+  std::string layout() const;
 
   /// Lets `registry::add` take the machine, for `run_node`, `run_dev` and `run_control`.
   operator state_machine_definition() const;
@@ -126,8 +180,9 @@ protected:
     int arity;
     bool is_read;
     uint16_t since;
-    std::string shape;
-    reply_value (*perform)(void* state, words command, step* at);
+    const encoding::type_facts* facts;
+    const encoding::type_facts* result; // null for `void`
+    reply_value (*perform)(void* state, words command, step* at, const encoding::known_fields& known);
   };
 
   struct state_functions {
@@ -138,19 +193,29 @@ protected:
     void (*describe)(const void* state, status_entries& to) = nullptr;         // may stay null
   };
 
-  explicit basic_machine(std::string name) : name_{std::move(name)} {}
+  explicit basic_machine(std::string name);
   void add(command_entry command);
+  void add_field(const encoding::type_facts& owner, std::string_view name, since first);
   static reply_value undecodable(const decode_error& why);
 
   std::string name_;
   std::vector<command_entry> commands_;
+  std::vector<encoding::appended_field> appended_;
   state_functions state_;
+  const encoding::type_facts* state_facts_ = nullptr; // null if the state has its own snapshots
   uint16_t newest_version_ = 1;
   size_t kept_notification_bytes_ = 1u << 20;
   /// \endcond
 
 private:
   class adapter;
+
+  const command_entry& registered(const std::type_info& command) const;
+  /// Returns the most words that a command can have in a version.
+  size_t arity_in(uint16_t version, const command_entry& command) const;
+  void drop_unset_fields(const command_entry& command, std::vector<std::string>& all,
+                         const std::vector<std::string>& initial) const;
+  uint16_t newest_version() const;
 };
 
 /// Describes a replicated `State` and its commands. A command is a struct for which `State` has one of these functions:
@@ -177,11 +242,14 @@ public:
   /// `name` identifies the state machine in cluster files, data directories and backups.
   explicit machine(std::string name) : basic_machine{std::move(name)} {
     static_assert(std::is_default_constructible_v<State>, "The state needs a default constructor.");
-    state_.make = []() -> std::shared_ptr<void> { return std::make_shared<State>(); };
-    if constexpr (requires(const State& state, chunk_writer write) { state.snapshot(write); }) {
+    internal::check_optional_members<State>();
+    if constexpr (std::is_default_constructible_v<State>)
+      state_.make = []() -> std::shared_ptr<void> { return std::make_shared<State>(); };
+    if constexpr (internal::writes_snapshot<const State> && internal::reads_snapshot<State>) {
       state_.snapshot = [](const void* state, const chunk_writer& write) { of(state).snapshot(write); };
       state_.restore = [](void* state, const chunk_reader& read) { of(state).restore(read); };
     } else if constexpr (encoding::internal::check_type<State>()) {
+      state_facts_ = &encoding::facts_of<State>();
       state_.snapshot = [](const void* state, const chunk_writer& write) { write(encoding::encode(of(state))); };
       state_.restore = [](void* state, const chunk_reader& read) {
         auto bytes = read();
@@ -192,21 +260,35 @@ public:
     }
     if constexpr (requires(State & state) { state.begin_snapshot(); })
       state_.begin_snapshot = [](void* state) -> decltype(of(state).begin_snapshot()) { return of(state).begin_snapshot(); };
-    if constexpr (requires(const State& state, status_entries& to) { state.describe(to); })
+    if constexpr (internal::describes<const State>)
       state_.describe = [](const void* state, status_entries& to) { of(state).describe(to); };
   }
 
   /// Adds a command. Replicas refuse it until the cluster's version is at least `first`. After a release, a command's name and
-  /// fields must not change; nodes check that. Throws `std::invalid_argument` if the name or the type is in use, or if the name
-  /// is not in lower case.
+  /// fields must not change, except with `field`. Throws `std::invalid_argument` if the name or the type is in use, or if the
+  /// name is not in lower case.
   template <class Command>
   [[nodiscard]] machine command(std::string name, since first = {}) const {
     auto extended = *this;
     if constexpr (internal::check_command<State, Command>()) {
       constexpr int count = std::tuple_size_v<decltype(encoding::arguments_of(std::declval<Command>()))>;
+      const encoding::type_facts* result = nullptr;
+      if constexpr (!std::is_void_v<result_of<State, Command>>)
+        result = &encoding::facts_of<result_of<State, Command>>();
       extended.add({std::move(name), typeid(Command), 1 + count, !internal::applies<State, Command>, first.version,
-                    encoding::shape_of<Command>(), &perform<Command>});
+                    &encoding::facts_of<Command>(), result, &perform<Command>});
     }
+    return extended;
+  }
+
+  /// Declares that version `first` has appended the field `name`, and those after it, to a struct. Until the cluster uses that
+  /// version, replicas refuse commands that set the field, and `apply` must not set it. Throws `std::invalid_argument` if the
+  /// struct has no such field.
+  template <class Struct>
+  [[nodiscard]] machine field(std::string_view name, since first) const {
+    auto extended = *this;
+    if constexpr (encoding::internal::check_type<Struct>())
+      extended.add_field(encoding::facts_of<Struct>(), name, first);
     return extended;
   }
 
@@ -230,10 +312,10 @@ private:
   static auto& of(const void* state) { return *static_cast<const State*>(state); }
 
   template <class Command>
-  static reply_value perform(void* state, words command, step* at) {
+  static reply_value perform(void* state, words command, step* at, const encoding::known_fields& known) {
     std::optional<Command> decoded;
     try {
-      decoded.emplace(encoding::from_words<Command>(command));
+      decoded.emplace(encoding::from_words<Command>(command, known));
     } catch (const decode_error& why) {
       return undecodable(why);
     }

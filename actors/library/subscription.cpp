@@ -40,6 +40,7 @@ void subscription_state::consume(const call_state* call, const reply_value& repl
                                  const std::function<void(const position&, std::string_view, encoding::reader&)>& use) {
   for (std::string_view packed = unless_error(reply).text; auto next = packed_notification::take_from(packed);) {
     encoding::reader from{next->content};
+    from.is_tagged = true;
     auto name = from.text();
     try {
       use(next->at, name, from);

@@ -109,8 +109,9 @@ public:
 private:
   template <class Notification>
   static void add(batch& to, const position& at, std::string_view name, encoding::reader& from) {
-    if (name == encoding::notification_name<Notification>())
-      to.push_back({encoding::decode<Notification>(from.rest()), at});
+    if constexpr (encoding::internal::check_type<Notification>())
+      if (name == encoding::notification_name<Notification>())
+        to.push_back({encoding::decode<Notification>(from), at});
   }
 
   std::shared_ptr<subscription_state> state_;

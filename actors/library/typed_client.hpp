@@ -54,6 +54,13 @@ public:
   running_singleton singleton(std::string name, singleton_options options, std::function<void(tenure&)> run) const {
     return backend_->start_singleton(backend_, std::move(name), options, std::move(run));
   }
+  /// \cond
+  template <class Wrong, class = std::enable_if_t<!std::is_convertible_v<Wrong, std::function<void(tenure&)>>>>
+  running_singleton singleton(std::string, singleton_options, Wrong) const {
+    static_assert(sizeof(Wrong) == 0, "The function of a singleton must accept a synod::tenure&.");
+    std::terminate();
+  }
+  /// \endcond
 
 protected:
   /// \cond
@@ -105,7 +112,7 @@ private:
   template <class Command>
   std::vector<std::string> words_of(const Command& command) const {
     if constexpr (internal::check_command<State, Command>())
-      return encoding::to_words(machine_->name_of(typeid(Command)), command);
+      return machine_->words_of(command);
     else
       return {};
   }
@@ -114,8 +121,10 @@ private:
   static Result decode(const reply_value& reply) try {
     if constexpr (std::is_void_v<Result>)
       unless_error(reply);
-    else
+    else if constexpr (encoding::internal::check_type<Result>())
       return encoding::from_reply<Result>(unless_error(reply));
+    else
+      std::terminate(); // The program does not compile.
   } catch (const decode_error& why) {
     throw_undecodable(why);
   }

@@ -225,6 +225,10 @@ public:
   /// `command_spec::since`. Override this function for a version that changes behaviour without adding a command.
   virtual version_range supported_versions() const;
 
+  /// Returns the description of a `machine`'s types, which nodes compare with each other and with their data. Empty for other
+  /// state machines. A state machine that wraps another one must pass this call on.
+  virtual std::string layout() const { return {}; }
+
   /// Returns the version that the cluster uses. It is equal on all replicas, and rises only between batches.
   uint16_t version_in_use() const { return version_in_use_; }
   /// Sets `version_in_use`. Called before `restore`, and before `begin_batch` if the version has risen. An override must call

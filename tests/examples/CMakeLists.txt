@@ -21,5 +21,7 @@ foreach(target example_jobs counter global-nodes scheduler scheduler-sim submit)
 endforeach()
 
 add_test(NAME global-nodes COMMAND global-nodes)
+add_test(NAME mistakes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mistakes ${CMAKE_CXX_COMPILER}
+                               -I${PROJECT_BINARY_DIR}/include -I${PROJECT_BINARY_DIR}/generated)
 add_test(NAME scheduler-simulation COMMAND scheduler-sim --seed=1 --runs=20)
-set_tests_properties(scheduler-simulation PROPERTIES LABELS extended)
+set_tests_properties(mistakes scheduler-simulation PROPERTIES LABELS extended)

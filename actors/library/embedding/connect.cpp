@@ -56,12 +56,13 @@ public:
     caf::anon_send_exit(finder_, caf::exit_reason::user_shutdown);
   }
 
-  caf::error await_first_replica(const cluster& config, const std::string& machine, std::chrono::milliseconds timeout) {
+  caf::error await_first_replica(const cluster& config, const basic_machine* described, std::chrono::milliseconds timeout) {
     auto give_up = [calls = queue, to = caller_](const std::string& why) {
       calls->set_final_error(why);
       caf::anon_send_exit(to, caf::exit_reason::user_shutdown);
     };
-    finder_ = spawn_replica_finder(system_, {config, machine, caller_, log_, bounded(timeout), give_up});
+    finder_ = spawn_replica_finder(system_, {config, described ? described->name() : "", described ? described->layout() : "",
+                                             caller_, log_, bounded(timeout), give_up});
     caf::error problem;
     caf::scoped_actor asker{system_};
     asker->request(finder_, caf::infinite, caf::connect_atom::value)
@@ -103,7 +104,7 @@ std::shared_ptr<call_backend> connect_backend(const std::filesystem::path& confi
   run_in_own_thread([&] {
     probe_threads();
     started = {new outside_client{*config, options}, destroy_outside_loop};
-    throw_start_error(started->await_first_replica(*config, described ? described->name() : "", options.timeout));
+    throw_start_error(started->await_first_replica(*config, described, options.timeout));
   });
   return {started, started->queue.get()};
 } catch (const start_error&) {

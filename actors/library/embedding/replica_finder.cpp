@@ -4,6 +4,7 @@
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/layout.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/actors/transport/remote_link.hpp"
 
@@ -96,6 +97,8 @@ private:
       remote_link::close_of(node);
       return on_failure(key, runtime_failure("it waits for other nodes"));
     }
+    if (auto problem = layout_conflict(options_->types, hello.getLayout().cStr(), "the node", layout::scope::calls))
+      return on_failure(key, invalid_input(*problem));
     cluster_id_ = cluster_id_.value_or(hello.getClusterId());
     targets_.at(key).is_replaced = hello.getClusterId() != cluster_id_;
     if (targets_.at(key).is_replaced)

@@ -11,6 +11,7 @@ namespace synod {
 struct replica_finder_options {
   cluster config;
   std::string machine; ///< the state machine that the nodes must have; empty: any
+  std::string types;   ///< the text of the client's `layout`; empty: any
   caf::actor client;   ///< receives a `peer` message for each replica that is reached or lost
   std::shared_ptr<spdlog::logger> log;
   std::chrono::nanoseconds timeout; ///< for the first replica

@@ -1,12 +1,15 @@
 #include "synod/actors/node/links/release.hpp"
 
+#include "synod/actors/role/internal/layout.hpp"
+
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
 
 namespace synod {
 
-release::release(const state_machine& machine) : newest_{rules_versions.newest, machine.supported_versions().newest} {
+release::release(const state_machine& machine)
+  : newest_{rules_versions.newest, machine.supported_versions().newest}, layout_{machine.layout()} {
   constexpr const char* kinds[] = {"read", "write", "timed"}; // Peers compare these texts, so they must never change.
   for (auto& command : machine.commands())
     commands_.emplace(fmt::format("{}, arity {}, {}{}{}", command.name, command.arity, kinds[command.access],
@@ -16,6 +19,8 @@ release::release(const state_machine& machine) : newest_{rules_versions.newest, 
 
 void release::write(schema::Hello::Builder hello) const {
   newest_.write(hello);
+  if (!layout_.empty())
+    hello.setLayout(layout_);
   auto list = hello.initCommands(static_cast<unsigned>(commands_.size()));
   unsigned i = 0;
   for (auto& [description, since] : commands_) {
@@ -25,6 +30,8 @@ void release::write(schema::Hello::Builder hello) const {
 }
 
 std::optional<std::string> release::conflict_with(schema::Hello::Reader hello) const {
+  if (auto problem = layout_conflict(layout_, hello.getLayout().cStr(), "the peer", layout::scope::all))
+    return problem;
   auto is_same = [](auto& own, auto other) {
     return own.first == other.getDescription().cStr() && own.second == other.getSince();
   };

@@ -21,7 +21,7 @@ public:
 
   cluster_version newest() const { return newest_; }
   void write(schema::Hello::Builder hello) const;
-  /// Returns why the sender's commands conflict with those of this release, or `nullopt` if they do not.
+  /// Returns why the sender's commands or types conflict with those of this release, or `nullopt` if they do not.
   std::optional<std::string> conflict_with(schema::Hello::Reader hello) const;
 
 private:
@@ -29,6 +29,7 @@ private:
 
   cluster_version newest_{rules_versions.newest, 1};
   command_set commands_;
+  std::string layout_;
 };
 
 } // namespace synod

@@ -1,6 +1,7 @@
 #include "synod/actors/node/storage/stored_commands.hpp"
 
 #include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/layout.hpp"
 
 #include <spdlog/fmt/fmt.h>
 #include <xxhash.h>
@@ -12,7 +13,7 @@ namespace synod {
 
 namespace {
 
-constexpr size_t max_commands_file_bytes = 1u << 20;
+constexpr size_t max_commands_file_bytes = 64u << 20;
 
 std::string with_checksum(const std::string& text) {
   return fmt::format("{:016x}\n{}", XXH3_64bits(text.data(), text.size()), text);
@@ -34,18 +35,37 @@ caf::expected<std::string> read_commands_file(disk& files, const std::filesystem
   return !failure && text == with_checksum(lines) ? lines : std::string{};
 }
 
+/// Returns `text` with `own` as the layout of its version, or `invalid_input` if `own` conflicts with a stored layout. The layout
+/// of a later version remains, because this program may find that the data needs that version.
+caf::expected<std::string> with_layout(const std::string& text, const std::string& own, uint16_t version) {
+  auto updated = own.empty() ? own : own + "\n";
+  std::istringstream lines{text};
+  for (std::string line; std::getline(lines, line);) {
+    auto stored = layout::parse(line);
+    if (stored && stored->version <= version)
+      if (auto problem = layout_conflict(own, line, "the data directory", layout::scope::stored))
+        return invalid_input(*problem);
+    if (!stored || stored->version != version || own.empty())
+      updated += line + "\n";
+  }
+  return updated;
+}
+
 } // namespace
 
 caf::error check_stored_commands(disk& files, const std::filesystem::path& data_directory, const state_machine& machine) {
   auto path = data_directory / "commands";
-  auto text = read_commands_file(files, path);
+  auto stored = read_commands_file(files, path);
+  if (!stored)
+    return stored.error();
+  auto versions = machine.supported_versions();
+  auto text = with_layout(*stored, machine.layout(), versions.newest);
   if (!text)
-    return text.error();
+    return with_context(path.string(), text.error());
   std::set<std::string> own; // lines: VERSION NAME SHAPE
   for (auto& command : machine.commands())
     if (command.shape && command.access == command_spec::write)
       own.insert(fmt::format("{} {} {}", command.since, command.name, command.shape));
-  auto versions = machine.supported_versions();
   std::istringstream lines{*text};
   for (std::string line; std::getline(lines, line);)
     if (auto since = std::atoi(line.c_str()); own.erase(line) == 0 && since >= versions.oldest && since <= versions.newest)
@@ -53,7 +73,7 @@ caf::error check_stored_commands(disk& files, const std::filesystem::path& data_
         fmt::format("{}: this program lacks the command \"{}\" (version, name, fields), which the log may contain. "
                     "Keep the old command, and add a new one with another name. If it was never called, delete this file",
                     path.string(), line));
-  if (own.empty())
+  if (own.empty() && *text == *stored)
     return caf::none;
   for (auto& line : own)
     *text += line + "\n";

@@ -1,5 +1,6 @@
 synod_sources(synod
   durable_message.cpp
+  layout.cpp
   message_description.cpp
   message_types.cpp
   record.cpp

@@ -54,6 +54,7 @@ public:
 
   std::span<const command_spec> commands() const override { return inner_->commands(); }
   version_range supported_versions() const override { return inner_->supported_versions(); }
+  std::string layout() const override { return inner_->layout(); }
   void use_version(uint16_t in_use) override {
     state_machine::use_version(in_use);
     inner_->use_version(in_use);

@@ -44,6 +44,7 @@ public:
   version_range supported_versions() const override {
     return {inner_->supported_versions().oldest, std::max(inner_newest_, commands_.back().since)};
   }
+  std::string layout() const override { return inner_->layout(); }
   void use_version(uint16_t in_use) override {
     state_machine::use_version(in_use);
     inner_->use_version(std::min(in_use, inner_newest_));

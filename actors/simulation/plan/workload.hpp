@@ -73,7 +73,7 @@ struct workload {
 template <class... Commands>
 workload examples(const basic_machine& machine, const Commands&... commands) {
   static_assert(sizeof...(Commands) > 0, "A workload needs at least one command.");
-  std::vector<std::vector<std::string>> all{encoding::to_words(machine.name_of(typeid(Commands)), commands)...};
+  std::vector<std::vector<std::string>> all{machine.words_of(commands)...};
   return {machine.name(), {}, {}, [all](random_stream& random, uint32_t) { return all[random.below(all.size())]; }, {}};
 }
 
@@ -83,8 +83,7 @@ reply_value query_words(const state_machine& state, const std::vector<std::strin
 /// The same for a read of a `machine`. Throws `command_error` like a client.
 template <class State, class Command>
 result_of<State, Command> query(const machine<State>& machine, const state_machine& state, const Command& command) {
-  return encoding::from_reply<result_of<State, Command>>(
-    query_words(state, encoding::to_words(machine.name_of(typeid(Command)), command)));
+  return encoding::from_reply<result_of<State, Command>>(query_words(state, machine.words_of(command)));
 }
 
 } // namespace synod::simulation

@@ -1,7 +1,9 @@
 synod_sources(unit-tests
   decision_order_test.cpp
   encoding_test.cpp
+  layout_builder_test.cpp
   machine_test.cpp
   singleton_election_test.cpp
+  type_facts_test.cpp
 )
 synod_folders(embedding embedding)

@@ -104,10 +104,39 @@ TEST_CASE("the encoding never changes, because logs and snapshots contain it") {
         == std::vector<std::string>{"set", "-2", "hi", "\x01\xac\x02", "0.5", "1"});
 }
 
-TEST_CASE("the shape of a type never changes, because nodes and data directories compare it") {
-  using sample = std::tuple<colour, std::map<std::string, std::optional<double>>, std::array<char, 2>, std::chrono::milliseconds>;
-  CHECK(shape_of<sample>() == "struct(i8 list(struct(bytes optional(f64))) array2(u8) time/1/1000)");
-  CHECK(shape_of<tree>() == "struct(list(struct(list(struct(bytes)))))");
+TEST_CASE("a field that is left out gets the initial value of its own struct") {
+  struct inner {
+    int limit = 500;
+  };
+  struct outer {
+    inner part{7};
+  };
+  for (int limit : {0, 7, 500})
+    CHECK(decode<outer>(encode(outer{{limit}})).part.limit == limit);
+}
+
+TEST_CASE("keys that have become equal are an error") {
+  CHECK_THROWS_AS(decode<std::set<int>>(encode(std::multiset{1, 1})), decode_error);
+}
+
+TEST_CASE("a client skips appended fields of a result at any depth, and notices other changes") {
+  struct before {
+    int balance, debt;
+  };
+  struct after {
+    int balance, debt;
+    std::vector<std::string> notes{"none"};
+  };
+  struct swapped {
+    int debt, balance;
+  };
+  auto reply = to_reply(std::unordered_map<int, after>{{1, {100, 7, {"a", "b"}}}, {2, {5, 6, {}}}});
+  auto seen = from_reply<std::map<int, before>>(reply);
+  CHECK(seen.at(1).debt == 7);
+  CHECK(seen.at(2).balance == 5);
+  CHECK(to_reply(after{1, 2}).text == to_reply(before{1, 2}).text);
+  CHECK(from_reply<after>(to_reply(before{1, 2})).notes.at(0) == "none");
+  CHECK_THROWS_WITH(from_reply<swapped>(to_reply(before{1, 2})), doctest::Contains{"swapped has \"debt: int32\""});
 }
 
 TEST_CASE("a hash table has the same bytes whatever its history") {

@@ -1,5 +1,7 @@
 #include "synod/actors/library/machine.hpp"
 
+#include "library/releases.hpp"
+
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/simulation/checks/history.hpp"
@@ -36,8 +38,7 @@ struct accounts {
 const auto described =
   machine<accounts>("accounts").command<deposit>("deposit").command<balance>("balance").command<roll>("roll", since{3});
 
-std::unique_ptr<state_machine> made() {
-  const state_machine_definition definition = described;
+std::unique_ptr<state_machine> made(const state_machine_definition& definition = described) {
   return definition.make(option_values{definition.options}, 0);
 }
 
@@ -47,6 +48,22 @@ std::string perform(state_machine& subject, std::vector<std::string_view> words)
   return simulation::reply_text(output->asReader());
 }
 
+struct saved_state {
+  explicit saved_state(state_machine& subject) {
+    auto source = subject.begin_snapshot();
+    for (auto chunk = source->next(); !chunk.empty(); chunk = source->next())
+      chunks.emplace_back(chunk);
+    digest = source->digest();
+  }
+  doctest::String restore(state_machine& into) const {
+    size_t next = 0;
+    return into.restore([&] { return next < chunks.size() ? chunks[next++] : ""; }).value_or("").c_str();
+  }
+
+  std::vector<std::string> chunks;
+  uint64_t digest;
+};
+
 } // namespace
 
 TEST_CASE("a typed command is also a command of text arguments") {
@@ -54,7 +71,7 @@ TEST_CASE("a typed command is also a command of text arguments") {
   CHECK(perform(*subject, {"DEPOSIT", "anna", "5"}) == "OK");
   CHECK(perform(*subject, {"balance", "anna"}) == "\"5\"");
   CHECK(perform(*subject, {"balance", "bert"}) == "nil");
-  CHECK(subject->commands()[0].arity == 3);
+  CHECK(subject->commands()[0].arity == -3);
   CHECK(subject->commands()[1].access == command_spec::read);
   CHECK(subject->supported_versions().newest == 3);
 }
@@ -63,6 +80,7 @@ TEST_CASE("arguments that do not decode, and a refusal, are error replies that c
   auto subject = made();
   CHECK(perform(*subject, {"deposit", "anna", "5000000000"})
           .starts_with("ERR cannot decode the command: argument 2: expected an integer"));
+  CHECK(perform(*subject, {"deposit", "anna", "1", "2"}).starts_with("ERR wrong number of arguments"));
   CHECK(perform(*subject, {"deposit", "anna", "-1"}) == "REFUSED the amount is negative");
   CHECK(perform(*subject, {"balance", "anna"}) == "nil");
 }
@@ -75,6 +93,33 @@ TEST_CASE("the default snapshot restores the state, and refuses other bytes") {
   CHECK_FALSE(copy->restore([&] { return bytes; }));
   CHECK(perform(*copy, {"balance", "anna"}) == "\"5\"");
   CHECK(copy->restore([&] { return bytes + "x"; }));
+}
+
+TEST_CASE("releases have the same replies and digests until the version of an appended field is in use") {
+  using namespace releases;
+  auto earlier = made(with<account>()), later = made(second_release());
+  auto nested = encoding::encode(std::vector<extended>{{1, 2, 3}});
+  const std::vector<std::string_view> commands[] = {{"open", "100", "7"}, {"open", "1", "2", "3"}, {"replace", nested}, {"list"}};
+  for (auto& words : commands)
+    CHECK(perform(*earlier, words) == perform(*later, words));
+  CHECK(saved_state{*earlier}.digest == saved_state{*later}.digest);
+  CHECK(saved_state{*later}.restore(*earlier) == "");
+  later->use_version(2);
+  CHECK(perform(*later, commands[1]) == "OK");
+  CHECK(perform(*later, commands[2]) == "OK");
+  CHECK(saved_state{*later}.restore(*earlier) == doctest::Contains{"account has further fields"});
+}
+
+TEST_CASE("a snapshot gives an appended field its initial value, and is refused after another change") {
+  using namespace releases;
+  auto earlier = made(with<account>()), later = made(second_release());
+  perform(*earlier, {"open", "100", "7"});
+  const saved_state saved{*earlier};
+  CHECK(saved.restore(*later) == "");
+  builder<schema::Reply> output;
+  later->query(std::vector<std::string_view>{"list"}, reply{*output});
+  CHECK(encoding::from_argument<std::vector<extended>>(view(output->asReader().getBulk()), false).at(0).limit == 500);
+  CHECK(saved.restore(*made(with<swapped>())) == doctest::Contains{"\"balance: int64\" in the snapshot"});
 }
 
 TEST_CASE("random numbers differ between commands and are equal on all replicas") {
@@ -93,7 +138,7 @@ TEST_CASE("a command that could never be called is reported when it is added") {
     CHECK_THROWS_AS(static_cast<void>(none.command<roll>(name)), std::invalid_argument);
   CHECK_THROWS_AS(static_cast<void>(described.command<roll>("again")), std::invalid_argument);
   CHECK_THROWS_AS(static_cast<void>(none.command<roll>("x").command<balance>("x")), std::invalid_argument);
-  CHECK_THROWS_AS(none.name_of(typeid(roll)), std::logic_error);
+  CHECK_THROWS_AS(none.words_of(roll{}), std::logic_error);
 }
 
 TEST_CASE("arguments that may be Cap'n Proto messages are aligned") {

@@ -104,7 +104,7 @@ TEST_CASE("a node refuses to start if a command that its log may contain has cha
   };
   struct later : counter {
     using counter::apply;
-    auto fields() { return std::tie(total); }
+    SYNOD_FIELDS(total)
     void apply(add_twice) {}
   };
   cluster_on_ports cluster{"a"};

@@ -1,0 +1,63 @@
+#include "embedded_fixture.hpp"
+#include "library/releases.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::changed_types_test {
+
+using namespace releases;
+using doctest::Contains;
+using embedding_test::cluster_on_ports;
+
+TEST_CASE("a node refuses to start with changed fields, and keeps its data") {
+  cluster_on_ports cluster{"a"};
+  auto options = cluster.options("a");
+  node{with<account>(), options}.client().call(account{100, 7}).get();
+  CHECK_THROWS_WITH_AS(node(with<swapped>(), options), Contains{"\"balance: int64\" in the data directory"}, start_error);
+  CHECK_THROWS_WITH_AS(node(with<extended>(), options), Contains{"limit: int64 = 500"}, start_error);
+  CHECK(node{second_release(), options}.client().call(list{}).get().at(0).limit == 500);
+  CHECK(node{with<account>(), options}.client().call(list{}).get().at(0).balance == 100);
+}
+
+TEST_CASE("peers and clients with changed fields are refused") {
+  cluster_on_ports cluster{"ab"};
+  node first{with<account>(), cluster.options("a")};
+  node{with<account>(), cluster.options("b")}.client().call(account{100, 7}).get();
+  std::filesystem::remove(cluster.options("b").data_directory / "commands");
+  auto options = cluster.options("b");
+  options.on_fatal = [](auto&) {};
+  node second{with<swapped>(), options};
+  CHECK(cluster.log->awaits("int64\" in the peer"));
+
+  cluster_on_ports single{"a"};
+  node only{with<account>(), single.options("a")};
+  CHECK_THROWS_WITH_AS(connect(single.file, with<swapped>()), Contains{"debt: int64"}, start_error);
+}
+
+TEST_CASE("old and new clients work throughout a rolling upgrade that appends a field") {
+  cluster_on_ports cluster{"ab"};
+  std::optional<node<ledger<account>>> earlier{std::in_place, with<account>(), cluster.options("a")};
+  node{with<account>(), cluster.options("b")}.client().call(account{100, 7}).get();
+  auto old_client = connect(cluster.file, with<account>());
+  auto new_client = connect(cluster.file, second_release());
+  node second{second_release(), cluster.options("b")};
+  new_client.call(extended{1, 2}).get();
+  CHECK_THROWS_AS(second.client().call(extended{3, 4, 5}).get(), not_performed);
+  CHECK(earlier->client().call(list{}).get().size() == 2);
+
+  earlier.reset();
+  node first{second_release(), cluster.options("a")};
+  first.client().call(list{}).get();
+  first.raise_version();
+  auto changes = old_client.subscribe<account>();
+  new_client.call(extended{3, 4, 5}).get();
+  old_client.call(account{6, 7}).get();
+  CHECK((*changes.begin()).at(0).value.debt == 4);
+  CHECK(old_client.call(list{}).get().at(3).balance == 6);
+  auto all = new_client.call(list{}).get();
+  CHECK(all.at(2).limit == 5);
+  CHECK(all.at(3).limit == 500);
+  CHECK_THROWS_AS(old_client.subscribe<swapped>(position{}).begin(), decode_error);
+}
+
+} // namespace synod::changed_types_test
