@@ -1,7 +1,7 @@
 // How many subscribers each channel has in the whole cluster.
 #pragma once
 
-#include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/redis/collections/trees.hpp"
 #include "synod/actors/redis/protocol/notification.hpp"
 
 #include <map>

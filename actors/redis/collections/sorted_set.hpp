@@ -1,7 +1,7 @@
 // How a sorted set is stored in a tree.
 #pragma once
 
-#include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/redis/collections/trees.hpp"
 
 #include <string>
 #include <vector>

@@ -1,7 +1,7 @@
 // How a stream and its consumer groups are stored in a tree.
 #pragma once
 
-#include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/redis/collections/trees.hpp"
 #include "synod/actors/redis/protocol/packing.hpp"
 
 #include <compare>

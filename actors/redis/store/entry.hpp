@@ -1,7 +1,7 @@
 // A key with its value.
 #pragma once
 
-#include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/redis/collections/trees.hpp"
 #include "synod/actors/redis/protocol/store_contract.hpp"
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Popped elements that may not have reached their clients.
 #pragma once
 
-#include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/redis/collections/trees.hpp"
 #include "synod/actors/redis/store/work_budget.hpp"
 
 namespace synod::redis {

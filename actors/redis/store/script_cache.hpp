@@ -1,7 +1,7 @@
 // The sources of scripts, which are replicated state.
 #pragma once
 
-#include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/redis/collections/trees.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
 namespace synod::redis {

@@ -1,7 +1,7 @@
 // Makes a script or transaction whole.
 #pragma once
 
-#include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/redis/collections/trees.hpp"
 #include "synod/actors/redis/store/store_limits.hpp"
 #include "synod/actors/role/state_machine.hpp"
 

@@ -1,5 +1,5 @@
 // A tree behaves like a vector, whatever its shape and whichever copies exist.
-#include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/trees/tree.hpp"
 
 #include <doctest/doctest.h>
 
@@ -11,7 +11,7 @@ namespace synod::tree_test {
 
 namespace {
 
-using redis::tree;
+using trees::tree;
 using pairs = std::vector<std::pair<std::string, std::string>>;
 
 pairs content_of(tree::iterator range) {
@@ -58,7 +58,7 @@ struct fixture {
   }
 
   std::minstd_rand random{7};
-  redis::tree_garbage garbage;
+  trees::tree_garbage garbage;
   tree subject;
   pairs expected;
   std::array<std::pair<tree, pairs>, 3> copies;

@@ -1,12 +1,12 @@
 // Part of class tree: searching, iterating and freeing.
-#include "synod/actors/redis/collections/tree.hpp"
+#include "synod/actors/trees/tree.hpp"
 
-#include "synod/actors/redis/collections/tree_nodes.hpp"
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/trees/tree_nodes.hpp"
 
 #include <algorithm>
 
-namespace synod::redis {
+namespace synod::trees {
 
 namespace {
 
@@ -23,11 +23,6 @@ std::string_view first_key_of(const tree_nodes::node* at) {
 tree::tree(const tree& other) : root_{other.root_} {
   if (root_)
     ++root_->references;
-}
-
-tree::~tree() {
-  if (root_)
-    tree_nodes::release(root_);
 }
 
 size_t tree::size() const {
@@ -186,4 +181,4 @@ void tree::check_invariants() const {
   }
 }
 
-} // namespace synod::redis
+} // namespace synod::trees

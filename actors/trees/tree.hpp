@@ -1,4 +1,4 @@
-// The container behind all collection types.
+// The container behind the library's map and the store's collections.
 #pragma once
 
 #include <cstddef>
@@ -8,11 +8,13 @@
 #include <utility>
 #include <vector>
 
-namespace synod::redis {
+namespace synod::trees {
 
 namespace tree_nodes {
 struct node;
-}
+/// Drops one reference, and frees the nodes that have none left.
+void release(node* any);
+} // namespace tree_nodes
 class tree_garbage;
 
 /// An element of a tree. The views are valid until that tree changes.
@@ -44,7 +46,10 @@ public:
     return *this;
   }
   /// Frees all nodes at once. Pass a tree that may be large to a `tree_garbage` instead.
-  ~tree();
+  ~tree() {
+    if (root_)
+      tree_nodes::release(root_);
+  }
 
   bool empty() const { return root_ == nullptr; }
   size_t size() const;
@@ -136,4 +141,4 @@ private:
   uint64_t freed_bytes_ = 0;
 };
 
-} // namespace synod::redis
+} // namespace synod::trees

@@ -1,13 +1,13 @@
-#include "synod/actors/redis/collections/tree_nodes.hpp"
+#include "synod/actors/trees/tree_nodes.hpp"
 
-#include "synod/actors/redis/protocol/packing.hpp"
+#include <endian.h>
 
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
 #include <new>
 
-namespace synod::redis::tree_nodes {
+namespace synod::trees::tree_nodes {
 
 // -- leaves -------------------------------------------------------------------
 
@@ -75,10 +75,9 @@ void leaf::erase(size_t first, size_t last) {
 // -- branches -----------------------------------------------------------------
 
 prefix prefix_of(std::string_view key) {
-  std::array<char, 16> padded{};
-  key.copy(padded.data(), padded.size());
-  unpacker numbers{{padded.data(), padded.size()}};
-  return {numbers.number<uint64_t>(), numbers.number<uint64_t>()};
+  std::array<uint64_t, 2> padded{};
+  key.copy(reinterpret_cast<char*>(padded.data()), sizeof padded);
+  return {be64toh(padded[0]), be64toh(padded[1])};
 }
 
 child child_of(node* to) {
@@ -134,4 +133,4 @@ void release(node* any) {
   delete &as_branch(any);
 }
 
-} // namespace synod::redis::tree_nodes
+} // namespace synod::trees::tree_nodes

@@ -1,11 +1,11 @@
 // Part of class tree: inserting, replacing and erasing.
-#include "synod/actors/redis/collections/tree_nodes.hpp"
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/trees/tree_nodes.hpp"
 
 #include <algorithm>
 
-namespace synod::redis {
+namespace synod::trees {
 
 namespace tree_nodes {
 
@@ -259,4 +259,4 @@ bool tree::put(item added, tree_garbage& garbage) {
   return !found.value;
 }
 
-} // namespace synod::redis
+} // namespace synod::trees

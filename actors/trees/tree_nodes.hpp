@@ -1,14 +1,14 @@
 // The nodes of a `tree`. Only the tree's own sources include this header.
 #pragma once
 
-#include "synod/actors/redis/collections/tree.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/trees/tree.hpp"
 #include "synod/messages/varint.hpp"
 
 #include <array>
 #include <span>
 
-namespace synod::redis::tree_nodes {
+namespace synod::trees::tree_nodes {
 
 /// No node is empty.
 struct node {
@@ -105,7 +105,5 @@ inline const branch& as_branch(const node* any) {
 
 size_t items_of(const node* any);
 size_t bytes_of(const node* any);
-/// Drops one reference, and frees the nodes that have none left.
-void release(node* any);
 
-} // namespace synod::redis::tree_nodes
+} // namespace synod::trees::tree_nodes

@@ -1,0 +1,6 @@
+synod_sources(synod
+  tree.cpp
+  tree_changes.cpp
+  tree_nodes.cpp
+)
+synod_headers(synod tree.hpp)
