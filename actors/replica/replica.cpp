@@ -207,12 +207,14 @@ void replica::send_requests() {
   send_replies(); // for the requests that `requeue` has found to be performed
   if (proposes())
     return propose();
+  requests_.table().hold_writes(false);
   for (auto* next = requests_.table().next(); next && forward(*next); next = requests_.table().next())
     requests_.table().take(0, clock().now());
 }
 
 /// Moves a batch from `requests` to `proposals`, and increments slot_in. Returns the proposal, or null if none is due.
 message<schema::Pvalue> replica::next_proposal(time_point now) {
+  requests_.table().hold_writes(snapshots_.update_hold(proposer_.in_flight() > 0, now));
   auto snapshot_is_near =
     snapshots_.local().is_near(requests_.table().bytes()) && !replicas_.empty() && !comparison_.is_quarantined();
   auto stamp = stamps_.next(proposer_.in_flight(), snapshot_is_near, now);
@@ -223,6 +225,8 @@ message<schema::Pvalue> replica::next_proposal(time_point now) {
                                     stamp->needs_batch);
   if (proposal)
     stamps_.on_proposed(*stamp, now);
+  if (proposal && stamp->comparison != comparison_schedule::mark::NONE)
+    snapshots_.hold().on_comparison_proposed(proposal->getSlot());
   return proposal;
 }
 
@@ -299,6 +303,8 @@ void replica::on_operator_request(const char* subject, const message<Schema>& co
 /// Returns why `send_requests` has left requests in the queue, or `nullopt` if there are none or they only wait for the next
 /// batch.
 std::optional<std::string_view> replica::cannot_send_requests_now() {
+  if (proposes() && snapshots_.hold().is_active())
+    return "writes wait for a snapshot";
   if (requests_.table().queued() == 0)
     return std::nullopt;
   if (!leader_.adopted())
@@ -341,6 +347,8 @@ std::optional<std::string_view> replica::cannot_perform_now(time_point now) cons
     return "an earlier decision is missing";
   if (execution_->members().empty())
     return "a joining replica needs a snapshot first";
+  if (execution_->is_paused() && snapshots_.hold().is_active() && snapshots_.local().delays_writes())
+    return "writes wait for a snapshot";
   if (outbox_.flow().should_pause(now))
     return "a client must acknowledge earlier replies first";
   if (!execution_->can_perform())

@@ -145,6 +145,11 @@ void replica::submit(disk_work work, std::function<void(const caf::error&)> then
 /// Starts a snapshot if one is due, and submits the next disk job.
 void replica::take_snapshot() {
   auto start = clock().now();
+  auto was_holding = snapshots_.hold().is_active();
+  // The snapshot of a comparison must start at its slot.
+  auto awaits_proposals =
+    proposer_.in_flight() > 0 && (snapshots_.local().taking() || comparison_.schedule().marked() != slot_out());
+  snapshots_.update_hold(awaits_proposals, start);
   if (auto work = snapshots_.next_write(start))
     submit(std::move(*work), [this](auto& failure) {
       if (auto digest = snapshots_.on_written(failure, clock().now());
@@ -157,6 +162,8 @@ void replica::take_snapshot() {
       take_snapshot();
     });
   snapshots_.note_stall(clock().now() - start);
+  if (!snapshots_.update_hold(awaits_proposals, start) && was_holding)
+    yield(); // The next turn proposes and performs the writes.
 }
 
 void replica::report_durable() {
@@ -350,7 +357,8 @@ message<schema::Performed> replica::progress_report() const {
   performed->setBelow(slot_out());
   performed->setMissing(gap().missing());
   performed->setIsCatchingUp(is_catching_up(now));
-  performed->setIsPaused(execution_->is_timed() ? execution_->is_in_batch() : execution_->is_paused());
+  auto is_working = execution_->is_timed() ? execution_->is_in_batch() : execution_->is_paused();
+  performed->setIsPaused(is_working || snapshots_.local().delays_writes());
   performed->setIsBehind(catch_up_.is_behind(gap(), now));
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());

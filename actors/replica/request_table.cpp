@@ -91,19 +91,45 @@ void request_table::queue_from(const series_key& key, series& group, entry_itera
 }
 
 void request_table::queue(const request_key& key, entry& stored, int64_t position) {
-  stored.stage = state::queued;
+  stored.stage = holds_writes_ && must_hold(key) ? state::held : state::queued;
   stored.slot = 0;
   stored.position = position;
-  queue_.emplace(position, key);
+  if (stored.stage == state::queued)
+    queue_.emplace(position, key);
   queued_bytes_ += stored.content.size_bytes();
+}
+
+/// Returns whether a request needs the state machine, or follows a held request of its session.
+bool request_table::must_hold(const request_key& key) const {
+  if (key.first.first != schema::Request::COMMANDS)
+    return false;
+  auto& entries = all_.at(key.first).entries;
+  auto position = entries.find(key.second);
+  operation next;
+  for (operation_reader all{position->second.content->getCommands().getOperations()}; all.next(next);)
+    if (next.what() == operation::kind::transaction
+        || (next.what() == operation::kind::command
+            && (!reserved::includes(next.texts()) || next.texts()[0] == reserved::fenced)))
+      return true;
+  return position != entries.begin() && std::prev(position)->second.stage == state::held;
+}
+
+/// Decides again which requests are held. Only the order within each session is kept.
+void request_table::requeue_waiting() {
+  for (auto& [key, group] : all_)
+    for (auto& [first, waiting] : group.entries)
+      if (key.first == schema::Request::COMMANDS && (waiting.stage == state::queued || waiting.stage == state::held)) {
+        set_early(waiting);
+        queue({key, first}, waiting, queue_.empty() ? 0 : queue_.rbegin()->first + 1);
+      }
 }
 
 /// Removes a request from the queue, or from its proposal.
 void request_table::set_early(entry& stored) {
-  if (stored.stage == state::queued) {
+  if (stored.stage == state::queued)
     queue_.erase(stored.position);
+  if (stored.stage == state::queued || stored.stage == state::held)
     queued_bytes_ -= stored.content.size_bytes();
-  }
   stored.stage = state::early;
   stored.slot = 0;
 }

@@ -15,6 +15,7 @@ namespace synod {
 ///
 /// - early: an earlier request of its session is missing;
 /// - queued: it will be proposed here, or forwarded to the replica that proposes, in the order of the queue;
+/// - held: it will be queued after a snapshot (`write_hold`), and counts in `queued_bytes`;
 /// - sent: it is in a proposal of this replica, or was forwarded.
 ///
 /// Performed requests leave the table. A request that this replica has forwarded is retried with exponential backoff. Each
@@ -53,6 +54,11 @@ public:
   const request* next();
   /// Dequeues the first request and marks it as sent. `slot` is the slot of its proposal, or 0 if it is forwarded.
   request take(slot_number slot, time_point now);
+  /// While `on`, the queue has no request with commands for the state machine.
+  void hold_writes(bool on) {
+    if (std::exchange(holds_writes_, on) != on)
+      requeue_waiting();
+  }
   size_t queued() const { return queue_.size(); }
   size_t queued_bytes() const { return queued_bytes_; }
 
@@ -98,7 +104,7 @@ public:
 private:
   /// The key of a series: a session, or a single request that opens or closes a session or changes the configuration.
   using series_key = std::pair<schema::Request::Which, uint64_t>;
-  enum class state { early, queued, sent };
+  enum class state { early, queued, held, sent };
   struct entry {
     request content;
     bool is_own = false; // sent by a client of this replica
@@ -129,6 +135,8 @@ private:
   bool is_next(const series_key& key, const series& group, entry_iterator position, bool next_cids_known) const;
   void queue_from(const series_key& key, series& group, entry_iterator first, bool next_cids_known);
   void queue(const request_key& key, entry& stored, int64_t position);
+  bool must_hold(const request_key& key) const;
+  void requeue_waiting();
   void set_early(entry& stored);
   void erase(series& group, entry_iterator position);
   client remove(const series_key& key);
@@ -140,6 +148,7 @@ private:
   size_t queued_bytes_ = 0;
   std::map<series_key, series> all_;
   std::map<int64_t, request_key> queue_;
+  bool holds_writes_ = false;
   const char* refusal_reason_ = "";
 };
 

@@ -187,6 +187,9 @@ public:
   /// Returns the memory used to preserve data that has changed since the snapshot started. The replica abandons the snapshot if
   /// this grows too large.
   virtual size_t held_bytes() const { return 0; }
+  /// Returns whether this source still reads the live state, so that `apply` must wait in `pause`. Meanwhile, `next` may return
+  /// an empty view for a step without output, if a chunk follows. Requires `state_machine::snapshots_may_delay_writes`.
+  virtual bool delays_writes() const { return false; }
   /// Returns a hash of the whole state, after `next` has reached the end. Replicas compare these hashes, so equal states must
   /// give equal results, whatever the order and the sizes of the chunks were. Compute it in `next`, with `hash_for_digest`.
   virtual uint64_t digest() const = 0;
@@ -336,6 +339,8 @@ public:
   /// Starts a snapshot of the current state. At most one `snapshot_source` exists at a time. The default copies the whole output
   /// of `snapshot` into memory, and commands wait meanwhile. Override it if the state is large.
   virtual std::unique_ptr<snapshot_source> begin_snapshot();
+  /// Returns whether `snapshot_source::delays_writes` can be true. The result must never change.
+  virtual bool snapshots_may_delay_writes() const { return false; }
 
   /// Identifies the format of the snapshots and digests that this release produces now. Replicas compare their states only if
   /// they return the same number. Return a new number whenever equal states may get another digest than before.

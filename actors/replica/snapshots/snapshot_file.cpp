@@ -438,12 +438,14 @@ std::vector<snapshot_record> state_snapshot::next_notifications() {
 std::vector<snapshot_record> state_snapshot::next_chunks() {
   auto chunk = machine_->next();
   std::vector<snapshot_record> records;
-  for (auto is_chunk = !chunk.empty() || machine_->is_empty_chunk(); is_chunk; is_chunk = !chunk.empty()) {
+  // A step without output becomes an empty first part of the next chunk.
+  auto is_pending = chunk.empty() && !machine_->is_empty_chunk() && machine_->delays_writes();
+  for (auto is_chunk = !chunk.empty() || machine_->is_empty_chunk() || is_pending; is_chunk; is_chunk = !chunk.empty()) {
     auto part = chunk.substr(0, max_chunk_bytes);
     chunk.remove_prefix(part.size());
     builder<schema::SnapshotState> next{part.size() + 64};
     next->setBytes(as_data(part));
-    next->setContinues(!chunk.empty());
+    next->setContinues(!chunk.empty() || is_pending);
     records.push_back(record(record_kind::snapshot_chunk, next));
   }
   return records;

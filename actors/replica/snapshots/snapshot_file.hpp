@@ -86,6 +86,7 @@ public:
   log_token token() const { return token_; }
   /// Returns the memory that the state machine retains only for this snapshot.
   size_t held_bytes() const { return machine_->held_bytes(); }
+  bool delays_writes() const { return machine_->delays_writes(); }
   /// Returns the digest of the state machine, the notifications, the singletons and each session's next cid. Valid after `next`
   /// has reached the end.
   state_digest digest() const { return {slot_out_, format_, machine_->digest() + sessions_digest_ + others_digest_}; }

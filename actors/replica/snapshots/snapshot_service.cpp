@@ -30,12 +30,20 @@ snapshot_service::snapshot_service(environment& host, execution& state, const st
 
 // -- taking -------------------------------------------------------------------
 
+bool snapshot_service::update_hold(bool has_proposals, time_point now) {
+  if (!may_delay_writes_)
+    return false;
+  auto is_due = local_.due(execution_.slot_out(), now) && !comparison_.is_quarantined();
+  hold_.update(is_due || local_.delays_writes(), has_proposals, execution_.slot_out(), now);
+  return hold_.is_active();
+}
+
 std::optional<disk_work> snapshot_service::next_write(time_point now) {
   if (comparison_.is_quarantined())
     return std::nullopt;
   local_.expire_pins(now);
   mark_rare<"replica: a snapshot is due within a batch">(execution_.is_in_batch() && local_.due(execution_.slot_out(), now));
-  if (local_.due(execution_.slot_out(), now) && !execution_.is_in_batch()) {
+  if (local_.due(execution_.slot_out(), now) && !hold_.is_draining() && !execution_.is_in_batch()) {
     local_.begin(std::make_unique<state_snapshot>(execution_.state(), origin_, std::max<uint64_t>(1, host_.random())));
     events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested",
                     {{"slot_out", execution_.slot_out()}});

@@ -4,6 +4,7 @@
 #include "synod/actors/replica/catch_up/catch_up.hpp"
 #include "synod/actors/replica/snapshots/snapshot_copy.hpp"
 #include "synod/actors/replica/snapshots/snapshot_serving.hpp"
+#include "synod/actors/replica/snapshots/write_hold.hpp"
 #include "synod/actors/role/environment.hpp"
 
 namespace synod {
@@ -34,7 +35,11 @@ public:
   const snapshots& local() const { return local_; }
   snapshot_copy& copy() { return copy_; }
   const snapshot_copy& copy() const { return copy_; }
+  write_hold& hold() { return hold_; }
+  const write_hold& hold() const { return hold_; }
 
+  /// Updates `hold`, and returns whether it is active. `has_proposals`: this replica has proposals in flight.
+  bool update_hold(bool has_proposals, time_point now);
   /// Starts a snapshot if one is due. Returns the next disk job, or `nullopt` if there is none.
   std::optional<disk_work> next_write(time_point now);
   /// Records for how long `next_write` has blocked the replica.
@@ -77,6 +82,8 @@ private:
   node_id here_;
   snapshot_origin origin_;
   snapshots local_;
+  bool may_delay_writes_ = execution_.state().machine->snapshots_may_delay_writes();
+  write_hold hold_;
   snapshot_copy copy_;
   snapshot_serving serving_;
   time_point next_report_{};

@@ -68,6 +68,7 @@ public:
   }
   void begin(std::unique_ptr<state_snapshot> content);
   bool taking() const { return source_ != nullptr; }
+  bool delays_writes() const { return source_ && source_->delays_writes(); }
   /// Returns the slot_out of the snapshot in progress, or `nullopt` if there is none.
   std::optional<slot_number> slot_in_progress() const { return source_ ? std::optional{in_progress_.slot_out} : std::nullopt; }
   /// Returns the digest of the snapshot that was completed last.

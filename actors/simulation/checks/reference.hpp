@@ -97,6 +97,7 @@ public:
     observer_->on_begin_snapshot();
     return inner_->begin_snapshot();
   }
+  bool snapshots_may_delay_writes() const override { return inner_->snapshots_may_delay_writes(); }
   uint32_t snapshot_format() const override { return inner_->snapshot_format(); }
   std::optional<std::string> restore(const std::function<std::string()>& read) override {
     observer_->on_restore();
