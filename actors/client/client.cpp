@@ -398,7 +398,7 @@ void client::check_replica() {
   if (has_waited(replica_timeout_)) {
     replica_timeout_ = std::min(2 * replica_timeout_, std::max(max_replica_timeout, options_.session.replica_timeout));
     leave_replica();
-    replicas_.choose_next();
+    replicas_.choose_after_timeout();
     use_chosen_replica("the previous replica did not answer in time");
   } else if (replicas_.current() && now - checked_at_ >= check_interval && has_waited(check_interval)) {
     checked_at_ = now;

@@ -39,6 +39,14 @@ const char* replica_selector::choose_next() {
   return wanted ? "it answers faster" : "it is the next connected replica";
 }
 
+void replica_selector::choose_after_timeout() {
+  auto leading = connected_.find(health_ && is_local() ? health_->getLastLeader() : node_);
+  if (leading == connected_.end() || leading->first == node_ || avoids(leading->first))
+    choose_next();
+  else
+    std::tie(node_, current_) = *leading;
+}
+
 const char* replica_selector::reason_to_leave() const {
   if (must_leave())
     return "the replica is quarantined or does not answer";

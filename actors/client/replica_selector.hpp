@@ -39,6 +39,8 @@ public:
   const char* choose();
   /// Chooses a faster replica than the previous one, or else the next one in the order of node ids. Returns like `choose`.
   const char* choose_next();
+  /// Like `choose_next`, but goes from the local replica to that of the leader, which does not pause for its snapshots.
+  void choose_after_timeout();
   /// Returns why another replica is better than the current one, or null if none is.
   const char* reason_to_leave() const;
   /// Returns whether there is a reason to leave, and waiting for the replies of the current replica is useless.
