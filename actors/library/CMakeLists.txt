@@ -1,4 +1,5 @@
 synod_sources(synod
+  byte_map.cpp
   call_queue.cpp
   decision_order.cpp
   encoding.cpp
@@ -6,17 +7,20 @@ synod_sources(synod
   future.cpp
   layout_builder.cpp
   machine.cpp
+  ordered_keys.cpp
   replies.cpp
   role_client.cpp
   singleton.cpp
   singleton_election.cpp
   singleton_threads.cpp
+  snapshot_stream.cpp
   subscription.cpp
   tenure.cpp
   type_facts.cpp
   typed_client.cpp
 )
 synod_headers(synod
+  byte_map.hpp
   call_backend.hpp
   capnp_messages.hpp
   command_encoding.hpp
@@ -27,9 +31,12 @@ synod_headers(synod
   follower.hpp
   future.hpp
   machine.hpp
+  map.hpp
+  ordered_keys.hpp
   role_client.hpp
   role_of.hpp
   singleton.hpp
+  snapshot_sink.hpp
   subscription.hpp
   tenure.hpp
   type_checks.hpp

@@ -9,17 +9,38 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdlib>
+#include <deque>
 #include <memory>
 
 namespace synod::encoding {
 
 void writer::number(uint64_t value) {
+  if (sink && bytes.size() >= snapshot_sink::chunk_bytes)
+    flush();
   write_varint(std::back_inserter(bytes), value);
 }
 
+namespace {
+
+void append_in_chunks(writer& to, std::string_view added) {
+  constexpr auto limit = snapshot_sink::chunk_bytes;
+  if (to.sink && to.bytes.size() + added.size() > limit)
+    for (to.flush(); added.size() > limit; added.remove_prefix(limit))
+      to.sink->write(added.substr(0, limit));
+  to.bytes += added;
+}
+
+} // namespace
+
 void writer::text(std::string_view value) {
   number(value.size());
-  bytes += value;
+  append_in_chunks(*this, value);
+}
+
+void writer::flush() {
+  if (!bytes.empty())
+    sink->write(bytes);
+  bytes.clear();
 }
 
 void writer::insert_size(size_t start) {
@@ -28,14 +49,58 @@ void writer::insert_size(size_t start) {
   bytes.insert(start, size);
 }
 
-void writer::sorted(std::vector<std::string> elements) {
-  std::sort(elements.begin(), elements.end());
-  number(elements.size());
-  for (auto& element : elements)
-    bytes += element;
+void writer::sorted(size_t count, const std::function<const void*(writer&)>& next_key, void (*write_rest)(writer&, const void*)) {
+  constexpr size_t work_per_key = 16, work_per_comparison = 2;
+  number(count);
+  using sort_key = std::pair<std::string, const void*>;
+  std::deque<sort_key> keys; // A deque is also freed in steps.
+  while (keys.size() < count) {
+    writer key{{}, is_tagged};
+    auto* element = next_key(key);
+    if (sink)
+      sink->count_work(work_per_key + key.bytes.size());
+    keys.emplace_back(std::move(key.bytes), element);
+  }
+  std::sort(keys.begin(), keys.end(), [this](const sort_key& first, const sort_key& second) {
+    if (sink)
+      sink->count_work(work_per_comparison);
+    return first.first < second.first;
+  });
+  for (; !keys.empty(); keys.pop_front()) {
+    append_in_chunks(*this, keys.front().first);
+    write_rest(*this, keys.front().second);
+  }
+}
+
+/// Extends `rest_` to this size, if the source has enough bytes.
+void reader::refill(size_t wanted_bytes) {
+  if (rest_.size() >= wanted_bytes || source->has_ended)
+    return;
+  std::vector<char> joined{rest_.begin(), rest_.end()};
+  while (joined.size() < wanted_bytes && !source->has_ended) {
+    auto chunk = source->read();
+    source->has_ended = chunk.empty();
+    joined.insert(joined.end(), chunk.begin(), chunk.end());
+  }
+  if (source->running_codecs == 0)
+    source->buffers.clear();
+  auto& kept = source->buffers.emplace_back(std::move(joined));
+  rest_ = {kept.data(), kept.size()};
+}
+
+std::string_view reader::some_bytes(size_t max) {
+  if (source)
+    refill(1);
+  if (rest_.empty())
+    throw decode_error{"the bytes end too early"};
+  auto taken = rest_.substr(0, max);
+  rest_.remove_prefix(taken.size());
+  return taken;
 }
 
 uint64_t reader::number(uint64_t max) {
+  if (source)
+    refill(max_varint_bytes);
   uint64_t value = 0;
   const char *from = rest_.data(), *end = from + rest_.size();
   if (!read_varint(from, end, value))
@@ -48,6 +113,8 @@ uint64_t reader::number(uint64_t max) {
 
 std::string_view reader::text() {
   auto size = number();
+  if (source)
+    refill(size);
   if (size > rest_.size())
     throw decode_error{"the bytes end too early"};
   auto taken = rest_.substr(0, size);
@@ -56,7 +123,7 @@ std::string_view reader::text() {
 }
 
 size_t reader::enter(size_t element_bytes) {
-  auto count = number(rest_.size());
+  auto count = size();
   if (count > bytes_left_ / element_bytes || depth_left_ == 0)
     throw decode_error{"the elements need more than 64 MiB of memory, or more than 64 containers are nested"};
   bytes_left_ -= count * element_bytes;
@@ -79,7 +146,9 @@ void reader::expect_tag(uint16_t tag, const type_facts& owner, size_t index) {
                        + "\" where the sender has another field; fields can only be appended"};
 }
 
-void reader::expect_end() const {
+void reader::expect_end() {
+  if (source)
+    refill(1);
   if (!rest_.empty())
     throw decode_error{"further bytes follow the value"};
 }

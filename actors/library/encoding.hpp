@@ -2,12 +2,14 @@
 #pragma once
 
 #include "synod/actors/library/errors.hpp"
+#include "synod/actors/library/snapshot_sink.hpp"
 #include "synod/actors/library/type_checks.hpp"
 #include "synod/actors/library/type_facts.hpp"
 
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <string>
 #include <string_view>
@@ -27,13 +29,18 @@ namespace synod::encoding {
 struct writer {
   std::string bytes;
   bool is_tagged = false;
+  snapshot_sink* sink = nullptr; ///< if set, full chunks move there from `bytes`
 
   void number(uint64_t value);
   void text(std::string_view value);
   /// Inserts the size of the bytes from `start` on before them.
   void insert_size(size_t start);
-  /// Appends the encoded elements of an unordered container, in the order of their bytes.
-  void sorted(std::vector<std::string> elements);
+  /// Moves `bytes` to the `sink`.
+  void flush();
+  /// Appends `count` elements of an unordered container, in the order of their keys' bytes. `next_key` writes the key of the next
+  /// element, and returns that element. `write_rest` appends what follows the key.
+  void sorted(size_t count, const std::function<const void*(writer&)>& next_key,
+              void (*write_rest)(writer&, const void* element));
 };
 
 /// Consumes values. Each function throws `decode_error` if the bytes are malformed or exceed a limit.
@@ -54,13 +61,26 @@ public:
   /// after the last one.
   size_t enter(size_t element_bytes);
   void leave() { ++depth_left_; }
-  void expect_end() const;
+  void expect_end();
   std::string_view rest() const { return rest_; }
 
   /// \cond
   bool is_tagged = false;
   known_fields known; // for commands
 
+  /// The further bytes of a snapshot.
+  struct chunk_source {
+    const std::function<std::string()>& read; // returns an empty string at the end
+    std::vector<std::vector<char>> buffers{};
+    size_t running_codecs = 0; // They may keep the results of `text`, so the buffers stay.
+    bool has_ended = false;
+  };
+  chunk_source* source = nullptr;
+
+  /// Reads the number of the following elements or bytes.
+  size_t size() { return number(source ? SIZE_MAX : rest_.size()); }
+  /// Consumes at least one byte, and at most `max`.
+  std::string_view some_bytes(size_t max);
   bool is_command() const { return depth_left_ <= max_command_depth; }
   /// Reads the number of fields of a struct.
   size_t field_count(const type_facts& owner);
@@ -68,6 +88,8 @@ public:
   /// \endcond
 
 private:
+  void refill(size_t wanted_bytes);
+
   std::string_view rest_;
   size_t bytes_left_;
   size_t depth_left_;
@@ -154,6 +176,25 @@ void write_struct(writer& to, const T& value, std::index_sequence<Is...> indices
   }
 }
 
+/// Values are only copied for sorting if their keys can be equal.
+template <class T>
+void write_unordered(writer& to, const T& all) {
+  static constexpr bool has_unique_keys = requires(typename T::key_type key) {
+    all.at(key);
+  };
+  auto next_key = [next = all.begin()](writer& key) mutable {
+    if constexpr (has_unique_keys)
+      encoding::write(key, next->first);
+    else
+      encoding::write(key, *next);
+    return std::addressof(*next++);
+  };
+  to.sorted(all.size(), next_key, []([[maybe_unused]] writer& rest, [[maybe_unused]] const void* element) {
+    if constexpr (has_unique_keys)
+      encoding::write(rest, static_cast<const typename T::value_type*>(element)->second);
+  });
+}
+
 template <class Owner, class Field>
 void read_field(reader& from, size_t index, size_t count, Field& field, const Field& initial) {
   if (from.is_tagged ? !from.rest().empty() : index < count) {
@@ -223,16 +264,14 @@ void write(writer& to, const T& value) {
   } else if constexpr (is_struct<T>) {
     internal::write_struct(to, value, field_indices<T>{});
   } else if constexpr (is_container<T> && requires { typename T::hasher; }) {
-    std::vector<std::string> elements;
-    for (auto& element : value) {
-      writer one;
-      one.is_tagged = to.is_tagged;
-      encoding::write(one, element);
-      elements.push_back(std::move(one.bytes));
-    }
-    to.sorted(std::move(elements));
+    internal::write_unordered(to, value);
   } else if constexpr (is_container<T>) {
     to.number(value.size());
+    if constexpr (requires { value.copy_for_snapshot(); })
+      if (auto copied = to.sink ? value.copy_for_snapshot() : nullptr) {
+        to.flush();
+        return to.sink->write_later(std::move(copied));
+      }
     for (const typename T::value_type& element : value)
       encoding::write(to, element);
   }
@@ -242,7 +281,11 @@ template <class T>
 void read(reader& from, T& value) {
   using namespace internal;
   if constexpr (has_codec<T>) {
+    if (from.source)
+      ++from.source->running_codecs;
     codec<T>::read(from, value);
+    if (from.source)
+      --from.source->running_codecs;
   } else if constexpr (flaw_of<T>() != flaw::none) {
     check_type<T>();
   } else if constexpr (std::is_same_v<T, char>) {
@@ -259,9 +302,13 @@ void read(reader& from, T& value) {
   } else if constexpr (std::is_same_v<T, float> || std::is_same_v<T, double>) {
     value = static_cast<T>(std::bit_cast<double>(__builtin_bswap64(from.number())));
   } else if constexpr (is_bytes<T>) {
-    auto bytes = from.text();
-    auto* first = reinterpret_cast<const typename T::value_type*>(bytes.data());
-    value.assign(first, first + bytes.size());
+    auto size = from.size();
+    value.clear();
+    for (value.reserve(size); value.size() < size;) {
+      auto bytes = from.some_bytes(size - value.size());
+      auto* first = reinterpret_cast<const typename T::value_type*>(bytes.data());
+      value.insert(value.end(), first, first + bytes.size());
+    }
   } else if constexpr (is_a<T, std::chrono::duration>) {
     typename T::rep count{};
     encoding::read(from, count);
@@ -287,7 +334,10 @@ void read(reader& from, T& value) {
   } else if constexpr (is_container<T>) {
     value.clear();
     auto weight = from.is_command() ? from.known.weight(facts_of<T>().parts[0]()) : 0;
-    for (auto left = from.enter(32 + weight); left > 0; --left) {
+    auto left = from.enter(32 + weight);
+    if constexpr (is_a<T, std::vector>)
+      value.reserve(from.source ? left : 0); // Growing would need the memory twice.
+    for (; left > 0; --left) {
       auto element = [] {
         if constexpr (requires { typename T::mapped_type; })
           return std::pair<typename T::key_type, typename T::mapped_type>{};

@@ -2,6 +2,7 @@
 
 #include "synod/actors/library/layout_builder.hpp"
 #include "synod/actors/library/replies.hpp"
+#include "synod/actors/library/snapshot_stream.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/error_text.hpp"
@@ -38,6 +39,7 @@ public:
   std::string_view next() override { return types_.empty() ? state_->next() : std::exchange(types_, {}); }
   bool is_empty_chunk() const override { return state_->is_empty_chunk(); }
   size_t held_bytes() const override { return state_->held_bytes(); }
+  bool delays_writes() const override { return state_->delays_writes(); }
   uint64_t digest() const override { return state_->digest(); }
 
 private:
@@ -78,6 +80,8 @@ public:
   }
 
   void apply(arguments command, reply result) override {
+    if (reading_)
+      wait_for_snapshot();
     auto& entry = entry_of(command);
     writes_ += !entry.is_read;
     const uint64_t seed[] = {last_.slot, writes_, static_cast<uint64_t>(now_.time_since_epoch().count())};
@@ -97,10 +101,19 @@ public:
       functions_.describe(state_.get(), to);
   }
 
-  void snapshot(const std::function<void(std::string_view)>& write) const override { functions_.snapshot(state_.get(), write); }
+  void snapshot(const std::function<void(std::string_view)>& write) const override { write_at_once(state_writer(), write); }
   std::unique_ptr<snapshot_source> begin_snapshot() override {
-    auto state = functions_.begin_snapshot ? functions_.begin_snapshot(state_.get()) : state_machine::begin_snapshot();
+    auto state = functions_.begin_snapshot ? functions_.begin_snapshot(state_.get())
+                                           : std::make_unique<snapshot_stream>(state_writer(), reading_);
     return std::make_unique<snapshot_with_layout>(layout_, std::move(state));
+  }
+  bool snapshots_may_delay_writes() const override { return !functions_.begin_snapshot; }
+  /// Writes to a state that fits into the snapshot's buffer then never wait for the disk.
+  bool background_step() override {
+    if (!reading_ || !reading_->has_space())
+      return false;
+    reading_->advance();
+    return true;
   }
 
   std::optional<std::string> restore(const std::function<std::string()>& read) override try {
@@ -111,7 +124,11 @@ public:
       first.reset();
     }
     state_ = functions_.make();
-    functions_.restore(state_.get(), [&] { return first ? *std::exchange(first, std::nullopt) : read(); });
+    const std::function<std::string()> read_state = [&] { return first ? *std::exchange(first, std::nullopt) : read(); };
+    encoding::reader::chunk_source chunks{read_state};
+    encoding::reader from{std::string_view{}};
+    from.source = &chunks;
+    functions_.restore(state_.get(), from);
     return std::nullopt;
   } catch (const std::bad_alloc&) {
     throw; // The snapshot is not damaged.
@@ -130,6 +147,21 @@ private:
     for (size_t i = 0; i < specs_.size(); ++i)
       all.push_back({specs_[i], &described_->commands_[i]});
     return all;
+  }
+
+  std::function<void(snapshot_sink&)> state_writer() const {
+    return [this](snapshot_sink& sink) {
+      encoding::writer to;
+      to.sink = &sink;
+      functions_.snapshot(state_.get(), to);
+      to.flush();
+    };
+  }
+
+  /// If the replica resumes the command early, the disk is too slow, and the rest of the snapshot moves into memory.
+  void wait_for_snapshot() {
+    for (pause(); reading_; pause())
+      reading_->advance();
   }
 
   const command_entry& entry_of(arguments command) const { return *table_.find(command[0])->entry; }
@@ -160,6 +192,7 @@ private:
   size_t kept_bytes_;
   std::shared_ptr<void> state_ = functions_.make();
   std::chrono::sys_time<std::chrono::milliseconds> now_{};
+  snapshot_stream* reading_ = nullptr; // the snapshot that still reads `state_`
   position last_;
   uint64_t writes_ = 0; // in this batch
 };

@@ -171,8 +171,6 @@ public:
 protected:
   /// \cond
   using words = std::span<const std::string_view>;
-  using chunk_writer = std::function<void(std::string_view)>;
-  using chunk_reader = std::function<std::string()>;
 
   struct command_entry {
     std::string name;
@@ -187,8 +185,8 @@ protected:
 
   struct state_functions {
     std::shared_ptr<void> (*make)() = nullptr;
-    void (*snapshot)(const void* state, const chunk_writer& write) = nullptr;
-    void (*restore)(void* state, const chunk_reader& read) = nullptr;
+    void (*snapshot)(const void* state, encoding::writer& to) = nullptr;
+    void (*restore)(void* state, encoding::reader& from) = nullptr;
     std::unique_ptr<snapshot_source> (*begin_snapshot)(void* state) = nullptr; // may stay null
     void (*describe)(const void* state, status_entries& to) = nullptr;         // may stay null
   };
@@ -227,12 +225,12 @@ private:
 /// in memory, which starts as `State{}`. `apply` must be deterministic: it must not use clocks, addresses or the order of a hash
 /// table. To refuse a command, throw `command_error`.
 ///
-/// By default, a snapshot encodes the whole state while commands wait. `State` may instead define these functions, which
-/// `state_machine` describes:
+/// A snapshot encodes the state in steps. Queries run in between. Writes wait, except for the parts in a `synod::map`. For its
+/// own format, `State` may define these functions, which `state_machine` describes. Each call of `write` is then like a `pause`.
 ///
 ///     void snapshot(const std::function<void(std::string_view)>& write) const;
 ///     void restore(const std::function<std::string()>& read);   // throws if the chunks are malformed
-///     std::unique_ptr<snapshot_source> begin_snapshot();        // optional: works in steps
+///     std::unique_ptr<snapshot_source> begin_snapshot();        // optional: lets writes continue
 ///     void describe(status_entries& to) const;                  // optional: status and metrics
 ///
 /// A `machine` is an immutable value. Each function returns an extended copy.
@@ -246,14 +244,15 @@ public:
     if constexpr (std::is_default_constructible_v<State>)
       state_.make = []() -> std::shared_ptr<void> { return std::make_shared<State>(); };
     if constexpr (internal::writes_snapshot<const State> && internal::reads_snapshot<State>) {
-      state_.snapshot = [](const void* state, const chunk_writer& write) { of(state).snapshot(write); };
-      state_.restore = [](void* state, const chunk_reader& read) { of(state).restore(read); };
+      state_.snapshot = [](const void* state, encoding::writer& to) {
+        const std::function<void(std::string_view)> write = [&to](auto chunk) { to.sink->write(chunk); };
+        of(state).snapshot(write);
+      };
+      state_.restore = [](void* state, encoding::reader& from) { of(state).restore(from.source->read); };
     } else if constexpr (encoding::internal::check_type<State>()) {
       state_facts_ = &encoding::facts_of<State>();
-      state_.snapshot = [](const void* state, const chunk_writer& write) { write(encoding::encode(of(state))); };
-      state_.restore = [](void* state, const chunk_reader& read) {
-        auto bytes = read();
-        encoding::reader from{bytes};
+      state_.snapshot = [](const void* state, encoding::writer& to) { encoding::write(to, of(state)); };
+      state_.restore = [](void* state, encoding::reader& from) {
         encoding::read(from, of(state));
         from.expect_end();
       };

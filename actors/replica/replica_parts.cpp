@@ -164,6 +164,8 @@ void replica::take_snapshot() {
   snapshots_.note_stall(clock().now() - start);
   if (!snapshots_.update_hold(awaits_proposals, start) && was_holding)
     yield(); // The next turn proposes and performs the writes.
+  else if (snapshots_.local().delays_writes())
+    step_in_background();
 }
 
 void replica::report_durable() {
@@ -460,7 +462,8 @@ void replica::resume_work() {
 }
 
 void replica::step_in_background() {
-  if (!resumes_at_ && !execution_->is_paused() && execution_->state().machine->background_step())
+  auto is_in_command = execution_->is_paused() && !snapshots_.local().delays_writes();
+  if (!resumes_at_ && !is_in_command && execution_->state().machine->background_step())
     yield();
 }
 

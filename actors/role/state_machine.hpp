@@ -188,7 +188,8 @@ public:
   /// this grows too large.
   virtual size_t held_bytes() const { return 0; }
   /// Returns whether this source still reads the live state, so that `apply` must wait in `pause`. Meanwhile, `next` may return
-  /// an empty view for a step without output, if a chunk follows. Requires `state_machine::snapshots_may_delay_writes`.
+  /// an empty view for a step without output, if a chunk follows. `background_step` also runs during that pause. Requires
+  /// `state_machine::snapshots_may_delay_writes`.
   virtual bool delays_writes() const { return false; }
   /// Returns a hash of the whole state, after `next` has reached the end. Replicas compare these hashes, so equal states must
   /// give equal results, whatever the order and the sizes of the chunks were. Compute it in `next`, with `hash_for_digest`.

@@ -5,4 +5,5 @@
 #include "synod/actors/library/embedding/local_cluster.hpp"
 #include "synod/actors/library/embedding/node.hpp"
 #include "synod/actors/library/machine.hpp"
+#include "synod/actors/library/map.hpp"
 #include "synod/actors/library/typed_client.hpp"

@@ -3,7 +3,9 @@ synod_sources(unit-tests
   encoding_test.cpp
   layout_builder_test.cpp
   machine_test.cpp
+  map_test.cpp
   singleton_election_test.cpp
+  snapshot_stream_test.cpp
   type_facts_test.cpp
 )
 synod_folders(embedding embedding)

@@ -90,9 +90,9 @@ TEST_CASE("the default snapshot restores the state, and refuses other bytes") {
   perform(*subject, {"deposit", "anna", "5"});
   std::string bytes;
   subject->snapshot([&](auto chunk) { bytes += chunk; });
-  CHECK_FALSE(copy->restore([&] { return bytes; }));
+  CHECK_FALSE(copy->restore([rest = bytes]() mutable { return std::exchange(rest, {}); }));
   CHECK(perform(*copy, {"balance", "anna"}) == "\"5\"");
-  CHECK(copy->restore([&] { return bytes + "x"; }));
+  CHECK(copy->restore([rest = bytes + "x"]() mutable { return std::exchange(rest, {}); }));
 }
 
 TEST_CASE("releases have the same replies and digests until the version of an appended field is in use") {

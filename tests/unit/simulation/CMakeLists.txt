@@ -1,3 +1,6 @@
-synod_sources(unit-tests simulator_test.cpp)
+synod_sources(unit-tests
+  large_state_test.cpp
+  simulator_test.cpp
+)
 add_subdirectory(checks)
 add_subdirectory(world)

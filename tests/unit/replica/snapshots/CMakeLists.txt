@@ -3,4 +3,5 @@ synod_sources(unit-tests
   snapshot_file_test.cpp
   snapshot_service_test.cpp
   snapshots_test.cpp
+  write_hold_test.cpp
 )
