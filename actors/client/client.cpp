@@ -145,11 +145,25 @@ std::optional<uint64_t> client::submit(std::span<const std::string> words, bool 
   return is_queued ? std::optional{origin.connection} : std::nullopt;
 }
 
+/// The wait of withdrawn operations counts too. A caller with short timeouts would otherwise never leave a silent replica.
 void client::start_timeout(bool is_query, caf::actor_clock::time_point now) {
+  auto resume = [now](time_point& answered, time_point& withdrawn) {
+    answered = now - (std::max(std::exchange(withdrawn, {}), answered) - answered);
+  };
   if (is_query && !session_.has_pending_reads())
-    query_answered_ = now;
+    resume(query_answered_, query_withdrawn_);
   if (!is_query && session_.waiting() == 0)
-    request_answered_ = now;
+    resume(request_answered_, request_withdrawn_);
+}
+
+std::vector<uint64_t> client::withdraw(const std::vector<uint64_t>& numbers) {
+  if (numbers.empty())
+    return {};
+  if (session_.has_pending_reads())
+    query_withdrawn_ = clock().now();
+  if (session_.waiting() > 0)
+    request_withdrawn_ = clock().now();
+  return session_.withdraw(numbers);
 }
 
 void client::expire_at(time_point deadline) {

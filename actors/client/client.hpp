@@ -94,9 +94,7 @@ protected:
   /// Fails the operations whose time has passed, and calls `expire_at` for the others.
   virtual void expire(time_point now);
   /// See `client_session::withdraw`.
-  std::vector<uint64_t> withdraw(const std::vector<uint64_t>& numbers) {
-    return numbers.empty() ? numbers : session_.withdraw(numbers);
-  }
+  std::vector<uint64_t> withdraw(const std::vector<uint64_t>& numbers);
   virtual void on_peer(const peer& change);
 
   // recipient
@@ -158,6 +156,9 @@ private:
   // queries.
   caf::actor_clock::time_point request_answered_{};
   caf::actor_clock::time_point query_answered_{};
+  // When waiting operations were last withdrawn.
+  time_point request_withdrawn_{};
+  time_point query_withdrawn_{};
   time_point busy_at_{};       // the replica's last report that it is reading or performing
   time_point performing_at_{}; // the same, only for performing
   time_point checked_at_{};

@@ -219,6 +219,10 @@ void busy_replica_freezes(scripted_cluster& cluster) {
   cluster.freeze(passive);
   reader.expect(reads, "0", 1300ms);
   expect_scans(cluster, 201);
+  caller impatient{cluster, passive};
+  for (int i = 0; i < 3; ++i)
+    impatient.expect(impatient.call(total{}, 1, 300ms), "outcome_unknown", 305ms);
+  impatient.expect(impatient.call(total{}, 1, 300ms), "0", 300ms);
 }
 
 void slow_commands(scripted_cluster& cluster) {
