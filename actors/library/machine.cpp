@@ -159,9 +159,11 @@ private:
   }
 
   /// If the replica resumes the command early, the disk is too slow, and the rest of the snapshot moves into memory.
-  void wait_for_snapshot() {
+  void wait_for_snapshot() try {
     for (pause(); reading_; pause())
       reading_->advance();
+  } catch (const std::exception& why) { // This must be fatal, because the command would fail only on this replica.
+    throw std::system_error{std::make_error_code(std::errc::state_not_recoverable), std::string{"snapshot: "} + why.what()};
   }
 
   const command_entry& entry_of(arguments command) const { return *table_.find(command[0])->entry; }
