@@ -8,8 +8,8 @@
 namespace synod {
 
 /// An ordered map that is copied in constant time, so that writes continue during a snapshot. All other operations take
-/// logarithmic time, except for the destruction. Snapshots are the same as for a `std::map`, so a release can change between
-/// both.
+/// logarithmic time, except for the destruction. Snapshots are the same as for a `std::map` with the same order of keys.
+/// Only then can a release change between both; an `unordered_map` or your own comparison has another order.
 ///
 /// The map stores encoded values, and returns copies. Each access decodes one whole value, so prefer many small values.
 ///
