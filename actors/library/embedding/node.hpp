@@ -40,7 +40,7 @@ struct node_options : embedding_options {
   static node_options parse(int argc, char** argv);
 };
 
-/// One node's view of itself and its cluster. It may be outdated by a second, so use a singleton for exclusive work.
+/// A node's view of itself and its cluster. It may be outdated by a second, so use a singleton for exclusive work.
 struct node_status {
   /// A node of the latest configuration.
   struct member {
