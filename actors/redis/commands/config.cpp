@@ -7,18 +7,6 @@ namespace synod::redis {
 
 namespace {
 
-/// Returns the bytes of a size such as "512mb", or `nullopt` if it is malformed, negative or too large.
-std::optional<int64_t> parse_memory(std::string_view text) {
-  constexpr std::pair<std::string_view, int64_t> units[] = {
-    {"", 1}, {"b", 1}, {"k", 1000}, {"kb", 1 << 10}, {"m", 1'000'000}, {"mb", 1 << 20}, {"g", 1'000'000'000}, {"gb", 1 << 30}};
-  auto digits = std::min(text.size(), text.find_first_not_of("0123456789"));
-  auto bytes = parse_integer(text.substr(0, digits));
-  for (auto [unit, factor] : units)
-    if (bytes && is(text.substr(digits), unit) && !__builtin_mul_overflow(*bytes, factor, &*bytes))
-      return bytes;
-  return std::nullopt;
-}
-
 size_t memory_in(std::string_view name, std::string_view value) {
   auto bytes = parse_memory(value);
   if (!bytes)

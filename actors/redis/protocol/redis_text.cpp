@@ -23,6 +23,17 @@ std::optional<int64_t> parse_integer(std::string_view text) {
   return number;
 }
 
+std::optional<int64_t> parse_memory(std::string_view text) {
+  constexpr std::pair<std::string_view, int64_t> units[] = {
+    {"", 1}, {"b", 1}, {"k", 1000}, {"kb", 1 << 10}, {"m", 1'000'000}, {"mb", 1 << 20}, {"g", 1'000'000'000}, {"gb", 1 << 30}};
+  auto digits = std::min(text.size(), text.find_first_not_of("0123456789"));
+  auto bytes = parse_integer(text.substr(0, digits));
+  for (auto [unit, factor] : units)
+    if (bytes && equals_ignoring_case(text.substr(digits), unit) && !__builtin_mul_overflow(*bytes, factor, &*bytes))
+      return bytes;
+  return std::nullopt;
+}
+
 std::string format_size(size_t bytes) {
   constexpr std::string_view units = "BKMGTP";
   auto number = static_cast<double>(bytes);

@@ -17,6 +17,9 @@ std::optional<int64_t> parse_integer(std::string_view text);
 /// Returns a cursor of SCAN, or `nullopt` if it is invalid. An empty text means 0, and a sign is allowed.
 std::optional<uint64_t> parse_cursor(std::string_view text);
 
+/// Returns the bytes of a size such as "512mb", or `nullopt` if it is malformed, negative or too large.
+std::optional<int64_t> parse_memory(std::string_view text);
+
 /// Formats a size as INFO does: 1536 becomes "1.50K".
 std::string format_size(size_t bytes);
 
