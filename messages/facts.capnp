@@ -58,6 +58,12 @@ struct ReplicaFacts {
     isDisputed @12 :Bool;    # digests differ, and none has a majority
     isQuarantined @13 :Bool; # a majority had another digest
   }
+  memorySettings @14 :List(MemorySetting); # empty if the memory limit is unknown
+  struct MemorySetting {
+    name @0 :Text;           # of a replicated setting of the state machine
+    bytes @1 :UInt64;        # its present value
+    maxBytes @2 :UInt64;     # the highest value for which this node has the memory
+  }
   struct Version {
     rules @0 :UInt16;        # see versions.hpp
     machineVersion @1 :UInt16;

@@ -1,6 +1,7 @@
 synod_sources(synod
   decisions.cpp
   log_clock.cpp
+  memory_watch.cpp
   progress_reports.cpp
   proposer.cpp
   replica.cpp

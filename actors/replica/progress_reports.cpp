@@ -6,6 +6,7 @@ namespace synod {
 
 progress_reports::progress_reports(environment& host, const replicated_state& state, uint64_t window, option_values file_options)
   : host_{host}, state_{state}, window_{window}, file_options_{std::move(file_options)} {
+  memory_.check_settings(state.machine->memory());
   if (!state.members.empty())
     configuration_ = state.members.latest().number();
 }
@@ -14,6 +15,7 @@ progress_reports::news progress_reports::take_news(slot_gap gap, time_point now)
   if (now >= next_repetition_) {
     next_repetition_ = now + std::chrono::seconds{1};
     repeat(news::configuration);
+    memory_.check_settings(state_.machine->memory());
     if (!file_options_.empty() && state_.version.is_set() && gap.missing() == 0)
       log_changed_options();
   }

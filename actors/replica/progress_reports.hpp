@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/catch_up/catch_up.hpp"
+#include "synod/actors/replica/memory_watch.hpp"
 #include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/environment.hpp"
 
@@ -35,12 +36,14 @@ public:
   void log_version(slot_number slot);
   /// Call after installing a snapshot, whose version was raised in an unknown slot.
   void on_installed() { version_ = state_.version; }
+  const memory_watch& memory() const { return memory_; }
 
 private:
   void log_changed_options();
 
   environment& host_;
   event_reporter events_{host_, "replica"};
+  memory_watch memory_{host_};
   const replicated_state& state_;
   cluster_version version_ = state_.version;
   uint64_t window_;

@@ -90,6 +90,7 @@ message<schema::RoleStatus> replica::status() const {
   in_use.write(facts.initVersion());
   newest.write(facts.initNewestVersion());
   comparison_.describe(all, facts.getComparison(), snapshots_.local().slot_in_progress());
+  progress_.memory().describe(state.machine->memory(), snapshots_.local().latest_bytes(), all, facts);
   all.write("replica", *built);
   entries_of(*execution_->state().machine).write("state machine", built->initMachine());
   return built.finish();

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace spdlog {
@@ -68,6 +69,10 @@ public:
 
   /// Takes some system calls, so it is for status reports only.
   virtual process_usage usage() const { return {}; }
+
+  /// Returns the bytes of memory that this node's replica may use, or `nullopt` if they are unknown. The result may change, and
+  /// must never affect replicated state. Takes some system calls.
+  virtual std::optional<uint64_t> memory_limit() const { return std::nullopt; }
 
   /// Replaces a message from another node of this process by the copy that a link between hosts would deliver. Returns its size
   /// in bytes, or the error that such a link would report.

@@ -213,6 +213,22 @@ protected:
   ~notification_sink() = default;
 };
 
+/// The memory that a state machine uses and may use. Replicas compare it with the limit of their process.
+struct memory_demand {
+  /// The part of its memory that a replica can fill with data. A replica holds two states while it installs a snapshot.
+  static constexpr unsigned data_percent = 40;
+
+  /// A replicated setting that limits memory.
+  struct setting {
+    std::string name;
+    uint64_t bytes;
+    unsigned max_percent; ///< a value above this part of a replica's memory causes a warning
+  };
+
+  std::optional<uint64_t> data_bytes; ///< if unknown, the size of the latest snapshot counts
+  std::vector<setting> settings;
+};
+
 /// The replicated application state. It must be deterministic: the outcome of `apply` may depend only on the state, the
 /// arguments, the log time and `version_in_use`. Clocks, addresses, hash table order and releases differ between hosts. One
 /// thread at a time uses the object. The whole state lives in memory: a node that starts restores a snapshot into a new object.
@@ -328,6 +344,9 @@ public:
   /// Returns whether commands that add data are refused now. Nodes then report the problem `store-full`, and are not ready for
   /// writes.
   virtual bool is_full() const { return false; }
+
+  /// Returns the figures for the problem `memory-low` and for warnings. Called every second, also during a `pause`.
+  virtual memory_demand memory() const { return {}; }
 
   /// Returns the present values of the options that commands can change (`option_spec::is_first_value`). The replica logs those
   /// that differ from the cluster file.

@@ -82,6 +82,13 @@ groups:
         annotations:
           summary: "The store has used {{ $value | humanizePercentage }} of its limit on node {{ $labels.node }}."
           action: "Check the free memory of all replicas, and then raise the limit with CONFIG SET maxmemory."
+      - alert: SynodMemoryLow
+        expr: max_over_time(synod_problem{code="memory-low"}[5m]) == 1 # Stays while the kernel kills the node repeatedly.
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.node }} is close to its memory limit, so the kernel may kill it."
+          action: "Add memory to all replicas, or lower maxmemory and delete keys."
       - alert: SynodCertificateExpires
         expr: synod_process_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 5m
@@ -151,7 +158,7 @@ groups:
           action: "Keep all data directories. Run synod-ctl status, and follow the runbook for that code."
       - alert: SynodProblem
         expr: >-
-          synod_problem{code!~"no-majority|no-leader|replica-behind|disk-full|store-full|certificate-expires",
+          synod_problem{code!~"no-majority|no-leader|replica-behind|disk-full|store-full|memory-low|certificate-expires",
           code!~"older-copy-voted|replica-quarantined|states-differ"} == 1
         for: 5m
         labels: {severity: warning}

@@ -97,6 +97,15 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 14m, exp_samples: []}
       - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="SynodStoreNearlyFull"}', value: 1}]}
+  - name: SynodMemoryLow
+    interval: 1m
+    input_series:
+      - {series: 'synod_problem{job="synod",node="a",code="memory-low"}', values: 0+0x9 1+0x10 stale 0+0x100}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
+      - {expr: *firing, eval_time: 20m, exp_samples: [{labels: '{alertname="SynodMemoryLow"}', value: 1}]}
+      - {expr: *firing, eval_time: 23m, exp_samples: [{labels: '{alertname="SynodMemoryLow"}', value: 1}]}
+      - {expr: *firing, eval_time: 30m, exp_samples: []}
   - name: SynodCertificateExpires
     interval: 1m
     input_series:

@@ -311,7 +311,7 @@ def test_a_full_store_stops_the_import_and_a_full_source_does_not(importer, sour
     target("CONFIG", "SET", "maxmemory", "2mb")
     assert "CONFIG SET maxmemory" in importer.imported(status=1)["error"], "the advice is missing"
     assert set(content(target)) <= {(0, b"small")}, "a part of a key remains"
-    target("CONFIG", "SET", "maxmemory", "1gb")
+    target("CONFIG", "SET", "maxmemory", "256mb")
     importer.imported(not_copied=0)
     source("CONFIG", "SET", "maxmemory", 0)
     importer.check_equal()

@@ -8,6 +8,7 @@ synod_sources(synod
   http_port.cpp
   log_format.cpp
   logging.cpp
+  memory_limits.cpp
   process.cpp
   program_options.cpp
   service_manager.cpp

@@ -4,6 +4,7 @@
 #include "synod/actors/node/process/boot_clock.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/process/memory_limits.hpp"
 #include "synod/actors/node/process/waiting_node.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/role/error_text.hpp"
@@ -105,6 +106,15 @@ process_usage usage_of_process() {
           time(used.ru_stime)};
 }
 
+/// Also covers nodes without a replica, and memory that no state machine counts.
+void describe_memory(uint64_t resident_bytes, uint64_t limit_bytes, status_entries& to) {
+  to.gauge("memory limit bytes", in_bytes(limit_bytes), "Memory that the host and the cgroup allow the process; 0 means unknown")
+    .problem(
+      "memory-low", limit_bytes > 0 && resident_bytes > limit_bytes / 10 * 9,
+      fmt::format("the process of this node uses {} MiB of its memory limit of {} MiB, so the kernel may kill it; add memory",
+                  resident_bytes >> 20, limit_bytes >> 20));
+}
+
 } // namespace
 
 /// The real clocks, disk, sockets and log for the roles of one node.
@@ -151,6 +161,12 @@ public:
 
   process_usage usage() const override { return usage_of_process(); }
 
+  std::optional<uint64_t> memory_limit() const override {
+    auto replicas = options_.connects ? 1 : std::max<size_t>(1, start.config()->nodes_with("replica").size());
+    auto of_process = memory.lowest();
+    return of_process ? std::optional{*of_process / replicas} : std::nullopt;
+  }
+
   caf::expected<size_t> copy_like_link(caf::message& content) override {
     auto bytes = copy_through_bytes(options_.system, content);
     if (auto text = bytes ? "" : text_of(bytes.error()); !bytes)
@@ -183,6 +199,7 @@ public:
   void fatal(const std::string& why) override { options_.exit(why, exit_status::failed); }
 
   startup start;
+  const memory_limits memory;
   std::optional<directory_lock> lock{std::in_place};
   std::optional<endpoint> clients_at;
 
@@ -248,6 +265,8 @@ caf::error hosted_node::enter(const found_cluster& found) {
 caf::error hosted_node::start_roles() {
   auto& start = environment_->start;
   auto& loop = loop_scheduler::of(options_.system);
+  if (auto limit = environment_->memory.lowest()) // The kernel may kill the process while it loads its snapshot.
+    log().info("the host and the cgroup allow this process {} MiB of memory", *limit >> 20);
   if (auto problem = start.start_roles(options_.known, environment_, *environment_->make_state_machine(), *this))
     return problem;
   log().info("started Synod {}: node={} id={} cluster={} incarnation={} roles={} data-dir={}", release_version, self().name,
@@ -336,13 +355,14 @@ void hosted_node::spawn_node() {
     return read_cluster(file->path, known, file->secret_file);
   };
   options.log = options_.log;
-  options.describe_process = [&loop = loop_scheduler::of(options_.system), &secrets = options_.secrets](auto status,
-                                                                                                        auto& entries) {
+  options.describe_process = [&loop = loop_scheduler::of(options_.system), &secrets = options_.secrets,
+                              memory = environment_->memory](auto status, auto& entries) {
     auto used = usage_of_process();
     status.setResidentBytes(used.resident_bytes);
     entries.gauge("resident bytes", in_bytes(used.resident_bytes), "Memory of the process")
       .counter("cpu us", used.user_time + used.system_time, "Processor time of all threads of the process")
       .histogram("loop pause", loop.pauses(), "Time for which the event loop works without polling");
+    describe_memory(used.resident_bytes, memory.lowest().value_or(0), entries);
     secrets.describe(status, entries);
   };
   options.fatal = [exit = options_.exit](const std::string& why) { exit(why, exit_status::failed); };

@@ -259,6 +259,18 @@ bool connection::dispatch(arguments args) {
   auto* replicated = command.replicated_form ? command.replicated_form(args) : nullptr;
   if (!replicated)
     return follow_plan(command, args);
+  // A command that waits for the session has already passed this check.
+  if (replicated->spec.access == command_spec::write && shared_.has_replica && is_memory_setting(args[2])
+      && !is<awaiting_session>()) {
+    if (!replies_.empty() || !services_.await_status(client_.id)) // An earlier command may change the same setting.
+      return defer();
+    if (auto error = check_memory_setting(shared_.node_status.latest(), args[2], args[3])) {
+      report_refused("the memory of this node may not suffice for the setting");
+      transaction_.fail();
+      reply_error(*error);
+      return end_command();
+    }
+  }
   std::vector<std::string_view> joined{args.begin() + 1, args.end()};
   joined.front() = replicated->spec.name;
   auto is_started = follow_plan(*replicated, joined);

@@ -54,6 +54,7 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
     shared_{.commands{local_commands(), options_.machine->commands()},
             .settings = options_.settings,
             .master_names = options_.master_names,
+            .has_replica = options_.has_replica,
             .can_watch = options_.machine->version({}) != state_machine::no_versions,
             .users = environment_->users(),
             .events = events_,

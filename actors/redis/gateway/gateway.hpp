@@ -55,6 +55,7 @@ public:
     endpoint address{};                      ///< at which clients reach this gateway
     bool spans_hosts = false;                ///< the loopback addresses of other nodes may be on other hosts
     std::vector<std::string> master_names{}; ///< for SENTINEL MASTERS and +switch-master
+    bool has_replica = false;                ///< on the same node
   };
 
   static constexpr std::chrono::seconds shutdown_timeout{3};

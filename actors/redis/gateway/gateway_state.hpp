@@ -30,6 +30,7 @@ struct gateway_state {
   gateway_commands commands;
   std::vector<setting> settings;
   std::vector<std::string> master_names{};   ///< for SENTINEL MASTERS and +switch-master
+  bool has_replica = false;                  ///< on the same node
   bool can_watch = true;                     ///< the state machine has key versions
   std::shared_ptr<const user_table> users{}; ///< null if clients need no password
   event_reporter events{};                   ///< Events must not contain keys, values or passwords.

@@ -29,6 +29,11 @@ std::span<const gateway_command> sentinel_subcommands();
 /// reply is an array. Writes the error in `of_machine` if nothing else matches.
 void write_settings(const gateway_state& shared, arguments patterns, schema::Reply::Reader of_machine, resp::writer out);
 
+/// Returns whether this replicated setting of CONFIG limits the memory of replicas.
+bool is_memory_setting(std::string_view name);
+/// Returns the error for CONFIG SET if the node with this status lacks the memory, or `nullopt`. A setting may always fall.
+std::optional<std::string> check_memory_setting(schema::NodeStatus::Reader status, std::string_view name, std::string_view value);
+
 /// INFO without the sections of the state machine.
 void info_command(local_context& caller, arguments args, resp::writer out);
 void role_command(local_context& caller, arguments args, resp::writer out);

@@ -147,6 +147,25 @@ void write_settings(const gateway_state& shared, arguments patterns, schema::Rep
     out.bulk(text);
 }
 
+bool is_memory_setting(std::string_view name) {
+  return equals_ignoring_case(name, "maxmemory") || equals_ignoring_case(name, "synod-script-memory");
+}
+
+std::optional<std::string> check_memory_setting(schema::NodeStatus::Reader status, std::string_view name,
+                                                std::string_view value) {
+  auto bytes = static_cast<uint64_t>(redis::parse_memory(value).value_or(0)); // The store refuses 0 and malformed values.
+  for (auto role : status.getRoles()) {
+    if (role.getRole() != "replica")
+      continue;
+    for (auto known : role.getReplica().getMemorySettings())
+      if (equals_ignoring_case(name, known.getName().cStr()) && bytes > std::max(known.getBytes(), known.getMaxBytes()))
+        return errors::invalid_setting(name, "the memory limit of this node allows at most " + std::to_string(known.getMaxBytes())
+                                               + " bytes; add memory to all replicas first");
+    return std::nullopt;
+  }
+  return "TRYAGAIN the replica of this node has not reported its memory: the command was not performed";
+}
+
 std::span<const gateway_command> config_subcommands() {
   constexpr auto l = gateway_command::kind::local;
   constexpr auto r = command_spec::read;

@@ -38,6 +38,16 @@ void reply_or_refuse(reply result, work_budget& budget, auto perform, store_tran
   budget.count(std::min(result.taken() - taken, reply_limit_bytes) * cost::byte / 2);
 }
 
+/// Removes expired keys of the selected database. Returns how many, with a long key counting as several.
+size_t remove_expired(store& data, work_budget& budget, size_t max_keys) {
+  size_t removed = 0;
+  for (std::optional<size_t> key_bytes; removed < max_keys && (key_bytes = data.remove_expired());)
+    removed += 1 + *key_bytes / 1024;
+  mark_rare<"store: removes as many expired keys as one step may">(removed > 0 && removed >= max_keys);
+  budget.count(removed * 4 * cost::search);
+  return std::min(removed, max_keys);
+}
+
 } // namespace
 
 std::span<const command_spec> machine::commands() const {
@@ -66,18 +76,8 @@ void machine::begin_batch(int64_t now, uint64_t sequence) {
   });
   auto allowed = expiries_per_batch;
   for (selected_ = 0; selected_ < database_end_; ++selected_)
-    allowed -= databases_[selected_] ? remove_expired(allowed) : 0;
+    allowed -= databases_[selected_] ? remove_expired(data(), budget_, allowed) : 0;
   selected_ = 0;
-}
-
-/// Removes expired keys of the selected database. Returns how many, with a long key counting as several.
-size_t machine::remove_expired(size_t max_keys) {
-  size_t removed = 0;
-  for (std::optional<size_t> key_bytes; removed < max_keys && (key_bytes = data().remove_expired());)
-    removed += 1 + *key_bytes / 1024;
-  mark_rare<"store: removes as many expired keys as one step may">(removed > 0 && removed >= max_keys);
-  budget_.count(removed * 4 * cost::search);
-  return std::min(removed, max_keys);
 }
 
 /// A gateway that replaces its session still knows its clients, so it keeps its receipts. The latest pop returns first, which
@@ -243,7 +243,7 @@ void machine::perform(const command& found, arguments args, reply result) {
     found.apply(*this, args, result);
     selected_ = index;
     if (data().expiring() > deadlines_before && !found.is_scripting)
-      remove_expired(data().expiring() - deadlines_before);
+      remove_expired(data(), budget_, data().expiring() - deadlines_before);
   } else if (result.wanted()) {
     read(found, args, result);
   }
@@ -380,8 +380,16 @@ void machine::describe(status_entries& to) const {
     .counter("keyspace misses", read_lookups_.misses, "Keys that the reads of this replica have not found");
 }
 
+memory_demand machine::memory() const {
+  constexpr unsigned script_percent = 20; // A script needs twice its limit, which then equals the space of a second state.
+  return {bytes(),
+          {{"maxmemory", limits_.store_bytes, memory_demand::data_percent},
+           {"synod-script-memory", limits_.script_bytes, script_percent}}};
+}
+
 std::map<std::string, int64_t> machine::changeable_options() const {
-  return {{"store-limit", static_cast<int64_t>(limits_.store_bytes)}};
+  return {{"store-limit", static_cast<int64_t>(limits_.store_bytes)},
+          {"script-memory", static_cast<int64_t>(limits_.script_bytes)}};
 }
 
 } // namespace synod::redis

@@ -53,6 +53,7 @@ public:
   void emit_to(notification_sink* sink) override;
   void describe(status_entries& to) const override;
   bool is_full() const override { return bytes() > limits_.store_bytes; }
+  memory_demand memory() const override;
   std::map<std::string, int64_t> changeable_options() const override;
   void snapshot(const std::function<void(std::string_view)>& write) const override;
   std::unique_ptr<snapshot_source> begin_snapshot() override;
@@ -135,7 +136,6 @@ private:
   void perform(const command& found, arguments args, reply result);
   void read(const command& found, arguments args, reply result) const;
   void report(change_class kind, std::string_view action, std::string_view key);
-  size_t remove_expired(size_t max_keys);
   void on_added(const entry& stored, bool is_new) override;
   void on_removed(const entry& stored, bool has_expired) override;
 

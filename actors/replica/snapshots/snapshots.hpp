@@ -112,6 +112,8 @@ public:
   uint64_t aborted_for_memory() const { return aborted_; }
   /// Returns the total size of the kept snapshots.
   uint64_t bytes() const;
+  /// Returns the size of the latest snapshot, or 0 if there is none.
+  uint64_t latest_bytes() const { return kept_.empty() ? 0 : kept_.back().bytes; }
   /// Returns the memory that is retained for the snapshot in progress.
   uint64_t held_bytes() const { return source_ ? source_->held_bytes() : 0; }
   /// Records how long one step of a snapshot blocked the replica.
@@ -129,9 +131,7 @@ private:
     bool empty() const { return files.empty() && unfinished.empty(); }
   };
 
-  uint64_t min_threshold_bytes() const {
-    return std::max<uint64_t>(options_.after_bytes, kept_.empty() ? 0 : kept_.back().bytes / 4);
-  }
+  uint64_t min_threshold_bytes() const { return std::max<uint64_t>(options_.after_bytes, latest_bytes() / 4); }
   void set_threshold();
   void retire_old();
   disk_work remove_obsolete();

@@ -91,6 +91,7 @@ public:
   std::optional<int64_t> next_deadline() const override { return inner_->next_deadline(); }
   void describe(status_entries& to) const override { inner_->describe(to); }
   bool is_full() const override { return inner_->is_full(); }
+  memory_demand memory() const override { return inner_->memory(); }
   std::map<std::string, int64_t> changeable_options() const override { return inner_->changeable_options(); }
   void snapshot(const std::function<void(std::string_view)>& write) const override { inner_->snapshot(write); }
   std::unique_ptr<snapshot_source> begin_snapshot() override {

@@ -75,6 +75,12 @@ TEST_CASE_FIXTURE(fixture, "only CONFIG SET maxmemory reaches the log") {
   CHECK(submitted(0) == "decide config|set MaxMemory 1gb");
 }
 
+TEST_CASE_FIXTURE(fixture, "a replica that does not report its memory limit lets no maxmemory pass") {
+  services_.state.has_replica = true;
+  CHECK(say("CONFIG SET maxmemory 1gb").starts_with("-TRYAGAIN"));
+  CHECK(services_.all.empty());
+}
+
 TEST_CASE_FIXTURE(fixture, "SLOWLOG has the commands that took at least the threshold, the newest first") {
   say("SET fast 1");
   services_.state.now += 1us;

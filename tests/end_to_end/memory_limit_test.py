@@ -1,0 +1,61 @@
+"""Nodes know their memory limit. A file mounted over /proc/meminfo imitates the limit, so nothing enforces it."""
+
+import os
+import subprocess
+
+import pytest
+
+from cluster import BIN, EVERY_ROLE, LONG_TIMEOUT, Cluster, free_ports, wait_until
+from monitoring import get
+
+REFUSAL = "the memory limit of this node allows at most"
+
+
+@pytest.fixture
+def set_limit(mounts, scratch):
+    with open(scratch + "/meminfo", "wb") as file:
+        subprocess.run(["mount", "--bind", file.name, "/proc/meminfo"], check=True)
+        yield lambda mebibytes: os.pwrite(file.fileno(), b"MemTotal: %12d kB\n" % (mebibytes << 10), 0)
+
+
+def replies(client, *lines):
+    return [str(reply) for reply in client.pipeline([line.split() for line in lines])]
+
+
+def test_a_node_warns_refuses_and_reports_but_stays_ready(set_limit, serving):
+    set_limit(500)
+    layout = {"a": EVERY_ROLE, "g": ["gateway"], "w": ["acceptor"]}
+    cluster = serving(Cluster(layout, LONG_TIMEOUT + '[state-machine]\nscript-memory = "64MiB"\n', has_http=True))
+    assert cluster.logged("a", "maxmemory is 4096 MiB, but the memory limit of 500 MiB allows only 200 MiB") == 1
+    assert [cluster.logged(name, "the kernel may kill") for name in "agw"] == [1, 0, 0]
+
+    client = cluster.client("a")
+    expected = {"maxmemory 5gb": REFUSAL, "maxmemory 4gb": "OK", "maxmemory 2gb": "OK", "MaxMemory 3GB": REFUSAL,
+                "maxmemory 0": "0 is refused", "maxmemory x": "a memory value", "maxmemory 1mb": "OK", "maxmemory 200mb": "OK",
+                "maxmemory 201mb": REFUSAL, "timeout 0 maxmemory 5gb": "the only parameter",
+                "synod-script-memory 101mb": REFUSAL, "synod-script-memory 100mb": "OK"}
+    for (setting, part), reply in zip(expected.items(), replies(client, *["CONFIG SET " + each for each in expected])):
+        assert part in reply, setting
+    assert replies(client, "MULTI", "CONFIG SET maxmemory 1gb", "EXEC")[2].startswith("EXECABORT")
+    assert replies(client, "MULTI", "CONFIG SET maxmemory 100mb", "EXEC")[2] == "['OK']"
+    assert replies(client, "EVAL redis.call('config','set','maxmemory','1gb') 0")[0].startswith("ERR")
+    assert client("CONFIG", "GET", "maxmemory")[1] == b"%d" % (100 << 20)
+
+    assert cluster.client("g")("CONFIG", "SET", "maxmemory", "1gb") == "OK", "a node without a replica holds no data"
+    wait_until(lambda: cluster.logged("a", "maxmemory is 1024 MiB"), "the replica performs the command, and warns")
+
+    client("SETRANGE", "large", 2 << 20, "x")
+    set_limit(4)
+    texts = [problem["text"] for node in cluster.status().values() for problem in node["problems"] if problem["code"] == "memory-low"]
+    for part in ["MiB of data", "the process of node g", "the process of node w"]:
+        assert any(part in text for text in texts), texts
+    wait_until(lambda: get(cluster.http["a"], "/readyz?write")[0] == 200, "the node is ready")
+    set_limit(100_000)
+    assert "memory-low" not in cluster.problems()
+
+
+def test_the_replicas_of_one_process_share_its_limit(set_limit):
+    set_limit(300)
+    port = free_ports(3)[0]
+    dev = subprocess.Popen([BIN + "/synod-dev", "--resp-port=%d" % port], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+    assert "the memory limit of 100 MiB" in next(line for line in dev.stderr if "maxmemory" in line)
