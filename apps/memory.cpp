@@ -1,4 +1,6 @@
 // Configures mimalloc, the allocator of the server programs.
+#include "synod/actors/node/process/memory_limits.hpp"
+
 #include <mimalloc.h>
 
 namespace {
@@ -10,6 +12,9 @@ constexpr auto purge_delay_option = mi_option_purge_delay;
 #endif
 
 [[maybe_unused]] const auto settings = [] {
+  // Both settings trade memory for speed. With 256 MiB of large values, they raised the peak from 840 to 1,280 MiB.
+  if (auto limit = synod::memory_limits{}.lowest(); limit && *limit <= uint64_t{4} << 30)
+    return false;
   // Use huge pages if the kernel offers them. On a virtual machine, a store of a few hundred megabytes then loads several times
   // faster after a start.
   mi_option_enable(mi_option_large_os_pages);
