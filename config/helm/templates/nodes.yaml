@@ -1,0 +1,62 @@
+{{- range $group := include "synod.groups" . | fromYamlArray }}
+{{- if $group.count }}
+{{- $labels := set (include "synod.labels" $ | fromYaml) "app.kubernetes.io/component" $group.component }}
+{{- $selector := dict "matchLabels" $labels | toJson }}
+{{- $hasData := has "replica" $group.roles }}
+{{- $scheme := get $.Values.config "http-tls" | empty | ternary "HTTP" "HTTPS" }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ quote $group.name }}
+  labels: {{ toJson $labels }}
+spec:
+  serviceName: {{ $.Release.Name }}-nodes
+  replicas: {{ include "synod.restoredNode" $ | empty | ternary $group.count 0 }}
+  podManagementPolicy: Parallel # No node is ready without a majority.
+  minReadySeconds: 5
+  selector: {{ $selector }}
+  template:
+    metadata:
+      labels: {{ merge (dict "synod/is-node" "true" "synod/has-gateway" (has "gateway" $group.roles | toString)) $labels $.Values.podLabels | toJson }}
+      annotations: {{ merge (dict "synod/settings" (print (include "synod.settings" $) $group.roles $.Values.listen | sha256sum)) $.Values.podAnnotations | toJson }}
+    spec:
+      {{- include "synod.pod" $ | nindent 6 }}
+        {{- if not $hasData }}
+        - {name: data, emptyDir: {}}
+        {{- end }}
+      topologySpreadConstraints:
+        - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: {{ $.Values.placement.requireZones | ternary "DoNotSchedule" "ScheduleAnyway" }}, labelSelector: {{ $selector }}}
+      affinity:
+        podAntiAffinity:
+          {{- $host := printf "{topologyKey: kubernetes.io/hostname, labelSelector: %s}" $selector }}
+          {{- if $.Values.placement.oneNodePerHost }}
+          requiredDuringSchedulingIgnoredDuringExecution: [{{ $host }}]
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ $host }}}]
+          {{- end }}
+      containers:
+        - {{ include "synod.container" $ | indent 10 | trim }}
+            - {name: data, mountPath: /data}
+          command: [{{ quote $.Values.image.node }}, --config-file=/etc/synod/cluster.conf, --node=$(POD), --data-dir=/data/node]
+          args: {{ toJson $.Values.extraArgs }}
+          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
+          ports: [{name: redis, containerPort: 6379}, {name: tcp-nodes, containerPort: 7301}, {name: http, containerPort: 7401}]
+          resources: {requests: {cpu: {{ quote $.Values.cpu }}, memory: {{ $.Values.memory }}}, limits: {memory: {{ $.Values.memory }}}}
+          # A restart helps only a frozen process. With /readyz?write, a full store would remove every pod from the Service.
+          livenessProbe: {httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}, timeoutSeconds: 5, failureThreshold: 30}
+          readinessProbe: {httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}, periodSeconds: 1, timeoutSeconds: 2}
+  {{- if $hasData }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec: {{- include "synod.claim" $.Values.storage | nindent 8 }}
+  {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ quote $group.name }}
+  labels: {{ toJson $labels }}
+spec: {maxUnavailable: 1, selector: {{ $selector }}}
+{{- end }}
+{{- end }}
