@@ -83,8 +83,9 @@ def test_commands_for_a_frozen_node_never_take_effect(serving):
     victim = next(name for name in "abc" if name != other)
     wait_until(lambda: cluster.client(victim)("SENTINEL", "MASTERS"), "the node is ready")
     client = cluster.client(other, timeout=60)
+    wait_until(lambda: b"synod_replica_sessions:3" in client("INFO", "synod"), "each node has a session", 60)
     cluster.signal(victim, signal.SIGSTOP)
-    for _ in range(200):  # These connections wait in the kernel.
+    for _ in range(3000):  # These connections wait in the kernel.
         late = cluster.client(victim)
         late.send(("LPOP", "jobs"))
         late.close()

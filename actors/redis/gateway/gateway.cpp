@@ -140,6 +140,7 @@ void gateway::on_bytes(uint64_t id, std::string_view bytes) {
 }
 
 void gateway::on_end(uint64_t id) {
+  shared_.node.on_end_of_input();
   if (auto* client = clients_.touch(id))
     return client->end_input();
   events_.ignored("end of input", "the client is disconnected", {{"client", id}});

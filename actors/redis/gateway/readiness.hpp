@@ -19,7 +19,8 @@ public:
   using time_point = std::chrono::steady_clock::time_point;
 
   static constexpr std::chrono::milliseconds startup_time{1300};
-  static constexpr std::chrono::milliseconds min_freeze{800}, resume_time{150};
+  static constexpr std::chrono::milliseconds min_freeze{800}, max_resume_time{3000};
+  static constexpr unsigned resume_ticks = 2; // Ticks count instead of time, because the loop reads its sockets between them.
 
   static constexpr uint64_t reports_until_refusal = 4;
 
@@ -31,11 +32,20 @@ public:
 
   void start(time_point now) { started_ = ticked_ = now; }
   void on_tick(time_point now) {
-    if (now - std::exchange(ticked_, now) >= min_freeze)
+    if (now - std::exchange(ticked_, now) >= min_freeze) {
       resumed_ = now;
+      remaining_ticks_ = resume_ticks;
+    } else if (remaining_ticks_ > 0) {
+      --remaining_ticks_;
+    }
+  }
+  /// Notes that a client has closed its connection. After a freeze, thousands of such connections may wait in the kernel.
+  void on_end_of_input() {
+    if (remaining_ticks_ > 0 && ticked_ - resumed_ < max_resume_time)
+      remaining_ticks_ = resume_ticks + 1;
   }
   /// Returns whether the process was frozen until a moment ago. Its sockets may then have commands whose clients have given up.
-  bool is_resuming(time_point now) const { return now - ticked_ >= min_freeze || (resumed_ && now - *resumed_ < resume_time); }
+  bool is_resuming(time_point now) const { return now - ticked_ >= min_freeze || remaining_ticks_ > 0; }
   void shut_down() { is_shutting_down_ = true; }
   action on_health(schema::Health::Reader health) {
     masters.on_health(health);
@@ -58,7 +68,8 @@ public:
 private:
   time_point started_{};
   time_point ticked_{};
-  std::optional<time_point> resumed_;
+  time_point resumed_{};
+  unsigned remaining_ticks_ = 0; // of resuming
   bool was_ready_ = false;
   uint64_t cut_off_reports_ = 0; // consecutive ones
   bool is_shutting_down_ = false;
