@@ -131,8 +131,9 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
   release_ = release{machine};
   if (auto problem = count_start(host->files()))
     return problem;
-  if (auto problem = check_stored_commands(host->files(), path(), machine))
-    return problem;
+  auto commands = check_stored_commands(host->files(), path(), machine);
+  if (!commands)
+    return commands.error();
   auto actors = steps.start_actor_directory();
   for (auto& role : self().roles) {
     auto spawn = [&] {
@@ -144,6 +145,8 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
       return with_context(fmt::format("node {}: role {} failed to start{}", name_, role, hint), problem);
     }
   }
+  if (auto problem = store_commands(host->files(), path(), *commands))
+    return problem;
   auto record_number = self().has("acceptor") ? steps.last_record() : uint64_t{0};
   return record_number ? seal(host->files(), host->random(), *record_number) : record_number.error();
 }

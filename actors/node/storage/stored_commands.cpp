@@ -13,6 +13,7 @@ namespace synod {
 
 namespace {
 
+constexpr auto commands_file = "commands";
 constexpr size_t max_commands_file_bytes = 64u << 20;
 
 std::string with_checksum(const std::string& text) {
@@ -53,8 +54,9 @@ caf::expected<std::string> with_layout(const std::string& text, const std::strin
 
 } // namespace
 
-caf::error check_stored_commands(disk& files, const std::filesystem::path& data_directory, const state_machine& machine) {
-  auto path = data_directory / "commands";
+caf::expected<std::string> check_stored_commands(disk& files, const std::filesystem::path& data_directory,
+                                                 const state_machine& machine) {
+  auto path = data_directory / commands_file;
   auto stored = read_commands_file(files, path);
   if (!stored)
     return stored.error();
@@ -74,11 +76,16 @@ caf::error check_stored_commands(disk& files, const std::filesystem::path& data_
                     "Keep the old command, and add a new one with another name. If it was never called, delete this file",
                     path.string(), line));
   if (own.empty() && *text == *stored)
-    return caf::none;
+    return std::string{};
   for (auto& line : own)
     *text += line + "\n";
-  *text = with_checksum(*text);
-  auto failure = write_atomically(files, path, std::as_bytes(std::span{*text}));
+  return with_checksum(*text);
+}
+
+caf::error store_commands(disk& files, const std::filesystem::path& data_directory, const std::string& text) {
+  if (text.empty())
+    return caf::none;
+  auto failure = write_atomically(files, data_directory / commands_file, std::as_bytes(std::span{text}));
   return is_disk_full(failure) ? caf::error{} : failure; // The next start tries again.
 }
 

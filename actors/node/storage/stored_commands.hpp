@@ -6,12 +6,18 @@
 
 namespace synod {
 
-/// Compares the state machine's writes with the file `commands`, and adds new ones to it. Only commands with a `shape` count.
+/// Compares the state machine's writes with the file `commands`. Only commands with a `shape` count. Returns the new text of
+/// the file, or an empty text if the file is up to date.
 ///
 /// Returns `invalid_input` if a listed command has changed or is missing. A replica would skip that command in its log, and lose
 /// acknowledged writes. Commands of versions that the state machine does not support are ignored.
 ///
 /// The file also has the `layout` of each version that has started here. A conflict with one is `invalid_input` too. Blocks.
-caf::error check_stored_commands(disk& files, const std::filesystem::path& data_directory, const state_machine& machine);
+caf::expected<std::string> check_stored_commands(disk& files, const std::filesystem::path& data_directory,
+                                                 const state_machine& machine);
+
+/// Stores the result of `check_stored_commands`. Call it only after the program has read the snapshot, or a wrong program
+/// would lock out the right one. Blocks.
+caf::error store_commands(disk& files, const std::filesystem::path& data_directory, const std::string& text);
 
 } // namespace synod

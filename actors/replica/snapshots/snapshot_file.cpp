@@ -1,6 +1,7 @@
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 
 #include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/layout.hpp"
 #include "synod/actors/role/internal/record_window.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
@@ -82,8 +83,8 @@ public:
       into->singletons.restore(*head);
       into->notifications.restore_last_dropped(position::of(head->getLastDropped()));
       if (auto version = cluster_version::of(*head); version.is_set()) {
-        if (auto obstacle = into->cannot_use(version)) // The file is intact, so the caller must not discard it.
-          return runtime_failure(path_.string() + ": " + *obstacle);
+        if (auto obstacle = into->cannot_use(version))
+          return needs_other_program(*obstacle);
         into->use(version);
       }
     }
@@ -94,6 +95,8 @@ public:
   const schema::SnapshotHead::Reader& head() const { return *head_; }
 
   caf::error wrong(const std::string& what) const { return damaged(path_, end_, what); }
+  /// The file is intact, so the caller must not discard it.
+  caf::error needs_other_program(const std::string& why) const { return runtime_failure(path_.string() + ": " + why); }
   bool at_end() const { return end_ == bytes_.file_bytes(); }
 
 private:
@@ -131,11 +134,16 @@ public:
 
   caf::error run() {
     std::optional<std::string> problem;
+    auto is_at_layout = false;
     if (into_)
-      problem = into_->machine->restore([this] { return next_chunk(); });
+      problem = into_->machine->restore([&] {
+        auto chunk = next_chunk();
+        is_at_layout = layout::parse(chunk).has_value();
+        return chunk;
+      });
     has_stopped_at_empty_chunk_ = into_ && is_chunk_empty_;
     if (problem && !failure_) // A read error takes precedence, because it may have caused the problem.
-      failure_ = records_.wrong(*problem);
+      failure_ = is_at_layout ? records_.needs_other_program(*problem) : records_.wrong(*problem);
     while (!failure_ && !ended_) // The state machine need not read past its last chunk.
       if (!next_chunk().empty() && into_)
         failure_ = records_.wrong("the state machine did not read all of its data");

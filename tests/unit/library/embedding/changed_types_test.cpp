@@ -19,6 +19,21 @@ TEST_CASE("a node refuses to start with changed fields, and keeps its data") {
   CHECK(node{with<account>(), options}.client().call(list{}).get().at(0).balance == 100);
 }
 
+TEST_CASE("a program that cannot read the snapshot neither discards it nor locks out the right program") {
+  cluster_on_ports cluster{"ab"};
+  test::temporary_directory backups;
+  auto options = cluster.options("a");
+  node other{with<account>(), cluster.options("b")};
+  {
+    node first{with<account>(), options};
+    first.client().call(account{100, 7}).get();
+    first.backup(backups.path() / "backup");
+  }
+  std::filesystem::remove(options.data_directory / "commands"); // as after a restore
+  CHECK_THROWS_WITH_AS(node(with<swapped>(), options), Contains{"in the snapshot"}, start_error);
+  CHECK(node{with<account>(), options}.client().call(list{}).get().at(0).balance == 100);
+}
+
 TEST_CASE("peers and clients with changed fields are refused") {
   cluster_on_ports cluster{"ab"};
   node first{with<account>(), cluster.options("a")};
