@@ -41,7 +41,8 @@ void replica::on_query(const message<schema::Query>& query) {
   if (!client)
     return events_.ignored("Query", "it has no sender", {{"number", query->getNumber()}});
   if (query->getIsCheck()) {
-    reads_.on_check(*query, client, waits_for_turn(*execution_, decisions_) && !is_catching_up(clock().now()));
+    auto is_working = waits_for_turn(*execution_, decisions_) || snapshots_.hold().is_active();
+    reads_.on_check(*query, client, is_working && !is_catching_up(clock().now()));
     return send_replies();
   }
   if (query->getIsProbe() && !execution_->members().empty())

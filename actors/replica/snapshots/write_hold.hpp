@@ -10,7 +10,7 @@ namespace synod {
 
 /// Keeps writes out of the log while a snapshot reads the live state (`snapshot_source::delays_writes`). A decided write would
 /// block all later slots, and with them all reads and the renewals of singletons. So the proposing replica holds writes back
-/// first, and starts its snapshot when its proposals are performed. Any other replica pauses, and its clients switch.
+/// first, and starts its snapshot when its proposals are performed. Any other replica pauses, and its idle clients switch.
 ///
 /// Bounds: `max_drain_time` and `max_time`.
 class write_hold {

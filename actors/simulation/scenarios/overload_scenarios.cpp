@@ -19,6 +19,9 @@ struct add {};
 struct add_in_steps {
   int steps;
 };
+struct grow {
+  uint32_t bytes;
+};
 struct total {};
 struct scan {};
 struct explode {
@@ -31,8 +34,10 @@ thread_local std::multiset<const strand*> scans; // by process
 
 struct service {
   int64_t sum = 0;
+  std::string filler;
 
   void apply(const set_key&) {}
+  int64_t apply(const grow& command) { return std::ssize(filler.append(command.bytes, 'x')); }
   int64_t apply(const add&) { return ++sum; }
   int64_t apply(const add_in_steps& command, step& at) {
     for (int i = 0; i < command.steps && is_in_replica(); ++i) {
@@ -70,6 +75,7 @@ machine<service> described() {
     .command<set_key>("set")
     .command<add>("add")
     .command<add_in_steps>("steps")
+    .command<grow>("grow")
     .command<total>("total")
     .command<scan>("scan")
     .command<explode>("explode");
@@ -248,6 +254,20 @@ void long_command(scripted_cluster& cluster) {
   cluster.check(cluster.elections() == 0, "there is no election");
 }
 
+/// Another replica would answer earlier, but does not keep large results.
+void write_during_snapshot(scripted_cluster& cluster) {
+  auto passive = cluster.nodes().passive;
+  caller writer{cluster, passive};
+  writer.expect(writer.call(grow{8'000'000}), "8000000", 100ms);
+  cluster.host(passive).disk_jobs.delay = 300ms;
+  cluster.request_comparison(passive);
+  cluster.wait(500ms);
+  auto write = writer.call(add{});
+  cluster.wait(2500ms);
+  cluster.check(!write.back().is_ready(), "the client waits for its own replica");
+  writer.expect(write, "1", 8s);
+}
+
 void throwing_queries(scripted_cluster& cluster) {
   caller reader{cluster, cluster.nodes().leader};
   for (int kind = 0; kind < 4; ++kind) {
@@ -293,6 +313,8 @@ constexpr scenario all_overload_scenarios[] = {
   {"slow-commands", "a batch of 300 commands of 10 ms causes no election, and a node votes while it catches up", slow_commands,
    with_service},
   {"long-command", "a command of 30 s that pauses causes no election", long_command, with_service},
+  {"write-during-snapshot", "a client stays with a replica whose writes wait for its snapshot", write_during_snapshot,
+   with_service},
   {"throwing-queries", "no exception of a query stops a node", throwing_queries, with_service},
   {"calls-without-majority", "calls end with their tenure or timeout, and unsent ones are never performed",
    calls_without_majority, with_service},

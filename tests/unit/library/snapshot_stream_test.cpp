@@ -44,6 +44,15 @@ struct with_maps {
   }
 };
 
+struct failing {
+  void apply(fill) {}
+  void snapshot(const std::function<void(std::string_view)>& write) const {
+    write(std::string(1 << 20, 'x'));
+    throw std::runtime_error{"a mistake"};
+  }
+  void restore(const std::function<std::string()>&) {}
+};
+
 template <class State>
 std::unique_ptr<state_machine> made() {
   const state_machine_definition definition = machine<State>("large").template command<fill>("fill");
@@ -126,6 +135,12 @@ TEST_CASE("a write pauses while a snapshot reads the state") {
   }
   CHECK_FALSE(stack.is_paused());
   CHECK((bytes_of(*subject) != before));
+}
+
+TEST_CASE("an exception of a snapshot is fatal, also while a write waits for it") {
+  auto subject = made<failing>();
+  auto source = subject->begin_snapshot();
+  CHECK_THROWS_AS(change(*subject, "1"), std::system_error);
 }
 
 TEST_CASE("a state of maps and small fields changes while its snapshot is written") {
