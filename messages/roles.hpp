@@ -36,10 +36,11 @@ using pvalue_map = std::map<slot_number, message<schema::Pvalue>>;
 struct adopted {
   uint64_t scout = 0;
   ballot promised;
-  uint64_t configuration = 0;    ///< number of the latest configuration that the scout knew
-  slot_number first_slot = 1;    ///< start of the requested range
-  slot_number decided_below = 1; ///< all lower slots are decided; the maximum of the acceptors' reports
-  slot_number first_kept = 1;    ///< lower slots are decided, but an acceptor has truncated their pvalues
+  uint64_t configuration = 0;        ///< number of the latest configuration that the scout knew
+  slot_number first_slot = 1;        ///< start of the requested range
+  slot_number end_slot = UINT64_MAX; ///< the scout has dropped the slots from here on, because of their size
+  slot_number decided_below = 1;     ///< all lower slots are decided; the maximum of the acceptors' reports
+  slot_number first_kept = 1;        ///< lower slots are decided, but an acceptor has truncated their pvalues
   pvalue_map pvalues;
 };
 

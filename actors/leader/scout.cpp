@@ -1,7 +1,6 @@
 #include "synod/actors/leader/scout.hpp"
 
 #include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <algorithm>
 
@@ -77,6 +76,8 @@ void scout::on_p1b(const message<schema::P1b>& p1b) {
     return events_.ignored("p1b", "the chunk is a duplicate", {{"acceptor", from}, {"first_slot", p1b->getFirstSlot()}});
   gather(p1b);
   cursor->second = p1b->getNextSlot();
+  if (task_.end_slot != 0)
+    limit_recovery();
   if (cursor->second != 0) {
     mark_rare<"scout: requests a further chunk">();
     if (auto* to = peers_->acceptors.find(cursor->first))
@@ -124,6 +125,19 @@ void scout::gather(const message<schema::P1b>& p1b) {
       known->second = std::move(*pvalue);
     }
   }
+}
+
+// Undecided slots are few, but a recovery may cover gigabytes of the log. The replica requests the rest later.
+void scout::limit_recovery() {
+  auto kept_end = result_.pvalues.begin();
+  for (size_t bytes = 0; kept_end != result_.pvalues.end() && bytes < max_recovery_bytes; ++kept_end)
+    bytes += kept_end->second.size_bytes();
+  if (kept_end != result_.pvalues.end())
+    result_.end_slot = task_.end_slot = kept_end->first;
+  result_.pvalues.erase(kept_end, result_.pvalues.end());
+  for (auto& [acceptor, next] : next_slot_)
+    if (next >= task_.end_slot)
+      next = 0;
 }
 
 // Returns the acceptors that have sent their last chunk.

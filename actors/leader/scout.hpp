@@ -4,6 +4,7 @@
 #include "synod/actors/leader/doubted_votes.hpp"
 #include "synod/actors/leader/peer_view.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/actors/role/step_observer.hpp"
 
 #include <map>
@@ -17,9 +18,12 @@ namespace synod {
 /// slots. Its leader passes on the p1b's and triggers retransmissions. Acceptors with damaged logs count as `doubted_votes`
 /// allows.
 ///
-/// Bound: an acceptor's answer comes in chunks, and the scout requests one chunk at a time from each acceptor.
+/// Bound: an acceptor's answer comes in chunks, and the scout requests one chunk at a time from each acceptor. A recovery
+/// shortens its range to `max_recovery_bytes` and one further pvalue.
 class scout : public observed<scout_actor::base> {
 public:
+  static constexpr auto& max_recovery_bytes = shrinkable<"scout: bytes of a recovery", 32u << 20, 4096>();
+
   struct task {
     uint64_t number = 0; ///< identifies the scout in p1a and p1b
     ballot candidate;
@@ -44,6 +48,7 @@ private:
 
   void on_p1b(const message<schema::P1b>& p1b);
   void gather(const message<schema::P1b>& p1b);
+  void limit_recovery();
   void adopt_with_quorum();
   void send_p1a();
   void send_p1a(const peers<acceptor_actor>::entry& to);

@@ -26,7 +26,7 @@ std::vector<std::pair<slot_number, message<schema::Pvalue>>> slot_recovery::fini
   in_progress_ = false;
   std::vector<std::pair<slot_number, message<schema::Pvalue>>> proposals;
   // Skip truncated slots. They are decided, even if no acceptor reports a pvalue (section 4.2).
-  for (auto slot = std::max(result.first_slot, result.first_kept); slot < end_; ++slot) {
+  for (auto slot = std::max(result.first_slot, result.first_kept); slot < std::min(end_, result.end_slot); ++slot) {
     auto found = result.pvalues.find(slot);
     auto accepted = found != result.pvalues.end();
     // The p1b's may be older than a decision under the current ballot. Only a pvalue of that ballot is then safe (A4).

@@ -62,9 +62,9 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
   learner_.forget();
   auto request = ask(slot_out, connected);
   asked_leader_ = false;
-  leader_asked_below_ = 0; // The earlier request, or some of its decisions, may be lost.
-  if (++failed_attempts_ > connected.size())
-    request.leader_below = ask_leader(slot_out, target).leader_below;
+  leader_asked_below_ = 0;                   // The earlier request, or some of its decisions, may be lost.
+  if (++failed_attempts_ > connected.size()) // The slots after a truncated one are useless until a snapshot has arrived.
+    request.leader_below = ask_leader(slot_out, first_kept_ > slot_out ? std::min(target, first_kept_) : target).leader_below;
   return request;
 }
 

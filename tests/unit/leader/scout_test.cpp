@@ -180,4 +180,22 @@ TEST_CASE_FIXTURE(leader_fixture, "a scout ignores pvalues outside its range") {
   CHECK_FALSE(has_p2a());
 }
 
+TEST_CASE_FIXTURE(leader_fixture, "a recovery of large values shortens its range, and proposes nothing for the rest") {
+  start();
+  become_active({}, 3);
+  forget_messages();
+  ask_to_decide_again(3, 9);
+  auto large = [](slot_number slot) {
+    builder<schema::Pvalue> pvalue;
+    pvalue->setSlot(slot);
+    pvalue->initValue().initRequests(1)[0].initCommands().initOperations().initPacked(20 << 20);
+    return pvalue.finish();
+  };
+  for (slot_number slot = 3; slot <= 5; ++slot)
+    promise(0, asked(0), {large(slot)}, 3, {}, slot + 1);
+  CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
+  promise(1, asked(1), {}, 3);
+  CHECK(status("proposals").getNumber() == 2);
+}
+
 } // namespace synod::scout_test
