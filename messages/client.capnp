@@ -115,6 +115,7 @@ struct CommandReplies {
   refused @5 :Bool;          # the replica did not accept the commands; see `reason`
   ackOffset @6 :UInt64;      # flow control; the client returns it in Received
   reason @7 :Text;           # reason for the refusal; empty if the replica's queue is full
+  commandTime @8 :UInt16;    # mean microseconds for performing one of the commands; saturates; 0 if short or unknown
 }
 
 struct QueryReplies {

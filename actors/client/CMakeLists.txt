@@ -11,4 +11,5 @@ synod_headers(synod
   operation_buffer.hpp
   replica_latencies.hpp
   replica_selector.hpp
+  write_window.hpp
 )

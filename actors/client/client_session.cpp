@@ -27,7 +27,8 @@ std::optional<message<schema::Request>> client_session::next_request(time_point 
     next_sent_ = 0;
   if (next_sent_ < sent_.size())
     return sent_[next_sent_++].request;
-  auto capacity = options_.max_in_flight - std::min(options_.max_in_flight, in_flight());
+  auto limit = std::min(options_.max_in_flight, options_.has_write_window ? window_.size(in_flight(), now) : SIZE_MAX);
+  auto capacity = limit - std::min(limit, in_flight());
   if (unsent_.empty() || (in_flight() > 0 && unsent_.front().count > capacity))
     return std::nullopt;
   auto request = unsent_.take_request(session_, next_cid_, capacity);
@@ -113,6 +114,7 @@ bool client_session::on_command_replies(const message<schema::CommandReplies>& i
     return false;
   }
   request_pauses_.reset();
+  window_.on_replies(in_flight(), std::chrono::microseconds{incoming->getCommandTime()}, now);
   if (answered > 0 && first + answered <= first_waiting_cid_)
     events_.ignored("responses", "their operations were already answered", {{"cid", first}});
   for (auto end = first + answered; first_waiting_cid_ < end;) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/client/operation_buffer.hpp"
+#include "synod/actors/client/write_window.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/events.hpp"
 
@@ -74,6 +75,7 @@ public:
     uint64_t seed = 0;               ///< for the random numbers that identify open requests
     /// Each `read` has one operation and needs no order, so the late answer of an earlier replica is valid.
     bool has_independent_reads = false;
+    bool has_write_window = false; ///< a `write_window` may lower `max_in_flight`
   };
 
   /// The session reports ignored replies and delayed requests to `events`, its owner's reporter.
@@ -234,6 +236,7 @@ private:
   std::deque<sent_request> sent_;
   size_t next_sent_ = 0; // index of the first request in sent_ that must be resent
   size_t sent_bytes_ = 0;
+  write_window window_;
   bool refused_ = false; // resend all of sent_ after a pause
   backoff request_pauses_{first_pause, last_pause};
 

@@ -12,8 +12,9 @@ struct client_options {
   std::chrono::milliseconds timeout{30'000}; ///< for calls without their own
   size_t max_calls = 64u << 10;              ///< without a reply; a further call fails with `not_performed`
   size_t max_bytes = 16u << 20;              ///< the same for the size of these calls; at most 16 MiB
-  /// Writes that are sent at a time; further ones wait. Replicas keep 1 MiB of each client's latest results, and count 512
-  /// further bytes for each. A call whose result is no longer kept after a failover gets `outcome_unknown`.
+  /// Writes that are sent at a time, or fewer if they are slow; further ones wait. Replicas keep 1 MiB of each client's latest
+  /// results, and count 512 further bytes for each. A call whose result is no longer kept after a failover gets
+  /// `outcome_unknown`.
   size_t max_in_flight = 1024;
 };
 

@@ -232,6 +232,7 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
   std::optional<reply_packer<commands_format>> replies;
   if (to.wanted(session))
     replies.emplace(commands_format{session, first}, skip, count - skip, to, &command_replies_);
+  auto work_before = batch_->work;
   auto is_open = true; // A command may close the session.
   for_each(commands.getOperations(), skip, [&](auto& op) {
     auto output = replies ? replies->next() : reply{};
@@ -248,6 +249,8 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
     count_batch_work();
     return can_perform() || !is_open; // A closed session has no next cid to resume from.
   });
+  if (replies && is_timed() && cid > first + skip)
+    replies->set_command_time((batch_->work - work_before) / (cid - first - skip));
   if (replies)
     replies->finish();
   if (cid < first + count)

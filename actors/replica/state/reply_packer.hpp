@@ -85,6 +85,11 @@ public:
     return reply{replies_[used_++], budget_};
   }
 
+  /// Adds the mean time of a command to the current message. Requires a call of `next`.
+  void set_command_time(uint64_t nanoseconds) {
+    (*built_)->setCommandTime(static_cast<uint16_t>(std::min<uint64_t>(nanoseconds / 1000, UINT16_MAX)));
+  }
+
   /// Sends the current message, if there is one.
   void finish() {
     if (!built_)

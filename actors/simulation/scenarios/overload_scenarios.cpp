@@ -247,6 +247,20 @@ void slow_commands(scripted_cluster& cluster) {
   cluster.check(cluster.elections() == 0, "there is no election");
 }
 
+void impatient_writer(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.slow_down({"add", 50ms, 0});
+  caller writer{cluster, passive}, bystander{cluster, leader};
+  bystander.expect(bystander.call(grow{0}), "0", 100ms);
+  auto writes = writer.call(add{}, 1000, 2s);
+  for (int i = 0; i < 3; ++i) {
+    cluster.wait(100ms);
+    bystander.expect(bystander.call(grow{0}), "0", 500ms);
+  }
+  writer.expect(writes, "not_performed", 2s);
+  writer.expect(writer.call(grow{0}), "0", 300ms);
+}
+
 void long_command(scripted_cluster& cluster) {
   caller writer{cluster, cluster.nodes().passive};
   writer.expect(writer.call(add_in_steps{3000}, 1, no_timeout), "1", 31300ms);
@@ -310,8 +324,9 @@ constexpr scenario all_overload_scenarios[] = {
   {"impatient-callers", "a replica drops the queries of callers that time out and retry", impatient_callers, with_service},
   {"busy-replica-freezes", "a client leaves a frozen replica after 1 s, and repeats only its unanswered queries",
    busy_replica_freezes, with_service},
-  {"slow-commands", "a batch of 300 commands of 10 ms causes no election, and a node votes while it catches up", slow_commands,
-   with_service},
+  {"slow-commands", "300 commands of 10 ms cause no election, and a node votes while it catches up", slow_commands, with_service},
+  {"impatient-writer", "1,000 commands of 50 ms delay other clients by at most 500 ms, and end with their timeout",
+   impatient_writer, with_service},
   {"long-command", "a command of 30 s that pauses causes no election", long_command, with_service},
   {"write-during-snapshot", "a client stays with a replica whose writes wait for its snapshot", write_during_snapshot,
    with_service},

@@ -4,4 +4,5 @@ synod_sources(unit-tests
   operation_buffer_test.cpp
   replica_latencies_test.cpp
   replica_selector_test.cpp
+  write_window_test.cpp
 )
