@@ -185,9 +185,9 @@ void monitor_actor::start_checks() {
 
 // -- /metrics -------------------------------------------------------------------
 
-bool monitor_actor::is_local(const http::request& received) {
+bool monitor_actor::is_trusted(const http::request& received) const {
   auto from = parse_endpoint(received.remote);
-  return from && is_loopback(from->host);
+  return options_.trusted == trusted_clients::loopback && from && is_loopback(from->host);
 }
 
 /// Returns the refusal, or `nullopt` if the client has the right monitor.
@@ -195,7 +195,7 @@ std::optional<response> monitor_actor::check_login(uint64_t client, const http::
   auto users = options_.users();
   if (!users)
     return plain_response(
-      403, "other hosts need a user with the right monitor in the users-file; for /metrics, metrics-open = true suffices");
+      403, "this port needs a user with the right monitor in the users-file; for /metrics, metrics-open = true suffices");
   if (!options_.accepts_passwords)
     return plain_response(
       403, "passwords are not encrypted: expected http-tls = true, or allow-plain-traffic = true on a trusted network");
@@ -220,7 +220,7 @@ std::optional<response> monitor_actor::check_login(uint64_t client, const http::
 }
 
 void monitor_actor::on_metrics_request(uint64_t client, const http::request& received, names nodes) {
-  if (auto refusal = options_.metrics_open || is_local(received) ? std::nullopt : check_login(client, received))
+  if (auto refusal = options_.metrics_open || is_trusted(received) ? std::nullopt : check_login(client, received))
     return server_.respond(client, *refusal);
   auto host = received.remote.substr(0, received.remote.rfind(':'));
   auto of_host = std::count_if(waiting_.begin(), waiting_.end(), [&](auto& other) { return other.host == host; });

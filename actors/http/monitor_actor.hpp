@@ -19,6 +19,12 @@ class logger;
 
 namespace synod::http {
 
+/// The clients that get the page and the metrics without a login.
+enum class trusted_clients {
+  none,
+  loopback, ///< only for a port that listens on loopback: a sidecar proxy gives all clients of other ports a loopback address
+};
+
 /// Answers the requests to one HTTP port, for one node or for all nodes of synod-dev. config/operations/monitoring.md describes
 /// the paths. The actor runs before its nodes do, so that /livez answers during a long start. It asks the node actors for their
 /// health and status. Only the page's source sends requests to other hosts.
@@ -32,12 +38,13 @@ public:
     std::vector<std::string> nodes; ///< announce each start and stop: `caf::add_atom`, the name, the node actor or null
     size_t max_logins = 64;         ///< connections that have logged in; further ones stay strangers
     size_t max_connections = 320;   ///< the limit that the sockets apply, for the metrics
-    bool metrics_open = false;      ///< other hosts need no login for the metrics
+    bool metrics_open = false;      ///< clients need no login for the metrics
     bool accepts_passwords = false; ///< the port is encrypted, or the network is trusted
     std::function<std::shared_ptr<const user_table>()> users; ///< may return null
     std::shared_ptr<spdlog::logger> log;
     std::function<void(const std::string& why)> fatal; ///< exits the process
     std::shared_ptr<page_source> page{};               ///< null: the port has no page
+    trusted_clients trusted = trusted_clients::none;
   };
 
   static constexpr std::chrono::milliseconds scrape_interval{100};
@@ -70,7 +77,7 @@ private:
   void on_request(uint64_t client, const http::request& received);
   void on_readiness_request(uint64_t client, const http::request& received, names nodes);
   void on_metrics_request(uint64_t client, const http::request& received, names nodes);
-  static bool is_local(const http::request& received);
+  bool is_trusted(const http::request& received) const;
   std::optional<http::response> check_login(uint64_t client, const http::request& received);
   void start_checks();
   void schedule_scrapes();

@@ -38,10 +38,10 @@ std::optional<response> monitor_actor::check_viewer(uint64_t client, const http:
   if (auto& origin = received.origin;
       !origin.empty() && origin != "http://" + received.host && origin != "https://" + received.host)
     return plain_response(403, "the request comes from the page of another site");
-  if (!is_local(received))
+  if (!is_trusted(received))
     return check_login(client, received);
   if (!names_loopback(received.host))
-    return plain_response(403, "on this host, the page is served only under the names localhost and 127.0.0.1");
+    return plain_response(403, "without a login, the page is served only under the names localhost and 127.0.0.1");
   server_.trust(client);
   return std::nullopt;
 }

@@ -36,9 +36,10 @@ caf::expected<http_port> open_http_port(caf::actor_system& system, const cluster
   if (auto problem = clients->listen(options.where.host, options.where.port))
     return runtime_failure("HTTP port: " + text_of(problem));
   auto accepts_passwords = config.http_tls || config.allow_plain_traffic;
-  if (!is_loopback(clients->bound().host) && !config.metrics_open && (config.users_file.empty() || !accepts_passwords))
+  auto trusted = is_loopback(clients->bound().host) ? http::trusted_clients::loopback : http::trusted_clients::none;
+  if (trusted == http::trusted_clients::none && !config.metrics_open && (config.users_file.empty() || !accepts_passwords))
     options.log->warn(
-      "other hosts can use /livez and /readyz, but not /metrics; set metrics-open, or users-file and http-tls; address={}",
+      "clients can use /livez and /readyz, but not /metrics; set metrics-open, or users-file and http-tls; address={}",
       to_string(clients->bound()));
   auto actor =
     system.spawn<http::monitor_actor>(clients, http::monitor_actor::options{.cluster = config.name,
@@ -50,7 +51,8 @@ caf::expected<http_port> open_http_port(caf::actor_system& system, const cluster
                                                                             .users = [&secrets] { return secrets.users(); },
                                                                             .log = options.log,
                                                                             .fatal = std::move(options.fatal),
-                                                                            .page = std::move(options.page)});
+                                                                            .page = std::move(options.page),
+                                                                            .trusted = trusted});
   clients->start();
   return http_port{actor, clients->bound(), std::move(options.nodes)};
 }

@@ -87,10 +87,12 @@ caf::error process::load_credentials(const std::string& node, bool connects) {
   if (credentials_)
     return caf::none;
   auto needs_users = false, needs_certificate = !connects && config_->http_tls;
+  // With open metrics, only the page needs the users, so a node without a gateway may lack their file.
+  auto has_http_logins = !config_->metrics_open || ::access(config_->users_file.c_str(), R_OK) == 0;
   for (auto& hosted : config_->nodes) {
     if (connects && hosted.name != node)
       continue;
-    needs_users |= hosted.has("gateway") || (hosted.http && !is_loopback(hosted.http->host) && !config_->metrics_open);
+    needs_users |= hosted.has("gateway") || (hosted.http && !is_loopback(hosted.http->host) && has_http_logins);
     needs_certificate |= hosted.has("gateway") || (hosted.http && config_->http_tls);
   }
   credentials_.emplace(config_, options_.make_log(node));

@@ -116,7 +116,8 @@ int serve_view(const run_options& first, const registry& known, uint16_t port) {
                                           .users = [] { return nullptr; },
                                           .log = log,
                                           .fatal = [](const std::string& why) { ::_exit(synod::failure(why)); },
-                                          .page = page});
+                                          .page = page,
+                                          .trusted = http::trusted_clients::loopback});
   clients->start();
   std::cout << "Open http://" << to_string(clients->bound()) << " in a browser. Ctrl-C stops the simulator." << std::endl;
   page->simulate();

@@ -75,6 +75,16 @@ TEST_CASE("another host needs the right monitor for the page, also if the metric
   CHECK(port.response_to(port.send("/", other_host, "Host: node1\r\n" + as_scraper)).starts_with("200 "));
 }
 
+TEST_CASE("a port that trusts no client asks loopback addresses for a login") {
+  fixture port{true, false, http::trusted_clients::none};
+  for (auto* from : {"127.0.0.1:1", "127.0.0.6:1", "[::1]:1", "[::ffff:127.0.0.1]:1"})
+    for (auto* path : {"/metrics", "/", "/data/about"}) {
+      CHECK(port.response_to(port.send(path, from, "Host: localhost\r\n")).starts_with("401 "));
+      CHECK(port.clients->strangers[port.last_client]);
+      CHECK(port.response_to(port.send(path, from, "Host: node1\r\n" + as_scraper)).starts_with("200 "));
+    }
+}
+
 TEST_CASE("a port without encryption accepts no password") {
   fixture port{false};
   CHECK(port.response_to(port.send("/metrics", other_host, as_scraper)).starts_with("403 passwords are not encrypted"));

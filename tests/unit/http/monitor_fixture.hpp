@@ -23,7 +23,8 @@ struct echoing_source : static_page {
 };
 
 struct monitor_fixture {
-  explicit monitor_fixture(bool accepts_passwords = true, bool metrics_open = false) {
+  explicit monitor_fixture(bool accepts_passwords = true, bool metrics_open = false,
+                           http::trusted_clients trusted = http::trusted_clients::loopback) {
     auto hash = user_table::hash("secret");
     auto users =
       std::make_shared<const user_table>(*user_table::parse("scraper monitor " + hash + "\napp read,admin " + hash, "users"));
@@ -34,7 +35,8 @@ struct monitor_fixture {
                                                                                   .users = [users] { return users; },
                                                                                   .log = std::make_shared<spdlog::logger>("a"),
                                                                                   .fatal = [](auto&) { std::abort(); },
-                                                                                  .page = std::make_shared<echoing_source>()});
+                                                                                  .page = std::make_shared<echoing_source>(),
+                                                                                  .trusted = trusted});
     in.run();
   }
   ~monitor_fixture() { caf::anon_send_exit(node, caf::exit_reason::user_shutdown); }
