@@ -187,7 +187,8 @@ void monitor_actor::start_checks() {
 
 bool monitor_actor::is_trusted(const http::request& received) const {
   auto from = parse_endpoint(received.remote);
-  return options_.trusted == trusted_clients::loopback && from && is_loopback(from->host);
+  return options_.trusted == trusted_clients::all
+         || (options_.trusted == trusted_clients::loopback && from && is_loopback(from->host));
 }
 
 /// Returns the refusal, or `nullopt` if the client has the right monitor.

@@ -23,6 +23,7 @@ namespace synod::http {
 enum class trusted_clients {
   none,
   loopback, ///< only for a port that listens on loopback: a sidecar proxy gives all clients of other ports a loopback address
+  all,      ///< for a port that a container publishes on its host's loopback
 };
 
 /// Answers the requests to one HTTP port, for one node or for all nodes of synod-dev. config/operations/monitoring.md describes

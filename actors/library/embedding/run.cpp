@@ -251,20 +251,28 @@ void print_dev_banner(const registry& known, const process& running, const clust
   std::cout << "Ctrl-C stops the cluster." << std::endl;
 }
 
+/// Lets a container publish the Redis ports. Sentinel still names their loopback addresses, which then work on the host.
+void listen_on_every_address(cluster& config) {
+  for (auto& node : config.nodes)
+    if (node.resp && !node.resp_listen && is_loopback(node.resp->host))
+      node.resp_listen = endpoint{"0.0.0.0", node.resp->port};
+}
+
 /// Opens the port that serves all nodes of synod-dev. A busy default port is no error, because the user may not need it.
-std::optional<endpoint> open_dev_http(process& running, const cluster& config, std::optional<uint16_t> wanted) {
+std::optional<endpoint> open_dev_http(process& running, const cluster& config, std::optional<uint16_t> wanted,
+                                      bool in_container) {
   auto first =
     std::find_if(config.nodes.begin(), config.nodes.end(), [](auto& node) { return node.resp && node.resp->port > 0; });
   auto port = wanted.value_or(first == config.nodes.end() ? 0 : first->resp->port - 1);
   auto is_used = std::any_of(config.nodes.begin(), config.nodes.end(), [port](auto& node) {
     return node.node_port().port == port || (node.resp && node.client_port().port == port);
   });
-  auto bound = running.open_dev_http(is_used && !wanted ? uint16_t{0} : port);
+  auto bound = running.open_dev_http(is_used && !wanted ? uint16_t{0} : port, in_container);
   if (!bound && (wanted || bound.error() == caf::sec::invalid_argument))
     flush_and_exit(report_error(bound.error()));
   if (!bound)
     print_warning(text_of(bound.error()) + "; choose another port with --http-port");
-  return bound ? std::optional{*bound} : std::nullopt;
+  return bound ? std::optional{endpoint{"127.0.0.1", bound->port}} : std::nullopt;
 }
 
 /// Reports that a removed node cannot start. Returns the exit status. A service that stays enabled must not fail at each boot.
@@ -365,6 +373,8 @@ int run_dev(const registry& known, int argc, char** argv) try {
                                             : read_cluster(options.config_file, known);
   if (!config)
     return bad_arguments(text_of(config.error()));
+  if (options.in_container)
+    listen_on_every_address(*config);
   auto waited_for = block_signals(on_hangup::stop); // The terminal was closed.
   auto http_ports = std::count_if(config->nodes.begin(), config->nodes.end(), [](auto& node) { return node.http.has_value(); });
   raise_descriptor_limit(*config, config->nodes.size(), config->nodes_with("gateway").size(),
@@ -378,7 +388,7 @@ int run_dev(const registry& known, int argc, char** argv) try {
   hooks.config = *config;
   hooks.before_start = [&](process& created, const cluster& all) {
     running = &created;
-    http = open_dev_http(created, all, options.http_port);
+    http = open_dev_http(created, all, options.http_port, options.in_container);
   };
   basic_local_cluster nodes{&known, nullptr, 0, {{}, options.data_directory}, &hooks};
   signal.mark_started(*running, {}); // All nodes stop together, so clients have nowhere else to go.

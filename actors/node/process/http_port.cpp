@@ -37,6 +37,12 @@ caf::expected<http_port> open_http_port(caf::actor_system& system, const cluster
     return runtime_failure("HTTP port: " + text_of(problem));
   auto accepts_passwords = config.http_tls || config.allow_plain_traffic;
   auto trusted = is_loopback(clients->bound().host) ? http::trusted_clients::loopback : http::trusted_clients::none;
+  if (options.waives_login) {
+    trusted = http::trusted_clients::all;
+    options.log->warn("the page needs no login, so everybody who reaches this port can read the data and stop nodes; publish it "
+                      "only on the host's loopback; address={}",
+                      to_string(clients->bound()));
+  }
   if (trusted == http::trusted_clients::none && !config.metrics_open && (config.users_file.empty() || !accepts_passwords))
     options.log->warn(
       "clients can use /livez and /readyz, but not /metrics; set metrics-open, or users-file and http-tls; address={}",

@@ -15,6 +15,7 @@ struct http_port_options {
   std::shared_ptr<spdlog::logger> log;
   std::function<void(const std::string& why)> fatal;
   std::shared_ptr<http::page_source> page;
+  bool waives_login = false; ///< for all clients
 };
 
 struct http_port {

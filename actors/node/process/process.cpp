@@ -105,7 +105,7 @@ caf::error process::load_credentials(const std::string& node, bool connects) {
 }
 
 caf::expected<endpoint> process::open_http(const endpoint& where, const std::vector<std::string>& nodes, bool connects,
-                                           std::shared_ptr<http::page_source> page) {
+                                           std::shared_ptr<http::page_source> page, bool waives_login) {
   for (auto& [address, port] : http_ports_)
     if (address == to_string(where) && std::find(port.nodes.begin(), port.nodes.end(), nodes.front()) != port.nodes.end())
       return port.bound;
@@ -115,7 +115,8 @@ caf::expected<endpoint> process::open_http(const endpoint& where, const std::vec
   auto fatal = [this, log](const std::string& why) { fail(*log, why, exit_status::failed); };
   if (!page && known_.page())
     page = known_.page()->for_one_node(config_);
-  auto port = open_http_port(system_, *config_, *credentials_, {where, nodes, open_files_of_node(connects), log, fatal, page});
+  auto port = open_http_port(system_, *config_, *credentials_,
+                             {where, nodes, open_files_of_node(connects), log, fatal, page, waives_login});
   if (!port)
     return port.error();
   log->info("listening for health checks and metrics: address={}", to_string(port->bound));
@@ -126,7 +127,7 @@ caf::expected<endpoint> process::open_http(const endpoint& where, const std::vec
   return http_ports_.emplace_back(to_string(where), std::move(*port)).second.bound;
 }
 
-caf::expected<endpoint> process::open_dev_http(uint16_t port) {
+caf::expected<endpoint> process::open_dev_http(uint16_t port, bool in_container) {
   std::vector<std::string> names;
   for (auto& node : config_->nodes)
     names.push_back(node.name);
@@ -137,7 +138,7 @@ caf::expected<endpoint> process::open_dev_http(uint16_t port) {
       {[this](auto& node, bool runs) { return set_running(node, runs); }, [this](auto& node) { return clients_at(node); }},
       options_.make_log("steps"));
   observer_ = page.observer;
-  return open_http({"127.0.0.1", port}, names, false, page.source);
+  return open_http({in_container ? "0.0.0.0" : "127.0.0.1", port}, names, false, page.source, in_container);
 }
 
 // -- starting -------------------------------------------------------------------

@@ -41,8 +41,9 @@ public:
   caf::error start(startup prepared, bool connects);
 
   /// Opens a port on loopback for all nodes, with `page_factory::for_all_nodes`. Call it before `start`. The process must then
-  /// never be destroyed, because the page's threads use it.
-  caf::expected<endpoint> open_dev_http(uint16_t port);
+  /// never be destroyed, because the page's threads use it. With `in_container`, the port listens on every address, and
+  /// needs no login.
+  caf::expected<endpoint> open_dev_http(uint16_t port, bool in_container);
 
   /// Lets other nodes, and synod-ctl, connect to the nodes of this process. Called last.
   caf::error publish();
@@ -74,7 +75,7 @@ public:
 private:
   caf::error load_credentials(const std::string& node, bool connects);
   caf::expected<endpoint> open_http(const endpoint& where, const std::vector<std::string>& nodes, bool connects,
-                                    std::shared_ptr<http::page_source> page = nullptr);
+                                    std::shared_ptr<http::page_source> page = nullptr, bool waives_login = false);
   uint64_t open_files_of_node(bool connects) const;
   void fail(spdlog::logger& log, const std::string& why, int status);
   void halt(const std::string& why);

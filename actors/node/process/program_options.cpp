@@ -78,6 +78,9 @@ caf::error parse_options(dev_program_options& options, int argc, char** argv) {
                 "Port for the page, and for the health checks and metrics of all nodes (default: one below the first Redis port)")
     ->check(CLI::Range(0, 65535));
   app.add_option("--config-file", options.config_file, "Run the nodes of this cluster file (default: every node has every role)");
+  app.add_flag("--in-container", options.in_container,
+               "The Redis ports and the page listen on every address, and the page needs no login. Publish these ports only on "
+               "the host's loopback, with the same numbers");
   add_common(app, options);
   return parse_command_line(app, argc, argv);
 }

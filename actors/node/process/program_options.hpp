@@ -27,6 +27,7 @@ struct dev_program_options : common_program_options {
   size_t nodes = 3;
   uint16_t first_port = 7101;
   std::optional<uint16_t> http_port;
+  bool in_container = false;
 };
 
 /// Reads the command line into `options`. Returns errors as `parse_command_line` does.
