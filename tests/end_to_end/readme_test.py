@@ -19,13 +19,19 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/examples/README.md"
 RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
     "config/operations/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
-PAGES = ["README.md", OPERATIONS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "actors/README.md", "actors/page/README.md",
+CONTAINERS = "config/container/README.md"
+PAGES = ["README.md", OPERATIONS, CONTAINERS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "actors/README.md", "actors/page/README.md",
          "actors/page/steps/README.md", "actors/redis/applications.md", "apps/compare/README.md", "tests/README.md",
          *(str(page.relative_to(ROOT)) for page in sorted(ROOT.glob("config/operations/*.md")))]
 
 # The sections whose commands are tested. commands() adds those that run here; other tests run the ones listed below.
 covered = {
     ("README.md", "Two commands"),  # tests/package/check-source and .ci/run
+    (CONTAINERS, "The image"),  # tests/kubernetes/build-images
+    (CONTAINERS, "Your own programs"),  # tests/kubernetes/build-images
+    (CONTAINERS, "The development cluster"),  # tests/kubernetes/image_test.py
+    (CONTAINERS, "Three nodes with Compose"),  # tests/kubernetes/image_test.py
+    (CONTAINERS, "Stopping the three nodes"),  # tests/kubernetes/image_test.py
     ("README.md", "Three hosts"),  # tests/package/check-service
     (BACKUP, "Daily backups"),  # tests/package/check-service
     (BACKUP, "Restoring with the package"),  # tests/package/check-service
@@ -133,6 +139,30 @@ def test_the_first_session_works_as_printed(folder):
     with synod_dev(folder):
         output = run(folder, *FIRST_SESSION)
         assert output.split() == ["OK", "hello", "1"], "the first session: %r" % output
+
+
+def test_without_apt_get_apps_run_names_what_is_missing_and_prints_the_commands_for_a_container(scratch):
+    top = pathlib.Path(scratch)
+    for name in "apps", "bin", "config":
+        (top / name).mkdir()
+    for file in "apps/run", "config/install-packages", "config/debian-packages.txt":
+        shutil.copy(ROOT / file, top / file)
+    packages = top / "config/debian-packages.txt"
+    for program in "bash", "c++", "cat", "dirname", "grep", "realpath", *re.findall(r" # (\w.*)", packages.read_text()):
+        (top / "bin" / program).symlink_to(shutil.which(program))
+    (top / "config/build").symlink_to(shutil.which("true"))
+    (top / "build/release").mkdir(parents=True)
+    (top / "build/release/bin").symlink_to(os.path.abspath(BIN))
+
+    def start():
+        return subprocess.run([top / "apps/run", "--version"], env={"PATH": str(top / "bin")}, capture_output=True, text=True, timeout=60)
+
+    assert start().returncode == 0, "nothing is missing"
+    (top / "bin/ninja").unlink()
+    packages.write_text(packages.read_text().replace("caf/all", "caf/absent"))
+    done = start()
+    assert done.returncode == 1 and re.findall(r"^  (\S+):", done.stderr, re.M) == ["ninja-build", "libcaf-dev"], done.stderr
+    assert all(command in done.stderr for command in blocks(CONTAINERS, "The image", "The development cluster")), done.stderr
 
 
 @pytest.mark.long
