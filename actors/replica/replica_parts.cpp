@@ -379,6 +379,7 @@ void replica::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
   auto now = clock().now();
   failure_log_.flush(now);
+  comparison_.schedule().set_snapshot_bytes(snapshots_.local().latest_bytes());
   send_acks(*this, acks_, options_.node);
   if (!resumes_at_)
     execution_->begin_turn(); // Light work never needs to yield.

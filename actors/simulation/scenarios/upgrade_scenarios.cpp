@@ -162,6 +162,26 @@ void one_replica_differs(scripted_cluster& cluster) {
                 "the repaired replica has the state of the others");
 }
 
+void quiet_replica_differs(scripted_cluster& cluster) {
+  auto skip_to = [&](duration end) { // Frozen nodes take no steps, which saves the simulator an hour of heartbeats.
+    for (auto at : {a, b, c})
+      cluster.freeze(at);
+    cluster.wait(end - cluster.now());
+    for (auto at : {a, b, c})
+      cluster.host(at).pause(false);
+  };
+  cluster.allow_different_states();
+  install(cluster, {.host_amount = 7}, {c});
+  compare_states(cluster, a);
+  auto due = cluster.now() + 1h;
+  cluster.expect(a, "ORDER.LOCAL", "OK");
+  skip_to(due - 6s);
+  cluster.wait(5s);
+  cluster.check(!report_of(cluster, c).is_quarantined(), "no comparison starts early");
+  cluster.wait(2s);
+  cluster.check(report_of(cluster, c).is_quarantined(), "the replica that differs is quarantined");
+}
+
 void all_replicas_differ(scripted_cluster& cluster) {
   cluster.allow_different_states();
   for (auto at : {a, b, c})
@@ -207,6 +227,8 @@ constexpr scenario all[] = {
   {"command-lacks-version", "a release that adds a command to an existing version is refused", command_lacks_version, on_earlier},
   {"one-replica-differs", "a replica that differs is quarantined, its node keeps working, and removing its snapshots repairs it",
    one_replica_differs, with_snapshots},
+  {"quiet-replica-differs", "a cluster without writes finds a replica that differs after one hour", quiet_replica_differs,
+   on_earlier},
   {"all-replicas-differ", "without a majority for one state, all replicas report the difference and keep serving",
    all_replicas_differ, on_earlier},
   {"upgrade-raises-no-alarm", "replicas with different snapshot formats are not compared", upgrade_raises_no_alarm,

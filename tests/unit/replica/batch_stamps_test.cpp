@@ -66,14 +66,14 @@ TEST_CASE_FIXTURE(fixture, "the version of an existing cluster rises only on req
   CHECK(stamp_under(first).version == first);
 }
 
-TEST_CASE("an idle cluster needs a batch for its daily comparison, unless routine comparisons are off") {
-  const comparison_schedule::time_point start{}, next_day = start + comparison_schedule::max_interval;
-  comparison_schedule daily{std::chrono::minutes{10}, start};
-  CHECK_FALSE(daily.needs_batch(next_day - std::chrono::seconds{1}));
-  CHECK(daily.needs_batch(next_day));
-  daily.on_proposed(next_day);
-  CHECK_FALSE(daily.needs_batch(next_day));
-  CHECK_FALSE(comparison_schedule{{}, start}.needs_batch(next_day));
+TEST_CASE("an idle cluster needs a batch for its hourly comparison, unless routine comparisons are off") {
+  const comparison_schedule::time_point start{}, next_hour = start + std::chrono::hours{1};
+  comparison_schedule hourly{std::chrono::minutes{10}, start};
+  CHECK_FALSE(hourly.needs_batch(next_hour - std::chrono::seconds{1}));
+  CHECK(hourly.needs_batch(next_hour));
+  hourly.on_proposed(next_hour);
+  CHECK_FALSE(hourly.needs_batch(next_hour));
+  CHECK_FALSE(comparison_schedule{{}, start}.needs_batch(next_hour));
 }
 
 } // namespace synod::batch_stamps_test

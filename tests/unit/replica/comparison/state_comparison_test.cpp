@@ -45,7 +45,7 @@ TEST_CASE("digests of other slots, of other formats and of non-members do not co
   CHECK(judged({0, 3, 4}, {other, other}) == verdict::none);
 }
 
-TEST_CASE("a routine comparison waits for its interval and for a snapshot, but for at most a day") {
+TEST_CASE("a routine comparison waits for its interval and for a snapshot, but for at most an hour") {
   comparison_schedule::time_point start{1h};
   comparison_schedule subject{10min, start};
   CHECK(subject.next(false, start) == mark::NONE);
@@ -53,8 +53,21 @@ TEST_CASE("a routine comparison waits for its interval and for a snapshot, but f
   subject.on_proposed(start);
   CHECK(subject.next(true, start + 9min) == mark::NONE);
   CHECK(subject.next(true, start + 10min) == mark::ROUTINE);
-  CHECK(subject.next(false, start + 23h) == mark::NONE);
-  CHECK(subject.next(false, start + 24h) == mark::ROUTINE);
+  CHECK(subject.next(false, start + 59min) == mark::NONE);
+  CHECK(subject.next(false, start + 1h) == mark::ROUTINE);
+}
+
+TEST_CASE("a large state is compared less often, but daily unless the interval is longer") {
+  auto is_due_after = [](std::chrono::hours pause, uint64_t mebibytes, std::chrono::minutes interval = 10min) {
+    comparison_schedule::time_point start{1h};
+    comparison_schedule subject{interval, start};
+    subject.set_snapshot_bytes(mebibytes << 20);
+    return !subject.needs_batch(start + pause - 1s) && subject.needs_batch(start + pause);
+  };
+  CHECK(is_due_after(1h, 256));
+  CHECK(is_due_after(4h, 1024));
+  CHECK(is_due_after(24h, 100'000));
+  CHECK(is_due_after(48h, 1, 48h));
 }
 
 TEST_CASE("a repeated request causes one comparison, also without routine comparisons") {
