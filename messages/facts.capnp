@@ -39,6 +39,7 @@ struct AcceptorFacts {
   logBytes @4 :UInt64;
   awaitedReplicas @5 :List(UInt32); # their missing snapshots prevent log truncation
   doubtedSlot @6 :UInt64;    # the log is damaged, and may have lost votes up to this slot; or 0
+  syncUs @7 :UInt64;         # how long a write to the log takes at present; 0 until the first measurement
 }
 
 struct ReplicaFacts {

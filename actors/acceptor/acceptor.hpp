@@ -3,6 +3,7 @@
 
 #include "synod/actors/acceptor/accepted_history.hpp"
 #include "synod/actors/acceptor/accepted_pvalues.hpp"
+#include "synod/actors/acceptor/disk_latency.hpp"
 #include "synod/actors/acceptor/disk_space.hpp"
 #include "synod/actors/acceptor/granted_lease.hpp"
 #include "synod/actors/acceptor/learn_flow_control.hpp"
@@ -217,6 +218,7 @@ private:
   bool sync_pending_ = false; // a sync_atom is in the mailbox
   uint64_t syncs_ = 0;
   latency_histogram sync_times_;
+  disk_latency disk_latency_{clock().now()};
   std::optional<caf::actor_clock::time_point> writes_since_; // when the pending write was submitted
   uint64_t accepts_ = 0;
 };

@@ -58,7 +58,10 @@ void acceptor::submit_log_work() {
     writes_since_ = clock().now();
     environment_->files().append(std::move(*write), when_done([this] {
                                    log_->written();
-                                   sync_times_.add(clock().now() - *std::exchange(writes_since_, std::nullopt));
+                                   auto now = clock().now();
+                                   auto took = now - *std::exchange(writes_since_, std::nullopt);
+                                   sync_times_.add(took);
+                                   disk_latency_.add(took, now);
                                  }));
   }
   if (marked_ < log_->durable() && !std::exchange(is_marking_, true))
@@ -79,11 +82,15 @@ std::chrono::milliseconds acceptor::pending_write_time() const {
 }
 
 void acceptor::store_mark() {
-  auto on_stored = [this, record = log_->durable()] {
-    marked_ = record;
+  auto on_finished = [this] {
     is_marking_ = false;
+    disk_latency_.on_mark_finished(clock().now());
   };
-  submit(log_->mark(), on_stored, [this] { is_marking_ = false; });
+  auto on_stored = [this, on_finished, record = log_->durable()] {
+    marked_ = record;
+    on_finished();
+  };
+  submit(log_->mark(), on_stored, on_finished);
 }
 
 // -- disk space ---------------------------------------------------------------
@@ -144,6 +151,10 @@ void acceptor::on_tick() {
   report_lease_expiry();
   truncation_.expect_reports(clock().now());
   measure_disk_space();
+  if (!is_marking_ && !log_->writing() && disk_latency_.start_probe(clock().now())) {
+    is_marking_ = true;
+    store_mark();
+  }
   if (log_->lacks_segment() && segment_backoff_.due(clock().now())) {
     log_->try_segment_again();
     submit_log_work();

@@ -50,6 +50,8 @@ message<schema::RoleStatus> acceptor::status() const {
   facts.setFirstKept(accepted_.first_kept());
   facts.setDoubtedSlot(accepted_.lost().max_slot);
   facts.setLogBytes(log_->kept_bytes());
+  auto latency = disk_latency_.value(clock().now());
+  facts.setSyncUs(static_cast<uint64_t>(latency.count()));
   auto replicas = truncation_.awaited_replicas(clock().now());
   auto listed = facts.initAwaitedReplicas(static_cast<unsigned>(replicas.size()));
   std::string awaited;
@@ -78,6 +80,7 @@ message<schema::RoleStatus> acceptor::status() const {
     .counter("accepts", accepts_, "Accepted pvalues")
     .counter("syncs", syncs_, "Writes to the log, each with one sync")
     .histogram("sync duration", sync_times_, "Time to write and sync a group of log records")
+    .gauge("disk latency us", latency, "Mean time of recent syncs; also measured while the log is idle")
     .gauge("durable record", log_->durable(), "Number of the last durable record of the log")
     .gauge("pending write ms", pending, "Age of the log write in flight")
     .gauge("cached bytes", in_bytes(accepted_.cached_bytes()), "Accepted values in memory")

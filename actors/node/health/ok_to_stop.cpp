@@ -1,5 +1,6 @@
 #include "synod/actors/node/health/ok_to_stop.hpp"
 
+#include "synod/actors/acceptor/disk_latency.hpp"
 #include "synod/messages/configuration.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -40,6 +41,26 @@ std::optional<std::string> weakness_of(const node_status* status) {
   return std::nullopt;
 }
 
+/// Returns 0 if the node has no acceptor, or has not measured its disk.
+uint64_t sync_us_of(const node_status& status) {
+  for (auto role : status->getRoles())
+    if (role.hasAcceptor())
+      return role.getAcceptor().getSyncUs();
+  return 0;
+}
+
+/// Returns why the disk of an acceptor cannot replace a disk that syncs in `stopping_us`, or `nullopt` if it can.
+std::optional<std::string> slowness_of(const node_status& status, uint64_t stopping_us) {
+  constexpr uint64_t max_slowdown = 3; // The measurements of equal disks vary.
+  constexpr uint64_t min_slow_us = std::chrono::microseconds{disk_latency::min_slow}.count();
+  auto sync_us = sync_us_of(status);
+  if (sync_us == 0)
+    return "has not measured its disk since its start";
+  if (sync_us >= min_slow_us && sync_us / max_slowdown > stopping_us)
+    return "has a slow disk";
+  return std::nullopt;
+}
+
 } // namespace
 
 std::optional<std::string> why_not_stop(const std::string& name, const std::vector<node_status>& reached) {
@@ -49,6 +70,11 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
       members = configuration_of(status->getMembers());
   if (members.nodes().empty())
     return "no node answers";
+  uint64_t stopping_us = 0; // Stays 0 if writes already do without this node's disk.
+  for (auto& status : reached)
+    if (status->getNode() == name.c_str() && members.acceptors().contains(status->getId())
+        && voters_of(status).contains(status->getId()))
+      stopping_us = sync_us_of(status);
   std::vector<node_status> remaining;
   std::string causes;
   for (auto& node : members.nodes()) {
@@ -60,11 +86,20 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
     else
       remaining.push_back(*found);
   }
+  node_set usable; // A node with a slow disk still counts as a leader and as a replica.
+  for (auto& status : remaining) {
+    if (!members.acceptors().contains(status->getId()))
+      continue;
+    if (auto slowness = stopping_us > 0 ? slowness_of(status, stopping_us) : std::nullopt)
+      causes += fmt::format("; node {} {}", status->getNode().cStr(), *slowness);
+    else
+      usable.insert(status->getId());
+  }
   auto quorum = members.quorum(phase::accept);
   auto voters_seen_by = [&](const node_status& viewer) {
     node_set seen;
     for (auto& status : remaining)
-      if (members.acceptors().contains(status->getId()) && voters_of(viewer ? viewer : status).contains(status->getId()))
+      if (usable.contains(status->getId()) && voters_of(viewer ? viewer : status).contains(status->getId()))
         seen.insert(status->getId());
     return seen;
   };

@@ -16,6 +16,9 @@ namespace synod {
 /// A node may stop if a ready replica and a ready leader remain, and both reach a quorum of the remaining acceptors. An acceptor
 /// counts if its node is ready and not about to stop, and its disk can take a vote. A node with a gateway also needs another
 /// ready gateway. The answer describes one moment, so two callers may both get a yes.
+///
+/// A slow disk does not count if it takes more than three times as long as that of the node `name`. Nodes with equally slow
+/// disks may therefore stop.
 std::optional<std::string> why_not_stop(const std::string& name, const std::vector<message<schema::NodeStatus>>& reached);
 
 } // namespace synod

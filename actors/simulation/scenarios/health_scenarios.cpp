@@ -124,6 +124,37 @@ void disk_stalls(scripted_cluster& cluster) {
   expect_ok_to_stop(cluster, b, "1 of 3 acceptors would be left");
 }
 
+void one_disk_is_slow(scripted_cluster& cluster) {
+  const std::string refusal = "1 of 3 acceptors would be left, and a majority is 2; node c has a slow disk";
+  cluster.host(c).slow_down_disk(650ms);
+  cluster.wait(12s); // No client writes.
+  expect_ok_to_stop(cluster, a, refusal);
+  expect_ok_to_stop(cluster, c, "yes");
+  cluster.kill(c);
+  cluster.start(c);
+  cluster.host(c).slow_down_disk(650ms);
+  for (int i = 0; i < 30; ++i) {
+    cluster.wait(100ms);
+    expect_ok_to_stop(cluster, a, "1 of 3 acceptors would be left");
+  }
+  cluster.host(c).slow_down_disk(0ms);
+  cluster.wait(5s);
+  expect_ok_to_stop(cluster, a, "yes");
+
+  auto write = [&] {
+    for (auto end = cluster.now() + 4s; cluster.now() < end; cluster.wait(200ms))
+      cluster.expect(a, "SET key value", "OK");
+  };
+  cluster.host(c).slow_down_disk(400ms);
+  write();
+  expect_ok_to_stop(cluster, b, refusal);
+  for (auto at : {a, b})
+    cluster.host(at).slow_down_disk(400ms);
+  write();
+  for (auto at : {a, b, c})
+    expect_ok_to_stop(cluster, at, "yes");
+}
+
 void unready_until_caught_up(scripted_cluster& cluster) {
   cluster.kill(c);
   for (int i = 0; i < 40; ++i)
@@ -252,6 +283,8 @@ constexpr scenario all_health_scenarios[] = {
   {"probes-take-no-slot", "1,000 requests for readiness cause neither a slot nor a read", probes_take_no_slot},
   {"ready-with-full-disks", "full disks make nodes unready only for writes, and count as failures", ready_with_full_disks},
   {"disk-stalls", "a disk that completes no write counts as a failure", disk_stalls},
+  {"one-disk-is-slow", "ok-to-stop notices a slow disk within 12 s even without writes, and accepts equally slow disks",
+   one_disk_is_slow},
   {"unready-until-caught-up",
    "a node is unready while it lags or joins, and no other node may stop meanwhile",
    unready_until_caught_up,

@@ -5,6 +5,7 @@ synod_sources(unit-tests
   acceptor_lease_test.cpp
   acceptor_test.cpp
   acceptor_truncation_test.cpp
+  disk_latency_test.cpp
   disk_space_test.cpp
   granted_lease_test.cpp
   learn_flow_control_test.cpp

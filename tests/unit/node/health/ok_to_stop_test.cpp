@@ -31,6 +31,8 @@ struct fixture {
       for (unsigned i = 0; i < roles.size(); ++i)
         roles[i].setRole(nodes[id - 1].roles[i]);
       roles[0].initAcceptor().setDoubtedSlot(id == damaged ? 7 : 0);
+      if (nodes[id - 1].has("acceptor"))
+        roles[0].getAcceptor().setSyncUs(1000 * sync_ms[id - 1]);
       reached.push_back(status.finish());
     }
     return why_not_stop(name, reached).value_or("yes");
@@ -38,6 +40,7 @@ struct fixture {
 
   std::vector<member> nodes;
   node_id damaged = 0;
+  std::array<uint64_t, 5> sync_ms{1, 1, 1, 1, 1};
   std::map<node_id, std::vector<uint32_t>> voters; // as each node that answers sees them
 };
 
@@ -76,6 +79,37 @@ TEST_CASE("a node may not stop if no undamaged majority would be left") {
   three.damaged = 2;
   CHECK(three.answer("a").ends_with("node b is repairing its damaged log"));
   CHECK(three.answer("b") == "yes");
+}
+
+TEST_CASE("a fast node may not stop if the remaining majority needs a slow or unmeasured disk") {
+  fixture three{{every_role, every_role, every_role}};
+  three.sync_ms = {1, 1, 650};
+  CHECK(three.answer("a") == "1 of 3 acceptors would be left, and a majority is 2; node c has a slow disk");
+  CHECK(three.answer("c") == "yes");
+  three.sync_ms = {1, 1, 0};
+  CHECK(three.answer("a").ends_with("node c has not measured its disk since its start"));
+  fixture five{{every_role, every_role, every_role, every_role, every_role}};
+  five.sync_ms = {1, 1, 1, 1, 650};
+  CHECK(five.answer("a") == "yes");
+  five.voters.erase(4);
+  CHECK(five.answer("a").ends_with("node e has a slow disk"));
+}
+
+TEST_CASE("a node may stop if the other disks are about as slow as its own, or fast enough") {
+  fixture three{{every_role, every_role, every_role}};
+  three.sync_ms = {400, 650, 900};
+  CHECK(three.answer("a") == "yes");
+  three.sync_ms = {1, 1, 99};
+  CHECK(three.answer("a") == "yes");
+}
+
+TEST_CASE("slow disks do not keep a node that does not vote from stopping") {
+  fixture four{{every_role, every_role, every_role, {"gateway"}}};
+  four.sync_ms = {1, 650, 650};
+  CHECK(four.answer("d") == "yes");
+  CHECK(four.answer("a") != "yes");
+  four.voters[1] = {2, 3};
+  CHECK(four.answer("a") == "yes");
 }
 
 } // namespace synod::ok_to_stop_test
