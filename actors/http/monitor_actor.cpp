@@ -266,6 +266,8 @@ message<schema::RoleStatus> monitor_actor::status() const {
   status_entries all;
   all.gauge("connections", server_.connections(), "Open connections at the HTTP port")
     .gauge("connections limit", options_.max_connections, "Above it, the oldest connection without a login is closed")
+    .gauge("start timestamp ms", std::chrono::floor<std::chrono::milliseconds>(opened_at_.time_since_epoch()),
+           "When the process opened this port, since 1970")
     .counter("bad requests", server_.bad_requests(), "Requests that were malformed, too large or too slow")
     .counter("scrapes", scrapes_, "Answered requests for the metrics")
     .counter("refused scrapes", refused_scrapes_, "Requests for the metrics that exceeded the limit")

@@ -109,6 +109,8 @@ private:
   uint64_t scrapes_ = 0;
   uint64_t refused_scrapes_ = 0;
   uint64_t failed_logins_ = 0;
+  // The port reports the start, because a node may crash repeatedly before its roles run.
+  std::chrono::system_clock::time_point opened_at_ = std::chrono::system_clock::now();
   log_throttle warnings_;
 };
 

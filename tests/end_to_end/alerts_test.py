@@ -33,6 +33,15 @@ def test_each_alert_has_an_action_and_passes_its_test():
     assert rules.count("  action: ") == len(names), "each alert says what to do"
 
 
+def test_each_alert_links_to_its_own_section_of_the_runbook():
+    page = "config/operations/runbook.md"
+    sections = re.findall(r"^### (Synod\w+)\n\n[^#\s]", (EXAMPLES.parents[1] / page).read_text(), re.M)
+    rules = [rule.split("\n", 1) for rule in (EXAMPLES / "alerts.yml").read_text().split("- alert: ")[1:]]
+    assert sections and sections == [name for name, _ in rules], "each alert has a section with a text"
+    for name, rule in rules:
+        assert re.findall(r'runbook_url: "(.*)"', rule) == ["file:///usr/share/doc/synod/%s#%s" % (page, name.lower())], name
+
+
 class Prometheus:
     def __init__(self, cluster):
         self.port = free_ports(1)[0]
@@ -136,6 +145,8 @@ def test_alerts_fire_for_a_dead_node_and_a_full_disk(cluster, prometheus):
     cluster.launch("c", config=cluster.path("full.conf"))
     prometheus.expect("SynodDiskFull", "c")
     assert prometheus.query('synod_node_last_backup_timestamp_seconds{node="c"} > 0'), "a restart loses the time of the backup"
+    restarts = prometheus.query("changes(synod_http_start_timestamp_seconds[30m])")
+    assert {each["metric"]["node"]: each["value"][1] for each in restarts} == {"a": "0", "b": "0", "c": "1"}, "counted restarts"
 
 
 def test_alerts_fire_for_a_lagging_replica_and_then_for_a_lost_majority(cluster, prometheus):

@@ -18,6 +18,16 @@ tests:
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{severity="critical"})', eval_time: 9m, exp_samples: []}
       - {expr: 'count by (alertname) (ALERTS{severity="critical"})', eval_time: 11m, exp_samples: [{labels: '{alertname="SynodClusterDown"}', value: 1}]}
+  - name: SynodCrashLoop # Three restarts raise no alert. Later, every second scrape fails.
+    interval: 1m
+    input_series:
+      - {series: 'synod_http_start_timestamp_seconds{job="synod",node="a"}', values: 1 2 3 4+0x36 5 stale 6 stale 7 stale 8 stale 9+0x60}
+      - {series: 'synod_http_start_timestamp_seconds{job="synod",node="b"}', values: 1 2 3 4+0x100}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: []}
+      - {expr: *firing, eval_time: 46m, exp_samples: [{labels: '{alertname="SynodCrashLoop"}', value: 1}]}
+      - {expr: *firing, eval_time: 47m, exp_samples: [{labels: '{alertname="SynodCrashLoop"}', value: 1}]}
+      - {expr: *firing, eval_time: 75m, exp_samples: []}
   - name: SynodNoMajority
     interval: 1m
     input_series:
@@ -80,6 +90,15 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 80m, exp_samples: []}
       - {expr: *firing, eval_time: 150m, exp_samples: [{labels: '{alertname="SynodDiskFillsUp"}', value: 1}]}
+  - name: SynodSlowDisk # A single stall raises no alert, and a single fast sync does not delay it.
+    interval: 1m
+    input_series:
+      - {series: 'synod_acceptor_disk_latency_seconds{job="synod",node="a"}', values: 0.001 9 0.001+0x7 0.65 0.65 0.001 0.65+0x6 0.001+0x20}
+      - {series: 'synod_acceptor_disk_latency_seconds{job="synod",node="b"}', values: 0.09+0x40}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing",alertname="SynodSlowDisk"}[13m])', eval_time: 13m, exp_samples: []}
+      - {expr: *firing, eval_time: 14m, exp_samples: [{labels: '{alertname="SynodSlowDisk"}', value: 1}]}
+      - {expr: *firing, eval_time: 23m, exp_samples: []}
   - name: SynodStoreFull
     interval: 1m
     input_series:
