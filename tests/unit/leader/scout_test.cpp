@@ -1,6 +1,7 @@
 #include "leader/leader_fixture.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/messages/operations.hpp"
 
 #include <doctest/doctest.h>
 
@@ -188,7 +189,12 @@ TEST_CASE_FIXTURE(leader_fixture, "a recovery of large values shortens its range
   auto large = [](slot_number slot) {
     builder<schema::Pvalue> pvalue;
     pvalue->setSlot(slot);
-    pvalue->initValue().initRequests(1)[0].initCommands().initOperations().initPacked(20 << 20);
+    operation_writer one;
+    one.command(std::vector<std::string>{std::string(20 << 20, 'x')});
+    auto commands = pvalue->initValue().initRequests(1)[0].initCommands();
+    commands.setSession(1);
+    commands.setFirstCid(1);
+    one.write(commands.initOperations());
     return pvalue.finish();
   };
   for (slot_number slot = 3; slot <= 5; ++slot)
