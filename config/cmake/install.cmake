@@ -50,7 +50,7 @@ if(SYNOD_APPS)
     cmake_path(GET page PARENT_PATH folder)
     install(FILES ${page} DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
   endforeach()
-  install(DIRECTORY config/operations config/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
+  install(DIRECTORY config/container config/helm config/monitoring config/operations DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
   install(DIRECTORY apps/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/synod PATTERN *.md EXCLUDE PATTERN .clang-format EXCLUDE PATTERN build EXCLUDE)
 
   # Man pages are generated from --help.

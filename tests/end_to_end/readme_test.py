@@ -19,6 +19,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/examples/README.md"
 RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
     "config/operations/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
+KUBERNETES = "config/operations/kubernetes.md"
 CONTAINERS = "config/container/README.md"
 PAGES = ["README.md", OPERATIONS, CONTAINERS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "actors/README.md", "actors/page/README.md",
          "actors/page/steps/README.md", "actors/redis/applications.md", "apps/compare/README.md", "tests/README.md",
@@ -68,6 +69,7 @@ def commands(page, *titles):
     return blocks(page, *titles)
 
 
+commands(KUBERNETES, *sections(KUBERNETES))  # tests/kubernetes/chart_test.py checks that it follows each section.
 SECURITY_TITLES = "The secret", "Users", "TLS for clients"
 FIRST_SESSION = commands("README.md", "A first session")
 MEASURE_LOAD = commands("apps/compare/README.md", "Measuring your own load")

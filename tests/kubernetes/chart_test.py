@@ -203,6 +203,24 @@ def test_gateways_and_read_replicas_serve_with_tls_and_are_monitored(space, tmp_
         assert space.direct(pod + ".synod-nodes").sismember("numbers", space.acknowledged[-1])
 
 
+def test_a_client_that_writes_for_ever_gets_oom_and_the_nodes_stay_below_their_limit(space):
+    shell("helm install synod config/helm --wait")
+    client = redis.Redis(space.host("synod-0.synod-nodes"), password=space.password)
+    with pytest.raises(redis.ResponseError, match="maxmemory"):
+        for count in itertools.count():
+            client.set(count, bytes(1_000_000))
+    client.delete(*range(count - 10, count))
+    with pytest.raises(redis.ResponseError, match="memory"):
+        client.eval("local s = ('x'):rep(1e5) for i = 1, 1e9 do redis.call('set', 's' .. i, s) end", 0)
+    space.follow("A lost volume")
+    for key in range(count - 10):  # Snapshots hold the old values meanwhile.
+        client.set(key, b"x" * 1_000_000)
+    await_true(lambda: "is healthy, and survives 1 more" in status())
+    peaks = [int(shell("kubectl exec synod-%d -- sh -c 'grep VmHWM /proc/$(pidof synod-node)/status'" % pod).split()[1]) >> 10 for pod in range(3)]
+    print("\n%d MB of data, peaks of %s MiB" % (count, peaks), end="")
+    assert max(peaks) < 2048
+
+
 def test_an_image_with_another_state_machine_and_role_runs_with_the_same_chart(space):
     space.follow("Your own state machine")
     space.direct("bank").execute_command("bank.open", "anna", 100)
