@@ -32,6 +32,13 @@ caf::error find_lost_file(disk& files, const data_directory& directory) {
   return directory.has_stored("acceptor") ? missing_log_file(files, path / "acceptor") : caf::error{};
 }
 
+/// Returns false if the node has never accepted a peer, and could never decide a slot alone.
+bool may_have_taken_part(const membership& members, const peer_identities& accepted, node_id self) {
+  if (!accepted.all().empty() || members.was_removed(self))
+    return true;
+  return members.is_member(self) && (members.number() > 0 || members.all().latest().quorum(phase::accept).satisfied_by({self}));
+}
+
 } // namespace
 
 node_id random_node_id() {
@@ -131,7 +138,7 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
   release_ = release{machine};
   if (auto problem = count_start(host->files()))
     return problem;
-  auto commands = check_stored_commands(host->files(), path(), machine);
+  auto commands = check_stored_commands(host->files(), path(), machine, may_have_taken_part(members_, *known_, id_));
   if (!commands)
     return commands.error();
   auto actors = steps.start_actor_directory();

@@ -13,8 +13,10 @@ namespace synod {
 /// acknowledged writes. Commands of versions that the state machine does not support are ignored.
 ///
 /// The file also has the `layout` of each version that has started here. A conflict with one is `invalid_input` too. Blocks.
+///
+/// Without `may_have_log`, no data depends on the file, so the result replaces its text.
 caf::expected<std::string> check_stored_commands(disk& files, const std::filesystem::path& data_directory,
-                                                 const state_machine& machine);
+                                                 const state_machine& machine, bool may_have_log);
 
 /// Stores the result of `check_stored_commands`. Call it only after the program has read the snapshot, or a wrong program
 /// would lock out the right one. Blocks.

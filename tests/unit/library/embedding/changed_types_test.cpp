@@ -75,4 +75,30 @@ TEST_CASE("old and new clients work throughout a rolling upgrade that appends a 
   CHECK_THROWS_AS(old_client.subscribe<swapped>(position{}).begin(), decode_error);
 }
 
+TEST_CASE("a wrong program that its peers refuse does not lock out the right program") {
+  cluster_on_ports cluster{"abc"};
+  auto options = cluster.options("c");
+  node first{with<account>(), cluster.options("a")}, second{with<account>(), cluster.options("b")};
+  SUBCASE("in a new cluster") {}
+  SUBCASE("after the loss of its directory") {
+    node{with<account>(), options}.client().call(list{}).get();
+    std::filesystem::remove_all(options.data_directory);
+  }
+  {
+    node wrong{with<swapped>(), options};
+    first.client().call(account{100, 7}).get();
+    REQUIRE(cluster.log->awaits("int64\" in the peer"));
+  }
+  CHECK(node{with<account>(), options}.client().call(list{}).get().at(0).balance == 100);
+  CHECK_THROWS_WITH_AS(node(with<swapped>(), options), Contains{"in the data directory"}, start_error);
+}
+
+TEST_CASE("a local cluster refuses to start with changed fields") {
+  test::temporary_directory directory;
+  local_cluster_options options;
+  options.data_directory = directory.path();
+  local_cluster{with<account>(), 2, options}[0].client().call(account{100, 7}).get();
+  CHECK_THROWS_WITH_AS(local_cluster(with<swapped>(), 2, options), Contains{"in the data directory"}, start_error);
+}
+
 } // namespace synod::changed_types_test
