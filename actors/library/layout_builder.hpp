@@ -21,6 +21,8 @@ public:
   /// Earlier versions may lack only the declared fields of a command, but any fields of its result. `result` is null for `void`.
   void add_command(const std::string& name, bool is_read, const encoding::type_facts& command,
                    const encoding::type_facts* result);
+  /// Earlier versions may lack any fields of a notification.
+  void add_notification(const std::string& name, const encoding::type_facts& facts);
 
   std::string text() const { return built_.text(); }
 

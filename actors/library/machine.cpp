@@ -228,6 +228,16 @@ void basic_machine::add_field(const encoding::type_facts& owner, std::string_vie
                               + "'; a class names its fields with SYNOD_FIELDS"};
 }
 
+void basic_machine::add_notification(const std::string& name, const encoding::type_facts& facts) {
+  if (std::ranges::any_of(notifications_, [&](auto& known) { return *known.name == name; }))
+    throw std::invalid_argument{"two notifications have the name '" + name + "'"};
+  notifications_.push_back({&name, &facts});
+}
+
+bool basic_machine::has_notification(const std::type_info& type) const {
+  return std::ranges::any_of(notifications_, [&](auto& known) { return *known.facts->type == type; });
+}
+
 size_t basic_machine::arity_in(uint16_t version, const command_entry& command) const {
   auto all = static_cast<size_t>(command.arity);
   return appended_.empty() ? all : 1 + encoding::known_fields{&appended_, version}.count(*command.facts->type, all - 1);
@@ -253,6 +263,8 @@ std::string basic_machine::layout() const {
   types.add_state(state_facts_);
   for (auto& command : commands_)
     types.add_command(command.name, command.is_read, *command.facts, command.result);
+  for (auto [name, facts] : notifications_)
+    types.add_notification(*name, *facts);
   return types.text();
 }
 

@@ -37,7 +37,7 @@ public:
   /// Sends a notification to all subscribers of its type. Throws `std::length_error` if its encoding exceeds 1 MiB.
   ///
   /// The name of the type, with its namespaces, is part of the replicated state. To rename or move the type, keep the old name in
-  /// a member `static constexpr auto notification_name`.
+  /// a member `static constexpr auto notification_name`. Subscribers need `machine::notification`.
   template <class Notification>
   void emit(const Notification& notification) {
     encoding::writer to;
@@ -161,6 +161,8 @@ public:
       drop_unset_fields(entry, all, encoding::to_words(entry.name, encoding::internal::initial_value<Command>()));
     return all;
   }
+  /// Returns whether `machine::notification` has declared the type.
+  bool has_notification(const std::type_info& type) const;
   /// Returns a description of all types, which releases compare. Throws `std::invalid_argument` if the initial value of a field
   /// is not constant.
   std::string layout() const;
@@ -183,6 +185,11 @@ protected:
     reply_value (*perform)(void* state, words command, step* at, const encoding::known_fields& known);
   };
 
+  struct notification_entry {
+    const std::string* name; // never freed
+    const encoding::type_facts* facts;
+  };
+
   struct state_functions {
     std::shared_ptr<void> (*make)() = nullptr;
     void (*snapshot)(const void* state, encoding::writer& to) = nullptr;
@@ -194,11 +201,13 @@ protected:
   explicit basic_machine(std::string name);
   void add(command_entry command);
   void add_field(const encoding::type_facts& owner, std::string_view name, since first);
+  void add_notification(const std::string& name, const encoding::type_facts& facts);
   static reply_value undecodable(const decode_error& why);
 
   std::string name_;
   std::vector<command_entry> commands_;
   std::vector<encoding::appended_field> appended_;
+  std::vector<notification_entry> notifications_;
   state_functions state_;
   const encoding::type_facts* state_facts_ = nullptr; // null if the state has its own snapshots
   uint16_t newest_version_ = 1;
@@ -277,6 +286,16 @@ public:
       extended.add({std::move(name), typeid(Command), 1 + count, !internal::applies<State, Command>, first.version,
                     &encoding::facts_of<Command>(), result, &perform<Command>});
     }
+    return extended;
+  }
+
+  /// Declares a type that `apply` emits, so that clients can subscribe to it. Releases then compare the type like a result. Needs
+  /// no new version. Throws `std::invalid_argument` if the name of the notification is in use.
+  template <class Notification>
+  [[nodiscard]] machine notification() const {
+    auto extended = *this;
+    if constexpr (encoding::internal::check_type<Notification>())
+      extended.add_notification(encoding::notification_name<Notification>(), encoding::facts_of<Notification>());
     return extended;
   }
 

@@ -2,6 +2,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <algorithm>
 #include <charconv>
 #include <map>
 
@@ -23,7 +24,7 @@ bool take_version(std::string_view& text, char separator, uint32_t& version) {
 bool is_in_scope(std::string_view path, layout::scope compared) {
   if (path.starts_with("state"))
     return compared != layout::scope::calls;
-  return compared != layout::scope::stored || path.starts_with("write ");
+  return compared != layout::scope::stored || path.starts_with("write ") || path.starts_with("notification ");
 }
 
 std::optional<std::string> first_unmatched_entry(const layout& first, std::string_view first_name, const layout& second,
@@ -77,6 +78,11 @@ std::optional<std::string> layout_conflict(std::string_view own, std::string_vie
   auto here = layout::parse(own), there = layout::parse(other);
   if (!here || !there)
     return fmt::format("the description of the types in {} is malformed", here ? other_name : "this program");
+  if (compared == layout::scope::calls && here->version <= there->version) // The node may emit the type without declaring it.
+    for (auto& entry : here->entries)
+      if (entry.path.starts_with("notification ") && entry.path.find('/') == entry.path.npos
+          && std::ranges::count(there->entries, entry.path, &layout::entry::path) == 0)
+        return fmt::format("the machine of {} lacks .notification<{}>()", other_name, entry.owner);
   auto problem = first_unmatched_entry(*here, "this program", *there, other_name, compared);
   return problem ? problem : first_unmatched_entry(*there, other_name, *here, "this program", compared);
 }

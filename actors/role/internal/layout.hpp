@@ -15,7 +15,7 @@ struct layout {
   static constexpr uint32_t never_required = 99999;
 
   struct entry {
-    std::string path;       ///< "state", "write NAME", "read NAME" or "result NAME", with "/PART" for each level
+    std::string path;       ///< "state" or "{write,read,result,notification} NAME", with "/PART" for each level
     uint32_t since = 0;     ///< a release of this version or later must have the entry if it has the parent
     std::string definition; ///< must be equal in all releases that have the path
     std::string owner;      ///< the name of the enclosing type, only for error messages
@@ -23,8 +23,8 @@ struct layout {
 
   enum class scope {
     all,
-    stored, ///< the state and the writes
-    calls,  ///< commands and results
+    stored, ///< the state, the writes and the notifications
+    calls,  ///< commands, results and notifications; the own layout is a client's
   };
 
   uint32_t version = 0; ///< the newest that the release supports

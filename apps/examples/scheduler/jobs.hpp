@@ -87,6 +87,7 @@ inline const auto machine = synod::machine<job_table>("jobs")
                               .command<claim_due>("claim")
                               .command<finish>("finish")
                               .command<summarize>("summarize")
+                              .notification<changed>()
                               .keep_notifications(16 << 20);
 
 } // namespace jobs

@@ -33,7 +33,8 @@ auto with() {
   return machine<ledger<Account>>("ledger")
     .template command<Account>("open")
     .template command<std::vector<Account>>("replace")
-    .template command<list>("list");
+    .template command<list>("list")
+    .template notification<Account>();
 }
 
 inline auto second_release() {

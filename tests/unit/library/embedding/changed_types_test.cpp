@@ -9,6 +9,30 @@ using namespace releases;
 using doctest::Contains;
 using embedding_test::cluster_on_ports;
 
+enum class payment { paid, refunded };
+enum class reordered { refunded, paid };
+template <class Kind, int Debt = 0>
+struct event {
+  static constexpr auto notification_name = "event";
+  Kind kind{};
+  int debt = Debt;
+};
+
+TEST_CASE("changed enumerators and initial values of a notification are refused") {
+  cluster_on_ports cluster{"a"};
+  auto plain = with<account>(), first = plain.notification<event<payment>>();
+  std::optional<node<ledger<account>>> sender{std::in_place, plain, cluster.options("a")};
+  CHECK_THROWS_WITH_AS(connect(cluster.file, first), Contains{"lacks .notification<"}, start_error);
+  sender.emplace(first, cluster.options("a"));
+  CHECK_NOTHROW(connect(cluster.file, first).subscribe<event<payment>>());
+  CHECK_THROWS_AS(connect(cluster.file, plain).subscribe<event<payment>>(), std::logic_error);
+  CHECK_THROWS_WITH_AS(connect(cluster.file, plain.notification<event<reordered>>()), Contains{"refunded = 0"}, start_error);
+  CHECK_THROWS_WITH_AS(connect(cluster.file, plain.notification<event<payment, 500>>()), Contains{"= 500"}, start_error);
+  CHECK_THROWS_AS(static_cast<void>(first.notification<event<reordered>>()), std::invalid_argument);
+  sender.reset();
+  CHECK_THROWS_AS(node(plain.notification<event<reordered>>(), cluster.options("a")), start_error);
+}
+
 TEST_CASE("a node refuses to start with changed fields, and keeps its data") {
   cluster_on_ports cluster{"a"};
   auto options = cluster.options("a");
@@ -72,7 +96,7 @@ TEST_CASE("old and new clients work throughout a rolling upgrade that appends a 
   auto all = new_client.call(list{}).get();
   CHECK(all.at(2).limit == 5);
   CHECK(all.at(3).limit == 500);
-  CHECK_THROWS_AS(old_client.subscribe<swapped>(position{}).begin(), decode_error);
+  CHECK_THROWS_AS(old_client.subscribe<swapped>(position{}), std::logic_error);
 }
 
 TEST_CASE("a wrong program that its peers refuse does not lock out the right program") {

@@ -38,7 +38,7 @@ struct counter {
   int64_t query(const value&) const { return total; }
 };
 
-inline const auto counting = machine<counter>("counter").command<add>("add").command<value>("value");
+inline const auto counting = machine<counter>("counter").command<add>("add").command<value>("value").notification<changed>();
 
 /// Only a failing test waits this long.
 constexpr auto patience = 60s;

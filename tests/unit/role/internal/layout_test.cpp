@@ -9,7 +9,7 @@ TEST_CASE("data does not depend on reads and results, and clients do not depend 
     return layout_conflict(layout{1, {{path, 0, "int8", "x"}}}.text(), layout{1, {{path, 0, "bool", "x"}}}.text(), "", compared)
       .has_value();
   };
-  for (std::string path : {"state", "write a", "read a", "result a"}) {
+  for (std::string path : {"state", "write a", "read a", "result a", "notification a"}) {
     CHECK(is_compared(path.c_str(), layout::scope::all));
     CHECK(is_compared(path.c_str(), layout::scope::stored) == !path.starts_with("re"));
     CHECK(is_compared(path.c_str(), layout::scope::calls) == (path != "state"));
