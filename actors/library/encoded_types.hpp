@@ -14,7 +14,8 @@
 #include <vector>
 
 /// Lists the replicated fields of a class, including those of its bases: `SYNOD_FIELDS(first_, second_)`. Put it in a public
-/// section, after these fields. A plain struct does not need it.
+/// section, after these fields. A plain struct does not need it. Other fields are not replicated, and have their initial
+/// values after a snapshot is restored. They suit caches, on which no result depends.
 #define SYNOD_FIELDS(...)                                                                                                        \
   static constexpr const char* synod_field_names() {                                                                             \
     return #__VA_ARGS__;                                                                                                         \

@@ -15,8 +15,8 @@
 #include <string_view>
 
 /// Encodes values so that equal values give equal bytes on every host. Supported are integers, `bool`, enums, `float`, `double`,
-/// `std::string`, durations and time points, the standard containers, `optional`, `variant`, `pair`, `tuple`, and structs of up
-/// to 20 such public fields. Any other class can use `SYNOD_FIELDS`, or specialize `codec`.
+/// `std::string`, durations and time points, `array`, `vector`, `deque`, `list`, sets, maps, `optional`, `variant`, `pair`,
+/// `tuple`, and structs of up to 20 such public fields. Any other class can use `SYNOD_FIELDS`, or specialize `codec`.
 ///
 /// Numbers are varints (LEB128). A struct is its number of fields, followed by the fields. Fields at its end that have their
 /// initial values are left out, so appending a field changes no bytes until the field is set.

@@ -19,6 +19,17 @@ std::string without_separators(std::string_view name) {
   return escaped;
 }
 
+/// Returns the names of the outermost types whose shapes do not identify them, each after a space.
+std::string own_types_in(const type_facts& facts) {
+  using enum type_facts::kind;
+  if (facts.what == structure || facts.what == enumeration || facts.what == codec)
+    return " " + encoding::type_name(*facts.type);
+  std::string all;
+  for (size_t i = 0; i < facts.part_count; ++i)
+    all += own_types_in(facts.parts[i]());
+  return all;
+}
+
 } // namespace
 
 void layout_builder::add_state(const type_facts* facts) {
@@ -85,9 +96,10 @@ void layout_builder::add_names(const std::string& path, const type_facts& facts)
     names.push_back(facts.name_of(i));
   for (size_t i = 0; (facts.what == type_facts::kind::variant || facts.what == type_facts::kind::tuple) && i < facts.part_count;
        ++i)
-    names.push_back(facts.parts[i]().what == type_facts::kind::structure
-                      ? without_separators(encoding::type_name(*facts.parts[i]().type))
-                      : "");
+    if (auto own = own_types_in(facts.parts[i]()); own.empty())
+      names.emplace_back();
+    else
+      names.push_back(without_separators(facts.parts[i]().shape() + own));
   for (size_t i = 0; i < names.size(); ++i)
     if (!names[i].empty() && std::ranges::count(names, names[i]) == 1)
       built_.entries.push_back({fmt::format("{}/{}", path, names[i]), layout::never_required, fmt::format("{} = {}", names[i], i),

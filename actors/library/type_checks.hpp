@@ -6,7 +6,18 @@
 /// \cond
 namespace synod::encoding::internal {
 
-enum class flaw { none, unknown_type, wide_number, no_constructor, base_class, c_array, field_count, bit_field, read_only };
+enum class flaw {
+  none,
+  unknown_type,
+  wide_number,
+  no_constructor,
+  base_class,
+  c_array,
+  field_count,
+  bit_field,
+  read_only,
+  comparator
+};
 
 template <class Derived>
 struct any_base {
@@ -69,6 +80,9 @@ constexpr flaw flaw_of_struct() {
     return flaw_of_fields<field_references<T>>;
 }
 
+template <class T>
+concept has_comparator_with_state = (!std::is_empty_v<typename T::key_compare>) || (!std::is_empty_v<typename T::key_equal>);
+
 /// Does not examine the parts.
 template <class T>
 constexpr flaw flaw_of() {
@@ -82,6 +96,8 @@ constexpr flaw flaw_of() {
     return flaw::c_array;
   else if constexpr (is_struct<T>)
     return flaw_of_struct<T>();
+  else if constexpr (has_comparator_with_state<T>)
+    return flaw::comparator;
   else if constexpr (is_container<T>)
     return inherits_encoding<T>() ? flaw::base_class : flaw::none;
   else if constexpr (!std::is_class_v<T> && !std::is_union_v<T> && sizeof(T) > sizeof(uint64_t))
@@ -114,12 +130,14 @@ auto find_flaw_in(type_list<Parts...>, type_list<Outer...>) {
 
 template <class Type, flaw Flaw>
 void report_flaw(verdict<Type, Flaw>) {
-  static_assert(Flaw != flaw::unknown_type, "Synod cannot encode this type: use numbers, std::string, containers, plain structs "
-                                            "or a class with SYNOD_FIELDS, and no pointers or views.");
+  static_assert(Flaw != flaw::unknown_type,
+                "Synod cannot encode this type: use numbers, durations, time points, std::string, vector, deque, list, sets, "
+                "maps, plain structs or a class with SYNOD_FIELDS, and no pointers or views.");
   static_assert(Flaw != flaw::wide_number, "Synod cannot encode a number of more than 64 bits: split it into two fields.");
   static_assert(Flaw != flaw::no_constructor, "Synod cannot encode a type without a default constructor, or a reference.");
   static_assert(Flaw != flaw::base_class,
                 "Synod cannot encode a type with a base class, unless its own SYNOD_FIELDS lists all fields.");
+  static_assert(Flaw != flaw::comparator, "Synod cannot encode the comparator of this container: use a struct without fields.");
   static_assert(Flaw != flaw::c_array, "Synod cannot encode a C array: use std::array.");
   static_assert(Flaw != flaw::field_count, "Synod cannot encode this struct: use at most 20 plain fields, or SYNOD_FIELDS.");
   static_assert(Flaw != flaw::bit_field, "Synod cannot encode a bit-field or a packed field: use a plain integer.");

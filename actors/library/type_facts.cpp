@@ -49,6 +49,8 @@ std::string type_facts::shape() const {
     text += std::to_string(size);
   if (divisor > 0)
     text += fmt::format("/{}", divisor);
+  if (clock) // Its namespace depends on the standard library.
+    text += " of " + last_identifier(type_name(*clock));
   if (what == kind::structure || part_count == 0)
     return text;
   for (size_t i = 0; i < part_count; ++i)

@@ -27,6 +27,7 @@ struct type_facts {
   kind what = kind::codec;
   uint64_t size = 0;                       ///< bits of a number, elements of an array, or the numerator of a unit of time
   uint64_t divisor = 0;                    ///< of a unit of time
+  const std::type_info* clock = nullptr;   ///< of a time point
   const char* const* signatures = nullptr; ///< texts of the compiler, each of which ends with a field or an enumerator
   const char* declared_names = nullptr;    ///< the arguments of `SYNOD_FIELDS`
   void (*encode_initial_fields)(std::string* to) = nullptr; ///< fills `part_count` strings from a new struct
@@ -149,6 +150,8 @@ constexpr type_facts make_facts(type_list<Parts...>) {
   } else if constexpr (is_time<T>) {
     facts.size = T::period::num;
     facts.divisor = T::period::den;
+    if constexpr (what == kind::time_point)
+      facts.clock = &typeid(typename T::clock);
   } else if constexpr (what == kind::enumeration) {
     facts.signatures = signatures<T, std::make_index_sequence<type_facts::named_enumerators>>;
   } else if constexpr (what == kind::structure && sizeof...(Parts) > 0) {

@@ -10,6 +10,11 @@ namespace synod {
 
 namespace {
 
+constexpr auto how_to_append =
+  "Fields can only be appended, with a new version: add .field<TYPE>(\"NAME\", synod::since{VERSION}) to the machine";
+constexpr auto how_to_change = "Released fields, enumerators and the list of a variant's alternatives must stay as they are: "
+                               "undo the change, and append a field or add a command instead";
+
 std::string_view take_column(std::string_view& text, char separator) {
   auto column = text.substr(0, text.find(separator));
   text.remove_prefix(std::min(text.size(), column.size() + 1));
@@ -38,10 +43,10 @@ std::optional<std::string> first_unmatched_entry(const layout& first, std::strin
     auto is_missing = match == definitions.end();
     auto is_required = entry.since <= second.version && definitions.contains(path.substr(0, path.rfind('/')));
     if (is_in_scope(path, compared) && (is_missing ? is_required : match->second != entry.definition))
-      return fmt::format("the type {} ({}) has \"{}\" in {} (version {}), but {} in {} (version {}). Fields can only be "
-                         "appended, with a new version: add .field<TYPE>(\"NAME\", synod::since{{VERSION}}) to the machine",
-                         entry.owner, path.substr(0, path.find('/')), entry.definition, first_name, first.version,
-                         is_missing ? "no such field" : fmt::format("\"{}\"", match->second), second_name, second.version);
+      return fmt::format("the type {} ({}) has \"{}\" in {} (version {}), but {} in {} (version {}). {}", entry.owner,
+                         path.substr(0, path.find('/')), entry.definition, first_name, first.version,
+                         is_missing ? "no such field" : fmt::format("\"{}\"", match->second), second_name, second.version,
+                         is_missing ? how_to_append : how_to_change);
   }
   return std::nullopt;
 }

@@ -71,6 +71,13 @@ TEST_CASE("other containers, units, enumerators and alternatives are reported") 
   CHECK(change<before, after>() == Contains{"closed = 2"});
   CHECK(change<std::variant<on, off>, std::variant<off, on>>() == Contains{"off = 0"});
   CHECK(change<std::variant<int, bool>, std::variant<bool, int>>() != "");
+  CHECK(change<std::variant<std::vector<on>, std::vector<off>>, std::variant<std::vector<off>, std::vector<on>>>()
+        == Contains{"off = 0"});
+  enum class user {};
+  enum class group {};
+  CHECK(change<std::pair<user, group>, std::pair<group, user>>() == Contains{"group = 0"});
+  CHECK(change<std::variant<on>, std::variant<on, off>>() == Contains{"alternatives must stay"});
+  CHECK(change<std::chrono::system_clock::time_point, std::chrono::steady_clock::time_point>() == Contains{" of steady_clock("});
   CHECK(change<std::multiset<int>, std::set<int>>() != "");
   CHECK(change<std::chrono::seconds, std::chrono::minutes>() != "");
   CHECK(change<std::map<int, int>, std::unordered_map<int, int>>(1) == "");
