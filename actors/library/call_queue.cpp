@@ -57,7 +57,7 @@ private:
   }
 
   void start_command(queued_call&& call, steady_time now) {
-    if (has_expired(call, now))
+    if (has_expired(call, now) || !call.state->claim())
       return complete(call, [&] { call.state->fail(expiry_error(call, true)); });
     auto number = submit(call.request.words, call.request.what == call_request::kind::read, now);
     if (!number)
@@ -212,6 +212,7 @@ std::shared_ptr<call_state> call_queue::submit(call_request request) {
                   calls_.load(), options_.max_calls, bytes_.load(), max_bytes, bytes)}));
   } else {
     auto deadline = timeout < no_timeout ? actor_->home_system().clock().now() + std::max(timeout, {}) : steady_time::max();
+    state->set_deadline(deadline, request.what == call_request::kind::write);
     ++calls_;
     bytes_ += bytes;
     waiting_.push_back({std::move(request), state, deadline, bytes});

@@ -11,6 +11,15 @@ thread_local const tenure* tenure_of_thread = nullptr;
 // The function of a singleton may clean up with further calls, but must not delay a stop if no majority answers.
 thread_local std::chrono::nanoseconds wait_after_tenure = std::chrono::milliseconds{500};
 
+// The loop should report a timeout first, because it knows more exactly whether a write was sent.
+constexpr std::chrono::milliseconds loop_grace_time{250};
+
+std::exception_ptr blocked_loop_error(bool is_unsent_write) {
+  const std::string text = "the call has timed out while a command or a callback blocks the client's thread; ";
+  return is_unsent_write ? std::make_exception_ptr(not_performed{text + "the command was not sent"})
+                         : std::make_exception_ptr(outcome_unknown{text + "a write may still be performed"});
+}
+
 } // namespace
 
 bool has_tenure_ended() {
@@ -30,10 +39,10 @@ void check_may_wait(const char* what) {
 
 void call_state::complete(reply_value reply, std::exception_ptr why) {
   std::unique_lock guard{mutex_};
-  if (std::exchange(is_complete_, true))
-    return;
-  reply_ = std::move(reply);
-  failure_ = std::move(why);
+  if (!std::exchange(is_complete_, true)) {
+    reply_ = std::move(reply);
+    failure_ = std::move(why);
+  }
   auto callback = std::exchange(callback_, nullptr);
   guard.unlock();
   completed_.notify_all();
@@ -48,7 +57,14 @@ bool call_state::wait_for(std::chrono::nanoseconds limit) {
       return false;
     check_may_wait("future::get or future::wait_for");
     auto part = tenure_of_thread ? std::min<std::chrono::nanoseconds>(limit, tenure_poll_interval) : limit;
-    if (!completed_.wait_for(guard, part, [this] { return is_complete_; }) && has_tenure_ended())
+    auto until = std::min(std::chrono::steady_clock::now() + part - loop_grace_time, deadline_);
+    if (completed_.wait_until(guard, until + loop_grace_time, [this] { return is_complete_; }))
+      break;
+    if (until == deadline_) { // The callback stays for the loop, which completes the call too.
+      is_complete_ = true;
+      failure_ = blocked_loop_error(claim() && is_write_);
+    }
+    if (has_tenure_ended())
       wait_after_tenure -= part;
     limit -= part;
   }

@@ -3,6 +3,7 @@
 
 #include "synod/actors/library/command_encoding.hpp"
 
+#include <atomic>
 #include <condition_variable>
 #include <exception>
 #include <functional>
@@ -20,6 +21,14 @@ public:
   void succeed(reply_value reply) { complete(std::move(reply), nullptr); }
   void fail(std::exception_ptr why) { complete({}, std::move(why)); }
 
+  /// Lets waiting threads fail the call soon after its deadline, because the loop may be blocked. Must precede every wait.
+  void set_deadline(std::chrono::steady_clock::time_point deadline, bool is_write) {
+    deadline_ = deadline;
+    is_write_ = is_write;
+  }
+  /// Returns true only once: to the loop, which may then send the call, or to a thread that stops waiting.
+  bool claim() { return !is_claimed_.exchange(true); }
+
   bool wait_for(std::chrono::nanoseconds limit);
   const reply_value& get();
   void then(std::function<void()> callback);
@@ -30,6 +39,9 @@ private:
 
   std::mutex mutex_;
   std::condition_variable completed_;
+  std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::time_point::max();
+  std::atomic<bool> is_claimed_ = false;
+  bool is_write_ = false;
   bool is_complete_ = false;
   reply_value reply_;
   std::exception_ptr failure_;
@@ -61,7 +73,7 @@ constexpr std::chrono::nanoseconds bounded(std::chrono::duration<Rep, Period> le
 /// The result of a call. Copies share the call, and any thread may use them. Destroying a future neither waits nor cancels.
 ///
 /// Roles and callbacks run in the loop's thread, which also produces the results. A wait in that thread throws
-/// `std::logic_error`.
+/// `std::logic_error`. While that thread is blocked, a wait ends 250 ms after the timeout of the call, and callbacks run later.
 ///
 /// After its tenure, the function of a singleton can wait for 500 ms in total. In that thread, a call without a result then
 /// counts as ready, and `get` throws `outcome_unknown`.

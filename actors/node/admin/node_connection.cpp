@@ -21,33 +21,34 @@ node_connection::~node_connection() {
     self_->send_exit(connector_, caf::exit_reason::user_shutdown);
 }
 
-message<schema::ChangeState> node_connection::ask(const message<schema::Change>& what) {
-  message<schema::ChangeState> got;
-  self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, what)
-    .receive([&](const message<schema::ChangeState>& state) { got = state; }, [&](const caf::error& why) { problem_ = why; });
+template <class Reply>
+Reply node_connection::request(const auto& content) {
+  Reply got{};
+  if (!node_)
+    return got;
+  auto pending = self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, content);
+  // The loop of a local node also delivers the timeout, and the user's code may block that loop.
+  if (connector_ || self_->await_data(std::chrono::high_resolution_clock::now() + reply_timeout))
+    pending.receive([&](const Reply& reply) { got = reply; }, [&](const caf::error& why) { problem_ = why; });
+  else
+    problem_ = caf::sec::request_timeout;
   return got;
+}
+
+message<schema::ChangeState> node_connection::ask(const message<schema::Change>& what) {
+  return request<message<schema::ChangeState>>(what);
 }
 
 void node_connection::report_backup() {
-  self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, backup_atom_v)
-    .receive([](caf::ok_atom) {}, [&](const caf::error& why) { problem_ = why; });
+  request<caf::ok_atom>(backup_atom_v);
 }
 
 message<schema::NodeStatus> node_connection::status() {
-  message<schema::NodeStatus> got;
-  if (!node_)
-    return got;
-  self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, status_atom_v)
-    .receive([&](const message<schema::NodeStatus>& status) { got = status; }, [&](const caf::error& why) { problem_ = why; });
-  return got;
+  return request<message<schema::NodeStatus>>(status_atom_v);
 }
 
 message<schema::Hello> node_connection::hello() {
-  message<schema::Hello> got;
-  if (node_)
-    self_->request(caf::actor_cast<node_actor>(node_), reply_timeout, caf::get_atom_v)
-      .receive([&](const message<schema::Hello>& hello) { got = hello; }, [&](const caf::error& why) { problem_ = why; });
-  return got;
+  return request<message<schema::Hello>>(caf::get_atom_v);
 }
 
 configuration identify_nodes(caf::scoped_actor& self, const cluster& file) {

@@ -38,6 +38,9 @@ public:
   void report_backup();
 
 private:
+  template <class Reply>
+  Reply request(const auto& content);
+
   caf::scoped_actor& self_;
   connector_actor connector_;
   caf::strong_actor_ptr node_;

@@ -244,4 +244,35 @@ TEST_CASE("every wait of a singleton ends with its tenure, also without a majori
   job.stop();
 }
 
+TEST_CASE("waits end while a command blocks the node's thread") {
+  static std::promise<void> has_started, may_return;
+  struct blocking {
+    int64_t total = 0;
+    int64_t query(value) const { return total; }
+    void apply(const add& x) {
+      if ((total += x.amount) == 1) {
+        has_started.set_value();
+        awaited(may_return);
+      }
+    }
+  };
+  std::promise<std::thread::id> callback_thread;
+  local_cluster cluster{machine<blocking>("blocking").command<add>("add").command<value>("value"), 1, with_snapshots()};
+  auto client = cluster[0].client();
+  client.call(add{0}).get();
+  auto sent = client.call(add{1}, 4s);
+  awaited(has_started);
+  auto unsent = client.call(add{100}, 1ms);
+  unsent.then([&](auto&) { callback_thread.set_value(std::this_thread::get_id()); });
+  auto read = client.call(value{}, 1ms);
+  CHECK(cluster[0].status().why_not_ready == "the node does not answer");
+  CHECK_THROWS_AS(sent.get(), outcome_unknown);
+  CHECK_THROWS_WITH_AS(unsent.get(), doctest::Contains{"blocks"}, not_performed);
+  CHECK_THROWS_AS(read.get(), outcome_unknown);
+  may_return.set_value();
+  CHECK(awaited(callback_thread) != std::this_thread::get_id());
+  CHECK(client.call(value{}).get() == 1);
+  CHECK_THROWS_AS(sent.get(), outcome_unknown);
+}
+
 } // namespace synod::embedding_test
