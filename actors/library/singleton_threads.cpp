@@ -74,6 +74,8 @@ bool singleton_threads::is_active() {
 }
 
 void singleton_threads::stop(std::chrono::nanoseconds limit) {
+  if (::getpid() != process_id_) // After `fork`, the threads belong to the parent.
+    return;
   {
     std::unique_lock guard{mutex_};
     is_stopping_ = true;

@@ -6,6 +6,8 @@
 
 #include <spdlog/logger.h>
 
+#include <unistd.h>
+
 #include <thread>
 
 namespace synod {
@@ -30,6 +32,7 @@ private:
 
   const std::string name_;
   const std::shared_ptr<spdlog::logger> log_;
+  const pid_t process_id_ = ::getpid();
   std::mutex join_mutex_;
   std::thread elector_;
   std::mutex mutex_; // for the members below

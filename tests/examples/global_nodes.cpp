@@ -35,8 +35,10 @@ int main() {
   second.emplace(counting, pair_of_nodes.options("b"));
   outside.emplace(connect(pair_of_nodes.file, counting));
   require(second->client().call(add{1}, patience).get() == 1);
+  auto job = first->singleton("job", {}, [](tenure& held) { held.wait_for(no_timeout); });
   if (::fork() == 0) {
     ::alarm(patience.count());
+    job = {};
     outside.reset();
     first.reset();
     ::_exit(0);
