@@ -94,6 +94,8 @@ constexpr bool check_command() {
   constexpr bool has_function = applies<State, Command> || answers<State, Command>;
   static_assert(has_function,
                 "The state has no function for this command. Add apply(const Command&), or query(const Command&) const.");
+  constexpr bool has_both = applies<State, Command> && answers<State, Command>;
+  static_assert(!has_both, "Both apply and query accept this command. A command is either a write or a read.");
   using result = decltype(perform(std::declval<State&>(), std::declval<Command>(), nullptr));
   return has_function && encoding::internal::check_type<Command>() && encoding::internal::check_type<result>();
 }
@@ -125,8 +127,9 @@ void check_optional_members() {
     state.begin_snapshot();
   };
   static_assert(can_begin, "Declare the function as std::unique_ptr<synod::snapshot_source> begin_snapshot().");
-  constexpr bool can_describe = describes<const State> || !describes<State>;
-  static_assert(can_describe, "Declare the function as void describe(synod::status_entries&) const.");
+  constexpr bool wants_status = describes<State> || (SYNOD_DECLARES(describe) && !requires(State & state) { state.describe(); });
+  constexpr bool can_describe = describes<const State> || !wants_status;
+  static_assert(can_describe, "Declare the function as void describe(synod::status_entries&) const, or rename it.");
   constexpr bool has_version = SYNOD_DECLARES(version) || SYNOD_DECLARES(use_version) || SYNOD_DECLARES(supported_versions);
   static_assert(
     !has_version,

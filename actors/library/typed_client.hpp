@@ -52,16 +52,15 @@ public:
   /// released, and is started again on some node. An exception is logged.
   ///
   /// Throws `std::invalid_argument` for a name above 64 bytes or a ttl outside its range. A role uses `synod::singleton` instead.
-  running_singleton singleton(std::string name, singleton_options options, std::function<void(tenure&)> run) const {
-    return backend_->start_singleton(backend_, std::move(name), options, std::move(run));
+  template <class Function>
+  running_singleton singleton(std::string name, singleton_options options, Function run) const {
+    constexpr bool accepts_tenure = std::is_invocable_v<Function&, tenure&>;
+    static_assert(accepts_tenure, "The function of a singleton must accept a synod::tenure&.");
+    call_backend::singleton_function copyable;
+    if constexpr (accepts_tenure)
+      copyable = [shared = std::make_shared<Function>(std::move(run))](tenure& held) { (*shared)(held); };
+    return backend_->start_singleton(backend_, std::move(name), options, std::move(copyable));
   }
-  /// \cond
-  template <class Wrong, class = std::enable_if_t<!std::is_convertible_v<Wrong, std::function<void(tenure&)>>>>
-  running_singleton singleton(std::string, singleton_options, Wrong) const {
-    static_assert(sizeof(Wrong) == 0, "The function of a singleton must accept a synod::tenure&.");
-    std::terminate();
-  }
-  /// \endcond
 
 protected:
   /// \cond

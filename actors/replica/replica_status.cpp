@@ -1,5 +1,6 @@
 // Part of class replica: its status.
 #include "synod/actors/replica/replica.hpp"
+#include "synod/actors/role/error_text.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>
@@ -14,8 +15,8 @@ status_entries entries_of(const state_machine& machine) {
   std::optional<std::string> failure;
   try {
     machine.describe(all);
-  } catch (const std::exception& why) {
-    failure = why.what();
+  } catch (...) {
+    failure = text_of(std::current_exception());
   }
   all.problem("store-full", machine.is_full(),
               "the state machine of this node is full, so commands that add data fail; delete data or raise its limit");

@@ -71,16 +71,10 @@ public:
   const std::string& name() const { return name_; }
 
   /// See `basic_client::singleton`. A clean stop of the node also stops the singleton, and hands it over at once.
-  running_singleton singleton(std::string name, singleton_options options, std::function<void(tenure&)> run) const {
+  template <class Function>
+  running_singleton singleton(std::string name, singleton_options options, Function run) const {
     return typed_client<>{backend(), nullptr}.singleton(std::move(name), options, std::move(run));
   }
-  /// \cond
-  template <class Wrong, class = std::enable_if_t<!std::is_convertible_v<Wrong, std::function<void(tenure&)>>>>
-  running_singleton singleton(std::string, singleton_options, Wrong) const {
-    static_assert(sizeof(Wrong) == 0, "The function of a singleton must accept a synod::tenure&.");
-    std::terminate();
-  }
-  /// \endcond
 
   /// Waits only for this node, for at most 5 s. A node that does not answer in that time is not ready.
   node_status status() const;

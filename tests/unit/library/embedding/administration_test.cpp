@@ -81,4 +81,15 @@ TEST_CASE("a backup has the writes that any node has acknowledged, and replaces 
   CHECK(count_files() == 1);
 }
 
+TEST_CASE("any exception of describe becomes a problem in the status") {
+  struct throwing {
+    void apply(add) {}
+    void describe(status_entries&) const { throw 42; }
+  };
+  local_cluster cluster{machine<throwing>("throwing").command<add>("add"), 1};
+  cluster[0].client().call(add{}).get();
+  CHECK(
+    std::ranges::any_of(cluster[0].status().problems, [](auto& problem) { return problem.text.ends_with("unknown exception"); }));
+}
+
 } // namespace synod::embedding_test

@@ -195,7 +195,7 @@ TEST_CASE("a client at its limit does not keep a singleton from starting") {
   options.client.max_calls = 0;
   local_cluster cluster{counting, 1, options};
   std::promise<void> started;
-  auto job = cluster[0].singleton("job", {1h}, [&](tenure&) { started.set_value(); });
+  auto job = cluster[0].singleton("job", {1h}, [&, move_only = std::make_unique<int>()](tenure&) { started.set_value(); });
   CHECK_NOTHROW(awaited(started));
 }
 
