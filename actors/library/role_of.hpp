@@ -1,6 +1,7 @@
 // Turns an actor class into a role.
 #pragma once
 
+#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/role/registry.hpp"
 
 namespace synod {
