@@ -234,10 +234,6 @@ void basic_machine::add_notification(const std::string& name, const encoding::ty
   notifications_.push_back({&name, &facts});
 }
 
-bool basic_machine::has_notification(const std::type_info& type) const {
-  return std::ranges::any_of(notifications_, [&](auto& known) { return *known.facts->type == type; });
-}
-
 size_t basic_machine::arity_in(uint16_t version, const command_entry& command) const {
   auto all = static_cast<size_t>(command.arity);
   return appended_.empty() ? all : 1 + encoding::known_fields{&appended_, version}.count(*command.facts->type, all - 1);

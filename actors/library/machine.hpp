@@ -37,7 +37,7 @@ public:
   /// Sends a notification to all subscribers of its type. Throws `std::length_error` if its encoding exceeds 1 MiB.
   ///
   /// The name of the type, with its namespaces, is part of the replicated state. To rename or move the type, keep the old name in
-  /// a member `static constexpr auto notification_name`. Subscribers need `machine::notification`.
+  /// a member `static constexpr auto notification_name`. See also `machine::notification`.
   template <class Notification>
   void emit(const Notification& notification) {
     encoding::writer to;
@@ -164,8 +164,6 @@ public:
       drop_unset_fields(entry, all, encoding::to_words(entry.name, encoding::internal::initial_value<Command>()));
     return all;
   }
-  /// Returns whether `machine::notification` has declared the type.
-  bool has_notification(const std::type_info& type) const;
   /// Returns a description of all types, which releases compare. Throws `std::invalid_argument` if the initial value of a field
   /// is not constant.
   std::string layout() const;
@@ -292,7 +290,7 @@ public:
     return extended;
   }
 
-  /// Declares a type that `apply` emits, so that clients can subscribe to it. Releases then compare the type like a result. Needs
+  /// Declares a type that `apply` emits, so that releases compare the type like a result. Needs
   /// no new version. Throws `std::invalid_argument` if the name of the notification is in use.
   template <class Notification>
   [[nodiscard]] machine notification() const {

@@ -26,14 +26,6 @@ std::shared_ptr<call_state> basic_client::submit(mode how, std::vector<std::stri
                            .fence = options.fence ? options.fence->weak_from_this().lock() : nullptr});
 }
 
-std::shared_ptr<subscription_state> basic_client::subscribe_to(std::initializer_list<const std::type_info*> types,
-                                                               std::optional<position> after) const {
-  for (auto* type : types)
-    if (!machine_ || !machine_->has_notification(*type))
-      throw std::logic_error{"the client needs a machine with .notification<" + encoding::type_name(*type) + ">()"};
-  return std::make_shared<subscription_state>(backend_, after);
-}
-
 void basic_client::throw_undecodable(const decode_error& why) {
   throw outcome_unknown{std::string{"the command was performed, but its result cannot be decoded: "} + why.what()};
 }

@@ -35,16 +35,15 @@ public:
 
   /// Subscribes to the notifications that follow `after`, which is the position of a notification or of a read. `position{}` lies
   /// before the first notification. A position that the replica has not reached makes the subscription wait.
-  /// Both forms throw `std::logic_error` unless the client's machine has declared each type with `notification`.
   template <class First, class... More>
   subscription<First, More...> subscribe(const position& after) const {
-    return subscription<First, More...>{subscribe_to({&typeid(First), &typeid(More)...}, after)};
+    return subscription<First, More...>{std::make_shared<subscription_state>(backend_, after)};
   }
   /// Subscribes to all later notifications. Waits for a read, and throws its errors. In the loop's thread it does not wait, and
   /// the first, empty batch marks the start.
   template <class First, class... More>
   subscription<First, More...> subscribe() const {
-    return subscription<First, More...>{subscribe_to({&typeid(First), &typeid(More)...}, std::nullopt)};
+    return subscription<First, More...>{std::make_shared<subscription_state>(backend_, std::nullopt)};
   }
 
   /// Runs `run` in a thread of its own whenever this client holds the singleton `name`. Of all clients with that name, at most
@@ -66,8 +65,6 @@ protected:
   /// \cond
   enum class mode { write, read, positioned_read };
   std::shared_ptr<call_state> submit(mode how, std::vector<std::string> words, const call_options& options) const;
-  std::shared_ptr<subscription_state> subscribe_to(std::initializer_list<const std::type_info*> types,
-                                                   std::optional<position> after) const;
   [[noreturn]] static void throw_undecodable(const decode_error& why);
 
   std::shared_ptr<call_backend> backend_;

@@ -25,7 +25,7 @@ TEST_CASE("changed enumerators and initial values of a notification are refused"
   CHECK_THROWS_WITH_AS(connect(cluster.file, first), Contains{"lacks .notification<"}, start_error);
   sender.emplace(first, cluster.options("a"));
   CHECK_NOTHROW(connect(cluster.file, first).subscribe<event<payment>>());
-  CHECK_THROWS_AS(connect(cluster.file, plain).subscribe<event<payment>>(), std::logic_error);
+  CHECK_NOTHROW(connect(cluster.file, plain).subscribe<event<payment>>());
   CHECK_THROWS_WITH_AS(connect(cluster.file, plain.notification<event<reordered>>()), Contains{"refunded = 0"}, start_error);
   CHECK_THROWS_WITH_AS(connect(cluster.file, plain.notification<event<payment, 500>>()), Contains{"= 500"}, start_error);
   CHECK_THROWS_AS(static_cast<void>(first.notification<event<reordered>>()), std::invalid_argument);
@@ -56,6 +56,12 @@ TEST_CASE("a program that cannot read the snapshot neither discards it nor locks
   std::filesystem::remove(options.data_directory / "commands"); // as after a restore
   CHECK_THROWS_WITH_AS(node(with<swapped>(), options), Contains{"in the snapshot"}, start_error);
   CHECK(node{with<account>(), options}.client().call(list{}).get().at(0).balance == 100);
+}
+
+TEST_CASE("the nodes of one process refuse changed fields too") {
+  test::temporary_directory data;
+  local_cluster{with<account>(), 3, {{}, data.path()}}[0].client().call(account{100, 7}).get();
+  CHECK_THROWS_WITH_AS(local_cluster(with<swapped>(), 3, {{}, data.path()}), Contains{"balance: int64"}, start_error);
 }
 
 TEST_CASE("peers and clients with changed fields are refused") {
@@ -96,7 +102,7 @@ TEST_CASE("old and new clients work throughout a rolling upgrade that appends a 
   auto all = new_client.call(list{}).get();
   CHECK(all.at(2).limit == 5);
   CHECK(all.at(3).limit == 500);
-  CHECK_THROWS_AS(old_client.subscribe<swapped>(position{}), std::logic_error);
+  CHECK_THROWS_AS(old_client.subscribe<swapped>(position{}).begin(), decode_error);
 }
 
 TEST_CASE("a wrong program that its peers refuse does not lock out the right program") {
