@@ -1,11 +1,12 @@
 """Nodes know their memory limit. A file mounted over /proc/meminfo imitates the limit, so nothing enforces it."""
 
+import itertools
 import os
 import subprocess
 
 import pytest
 
-from cluster import BIN, EVERY_ROLE, LONG_TIMEOUT, Cluster, free_ports, wait_until
+from cluster import BIN, EVERY_ROLE, LONG_TIMEOUT, Client, Cluster, free_ports, wait_until
 from monitoring import get
 
 REFUSAL = "the memory limit of this node allows at most"
@@ -57,5 +58,8 @@ def test_a_node_warns_refuses_and_reports_but_stays_ready(set_limit, serving):
 def test_the_replicas_of_one_process_share_its_limit(set_limit):
     set_limit(300)
     port = free_ports(3)[0]
-    dev = subprocess.Popen([BIN + "/synod-dev", "--resp-port=%d" % port], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
-    assert "the memory limit of 100 MiB" in next(line for line in dev.stderr if "maxmemory" in line)
+    dev = subprocess.Popen([BIN + "/synod-dev", "--resp-port=%d" % port], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert "may kill" not in "".join(itertools.takewhile(lambda line: "Ctrl-C" not in line, dev.stdout))
+    client = Client(port)
+    assert client.retry("CONFIG", "GET", "maxmemory")[1] == b"%d" % (33 << 20)
+    assert "%s %d" % (REFUSAL, 40 << 20) in replies(client, "CONFIG SET maxmemory 41mb")[0]

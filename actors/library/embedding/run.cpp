@@ -6,6 +6,7 @@
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/node/process/logging.hpp"
+#include "synod/actors/node/process/memory_limits.hpp"
 #include "synod/actors/node/process/process.hpp"
 #include "synod/actors/node/process/program_options.hpp"
 #include "synod/actors/node/process/service_manager.hpp"
@@ -251,6 +252,15 @@ void print_dev_banner(const registry& known, const process& running, const clust
   std::cout << "Ctrl-C stops the cluster." << std::endl;
 }
 
+/// Lowers the default limits of the store to the memory of this process. Each replica would otherwise warn on most laptops.
+void fit_into_memory(cluster& config) {
+  auto mebibytes = static_cast<int64_t>((memory_limits{}.lowest().value_or(UINT64_MAX) >> 20) / config.nodes.size());
+  auto& options = config.machine_options;
+  for (auto [name, divisor] : {std::pair{"store-limit", 3}, {"script-memory", 6}})
+    if (std::ranges::count(options.first_values(), name) > 0)
+      options.set(name, std::min(options.number(name), std::max<int64_t>(1, mebibytes / divisor) << 20));
+}
+
 /// Lets a container publish the Redis ports. Sentinel still names their loopback addresses, which then work on the host.
 void listen_on_every_address(cluster& config) {
   for (auto& node : config.nodes)
@@ -373,6 +383,8 @@ int run_dev(const registry& known, int argc, char** argv) try {
                                             : read_cluster(options.config_file, known);
   if (!config)
     return bad_arguments(text_of(config.error()));
+  if (options.config_file.empty())
+    fit_into_memory(*config);
   if (options.in_container)
     listen_on_every_address(*config);
   auto waited_for = block_signals(on_hangup::stop); // The terminal was closed.
