@@ -8,13 +8,15 @@ image:
   node: synod-node     # for your own image: a program with the options of synod-node
   control: synod-ctl   # the program that changes members and restores
 
-replicas: 3            # nodes with every role; run synod-ctl remove-node before you lower any of these three numbers
+replicas: 3            # nodes with every role
 readReplicas: 0        # further nodes that hold the data and serve clients, but do not vote
 gateways: 0            # further nodes that only serve clients
+removedNodes: []       # to lower one of these three numbers, run synod-ctl remove-node, and name the pods here
 roles: [gateway]       # of the first kind of nodes, in addition to replica, leader and acceptor
 stateMachine: key-value
 
 # Empty nodes may form a new cluster. Set it to false after the installation, so that losing all claims causes an outage instead of an empty store.
+# It then stays false for the life of the release.
 mayFound: true
 
 secret: ""             # an existing Secret with the keys "secret" and "users"; default: the name of the release
@@ -48,6 +50,7 @@ restore:
   pastGaps: false      # accept that the survivors lack writes
   backupClaim: ""
   backupFile: ""       # default: the latest one
+  id: ""               # a restore runs once for each id; default: the revision, which is always 1 with helm template
 
 monitoring:
   open: false          # /metrics needs no login
@@ -58,9 +61,10 @@ monitoring:
 clusterDomain: cluster.local
 listen: 0.0.0.0        # "::" if pods have IPv6 addresses
 securityContext: {runAsNonRoot: true, runAsUser: 999, runAsGroup: 999, fsGroup: 999, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
-podLabels: {}
+podLabels: {}          # both also for Jobs, which finish only if their sidecars are native ones
 podAnnotations: {}
 extraArgs: []          # such as --log-json
 
 # Further keys and tables of the cluster file, such as {leader: {min-timeout: 1s}}. They override those of the chart.
+# After a mistake here, no pod can restart until you correct it.
 config: {}

@@ -119,7 +119,7 @@ def test_the_page_is_short_and_each_of_its_procedures_is_followed():
 
 @pytest.mark.parametrize("values, reason", [
     ("replica=3", "replica"), ("replicas=0", "replicas"), ("memory=2G", "memory"), ("memory=64Mi", "at least"),
-    ("restore.backupClaim=old", "mayFound=false"), ("mayFound=false,restore.survivors={synod-3}", "found synod-3")])
+    ("config.http-tls=true", "tls.secret"), ("restore.backupClaim=old", "mayFound=false"), ("mayFound=false,restore.survivors={synod-3}", "found synod-3")])
 def test_wrong_values_are_refused(values, reason):
     assert reason in shell("! helm template synod config/helm --set '%s' 2>&1" % values)
 
@@ -156,6 +156,7 @@ def test_no_write_is_lost_from_one_node_to_five_and_back_to_three(space):
     space.check("growth to three")
     space.follow("Growing")
     space.check("growth to five", tolerated=2)
+    assert "would stop synod-3" in shell("! helm upgrade synod config/helm --set image.tag=next 2>&1")
     space.follow("Shrinking")
     space.check("back to three")
     assert first < pod_ids() and len(pod_ids()) == 3
@@ -173,6 +174,9 @@ def test_after_two_deleted_claims_no_pod_serves_until_the_restore(space):
     before, space.acknowledged = space.acknowledged, []
     assert "may be missing" in space.follow("A lost majority of volumes")
     space.check("restore from one survivor")
+    shell("helm rollback synod --wait --wait-for-jobs; helm upgrade synod config/helm --reset-values --wait --wait-for-jobs")
+    space.check("rollback to the restore")
+    assert "may-found = false" in shell("kubectl get configmap synod -o yaml")
     lost = set(before) - space.stored()
     print("; %d of %d earlier writes are lost" % (len(lost), len(before)), end="")
     assert not lost & set(before[:100]), "the survivor had seconds to receive these"

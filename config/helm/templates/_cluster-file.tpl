@@ -14,7 +14,7 @@
 {{- $mebibytes := mul (regexFind "[0-9]+" .Values.memory) (hasSuffix "Gi" .Values.memory | ternary 1024 1) }}
 {{- if lt $mebibytes 1024 }}{{ fail (printf "memory: expected at least 1Gi, found %s" .Values.memory) }}{{ end }}
 {{- if eq .Values.stateMachine "key-value" }}
-state-machine: {store-limit: {{ div $mebibytes 4 }}MiB}
+state-machine: {store-limit: {{ div $mebibytes 4 }}MiB, script-memory: {{ min 512 (div $mebibytes 16) }}MiB}
 {{- end }}
 {{- if or (has "gateway" .Values.roles) .Values.gateways }}
 gateway: {unread-limit: {{ div $mebibytes 8 }}MiB}
@@ -31,9 +31,11 @@ gateway: {unread-limit: {{ div $mebibytes 8 }}MiB}
 {{- range $key, $value := mergeOverwrite $all (include "synod.memoryBudget" . | fromYaml) .Values.config }}
 {{- if kindIs "map" $value }}
 {{- range $option, $setting := $value }}
+{{- if not (kindIs "invalid" $setting) }}
 {{ $key }}.{{ $option }} = {{ toJson $setting }}
 {{- end }}
-{{- else }}
+{{- end }}
+{{- else if not (kindIs "invalid" $value) }}
 {{ $key }} = {{ toJson $value }}
 {{- end }}
 {{- end }}

@@ -38,6 +38,13 @@ volumeMounts:
   - {name: config, mountPath: /etc/synod}
 {{- end }}
 
+{{/* The metadata of a Job's pod. Takes a list: the chart's context, and a component. */}}
+{{- define "synod.toolMetadata" -}}
+{{- $chart := first . }}
+{{- $labels := merge (dict "app.kubernetes.io/component" (last .)) (include "synod.labels" $chart | fromYaml) $chart.Values.podLabels -}}
+metadata: {{ dict "labels" $labels "annotations" $chart.Values.podAnnotations | toJson }}
+{{- end }}
+
 {{- define "synod.toolResources" -}}
 resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: {{ .Values.memory }}}}
 {{- end }}

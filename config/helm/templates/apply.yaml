@@ -1,9 +1,7 @@
 {{/* Makes the nodes of the cluster file members. It never removes one. */}}
 {{- define "synod.apply" -}}
 template:
-  metadata:
-    labels: {{- include "synod.labels" . | nindent 6 }}
-      app.kubernetes.io/component: apply
+  {{ include "synod.toolMetadata" (list . "apply") }}
   spec:
     restartPolicy: OnFailure
     {{- include "synod.pod" . | nindent 4 }}

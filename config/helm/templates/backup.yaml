@@ -3,7 +3,7 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ .Release.Name }}-backups
-  annotations: {helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: Prune=false}
+  annotations: {helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: "Prune=false,Delete=false"}
   # Without the release's labels, this claim survives a deletion of the nodes' claims by label.
 spec: {{- include "synod.claim" .Values.backup | nindent 2 }}
 ---
@@ -19,9 +19,7 @@ spec:
     spec:
       activeDeadlineSeconds: 43200 # A backup that hangs would prevent all later ones.
       template:
-        metadata:
-          labels: {{- include "synod.labels" . | nindent 12 }}
-            app.kubernetes.io/component: backup
+        {{ include "synod.toolMetadata" (list . "backup") }}
         spec:
           restartPolicy: Never
           {{- include "synod.pod" . | nindent 10 }}

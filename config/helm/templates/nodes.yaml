@@ -1,4 +1,10 @@
 {{- range $group := include "synod.groups" . | fromYamlArray }}
+{{- range untilStep (int $group.count) (lookup "apps/v1" "StatefulSet" $.Release.Namespace $group.name | dig "spec" "replicas" 0 | int) 1 }}
+{{- $pod := printf "%s-%d" $group.name . }}
+{{- if not (has $pod $.Values.removedNodes) }}
+{{- fail (printf "these values would stop %s, which may still be a member. Keep the earlier values, or run synod-ctl remove-node and add the pod to removedNodes" $pod) }}
+{{- end }}
+{{- end }}
 {{- if $group.count }}
 {{- $labels := set (include "synod.labels" $ | fromYaml) "app.kubernetes.io/component" $group.component }}
 {{- $selector := dict "matchLabels" $labels | toJson }}

@@ -5,9 +5,7 @@
 {{- with .Values.restore.backupClaim }}{{ $_ := set $sources "backups" . }}{{ end -}}
 backoffLimit: 0
 template:
-  metadata:
-    labels: {{- include "synod.labels" . | nindent 6 }}
-      app.kubernetes.io/component: restore
+  {{ include "synod.toolMetadata" (list . "restore") }}
   spec:
     restartPolicy: Never
     {{- include "synod.pod" . | nindent 4 }}
@@ -26,6 +24,8 @@ template:
         command: [sh, -ec]
         args:
           - |
+            marker=/data/restore-{{ .Values.restore.id | default .Release.Revision }}.done # A rollback to this revision must not create another cluster.
+            [ ! -e $marker ] || { echo "this restore is complete; a further one needs another restore.id"; exit; }
             until grep -c '^\[\[node' /etc/synod/cluster.conf | grep -qx 1; do sleep 1; done # The kubelet may have cached the earlier file.
             {{- if .Values.restore.backupClaim }}
             cd /mnt/backups
@@ -33,13 +33,16 @@ template:
             "$CONTROL" restore "${FILE:-${latest:?the claim has no backup}}" /data/node
             {{- else }}
             set -- /data/node {{- range $name, $_ := $sources }} /mnt/{{ $name }}/node{{ end }}
-            for survivor; do flock "$survivor/." true; done # Waits until the node has stopped.
-            rm -rf /data/restored
-            "$CONTROL" restore {{- if .Values.restore.pastGaps }} --past-gaps{{ end }} "$@" /data/restored
-            for survivor; do mv -v "$survivor" "$survivor.before-$(date +%s)"; done
+            if [ -d /data/node ] || [ ! -d /data/restored ]; then # Otherwise only some renames are missing.
+              for survivor; do flock "$survivor/." true; done # Waits until the node has stopped.
+              rm -rf /data/restored
+              "$CONTROL" restore {{- if .Values.restore.pastGaps }} --past-gaps{{ end }} "$@" /data/restored
+            fi
+            for survivor; do [ ! -d "$survivor" ] || mv -v "$survivor" "$survivor.before-$(date +%s)"; done
             mv /data/restored /data/node
-            sync
             {{- end }}
+            touch $marker
+            sync
 {{- end }}
 
 {{- with include "synod.restoredNode" . }}
@@ -59,7 +62,7 @@ metadata:
   name: data-{{ . }}
   labels: {{- include "synod.labels" $ | nindent 4 }}
     app.kubernetes.io/component: node
-  annotations: {helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: Prune=false}
+  annotations: {helm.sh/resource-policy: keep, argocd.argoproj.io/sync-options: "Prune=false,Delete=false"}
 spec: {{- include "synod.claim" $.Values.storage | nindent 2 }}
 {{- end }}
 {{- end }}
