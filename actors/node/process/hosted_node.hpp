@@ -80,6 +80,7 @@ private:
   caf::error claim();
   caf::error start_roles();
   link_table::transport transport() const;
+  bool has_links() const override { return options_.connects; }
   remote_actors start_actor_directory() override;
   caf::error start_role(const std::string& name, const spawn_function& spawn) override;
   caf::expected<uint64_t> last_record() override;

@@ -138,7 +138,8 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
   release_ = release{machine};
   if (auto problem = count_start(host->files()))
     return problem;
-  auto commands = check_stored_commands(host->files(), path(), machine, may_have_taken_part(members_, *known_, id_));
+  auto may_have_log = !steps.has_links() || may_have_taken_part(members_, *known_, id_);
+  auto commands = check_stored_commands(host->files(), path(), machine, may_have_log);
   if (!commands)
     return commands.error();
   auto actors = steps.start_actor_directory();

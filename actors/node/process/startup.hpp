@@ -21,6 +21,8 @@ public:
     using spawn_function = std::function<caf::expected<caf::actor>()>;
 
     virtual ~launcher() = default;
+    /// Returns false if all nodes are in this process. They then exchange no hellos.
+    virtual bool has_links() const { return true; }
     virtual remote_actors start_actor_directory() = 0;
     /// Calls `spawn`, and returns when the role has initialized itself.
     virtual caf::error start_role(const std::string& name, const spawn_function& spawn) = 0;
