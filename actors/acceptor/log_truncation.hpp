@@ -16,15 +16,17 @@ namespace synod {
 /// Computes the first slot to keep from the replicas' snapshot reports (PMMC section 4.2). A slot may be dropped once f+1
 /// replicas hold it in a durable snapshot, because one of them survives f failures.
 ///
-/// A replica that fetches a snapshot will need the slots after it, and can reserve them for a limited time.
+/// A replica that fetches a snapshot will need the slots after it, and can reserve them for a limited time. So can a joining
+/// replica, which is not a member.
 ///
-/// Bounds: one report for each replica of the latest configuration.
+/// Bounds: one report for each replica of the latest configuration, and `max_reservations`.
 class log_truncation {
 public:
   using time_point = caf::actor_clock::time_point;
 
   /// A reservation expires this long after its report.
   static constexpr std::chrono::seconds reservation_time{10};
+  static constexpr size_t max_reservations = 128; ///< for all members and joiners; further ones are ignored
 
   /// A replica reports every second. After this time without a usable report, it counts as unable to take snapshots.
   static constexpr std::chrono::seconds max_silence{10};
@@ -32,12 +34,15 @@ public:
   explicit log_truncation(configuration members) : members_{std::move(members)} {}
 
   /// Records that `replica` durably holds all slots below `below`, and reserves the slots from `keep_from` on (0 for none). The
-  /// latest report replaces earlier ones even if it is lower: the replica may have lost a snapshot. Returns false and ignores the
-  /// report if the replica is not a member.
+  /// latest report replaces earlier ones even if it is lower: the replica may have lost a snapshot. Returns false and ignores
+  /// `below` if the replica is not a member.
   bool on_report(node_id replica, slot_number below, slot_number keep_from, time_point now) {
+    std::erase_if(reservations_, [&](auto& entry) { return entry.first == replica || entry.second.until <= now; });
+    if (keep_from != 0 && reservations_.size() < max_reservations)
+      reservations_[replica] = {keep_from, now + reservation_time};
     if (!members_.replicas().contains(replica))
       return false;
-    reports_[replica] = {below, keep_from, now};
+    reports_[replica] = below;
     return true;
   }
 
@@ -74,11 +79,11 @@ public:
   slot_number first_kept(reservations reserved, time_point now) const {
     std::vector<slot_number> held;
     auto limit = UINT64_MAX;
-    for (auto& [node, report] : reports_) {
-      held.push_back(report.below);
-      if (reserved == reservations::honour && report.keep_from != 0 && now - report.when < reservation_time)
-        limit = std::min(limit, report.keep_from);
-    }
+    for (auto& [node, below] : reports_)
+      held.push_back(below);
+    for (auto& [node, wanted] : reservations_)
+      if (reserved == reservations::honour && now < wanted.until)
+        limit = std::min(limit, wanted.keep_from);
     auto needed = members_.durable_needed();
     if (needed == 0 || held.size() < needed)
       return 1;
@@ -87,14 +92,14 @@ public:
   }
 
 private:
-  struct report {
-    slot_number below;
+  struct reservation {
     slot_number keep_from;
-    time_point when;
+    time_point until;
   };
 
   configuration members_; // the latest known configuration
-  std::map<node_id, report> reports_;
+  std::map<node_id, slot_number> reports_;
+  std::map<node_id, reservation> reservations_;
   std::map<node_id, time_point> worked_at_;
 };
 

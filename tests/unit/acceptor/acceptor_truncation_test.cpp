@@ -208,7 +208,12 @@ TEST_CASE_FIXTURE(truncation_fixture, "A1: a promise survives the release of its
 
 TEST_CASE_FIXTURE(truncation_fixture, "slots reserved by a replica that fetches a snapshot are kept, up to spare-limit") {
   accept_below(21, 9000);
-  report_snapshot(3, 1, 10);
+  SUBCASE("a member") {
+    report_snapshot(3, 1, 10);
+  }
+  SUBCASE("a joiner") {
+    report_snapshot(9, 1, 10);
+  }
   truncate(20);
   CHECK(learned(1)->getFirstKept() == 10);
   options.set("spare-limit", int64_t{0});
