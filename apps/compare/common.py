@@ -1,7 +1,9 @@
 """Shared by the comparisons: servers on loopback, and writing results into the documentation."""
 
+import json
 import os
 import platform
+import secrets
 import shutil
 import socket
 import statistics
@@ -12,6 +14,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 SECONDS_TO_START = 30
+EVERY_ROLE = ["acceptor", "leader", "replica", "gateway"]
 
 
 def free_ports(count):
@@ -57,7 +60,7 @@ class Processes:
 
 
 def program(name):
-    path = os.path.join(ROOT, "build/release/bin", name)
+    path = os.path.join(os.environ.get("SYNOD_BIN", os.path.join(ROOT, "build/release/bin")), name)
     if not os.path.exists(path):
         sys.exit("%s is missing: cmake --preset release && cmake --build --preset release" % path)
     return path
@@ -75,30 +78,63 @@ def redis_server(directory):
     return link
 
 
-def start_redis(processes):
-    """Starts one Redis that syncs each write. Returns its port."""
-    port, = free_ports(1)
-    os.mkdir(os.path.join(processes.directory, "redis"))
-    processes.start("redis", redis_server(processes.directory), "--port", str(port), "--bind", "127.0.0.1", "--dir",
-                    os.path.join(processes.directory, "redis"), "--save", "", "--appendonly", "yes", "--appendfsync", "always")
-    wait_for(port, "redis-server")
-    return port
+def redis_cli(port, *words):
+    return subprocess.run(["redis-cli", "-p", str(port), *words], capture_output=True, text=True, timeout=SECONDS_TO_START).stdout
 
 
-def start_synod(processes):
-    """Starts three nodes. Returns the Redis port of the first one."""
-    ports = free_ports(6)
+def wait_until(holds, what):
+    deadline = time.monotonic() + SECONDS_TO_START
+    while not holds():
+        if time.monotonic() > deadline:
+            sys.exit("waited %d s in vain until %s" % (SECONDS_TO_START, what))
+        time.sleep(0.1)
+
+
+def start_redis(processes, replicas=0):
+    """Starts a Redis and its replicas, all of which sync each write. Returns the port of the master."""
+    ports = free_ports(1 + replicas)
+    for port in ports:
+        directory = os.path.join(processes.directory, "redis-%d" % port)
+        os.mkdir(directory)
+        processes.start("redis-%d" % port, redis_server(processes.directory), "--port", str(port), "--bind", "127.0.0.1", "--dir", directory,
+                        "--save", "", "--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0",
+                        *(["--replicaof", "127.0.0.1", str(ports[0])] if port != ports[0] else []))
+        wait_for(port, "redis-server")
+    wait_until(lambda: redis_cli(ports[0], "INFO", "replication").count("state=online") == replicas, "Redis has its replicas")
+    return ports[0]
+
+
+def start_synod(processes, roles=(EVERY_ROLE,) * 3):
+    """Starts a node for each list of roles, with TLS on the links. Returns their Redis ports."""
+    ports = free_ports(2 * len(roles))
     config = os.path.join(processes.directory, "cluster.conf")
+    with open(os.open(os.path.join(processes.directory, "secret"), os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:
+        file.write(secrets.token_hex())
     with open(config, "w") as file:
-        file.write('cluster = "compare"\n')
-        for i, name in enumerate("abc"):
-            file.write('[[node]]\nname = "%s"\naddress = "127.0.0.1:%d"\nresp = "127.0.0.1:%d"\n' % (name, ports[i], ports[3 + i])
-                       + 'roles = ["acceptor", "leader", "replica", "gateway"]\n')
-    for name in "abc":
-        processes.start("synod-" + name, program("synod-node"), "--config-file=" + config, "--node=" + name,
-                        "--data-dir=" + os.path.join(processes.directory, "synod-" + name))
-    wait_for(ports[3], "synod-node")
-    return ports[3]
+        file.write('cluster = "compare"\nsecret-file = "secret"\n')
+        for i, own in enumerate(roles):
+            file.write('[[node]]\nname = "n%d"\naddress = "127.0.0.1:%d"\nresp = "127.0.0.1:%d"\nroles = %s\n' % (i, ports.pop(), ports[i], json.dumps(own)))
+    for i in range(len(roles)):
+        processes.start("synod-%d" % i, program("synod-node"), "--config-file=" + config, "--node=n%d" % i,
+                        "--data-dir=" + os.path.join(processes.directory, "synod-%d" % i))
+    wait_until(lambda: all(redis_cli(port, "DBSIZE") == "0\n" for port in ports), "Synod serves")
+    return ports
+
+
+def leading_port(ports):
+    """Returns the Redis port of the node with the active leader."""
+    return next(port for port in ports if "synod_leader_state:active" in redis_cli(port, "INFO", "synod"))
+
+
+def bench(port, *options):
+    """Returns the results of synod-bench. Exits after any error."""
+    done = subprocess.run([program("synod-bench"), "--quiet", "--json", "--target=127.0.0.1:%d" % port, *options], capture_output=True, text=True)
+    if done.returncode != 0:
+        sys.exit("synod-bench: " + done.stderr)
+    results = json.loads(done.stdout)
+    if results["errors"]:
+        sys.exit("errors on port %d: %s" % (port, results["errors"]))
+    return results
 
 
 def ratio(mine, others):

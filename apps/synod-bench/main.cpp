@@ -258,6 +258,10 @@ int main(int argc, char** argv) {
   app.add_option("--distribution", distribution, "Key distribution: uniform, zipfian or zipfian:THETA with 0 < THETA < 1")
     ->capture_default_str();
   app.add_option("--value-bytes", value_bytes, "Size of each value, or a range MIN-MAX")->capture_default_str();
+  app
+    .add_flag("--wait", settings.waits,
+              "For Redis with replicas: sends WAIT 1 0 with each write or pipeline, and counts its time")
+    ->excludes("--in-process");
   app.add_flag("--fill", settings.fill, "Writes each key once before anything is measured");
   app.add_option("--seed", settings.seed, "Random seed; the same seed gives the same commands")->capture_default_str();
   app.add_option("--histogram", histogram, "Writes FILE.writes.hgrm and FILE.reads.hgrm, for HdrHistogram's plotters")

@@ -29,6 +29,7 @@ struct options {
   std::string data_directory; ///< for the in-process cluster; empty: a temporary directory
   uint32_t clients = 50;      ///< connections
   uint32_t pipeline = 1;      ///< maximum commands in flight on each connection
+  bool waits = false;         ///< WAIT 1 follows each write or pipeline
   double rate = 0;            ///< total commands per second; 0: unlimited
   std::optional<uint64_t> requests;
   std::chrono::duration<double> duration{10}; ///< applies if `requests` is not set

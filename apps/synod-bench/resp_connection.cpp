@@ -127,9 +127,14 @@ void resp_connection::append(const command& command, clock::time_point due) {
   if (!command.read)
     append_text(next_out_, command.value);
   in_flight_.push_back({command.read, due});
+  ungrouped_ += settings_.waits;
 }
 
 void resp_connection::flush() {
+  if (ungrouped_ > 0) {
+    next_out_ += "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n";
+    group_sizes_.push_back(std::exchange(ungrouped_, 0));
+  }
   if (writing_ || !socket_.loop || uv_is_closing(handle()))
     return;
   if (tls_) { // The code below empties `next_out_`, so nothing is encrypted twice.
@@ -171,12 +176,26 @@ void resp_connection::on_bytes(const char* bytes, size_t size) {
       return become_ready();
     if (in_flight_.empty())
       return owner_.fail(name_ + ": " + error_.value_or("received a reply without a request"));
-    auto [read, due] = in_flight_.front();
-    in_flight_.pop_front();
-    owner_.on_answered(read, due, error_);
+    on_reply();
   }
   if (connected_)
     owner_.on_capacity(*this);
+}
+
+void resp_connection::on_reply() {
+  auto complete = [this](const std::optional<std::string>& error) {
+    auto [read, due] = in_flight_.front();
+    in_flight_.pop_front();
+    owner_.on_answered(read, due, error);
+  };
+  if (group_sizes_.empty())
+    return complete(error_);
+  if (group_errors_.size() < group_sizes_.front())
+    return group_errors_.push_back(error_);
+  group_sizes_.pop_front();
+  for (auto& error : std::exchange(group_errors_, {}))
+    if (connected_)
+      complete(error ? error : error_);
 }
 
 /// Closes, and connects again after a pause.
@@ -186,6 +205,8 @@ void resp_connection::lose(const std::string& why) {
   auto is_lost = std::exchange(connected_, false);
   logs_in_ = false;
   auto lost = std::exchange(in_flight_, {});
+  group_sizes_.clear();
+  group_errors_.clear();
   next_out_.clear();
   uv_close(handle(), [](uv_handle_t* handle) {
     auto* self = static_cast<resp_connection*>(handle->data);

@@ -38,6 +38,7 @@ private:
   void log_in();
   void become_ready();
   void on_bytes(const char* bytes, size_t size);
+  void on_reply();
   void lose(const std::string& why);
   void connect_later();
 
@@ -56,8 +57,12 @@ private:
   redisReader* reader_ = nullptr;
   std::optional<std::string> error_; // of the reply that is being read
   std::deque<sent> in_flight_;       // in the order of their replies
-  std::string next_out_;             // to be sent
-  std::string out_;                  // being written
+  // With `options::waits`, a group of commands is complete when the WAIT after it has its reply.
+  size_t ungrouped_ = 0; // commands since the last WAIT
+  std::deque<size_t> group_sizes_;
+  std::vector<std::optional<std::string>> group_errors_; // for each reply of the first group so far
+  std::string next_out_;                                 // to be sent
+  std::string out_;                                      // being written
   bool writing_ = false;
   bool logs_in_ = false;   // the reply to AUTH is pending
   bool connected_ = false; // and logged in

@@ -104,6 +104,12 @@ def test_a_fixed_rate_avoids_coordinated_omission():
     assert closed["writes"]["p99"] < 500 < closed["writes"]["max"], closed
 
 
+def test_a_pipeline_is_complete_only_with_the_reply_to_its_wait():
+    server = Server(lambda n: b"+OK\r\n" if n % 5 else b":1\r\n" if n > 5 else b"-UNBLOCKED\r\n")
+    result = measured("--target=127.0.0.1:%d" % server.port, "--clients=1", "--pipeline=4", "--wait", "--requests=40", "--warm-up=0")
+    assert (server.count, result["writes"]["count"], result["errors"]) == (50, 36, {"UNBLOCKED": 4}), result
+
+
 def test_errors_and_losses_are_counted():
     result = measured("--target=127.0.0.1:%d" % Server(lambda n: b"-BUSY try later\r\n" if n % 2 else b"+OK\r\n").port, "--clients=1",
                      "--requests=100", "--warm-up=0")
