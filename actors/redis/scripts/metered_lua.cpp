@@ -1,6 +1,7 @@
 // Charges a script for the work that Lua does. Counting instructions is not enough, because one instruction or library call can
 // take seconds. lua.cmake redirects the calls between Lua's object files to the functions synod_metered_NAME.
 #include "synod/actors/redis/scripts/lua.hpp"
+#include "synod/actors/redis/scripts/lua_layout.hpp"
 #include "synod/actors/redis/store/store_transaction.hpp"
 
 #include <algorithm>
@@ -11,50 +12,7 @@
 
 namespace synod::redis::scripts {
 
-/// The layouts in Lua 5.1.5, whose private headers Debian does not ship.
-namespace layout {
-
-static_assert(LUA_VERSION_NUM == 501 && sizeof(void*) == 8);
-
-struct value {
-  uint64_t bits; // a number or an address
-  int type;
-};
-struct node {
-  value content;
-  value key;
-  const node* next;
-};
-struct table {
-  void* next_object;
-  uint8_t type, marks, flags, node_bits;
-  table* metatable;
-  value* array;
-  node* nodes;
-  node* last_free;
-  void* next_gray;
-  int array_size;
-
-  size_t node_count() const { return size_t{1} << node_bits; }
-};
-struct string {
-  const string* next_in_bucket;
-  uint8_t type, marks, reserved;
-  uint32_t hash;
-  size_t size; // The bytes follow, and then a zero.
-};
-struct string_table {
-  const string** buckets;
-  uint32_t strings, bucket_count;
-};
-struct state {
-  void* next_object;
-  uint8_t type, marks, status;
-  value *top, *base;
-  string_table* strings; // the first member of the global state
-};
-
-} // namespace layout
+static_assert(LUA_VERSION_NUM == 501 && sizeof(void*) == 8, "lua_layout.hpp describes another Lua");
 
 extern "C" {
 extern const layout::value luaO_nilobject_; // the value of an absent key
