@@ -1,6 +1,7 @@
 include(lua.cmake)
 synod_sources(synod_store
   conversions.cpp
+  lua_constants.cpp
   lua_heap.cpp
   interpreter.cpp
   message_pack.cpp

@@ -4,12 +4,15 @@
 #include <mpfr.h>
 #include <spdlog/fmt/ranges.h>
 
+#include <bit>
+
 namespace synod::redis::scripts {
 
 namespace {
 
 constexpr const char* chunk_name = "@user_script";
 constexpr size_t max_error_bytes = 64u << 10;
+constexpr size_t copied_bytes_per_unit = 16;
 
 /// Sets `running`. Also selects the C locale, because a program that embeds Synod may have chosen another one.
 void enter_lua(script_run& run) {
@@ -61,6 +64,10 @@ void set_global_list(lua_State* lua, const char* name, arguments texts) {
   lua_rawset(lua, LUA_GLOBALSINDEX);
 }
 
+layout::closure& function_on_top(lua_State* lua) {
+  return *std::bit_cast<layout::closure*>(layout_of(lua).top[-1].bits);
+}
+
 } // namespace
 
 /// Another replica of this thread may run a script meanwhile. A pause is due before every long step, on all replicas.
@@ -76,11 +83,18 @@ void pause_before(uint64_t units) {
 interpreter::interpreter() {
   work_budget unlimited;
   script_run run{heap_, unlimited};
+  run.new_constants = &library_constants_;
   until_stopped(run, [this] {
     lua_ = make_sandbox();
+    for (auto* name : {"KEYS", "ARGV"}) // Otherwise, each call would enlarge the table of globals twice.
+      set_global_list(lua_, name, {});
     lua_pushcfunction(lua_, describe_error);
+    compile(lua_, "", chunk_name);
+    library_constants_.adopt_strings(*layout_of(lua_).strings);
+    constexpr int usual_strings = 128;
+    luaS_resize(lua_, usual_strings); // This also moves the buckets to the part of the heap that each call restores.
   });
-  libraries_ = heap_.image();
+  image_ = heap_.image();
 }
 
 interpreter::~interpreter() {
@@ -89,49 +103,57 @@ interpreter::~interpreter() {
 
 void interpreter::prepare(const script& what, machine& target) {
   auto& budget = target.budget();
-  // Images stay during a transaction, which would otherwise compile without paying.
-  if (std::exchange(prepared_in_, budget.transactions()) != budget.transactions() && image_bytes_ > image_limit_bytes) {
-    images_.clear();
-    image_bytes_ = 0;
+  // Compiled scripts stay during a transaction, which would otherwise compile without paying.
+  if (std::exchange(prepared_in_, budget.transactions()) != budget.transactions() && compiled_bytes_ > max_compiled_bytes) {
+    compiled_.clear();
+    compiled_bytes_ = 0;
   }
-  auto found = images_.find(what.sha);
-  if (found == images_.end() || found->second.code != what.code) {
-    found = images_.insert_or_assign(std::string{what.sha}, compile_image(what.code, budget)).first;
-    image_bytes_ += found->second.code.size() + found->second.bytes.size();
+  auto found = compiled_.find(what.sha);
+  if (found == compiled_.end() || !found->second.has_code_of(what)) {
+    found = compiled_.insert_or_assign(std::string{what.sha}, compile_script(what.code, budget)).first;
+    compiled_bytes_ += found->second.bytes();
   } else if (found->second.paid_in != budget.transactions() && !budget.try_deduct(found->second.work)) {
     refuse_at_limit(work_budget::transaction_error);
   }
   if (std::exchange(found->second.paid_in, budget.transactions()) != budget.transactions())
-    target.transaction().count_bytes(found->second.bytes.size());
+    target.transaction().count_bytes(found->second.constants->bytes());
+  found->second.matches_cache |= what.is_from_cache;
   prepared_ = &found->second;
 }
 
-interpreter::image interpreter::compile_image(std::string_view code, work_budget& budget) {
+interpreter::compiled_script interpreter::compile_script(std::string_view code, work_budget& budget) {
   auto left = budget.left();
+  compiled_script compiled{std::string{code}};
   script_run run{heap_, budget};
-  heap_.reset(libraries_, lua_heap::max_block_bytes); // A replica that has the image could not apply a changed limit.
+  run.library_strings = &library_constants_.strings();
+  run.new_constants = compiled.constants.get();
+  heap_.reset(image_, lua_heap::max_block_bytes); // A replica that has compiled the script could not apply a changed limit.
   until_stopped(run, [&] {
-    if (compile(lua_, code, chunk_name))
-      charge(heap_.image().size() * price::byte);
-    else
+    if (compile(lua_, code, chunk_name)) {
+      compiled.bytecode = compiled.constants->copy(*function_on_top(lua_).bytecode);
+      compiled.constants->adopt_strings(*layout_of(lua_).strings);
+      charge(image_.size() / copied_bytes_per_unit + compiled.bytes() * price::byte);
+    } else {
       run.text = "ERR Error compiling script (new function): " + excerpt(text_at(lua_, -1), max_error_bytes);
+    }
   });
-  auto is_compiled = !run.stop_error && run.text.empty();
-  image compiled{std::string{code}, std::string{is_compiled ? heap_.image() : ""}, left - budget.left()};
   heap_.release();
-  if (!is_compiled)
+  if (run.stop_error || !run.text.empty())
     run.stop_error ? refuse_at_limit(run.stop_error) : refuse(run.text);
+  compiled.work = left - budget.left();
   return compiled;
 }
 
 void interpreter::run(const script_call& call, machine& target, reply result) {
-  constexpr size_t copied_bytes_per_unit = 16;
   script_run run{heap_, target.budget(), &target, &call};
+  run.library_strings = &library_constants_.strings();
+  run.script_strings = &prepared_->constants->strings();
   run.source_bytes = call.what.code.size();
   run.random = target.random_below(SIZE_MAX);
-  until_stopped(run, [&] {
-    charge((prepared_->code.size() + prepared_->bytes.size()) / copied_bytes_per_unit);
-    heap_.reset(prepared_->bytes, target.bounds().script_bytes);
+  auto perform = [&] {
+    charge(image_.size() / copied_bytes_per_unit); // The whole image, because the skipped part depends on the previous call.
+    heap_.reset(image_, target.bounds().script_bytes);
+    function_on_top(lua_).bytecode = prepared_->bytecode;
     set_global_list(lua_, "KEYS", call.keys);
     set_global_list(lua_, "ARGV", call.values);
     count_instructions(lua_);
@@ -140,7 +162,8 @@ void interpreter::run(const script_call& call, machine& target, reply result) {
       write_result(lua_, result);
     else // Lua calls the handler only for ordinary errors.
       result.error(status == LUA_ERRRUN ? run.text : "ERR the script has overflowed the stack");
-  });
+  };
+  until_stopped(run, std::cref(perform)); // A copy would allocate.
   heap_.release();
   if (run.stop_error)
     target.transaction().abort(run.stop_error);

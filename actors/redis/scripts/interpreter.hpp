@@ -1,10 +1,12 @@
 // Runs Lua scripts with equal results on all replicas.
 #pragma once
 
+#include "synod/actors/redis/scripts/lua_constants.hpp"
 #include "synod/actors/redis/scripts/lua_heap.hpp"
 #include "synod/actors/role/state_machine.hpp"
 
 #include <map>
+#include <memory>
 #include <string>
 
 struct lua_State;
@@ -19,6 +21,8 @@ namespace synod::redis::scripts {
 struct script {
   std::string_view sha;
   std::string_view code; ///< the source without its shebang
+  /// The source is from the `script_cache`. Each source must be prepared before it enters that cache.
+  bool is_from_cache = false;
 };
 
 struct script_call {
@@ -29,14 +33,14 @@ struct script_call {
   enum class growth : uint8_t { allowed, after_first_write, refused } may_grow;
 };
 
-/// Every script starts from an *image*: a copy of the heap with the libraries and the compiled script. It therefore sees nothing
-/// of earlier scripts. Images are not replicated. A script pays for its compilation once in each command or transaction, whether
-/// or not this replica has its image.
+/// Every call starts from a copy of the same small heap, which has the tables of the libraries. It therefore sees nothing of
+/// earlier calls. A compiled script is immutable, and stays outside of that heap. Compiled scripts are not replicated. A script
+/// pays for its compilation once in each command or transaction, whether or not this replica has compiled it before.
 ///
-/// Bounds: those of `store_transaction` and `lua_heap`, and `image_limit_bytes` for the images of earlier transactions.
+/// Bounds: those of `store_transaction` and `lua_heap`, and `max_compiled_bytes` for the scripts of earlier transactions.
 class interpreter {
 public:
-  static constexpr size_t image_limit_bytes = 32u << 20;
+  static constexpr size_t max_compiled_bytes = 32u << 20;
 
   interpreter();
   ~interpreter();
@@ -47,21 +51,27 @@ public:
   void run(const script_call& call, machine& target, reply result);
 
 private:
-  struct image {
+  struct compiled_script {
     std::string code; // Two scripts can have the same SHA-1.
-    std::string bytes;
-    uint64_t work = 0;    // of the compilation
-    uint64_t paid_in = 0; // `work_budget::transactions`
+    std::unique_ptr<lua_constants> constants = std::make_unique<lua_constants>();
+    const layout::prototype* bytecode = nullptr; // in `constants`
+    uint64_t work = 0;                           // of the compilation
+    uint64_t paid_in = 0;                        // `work_budget::transactions`
+    bool matches_cache = false;                  // The `script_cache` has this code for the SHA-1, or none.
+
+    bool has_code_of(const script& what) const { return (what.is_from_cache && matches_cache) || code == what.code; }
+    size_t bytes() const { return code.size() + constants->bytes(); }
   };
 
-  image compile_image(std::string_view code, work_budget& budget);
+  compiled_script compile_script(std::string_view code, work_budget& budget);
 
   lua_heap heap_;
-  lua_State* lua_ = nullptr; // in the heap; the same in all images
-  std::string libraries_;    // the image without a script
-  std::map<std::string, image, std::less<>> images_;
-  size_t image_bytes_ = 0;
-  const image* prepared_ = nullptr;
+  lua_State* lua_ = nullptr; // in the heap
+  lua_constants library_constants_;
+  std::string image_; // of the heap; Lua's stack has the error handler, and a function that gets the bytecode of each script
+  std::map<std::string, compiled_script, std::less<>> compiled_;
+  size_t compiled_bytes_ = 0;
+  const compiled_script* prepared_ = nullptr;
   uint64_t prepared_in_ = 0; // `work_budget::transactions`
 };
 

@@ -45,6 +45,11 @@ struct script_run {
   machine* target = nullptr; ///< null while only compiling
   const script_call* call = nullptr;
 
+  // Lua compares strings by address, so a text exists only once: in one of these tables, or in Lua's own.
+  const layout::string_table* library_strings = nullptr;
+  const layout::string_table* script_strings = nullptr;
+  lua_constants* new_constants = nullptr; ///< allocates new strings; null for the heap
+
   std::jmp_buf exit{};
   const char* stop_error = nullptr;
   locale_t outer_locale{}; ///< of the thread, outside of Lua
@@ -58,6 +63,7 @@ struct script_run {
   std::string text{};
   std::vector<std::string_view> words{};
   std::optional<builder<schema::Reply>> answer{};
+  size_t answer_bytes = 0; ///< of all replies that `answer` has held
 };
 
 /// Set while Lua runs in this thread. The metered functions have no other way to find it.
@@ -88,6 +94,12 @@ inline void charge_error() {
 /// Converts as x86-64 does. In C, the result is undefined for a number outside the range.
 inline int64_t to_integer(double number) {
   return number >= -0x1p63 && number < 0x1p63 ? static_cast<int64_t>(number) : INT64_MIN;
+}
+
+extern "C" void luaS_resize(lua_State* lua, int bucket_count);
+
+inline layout::state& layout_of(lua_State* lua) {
+  return *reinterpret_cast<layout::state*>(lua);
 }
 
 /// Returns the string or number at this index. For other values, `data()` is null.

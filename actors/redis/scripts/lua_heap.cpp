@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <new>
+#include <utility>
 
 namespace synod::redis::scripts {
 
@@ -49,7 +50,14 @@ void lua_heap::reset(std::string_view image, size_t limit_bytes) {
     throw std::bad_alloc{};
   writable_bytes_ = std::max(writable_bytes_, limit_bytes);
   limit_bytes_ = limit_bytes;
-  used_ = image.copy(start_, image.size());
+  used_ = image.size();
+  image.copy(start_, std::exchange(needs_full_reset_, false) ? skipped_end_ : skipped_start_);
+  image.copy(start_ + skipped_end_, used_ - skipped_end_, skipped_end_);
+}
+
+void lua_heap::skip_in_resets(size_t offset) {
+  skipped_start_ = offset;
+  skipped_end_ = used_;
 }
 
 void lua_heap::release() {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string_view>
 
 namespace synod::redis::scripts {
@@ -26,12 +27,20 @@ public:
   std::string_view image() const { return {start_, used_}; }
   /// Restores an image, and sets the limit, which is at most `store_limits::max_script_bytes`. Throws `std::bad_alloc`.
   void reset(std::string_view image, size_t limit_bytes);
+  /// Makes `reset` skip the bytes from this offset to the present end, which must be equal in all later images. Call
+  /// `before_change` for each change of them. Skipping the libraries saves 4 % of the processor time of a lock.
+  void skip_in_resets(size_t offset);
+  /// Makes the next `reset` restore all bytes if this object was allocated before `skip_in_resets`.
+  void before_change(const void* object) { needs_full_reset_ |= std::less<const void*>{}(object, start_ + skipped_end_); }
   /// Returns the pages of a large script to the operating system, and empties the heap.
   void release();
 
 private:
   char* start_;
   size_t used_ = 0;
+  size_t skipped_start_ = 0;
+  size_t skipped_end_ = 0;
+  bool needs_full_reset_ = false;
   size_t limit_bytes_ = max_block_bytes;
   size_t writable_bytes_ = max_block_bytes;
 };

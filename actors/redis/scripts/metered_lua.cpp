@@ -26,8 +26,6 @@ int luaH_next(lua_State* lua, layout::table* table, layout::value* key);
 layout::value* luaH_set(lua_State* lua, layout::table* table, const layout::value* key);
 layout::value* luaH_setnum(lua_State* lua, layout::table* table, int key);
 void* luaF_findupval(lua_State* lua, layout::value* variable);
-const layout::string* luaS_newlstr(lua_State* lua, const char* bytes, size_t size);
-void luaS_resize(lua_State* lua, int bucket_count);
 }
 
 namespace {
@@ -97,10 +95,11 @@ bool is_full_for(layout::table& table, const layout::value& key) {
   return collisions;
 }
 
-/// Calls `set`. If it has made space for the key, Lua has counted all keys of the table.
+/// Calls `set`, as every write to a table does. If `set` has made space for the key, Lua has counted all keys of the table.
 template <class Set>
 layout::value* charge_growth(layout::table& table, const layout::value& key, Set set) {
   constexpr uint8_t harmless_table_bits = 6;
+  running->heap.before_change(&table);
   if (table.node_bits > harmless_table_bits && is_full_for(table, key))
     charge((table.node_count() + collisions_of_rebuild(table)) * price::collision);
   auto before = table;
@@ -110,21 +109,35 @@ layout::value* charge_growth(layout::table& table, const layout::value& key, Set
   return slot;
 }
 
-/// Finds or creates a string, with a hash of all its bytes. Lua's own hash skips bytes of a long string. The keys of 100,000 jobs
-/// could then have only 100 hashes.
-const layout::string* intern_long_string(lua_State* lua, layout::string_table& all, std::string_view text) {
-  constexpr size_t hashed_bytes_per_unit = 4;
-  charge(text.size() / hashed_bytes_per_unit);
-  auto hash = static_cast<uint32_t>(hash_for_digest(text));
-  auto*& first = all.buckets[hash & (all.bucket_count - 1)];
-  for (auto* chained = first; chained; chained = chained->next_in_bucket)
-    if (chained->hash == hash) {
-      charge(text.size() * price::byte);
-      if (text == std::string_view{reinterpret_cast<const char*>(chained + 1), chained->size})
-        return chained;
-    }
-  auto* block = static_cast<char*>(reallocate(nullptr, nullptr, 0, sizeof(layout::string) + text.size() + 1));
+/// A short string has Lua's own hash, so that tables have the same order as in Redis. That hash skips bytes of a long string. The
+/// keys of 100,000 jobs could then have only 100 hashes.
+uint32_t hash_of_string(std::string_view text) {
+  constexpr size_t max_short_bytes = 31;
+  if (text.size() > max_short_bytes)
+    return static_cast<uint32_t>(hash_for_digest(text));
+  auto hash = static_cast<uint32_t>(text.size());
+  for (auto letter = text.rbegin(); letter != text.rend(); ++letter)
+    hash ^= (hash << 5) + (hash >> 2) + static_cast<unsigned char>(*letter);
+  return hash;
+}
+
+/// Returns the string with this text, or null if the table lacks it.
+const layout::string* find_string(const layout::string_table& all, std::string_view text, uint32_t hash) {
+  for (auto* chained = all.bucket_of(hash); chained; chained = chained->next_in_bucket) {
+    charge(price::collision + (chained->hash == hash ? price::lookup + text.size() * price::byte : 0));
+    if (chained->hash == hash && text == std::string_view{reinterpret_cast<const char*>(chained + 1), chained->size})
+      return chained;
+  }
+  return nullptr;
+}
+
+const layout::string* add_string(lua_State* lua, std::string_view text, uint32_t hash) {
+  auto bytes = sizeof(layout::string) + text.size() + 1;
+  auto* constants = running->new_constants;
+  auto* block = static_cast<char*>(constants ? constants->allocate(bytes) : reallocate(nullptr, nullptr, 0, bytes));
   *std::copy(text.begin(), text.end(), block + sizeof(layout::string)) = '\0';
+  auto& all = *layout_of(lua).strings;
+  auto*& first = all.bucket_of(hash);
   auto* made = first = new (block) layout::string{first, LUA_TSTRING, 0, 0, hash, text.size()};
   if (++all.strings > all.bucket_count)
     luaS_resize(lua, static_cast<int>(2 * all.bucket_count));
@@ -272,16 +285,17 @@ int synod_metered_luaH_next(lua_State* lua, layout::table* table, layout::value*
 
 // -- strings ------------------------------------------------------------------
 
-/// Lua passes all strings with a similar hash, and compares those of the same size with `memcmp`.
+/// Finds or creates a string. Lua's own function would not find those of `lua_constants`.
 const layout::string* synod_metered_luaS_newlstr(lua_State* lua, const char* bytes, size_t size) {
-  constexpr size_t max_hashed_bytes = 31; // by Lua
-  auto& all = *reinterpret_cast<const layout::state*>(lua)->strings;
-  auto* text = size <= max_hashed_bytes ? luaS_newlstr(lua, bytes, size) : intern_long_string(lua, all, {bytes, size});
-  uint64_t collisions = 0;
-  for (auto* chained = all.buckets[text->hash & (all.bucket_count - 1)]; chained; chained = chained->next_in_bucket)
-    ++collisions;
-  charge(collisions * price::collision);
-  return text;
+  constexpr size_t hashed_bytes_per_unit = 4;
+  charge(size / hashed_bytes_per_unit);
+  std::string_view text{bytes, size};
+  auto hash = hash_of_string(text);
+  const auto* own = layout_of(lua).strings;
+  for (auto* table : {own, running->library_strings, running->script_strings})
+    if (auto* found = table ? find_string(*table, text, hash) : nullptr)
+      return found;
+  return add_string(lua, text, hash);
 }
 
 int synod_metered_memcmp(const void* first, const void* second, size_t bytes) {

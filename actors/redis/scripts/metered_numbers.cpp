@@ -44,7 +44,8 @@ int format_one(char* to, size_t space, const char* format, va_list values) {
   if (!std::strchr("eEfgG", conversion))
     return charge(price::float_text), std::vsnprintf(to, space, format, values);
   auto number = with_plain_nan(va_arg(values, double));
-  if (std::strcmp(format, LUA_NUMBER_FMT) == 0 && std::abs(number) < 1e14 && number != 0 && number == std::trunc(number)) {
+  auto is_short_integer = std::abs(number) < 1e14 && number == std::trunc(number) && !(number == 0 && std::signbit(number));
+  if (is_short_integer && std::strcmp(format, LUA_NUMBER_FMT) == 0) {
     charge(price::integer_text);
     auto* end = std::to_chars(to, to + space - 1, static_cast<int64_t>(number)).ptr;
     *end = 0;

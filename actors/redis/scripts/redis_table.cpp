@@ -92,10 +92,22 @@ bool is_too_full_for(const command& write, script_run& run) {
   return is_refused;
 }
 
+/// Sets `run.answer` to nil. Small replies share a message, because a new one costs as much as a simple command.
+void clear_answer(script_run& run) {
+  constexpr size_t shared_bytes = 512;
+  if (!run.answer || run.answer_bytes > shared_bytes) {
+    run.answer.emplace(shared_bytes);
+    run.answer_bytes = 0;
+  }
+  (*run.answer)->setNil();
+  (*run.answer)->setShape(shape::PLAIN);
+}
+
 /// Performs `run.words`, and leaves the reply in `run.answer`.
 [[gnu::noinline]] void perform_words(script_run& run, reply_budget& reply_bytes) {
   arguments args = run.words;
-  reply result{*run.answer.emplace(), reply_bytes};
+  clear_answer(run);
+  reply result{**run.answer, reply_bytes};
   auto* found = find_command(*run.target, args);
   if (!found && answer_gateway_command(*run.target, args, result))
     return;
@@ -127,10 +139,11 @@ void number_to_text(lua_State* lua, int index) {
 
 /// Sets `script_run::words`. Returns the error, or null.
 const char* read_words(lua_State* lua) {
-  constexpr size_t max_bytes = 32u << 20;
+  constexpr size_t max_bytes = 32u << 20, usual_words = 16;
   size_t bytes = 0;
   running->words.clear();
-  for (int i = 1; i <= lua_gettop(lua); ++i) {
+  running->words.reserve(usual_words);
+  for (int i = 1, count = lua_gettop(lua); i <= count; ++i) {
     if (lua_type(lua, i) == LUA_TNUMBER)
       number_to_text(lua, i);
     auto word = text_at(lua, i);
@@ -154,6 +167,7 @@ int call_command(lua_State* lua) {
     // MGET can name a large value thousands of times.
     reply_budget reply_bytes{work_budget::reply_discount * reply_limit_bytes};
     perform_words(*running, reply_bytes);
+    running->answer_bytes += reply_bytes.taken();
     if (reply_bytes.exceeded() || running->target->transaction().is_aborted())
       stop(work_budget::exceeded_error); // An earlier error takes precedence.
     if ((*running->answer)->isError())

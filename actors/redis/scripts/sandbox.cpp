@@ -2,6 +2,7 @@
 #include "synod/actors/redis/scripts/lua.hpp"
 
 #include "synod/actors/redis/store/machine.hpp"
+#include "synod/actors/role/check_invariant.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -68,6 +69,7 @@ void replace_argument(lua_State* lua, int index, double number) {
 void check_setmetatable(lua_State* lua) {
   if (luaL_getmetafield(lua, 1, "__newindex") && lua_tocfunction(lua, -1) == refuse_change)
     refuse_change(lua);
+  running->heap.before_change(lua_topointer(lua, 1));
   lua_settop(lua, 2);
 }
 
@@ -274,15 +276,6 @@ void add_redis_libraries(lua_State* lua) {
   guard<check_tohex>(lua, "tohex");
   pop_library(lua, "bit");
 
-  push_library(lua, luaopen_cjson);
-  set_function(lua, "new", nullptr);
-  guard<check_json_depth>(lua, "decode_max_depth");
-  guard<check_json_depth>(lua, "encode_max_depth");
-  guard<check_json_buffer>(lua, "encode_keep_buffer");
-  lua_getfield(lua, -1, "encode_keep_buffer");
-  lua_call(lua, 0, 0);
-  pop_library(lua, "cjson");
-
   lua_newtable(lua);
   add_message_pack(lua);
   pop_library(lua, "cmsgpack");
@@ -294,6 +287,17 @@ void add_redis_libraries(lua_State* lua) {
   lua_newtable(lua);
   add_redis_functions(lua);
   pop_library(lua, "redis");
+}
+
+void add_json_library(lua_State* lua) {
+  push_library(lua, luaopen_cjson);
+  set_function(lua, "new", nullptr);
+  guard<check_json_depth>(lua, "decode_max_depth");
+  guard<check_json_depth>(lua, "encode_max_depth");
+  guard<check_json_buffer>(lua, "encode_keep_buffer");
+  lua_getfield(lua, -1, "encode_keep_buffer");
+  lua_call(lua, 0, 0);
+  pop_library(lua, "cjson");
 }
 
 void protect_globals(lua_State* lua) {
@@ -312,9 +316,17 @@ void protect_globals(lua_State* lua) {
 lua_State* make_sandbox() {
   auto* lua = lua_newstate(reallocate, nullptr);
   lua_gc(lua, LUA_GCSTOP, 0);
+  // These libraries consist of tables and immutable functions, and few scripts change their tables. All other state must be
+  // allocated before or after them: Lua's stacks, its table of strings, and the settings of cjson. Lua also notes in a
+  // table which metamethods it lacks, but that affects neither results nor charges.
+  auto libraries_start = running->heap.image().size();
+  auto* stack = layout_of(lua).base;
   add_base_library(lua);
   add_standard_libraries(lua);
   add_redis_libraries(lua);
+  check_invariant(layout_of(lua).base == stack, "scripts", "Lua has moved its stack between the libraries");
+  running->heap.skip_in_resets(libraries_start);
+  add_json_library(lua);
   // Lua needs the environment of a running function for `lua_replace`.
   push_library(lua, [](lua_State* state) { return protect_globals(state), 0; });
   lua_settop(lua, 0);

@@ -96,7 +96,7 @@ void evaluate(machine& m, arguments args, reply result) {
   if (IsReadOnly && source.has_shebang && !source.is_read_only)
     refuse("ERR Can not execute a script with write flag using *_ro command.");
   auto rest = args.subspan(3);
-  scripts::script_call call{{sha, source.code},
+  scripts::script_call call{{sha, source.code, !HasSource},
                             rest.first(static_cast<size_t>(keys)),
                             rest.subspan(static_cast<size_t>(keys)),
                             IsReadOnly || source.is_read_only,

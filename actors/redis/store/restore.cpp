@@ -130,6 +130,7 @@ std::optional<std::string> machine::restore(const std::function<std::string()>& 
     subscribers_ = {};
     receipts_ = {};
     known_scripts_ = {};
+    interpreter_.reset(); // The interpreter remembers which sources the cache has.
     limits_ = {limits_.value_bytes, limits_.store_bytes};
   };
   clear();

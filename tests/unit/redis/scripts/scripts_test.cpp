@@ -16,7 +16,7 @@ TEST_CASE("a script's result and work depend neither on earlier scripts nor on a
          "return ('x'):len() .. tostring(rawget(_G, 'left'))", "return math.random(1e9)",
          "local n = 0 for i = 1, 1e9 do n = redis.call('incr', 'n') end"}) {
     used.eval("cjson.encode_number_precision(3) rawset(_G, 'left', 1) getmetatable('').__index.len = nil math.random()");
-    used.run({"SCRIPT", "LOAD", source}); // Only this replica has the image.
+    used.run({"SCRIPT", "LOAD", source}); // Only this replica has compiled it.
     for (auto* each : {&fresh, &used})
       each->at(2000);
     CHECK_MESSAGE(fresh.eval(source) == used.eval(source), source);
@@ -28,16 +28,44 @@ TEST_CASE("a script's result and work depend neither on earlier scripts nor on a
 // These numbers decide where a script stops. A change needs a new version of the state machine.
 TEST_CASE_FIXTURE(scripts_fixture, "results and work are the same with every compiler, release of Debian and processor") {
   CHECK(eval("local t = {} for i = 1, 9 do t[{}] = i end local r = '' for _, v in pairs(t) do r = r .. v end return r")
-        == "$821964375");
+        == "$643758219");
   eval("local t = {} for i = 1, 500 do t['k' .. i] = {i / 7, ('%5d'):format(i):gsub('%s', '0')} end "
        "local u = cmsgpack.unpack(cmsgpack.pack(cjson.decode(cjson.encode(t)))) local names = {} "
        "for name in pairs(u) do table.insert(names, name) end table.sort(names) pcall(error) "
        "return redis.call('rpush', 'l', unpack(names)) + tonumber('1.5') ^ 3");
-  CHECK(subject.bounds().script_work - subject.budget().left() == 3819902);
+  CHECK(subject.bounds().script_work - subject.budget().left() == 3733512);
   CHECK(eval("return ('%.17g %.17g %.17g %.17g'):format(3 ^ 1.7, math.exp(0.3), math.log(10), math.sin(1e22))")
         == "$6.4730078399237794 1.3498588075760032 2.3025850929940459 -0.85220084976718879");
   CHECK(eval("return 0 / 0 .. ' ' .. -(0 / 0) .. (' %d %x %d'):format(2 ^ 63, -1, 0 / 0) .. ('abc'):sub(2 ^ 64)")
         == "$nan nan -9223372036854775808 ffffffffffffffff -9223372036854775808abc");
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "two sources with the same SHA-1 are never confused") {
+  auto sha = synod::redis::sha1_of("return 1");
+  subject.known_scripts().add(sha, "return 2", true);
+  auto snapshot = chunks_of(subject);
+  CHECK(run({"EVALSHA", sha, "0"}) == ":2");
+  CHECK(eval("return 1") == ":1");
+  CHECK(run({"EVALSHA", sha, "0"}) == ":2");
+  run({"SCRIPT", "FLUSH"});
+  run({"SCRIPT", "LOAD", "return 1"});
+  CHECK(run({"EVALSHA", sha, "0"}) == ":1");
+  REQUIRE(restore(snapshot) == std::nullopt);
+  CHECK(run({"EVALSHA", sha, "0"}) == ":2");
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "a command's reply keeps nothing of the previous reply") {
+  run({"ZADD", "z", "1", "m"});
+  auto type_after_score = [&](std::string command) {
+    return eval("redis.setresp(3) redis.call('zscore', 'z', 'm') return type(redis.call(" + command + "))");
+  };
+  CHECK(type_after_score("'echo', 'text'") == "$string");
+  for (auto* command : {"'lpop', 'none'", "'hget', 'none', 'f'", "'zscore', 'z', 'none'", "'lindex', 'none', 0"})
+    CHECK(type_after_score(command) == "$nil");
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "the text of a zero keeps its sign") {
+  CHECK(eval("local zero = #ARGV return zero .. ' ' .. -zero") == "$0 -0");
 }
 
 TEST_CASE_FIXTURE(scripts_fixture, "a script sees the log time, and random numbers of its position") {

@@ -83,9 +83,9 @@ TEST_CASE_FIXTURE(fixture, "a script changes nothing, at whichever charge its wo
   auto expected = finish(*subject.begin_snapshot());
   auto snapshot = subject.begin_snapshot();
   auto& limit = subject.bounds().script_work;
-  for (limit = 0; run({"EVALSHA", sha, "0"}).starts_with(work_error); limit += 100)
+  for (limit = 0; run({"EVALSHA", sha, "0"}).starts_with(work_error); limit += 50)
     REQUIRE(content() == before);
-  CHECK(limit > 100'000);
+  CHECK(limit / 50 > 1000); // the number of stops
   CHECK((*this)("LLEN hash") == ":296");
   CHECK(finish(*snapshot) == expected);
 }
