@@ -123,7 +123,7 @@ private:
   }
 
   void init(unsigned count) {
-    auto predicted_bytes = recent_ && recent_->mean_bytes > 4 * expected_reply_bytes ? recent_->mean_bytes / 16 * 17 : 0;
+    auto predicted_bytes = recent_ && recent_->mean_bytes > expected_reply_bytes ? recent_->mean_bytes / 16 * 17 : 0;
     built_ = std::make_unique<message_builder>(
       64 + expected_reply_bytes * count + std::min({predicted_bytes * count, full_bytes + predicted_bytes, 2 * full_bytes}));
     format_.begin(**built_, first_);
