@@ -115,11 +115,8 @@ bool restore_sessions(schema::SnapshotSessions::Reader body, session_table& into
     session.next_cid = stored.getNextCid();
     session.used = stored.getUsed();
     session.keep_results = stored.getKeepResults();
-    for (auto result : stored.getResults()) {
-      builder<schema::Reply> copy{result.getReply().totalSize().wordCount * sizeof(capnp::word) + 64};
-      reply{*copy}.copy(result.getReply());
-      session.results.emplace_back(result.getCid(), copy.finish());
-    }
+    for (auto result : stored.getResults())
+      session.results.emplace_back(result.getCid(), result.getReply());
     if (!into.restore(stored.getId(), std::move(session)))
       return false;
   }
@@ -427,7 +424,7 @@ std::vector<snapshot_record> state_snapshot::next_sessions() {
     auto results = list[i].initResults(static_cast<unsigned>(session.results.size()));
     for (unsigned j = 0; j < results.size(); ++j) {
       results[j].setCid(session.results[j].first);
-      reply{results[j].initReply()}.copy(*session.results[j].second);
+      session.results[j].second.write(results[j].initReply());
     }
   }
   sessions_written_ += batch.size();

@@ -19,12 +19,8 @@ constexpr auto& max_read_ahead_arguments = shrinkable<"replica: arguments that a
 constexpr const char* restore_hint =
   " (if this stops every replica, use synod-ctl restore --fail-slot to create a cluster in which the command has failed)";
 
-/// Copies a reply, which drops the unreachable bytes that a command wrote before it failed.
-message<schema::Reply> compact_copy(schema::Reply::Reader result) {
-  builder<schema::Reply> clean;
-  reply{*clean}.copy(result);
-  return clean.finish();
-}
+// Results share a builder until they have filled half of it, because a new builder costs more than a short command.
+constexpr size_t result_builder_bytes = 2048;
 
 } // namespace
 
@@ -168,10 +164,10 @@ void execution::adopt_version(schema::Batch::Reader batch) {
 /// Returns the error reply if the command is unknown in the version in use or has a wrong number of arguments, or `nullopt`.
 /// Sessions keep the reply, so it must not depend on the commands of later versions. Gateways do not know the version in use.
 std::optional<std::string> execution::check(arguments command) const {
-  auto found = commands_.look_up(command);
+  auto* found = command.empty() ? nullptr : commands_.find(command[0]);
   auto in_use = state_.version;
-  if (found.command && (found.command->since <= in_use.machine || !in_use.is_set())) // A new cluster may be read at once.
-    return found.error;
+  if (found && (found->since <= in_use.machine || !in_use.is_set())) // A new cluster may be read at once.
+    return found->accepts_count(command.size()) ? std::nullopt : std::optional{wrong_arity_error(command[0])};
   return fmt::format("{} in version {} of the state machine; a command of a later version needs synod-ctl raise-version",
                      unknown_command_error(command.empty() ? "" : command[0]), std::max<uint16_t>(1, in_use.machine));
 }
@@ -296,14 +292,20 @@ void execution::apply(uint64_t session, uint64_t cid, bool keep_result, const op
   // A result that is too large to keep is built only if a client waits here. All replicas measure it, so they keep the same
   // results.
   reply_budget budget{output.wanted() ? reply_limit_bytes : session_table::result_limit_bytes};
-  builder<schema::Reply> built;
-  apply_operation(session, requested, reply{*built, budget});
+  auto built = spare_builder_ ? std::move(spare_builder_) : std::make_unique<builder<schema::Reply>>(result_builder_bytes);
+  auto& result = **built;
+  result.setNil();
+  result.setShape(schema::Reply::Shape::PLAIN);
+  apply_operation(session, requested, reply{result, budget});
   if (budget.exceeded())
     return output.error(commands_format::too_large);
-  auto result = !budget.has_replaced() ? built.finish() : compact_copy(built->asReader());
-  output.copy(*result);
+  auto written = result.asReader();
+  if (output.wanted())
+    output.copy(written);
   if (budget.taken() <= session_table::result_limit_bytes)
-    state_.sessions.keep(session, cid, std::move(result));
+    state_.sessions.keep(session, cid, written);
+  if (built->sizeInWords() * sizeof(capnp::word) <= result_builder_bytes / 2)
+    spare_builder_ = std::move(built);
 }
 
 void execution::apply_operation(uint64_t session, const operation& requested, reply result) {

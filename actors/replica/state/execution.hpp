@@ -184,6 +184,7 @@ private:
   bool fails_ = false;                                         // the batch is marked as failed
   std::array<operation, state_machine::max_prefetched> ahead_; // operations that were read ahead
   std::vector<arguments> prefetched_;
+  std::unique_ptr<builder<schema::Reply>> spare_builder_; // for the next result to keep; may be null
   recent_replies command_replies_;
   recent_replies query_replies_;
   std::optional<unfinished_batch> batch_;

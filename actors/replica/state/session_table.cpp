@@ -77,15 +77,15 @@ bool session_table::keeps_results(uint64_t id) const {
   return found != sessions_.end() && found->second.keep_results;
 }
 
-void session_table::keep(uint64_t id, uint64_t cid, message<schema::Reply> result) {
+void session_table::keep(uint64_t id, uint64_t cid, schema::Reply::Reader result) {
   auto found = sessions_.find(id);
   if (found == sessions_.end())
     return;
   auto& session = found->second;
   before_change(id, session);
-  session.results_bytes += held_bytes(result);
-  all_results_bytes_ += held_bytes(result);
-  session.results.emplace_back(cid, std::move(result));
+  auto bytes = held_bytes(session.results.emplace_back(cid, result).second);
+  session.results_bytes += bytes;
+  all_results_bytes_ += bytes;
   while ((session.results_bytes > results_limit_bytes && session.results.size() > 1)
          || (all_results_bytes_ > all_results_limit_ && !session.results.empty()))
     forget_first_result(session);
@@ -98,7 +98,7 @@ message<schema::Reply> session_table::result(uint64_t id, uint64_t cid) const {
   auto& results = found->second.results;
   auto kept =
     std::lower_bound(results.begin(), results.end(), cid, [](auto& result, uint64_t wanted) { return result.first < wanted; });
-  return kept != results.end() && kept->first == cid ? kept->second : message<schema::Reply>{};
+  return kept != results.end() && kept->first == cid ? kept->second.to_message() : message<schema::Reply>{};
 }
 
 uint64_t session_table::next_cid(uint64_t id) const {

@@ -1,6 +1,7 @@
 // Client sessions, which make each command take effect exactly once and in order.
 #pragma once
 
+#include "synod/actors/replica/state/kept_result.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/client.capnp.h"
 #include "synod/messages/message.hpp"
@@ -51,8 +52,8 @@ public:
   bool advance(uint64_t id, int64_t now);
 
   bool keeps_results(uint64_t id) const;
-  /// Stores a result for retries.
-  void keep(uint64_t id, uint64_t cid, message<schema::Reply> result);
+  /// Stores a copy of a result for retries.
+  void keep(uint64_t id, uint64_t cid, schema::Reply::Reader result);
   /// Returns the result of a command, or null if it is not kept.
   message<schema::Reply> result(uint64_t id, uint64_t cid) const;
 
@@ -70,12 +71,12 @@ public:
     uint64_t next_cid = 1;
     int64_t used = 0; ///< log time of the last use
     bool keep_results = false;
-    std::deque<std::pair<uint64_t, message<schema::Reply>>> results; ///< by cid, the oldest first
+    std::deque<std::pair<uint64_t, kept_result>> results; ///< by cid, the oldest first
     size_t results_bytes = 0;
   };
 
-  /// Iterates over the sessions as they were at construction, while the table keeps changing (copy on write; results are shared).
-  /// A table has at most one view at a time. The table must outlive the view and must not move.
+  /// Iterates over the sessions as they were at construction, while the table keeps changing (copy on write; large results are
+  /// shared). A table has at most one view at a time. The table must outlive the view and must not move.
   class snapshot_view {
   public:
     explicit snapshot_view(session_table& source);
@@ -106,7 +107,7 @@ public:
   void restore_clock(int64_t expired_at) { expired_at_ = expired_at; }
 
 private:
-  static size_t held_bytes(const message<schema::Reply>& result) { return result.size_bytes() + result_overhead_bytes; }
+  static size_t held_bytes(const kept_result& result) { return result.size_bytes() + result_overhead_bytes; }
   void before_change(uint64_t id, const session& state) {
     if (view_)
       view_->before_change(id, state);

@@ -40,7 +40,7 @@ uint64_t digest(const session_table& sessions) {
       add(&number, sizeof number);
     for (auto& [cid, result] : session.results) {
       add(&cid, sizeof cid);
-      auto text = reply_text(*result);
+      auto text = reply_text(*result.to_message());
       add(text.data(), text.size());
     }
   }

@@ -77,7 +77,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot restores the state machine, the sessions 
   builder<schema::Reply> kept;
   kept->setBulk(as_data("result"));
   state.sessions.advance(65536, 4);
-  state.sessions.keep(65536, 1, kept.finish());
+  state.sessions.keep(65536, 1, *kept.finish());
   state.sessions.expire(100);
   state.log_time = 100;
   write();

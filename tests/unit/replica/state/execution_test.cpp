@@ -474,4 +474,21 @@ TEST_CASE("every command is prefetched before it is applied, in groups of bounde
   CHECK(machine.max_count <= state_machine::max_prefetched);
 }
 
+TEST_CASE("a kept result contains nothing of the previous result") {
+  struct terse_machine : redis::machine {
+    terse_machine() : machine{limits{}, 1} {}
+    void apply(arguments command, reply result) override {
+      if (command[0] != "DEL")
+        redis::machine::apply(command, result);
+    }
+  };
+  auto state = fresh();
+  state.machine = std::make_unique<terse_machine>();
+  fixture one{std::move(state)};
+  one.perform({open_request(5, true), request_of(first_session, 1, {{"ZINCRBY", "z", "1.5", "m"}, {"DEL", "z"}})});
+  CHECK(one.subject.sessions().result(first_session, 1)->getShape() == schema::Reply::Shape::DECIMAL);
+  CHECK(one.subject.sessions().result(first_session, 2)->getShape() == schema::Reply::Shape::PLAIN);
+  CHECK(one.subject.sessions().result(first_session, 2)->isNil());
+}
+
 } // namespace synod::execution_test

@@ -22,13 +22,13 @@ TEST_CASE("a session drops its own results if the results of all sessions exceed
   session_table subject{1000, 11'000};
   for (uint64_t id : {1, 2, 3})
     subject.open(id, id, true, 0);
-  subject.keep(1, 1, result_of(4000));
-  subject.keep(2, 1, result_of(3000));
-  subject.keep(2, 2, result_of(4000));
+  subject.keep(1, 1, *result_of(4000));
+  subject.keep(2, 1, *result_of(3000));
+  subject.keep(2, 2, *result_of(4000));
   CHECK(subject.result(1, 1));
   CHECK_FALSE(subject.result(2, 1));
   CHECK(subject.result(2, 2));
-  subject.keep(3, 1, result_of(5000));
+  subject.keep(3, 1, *result_of(5000));
   CHECK_FALSE(subject.result(3, 1));
   SUBCASE("closing a session frees its bytes") {
     subject.close(1);
@@ -38,7 +38,7 @@ TEST_CASE("a session drops its own results if the results of all sessions exceed
     subject.advance(3, 900);
     subject.expire(1100);
   }
-  subject.keep(3, 2, result_of(5000));
+  subject.keep(3, 2, *result_of(5000));
   CHECK(subject.result(3, 2));
 }
 
@@ -72,7 +72,7 @@ TEST_CASE("a snapshot view returns the sessions as they were at its creation") {
   for (uint64_t id = 10; id < 20; ++id) {
     subject.open(100 + id, id, true, 0);
     subject.advance(id, 5);
-    subject.keep(id, 1, result_of(id * 10));
+    subject.keep(id, 1, *result_of(id * 10));
   }
   auto then = dump(subject);
   session_table::snapshot_view frozen{subject};
@@ -85,7 +85,7 @@ TEST_CASE("a snapshot view returns the sessions as they were at its creation") {
     first = then.substr(0, then.find('\n') + 1);
   }
   subject.advance(11, 700);
-  subject.keep(11, 2, result_of(5));
+  subject.keep(11, 2, *result_of(5));
   subject.advance(11, 701);
   subject.close(12);
   subject.advance(13, 1500);
@@ -101,7 +101,7 @@ TEST_CASE("a session table can be restored from a snapshot view") {
   subject.open(7, 10, true, 3);
   subject.open(8, 20, false, 4);
   subject.advance(10, 5);
-  subject.keep(10, 1, result_of(100));
+  subject.keep(10, 1, *result_of(100));
   {
     session_table::snapshot_view frozen{subject};
     while (auto next = frozen.next())
@@ -124,10 +124,10 @@ TEST_CASE("the results of restored sessions count against the limit") {
   session_table::session x;
   x.number = 1;
   x.keep_results = true;
-  x.results.emplace_back(1, result_of(6000));
+  x.results.emplace_back(1, *result_of(6000));
   REQUIRE(subject.restore(1, x));
   subject.open(2, 2, true, 0);
-  subject.keep(2, 1, result_of(5000));
+  subject.keep(2, 1, *result_of(5000));
   CHECK_FALSE(subject.result(2, 1));
 }
 
