@@ -30,6 +30,21 @@ constexpr size_t kept_arguments = 1024;
 
 constexpr size_t argument_overhead_bytes = 16; // added to the size of each argument for `limits::command_bytes`
 
+/// Reads a complete line of `first` and a valid length of at most 7 digits, and advances `at`. Returns false for any other input.
+/// A zero byte must follow the input.
+[[gnu::always_inline]] inline bool take_short_length(const char*& at, char first, size_t& length) {
+  auto digit = [&at] { return static_cast<size_t>(*at - '0'); };
+  if (*at++ != first || (length = digit()) > 9)
+    return false;
+  for (++at; *at != '\r'; ++at) {
+    if (digit() > 9 || length == 0 || length >= 1'000'000)
+      return false;
+    length = 10 * length + digit();
+  }
+  at += 2;
+  return at[-1] == '\n';
+}
+
 } // namespace
 
 void parser::feed(std::string_view bytes) {
@@ -97,6 +112,26 @@ parser::outcome parser::read_length(char first, std::optional<int64_t>& number, 
   return outcome::command;
 }
 
+/// Reads an array that is complete, valid and within the limits, which saves a tenth of the instructions of a pipelined SET.
+/// Returns false for any other input, and leaves it to the incremental parser.
+bool parser::read_whole_command() {
+  const char *at = buffer_.c_str() + position_, *end = buffer_.c_str() + buffer_.size();
+  size_t left = 0, bytes = 0;
+  if (awaits_login_ || !take_short_length(at, '*', left) || left == 0 || left > kept_arguments)
+    return false;
+  for (size_t size = 0; left > 0 && take_short_length(at, '$', size) && size + 2 <= static_cast<size_t>(end - at); --left) {
+    arguments_.push_back({at, size});
+    at += size + 2;
+    bytes += size + argument_overhead_bytes;
+  }
+  if (left > 0 || bytes > limits_.command_bytes) {
+    arguments_.clear();
+    return false;
+  }
+  position_ = static_cast<size_t>(at - buffer_.c_str());
+  return true;
+}
+
 parser::outcome parser::next() {
   if (broken_)
     return outcome::broken;
@@ -120,6 +155,8 @@ parser::outcome parser::next() {
         return result;
       continue;
     }
+    if (read_whole_command())
+      return outcome::command;
     std::optional<int64_t> count;
     if (auto result = read_length('*', count, "Protocol error: too big mbulk count string"); result != outcome::command)
       return result;
@@ -266,6 +303,8 @@ void writer::no_array() {
 }
 
 void writer::status(std::string_view text) {
+  if (text == "OK") // The reply to most writes.
+    return put("+OK\r\n");
   put("+");
   put(text);
   put("\r\n");
@@ -375,9 +414,9 @@ void writer::reply(schema::Reply::Reader source) {
     case schema::Reply::NIL:
       return nil();
     case schema::Reply::STATUS:
-      return status({source.getStatus().begin(), source.getStatus().size()});
+      return status(view(source.getStatus().asBytes()));
     case schema::Reply::ERROR:
-      return error({source.getError().begin(), source.getError().size()});
+      return error(view(source.getError().asBytes()));
     case schema::Reply::INTEGER:
       return source.getShape() == schema::Reply::Shape::BOOLEAN ? boolean(source.getInteger() != 0)
                                                                 : integer(source.getInteger());

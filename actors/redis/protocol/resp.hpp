@@ -55,6 +55,7 @@ public:
 private:
   outcome next_inline(std::string_view line);
   void drop_parsed();
+  bool read_whole_command();
   outcome read_bulk();
   bool read_line(std::string_view& line);
   outcome read_length(char first, std::optional<int64_t>& number, const char* too_long);

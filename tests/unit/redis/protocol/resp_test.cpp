@@ -212,4 +212,16 @@ TEST_CASE("the words of an inline command are freed while the next command is in
   CHECK(subject.held_bytes() < 2 * line.size());
 }
 
+TEST_CASE("a command with one wrong byte gives the same result whole and byte by byte") {
+  auto valid = array({"SET", "", "0123456789"}) + array({"PING"});
+  for (size_t limit : {60, 61})
+    for (size_t i = 0; i < valid.size(); ++i)
+      for (auto byte : "*$-/019:\r\n\xff")
+        for (size_t replaced : {0, 1}) {
+          auto bytes = std::string{valid}.replace(i, replaced, 1, byte);
+          REQUIRE(parse(bytes, SIZE_MAX, limit) == parse(bytes, 1, limit));
+        }
+  CHECK(error_of("*1\r\n$18446744073709551617\r\nx\r\n") == "Protocol error: invalid bulk length");
+}
+
 } // namespace synod::resp_test
