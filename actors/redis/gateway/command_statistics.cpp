@@ -26,7 +26,7 @@ uint32_t argument_queue::push(arguments command) {
   put_size(command.size());
   for (auto argument : kept) {
     put_size(argument.size());
-    to += argument.copy(to, max_argument_bytes);
+    to = std::copy_n(argument.data(), std::min(argument.size(), max_argument_bytes), to);
   }
   return static_cast<uint32_t>(bytes);
 }
@@ -63,26 +63,34 @@ std::vector<std::string> argument_queue::unpack(std::string_view packed) {
 }
 
 /// Reuses the memory of the oldest entry, because all commands are slow while a node is overloaded.
-void slow_log::add(std::string_view packed_arguments, std::chrono::nanoseconds took, int64_t wall_clock_us,
-                   const client_state& client) {
+void slow_log::add(std::string_view packed_arguments, std::chrono::nanoseconds took, const client_state& client) {
   if (max_entries_ == 0)
     return;
-  auto& added = entries_.emplace_front();
-  if (entries_.size() > max_entries_) {
-    added = std::move(entries_.back());
-    entries_.pop_back();
-  }
+  if (end_ == max_entries_)
+    end_ = 0;
+  else if (end_ == size())
+    entries_.resize(end_ + 1);
+  auto& added = entries_[end_++];
   added.id = next_id_++;
-  added.wall_clock_us = wall_clock_us;
-  added.took = std::chrono::duration_cast<std::chrono::microseconds>(took);
-  added.packed_arguments = packed_arguments;
-  added.client_address = client.remote_address;
-  added.client_name = client.name;
+  added.wall_clock_us = wall_clock_us_;
+  added.took = took;
+  if (std::exchange(added.client_id, client.id) != client.id)
+    added.client_address = client.remote_address;
+  if (added.client_name != client.name)
+    added.client_name = client.name;
+  added.packed_arguments.clear(); // Appending is cheaper than assigning.
+  added.packed_arguments += packed_arguments;
 }
 
 void slow_log::set_max_entries(size_t count) {
   max_entries_ = count;
-  entries_.resize(std::min(entries_.size(), count));
+  keep_newest(std::min(size(), count));
+}
+
+void slow_log::keep_newest(size_t count) {
+  std::rotate(entries_.begin(), entries_.begin() + static_cast<ptrdiff_t>(end_), entries_.end());
+  entries_.erase(entries_.begin(), entries_.end() - static_cast<ptrdiff_t>(count));
+  end_ = count;
 }
 
 } // namespace synod

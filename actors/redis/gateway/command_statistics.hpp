@@ -8,8 +8,9 @@
 #include <absl/container/flat_hash_map.h>
 
 #include <chrono>
-#include <deque>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace synod {
@@ -54,8 +55,9 @@ public:
   struct entry {
     uint64_t id;
     int64_t wall_clock_us;
-    std::chrono::microseconds took;
+    std::chrono::nanoseconds took;
     std::string packed_arguments; ///< see `argument_queue::unpack`
+    std::optional<uint64_t> client_id;
     std::string client_address;
     std::string client_name;
   };
@@ -65,15 +67,26 @@ public:
   bool is_slow(std::chrono::nanoseconds took) const {
     return threshold.count() >= 0 && std::chrono::duration_cast<std::chrono::microseconds>(took) >= threshold;
   }
-  void add(std::string_view packed_arguments, std::chrono::nanoseconds took, int64_t wall_clock_us, const client_state& client);
-  /// Returns the entries, the newest first.
-  const std::deque<entry>& entries() const { return entries_; }
-  void clear() { entries_.clear(); }
+  /// Sets the time of the next entries. Calls `wall_clock_us` only once for the replies that arrive together.
+  void set_time(client_state::time_point now, auto wall_clock_us) {
+    if (std::exchange(now_, now) != now)
+      wall_clock_us_ = wall_clock_us();
+  }
+  void add(std::string_view packed_arguments, std::chrono::nanoseconds took, const client_state& client);
+  size_t size() const { return entries_.size(); }
+  /// Returns an entry. The newest has index 0. Requires `index < size()`.
+  const entry& operator[](size_t index) const { return entries_[(end_ + size() - 1 - index) % size()]; }
+  void clear() { keep_newest(0); }
   size_t max_entries() const { return max_entries_; }
   void set_max_entries(size_t count);
 
 private:
-  std::deque<entry> entries_;
+  void keep_newest(size_t count);
+
+  std::vector<entry> entries_; // a ring
+  size_t end_ = 0;             // the index after the newest entry
+  client_state::time_point now_ = client_state::time_point::min();
+  int64_t wall_clock_us_ = 0;
   size_t max_entries_ = 128;
   uint64_t next_id_ = 0;
 };

@@ -737,7 +737,7 @@ std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
 }
 
 /// Counts a submitted command in the statistics, and sends its reply.
-void connection::complete(reply_queue::entry& awaited, std::string bytes) {
+void connection::complete(reply_queue::entry& awaited, std::string&& bytes) {
   auto& statistics = shared_.statistics;
   auto took = shared_.now - awaited.since;
   auto& usage = statistics.by_command[awaited.command];
@@ -745,8 +745,10 @@ void connection::complete(reply_queue::entry& awaited, std::string bytes) {
   usage.time += took;
   auto is_write = awaited.what == kind::transaction || awaited.command->spec.access == command_spec::write;
   (is_write ? statistics.writes : statistics.reads).add(took);
-  if (statistics.slow.is_slow(took))
-    statistics.slow.add(replies_.arguments_of(awaited), took, services_.wall_clock_us(), client_);
+  if (statistics.slow.is_slow(took)) {
+    statistics.slow.set_time(shared_.now, [this] { return services_.wall_clock_us(); });
+    statistics.slow.add(replies_.arguments_of(awaited), took, client_);
+  }
   auto is_barrier = awaited.what == kind::barrier;
   replies_.complete(awaited, std::move(bytes));
   if (is_barrier)

@@ -160,7 +160,7 @@ private:
 
   std::string format_reply(uint64_t ticket, reply_queue::entry& awaited, schema::Reply::Reader reply);
   std::string exec_reply(schema::Reply::Reader reply, int version);
-  void complete(reply_queue::entry& awaited, std::string bytes);
+  void complete(reply_queue::entry& awaited, std::string&& bytes);
   void reply_with(auto write);
   void reply_error(std::string_view text);
   void reply_when_counted(std::string confirmations);

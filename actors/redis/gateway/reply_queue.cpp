@@ -27,13 +27,14 @@ reply_queue::entry* reply_queue::find_incomplete(uint64_t number) {
   return found.is_complete ? nullptr : &found;
 }
 
-void reply_queue::complete(entry& awaited, std::string bytes) {
+void reply_queue::complete(entry& awaited, std::string&& bytes) {
   check_invariant(has_in_flight(awaited.way), "commands in flight",
                   "a connection has no command in flight but received a reply to {}", awaited.command->spec.name);
   --in_flight_[static_cast<size_t>(awaited.way)];
   awaited.is_complete = true;
-  resp::clear_and_free(awaited.bytes);
-  if (!awaited.is_muted)
+  if (!awaited.bytes.empty())
+    resp::clear_and_free(awaited.bytes);
+  if (!awaited.is_muted && !bytes.empty())
     awaited.bytes = std::move(bytes);
   held_bytes_ += awaited.bytes.size();
   flush();
@@ -80,7 +81,8 @@ reply_queue::entry& reply_queue::push(kind what, std::string bytes) {
 void reply_queue::flush() {
   for (; !empty() && entries_.front().is_complete; entries_.pop_front(), ++first_number_) {
     held_bytes_ -= entries_.front().bytes.size();
-    output_ += entries_.front().bytes;
+    if (!entries_.front().bytes.empty()) // Most replies are written directly to the output.
+      output_ += entries_.front().bytes;
   }
   arguments_.release_before(empty() ? arguments_.end() : entries_.front().arguments_at);
 }

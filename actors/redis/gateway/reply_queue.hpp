@@ -50,7 +50,7 @@ public:
   /// Returns the entry with this number, or null if it is complete.
   entry* find_incomplete(uint64_t number);
   /// Completes an entry of `expect`, and invalidates the reference.
-  void complete(entry& awaited, std::string bytes);
+  void complete(entry& awaited, std::string&& bytes);
   /// Adds a complete reply.
   void add(std::string bytes);
   /// Like `add`, but joins the previous complete reply, because many messages of a subscriber may wait for one reply.

@@ -94,14 +94,14 @@ void slowlog_get(local_context& caller, arguments args, resp::writer out) {
   auto wanted = args.size() == 3 ? redis::parse_integer(args[2]) : 10;
   if (!wanted || *wanted < -1)
     return out.error("ERR count should be greater than or equal to -1");
-  auto& all = caller.shared.statistics.slow.entries();
+  auto& all = caller.shared.statistics.slow;
   auto count = std::min(all.size(), static_cast<size_t>(*wanted)); // -1 becomes the largest number.
   out.array(count);
   for (size_t i = 0; i < count && !out.full(); ++i) {
     out.array(6);
     out.integer(static_cast<int64_t>(all[i].id));
     out.integer(all[i].wall_clock_us / 1'000'000);
-    out.integer(all[i].took.count());
+    out.integer(all[i].took / std::chrono::microseconds{1});
     auto command = argument_queue::unpack(all[i].packed_arguments);
     out.array(command.size());
     for (auto& argument : command)
@@ -112,7 +112,7 @@ void slowlog_get(local_context& caller, arguments args, resp::writer out) {
 }
 
 void slowlog_len(local_context& caller, arguments, resp::writer out) {
-  out.integer(static_cast<int64_t>(caller.shared.statistics.slow.entries().size()));
+  out.integer(static_cast<int64_t>(caller.shared.statistics.slow.size()));
 }
 
 void slowlog_reset(local_context& caller, arguments, resp::writer out) {

@@ -130,4 +130,28 @@ TEST_CASE("the queue of arguments keeps the commands in flight while earlier one
   }
 }
 
+TEST_CASE("the slow log keeps the newest entries with their clients and times while its length changes") {
+  slow_log log;
+  size_t expected_size = 0;
+  uint64_t added = 0;
+  for (size_t length : {3, 9, 9, 2, 0, 4}) {
+    log.set_max_entries(length);
+    expected_size = std::min(expected_size + 5, length);
+    for (auto end = added + 5; added < end; ++added) {
+      client_state client{added / 4, std::to_string(added / 4), "", {}, {}};
+      client.name = std::to_string(added);
+      log.set_time(client_state::time_point{std::chrono::seconds{added / 2}}, [&] { return static_cast<int64_t>(added); });
+      log.add(client.name, 1s, client);
+    }
+    REQUIRE(log.size() == expected_size);
+    for (size_t i = 0; i < log.size(); ++i) {
+      auto number = added - 1 - i;
+      CHECK(log[i].packed_arguments == std::to_string(number));
+      CHECK(log[i].client_name == std::to_string(number));
+      CHECK(log[i].client_address == std::to_string(number / 4));
+      CHECK(log[i].wall_clock_us == static_cast<int64_t>(number / 2 * 2));
+    }
+  }
+}
+
 } // namespace synod::server_commands_test
