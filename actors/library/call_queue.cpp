@@ -1,5 +1,6 @@
 #include "synod/actors/library/call_queue.hpp"
 
+#include "synod/actors/library/numbered_queue.hpp"
 #include "synod/actors/library/replies.hpp"
 #include "synod/actors/library/singleton_threads.hpp"
 #include "synod/actors/role/error_text.hpp"
@@ -13,6 +14,7 @@ namespace {
 using steady_time = std::chrono::steady_clock::time_point;
 
 constexpr size_t word_overhead_bytes = 32; // Also keeps the words of a call below `operation::max_texts`.
+constexpr size_t max_spare_calls = 4096;   // The memory for more calls is freed after a burst.
 
 } // namespace
 
@@ -33,8 +35,8 @@ public:
 
   void on_exit() override {
     caf::anon_send_exit(std::exchange(of_elections_, nullptr), caf::exit_reason::user_shutdown);
-    for (auto& call : queue_->take(true))
-      complete(call, [&] { call.state->fail(queue_->stop_error()); });
+    for (auto& [wanted, call] : queue_->take(true))
+      complete(call, [this, &state = *call.state] { state.fail(queue_->stop_error()); });
     client::on_exit(); // Fails the reads and writes.
     for (auto& [number, call] : std::exchange(subscribing_, {}))
       complete(call, [this, &state = *call.state] { state.fail(queue_->stop_error()); });
@@ -47,32 +49,37 @@ private:
     client::on_peer(change);
   }
 
-  void on_wake() override { start_all(queue_->take(false)); }
+  void on_wake() override { start_all(queue_->take(false, std::move(spare_))); }
 
   void start_all(std::vector<queued_call> calls) {
     auto now = clock().now();
-    for (auto& call : calls)
-      call.request.what == call_request::kind::subscribe ? start_subscribe(std::move(call)) : start_command(std::move(call), now);
+    for (auto& [wanted, call] : calls)
+      if (wanted.what == call_request::kind::subscribe)
+        start_subscribe(wanted, std::move(call));
+      else
+        start_command(std::move(wanted.words), std::move(call), now);
+    calls.clear();
+    if (calls.capacity() <= max_spare_calls)
+      spare_ = std::move(calls);
     flush();
   }
 
-  void start_command(queued_call&& call, steady_time now) {
+  void start_command(std::vector<std::string> words, pending_call&& call, steady_time now) {
     if (has_expired(call, now) || !call.state->claim())
       return complete(call, [&] { call.state->fail(expiry_error(call, true)); });
-    auto number = submit(call.request.words, call.request.what == call_request::kind::read, now);
+    auto number = submit(words, !call.is_write, now);
     if (!number)
       return complete(call, [&] { call.state->fail(std::make_exception_ptr(not_performed{"too many calls are in flight"})); });
-    call.request.words = {};
     expire_at(next_check(call, now));
-    running_.emplace_hint(running_.end(), *number, std::move(call));
+    running_.push(*number, std::move(call));
   }
 
-  void start_subscribe(queued_call call) {
+  void start_subscribe(const call_request& wanted, pending_call call) {
     auto finish = [this, number = ++subscribes_](auto outcome) {
       if (auto found = subscribing_.extract(number))
         complete(found.mapped(), [&] { outcome(*found.mapped().state); });
     };
-    request(caf::actor_cast<session_actor>(this), caf::infinite, subscribe_atom_v, subscribe_of(call.request))
+    request(caf::actor_cast<session_actor>(this), caf::infinite, subscribe_atom_v, subscribe_of(wanted))
       .then(
         [finish](const message<schema::Notifications>& reply) {
           finish([&](call_state& state) { complete_subscribe(state, *reply); });
@@ -82,20 +89,19 @@ private:
   }
 
   void deliver(ticket origin, schema::Reply::Reader reply) override {
-    if (auto found = running_.extract(origin.connection))
-      complete(found.mapped(), [&] { found.mapped().state->succeed(value_of(reply)); });
+    if (auto found = running_.take(origin.connection))
+      complete(*found, [&] { found->state->succeed(value_of(reply)); });
     quit_if_drained();
   }
 
   void fail(ticket origin, session_failure failure, std::string_view why) override {
     auto is_stop = is_exiting() && failure != session_failure::session_lost;
-    if (auto found = running_.extract(origin.connection))
-      complete(found.mapped(),
-               [&] { found.mapped().state->fail(is_stop ? queue_->stop_error() : exception_of(error_of(failure, why))); });
+    if (auto found = running_.take(origin.connection))
+      complete(*found, [&] { found->state->fail(is_stop ? queue_->stop_error() : exception_of(error_of(failure, why))); });
   }
 
   /// Frees the call's share of the limits first, because its callback may make the next call.
-  void complete(const queued_call& call, const auto& set_outcome) {
+  void complete(const pending_call& call, const auto& set_outcome) {
     queue_->release(call.bytes);
     run_callback(set_outcome);
   }
@@ -105,18 +111,18 @@ private:
     queue_->log_->error("the callback of a call has thrown: {}", text_of(std::current_exception()));
   }
 
-  static bool is_stale(const queued_call& call) { return call.request.fence && !call.request.fence->is_held(); }
-  static bool has_expired(const queued_call& call, steady_time now) { return call.deadline <= now || is_stale(call); }
-  static steady_time next_check(const queued_call& call, steady_time now) {
-    return call.request.fence ? std::min(call.deadline, now + tenure_poll_interval) : call.deadline;
+  static bool is_stale(const pending_call& call) { return call.fence && !call.fence->is_held(); }
+  static bool has_expired(const pending_call& call, steady_time now) { return call.deadline <= now || is_stale(call); }
+  static steady_time next_check(const pending_call& call, steady_time now) {
+    return call.fence ? std::min(call.deadline, now + tenure_poll_interval) : call.deadline;
   }
 
-  static std::exception_ptr expiry_error(const queued_call& call, bool is_withdrawn) {
+  static std::exception_ptr expiry_error(const pending_call& call, bool is_withdrawn) {
     if (is_stale(call) && is_withdrawn)
       return std::make_exception_ptr(stale_token{"the tenure has ended"});
     if (is_stale(call))
       return std::make_exception_ptr(outcome_unknown{"the tenure has ended; the command may still be performed"});
-    if (is_withdrawn && call.request.what == call_request::kind::write)
+    if (is_withdrawn && call.is_write)
       return std::make_exception_ptr(not_performed{unsent_timeout_text});
     return exception_of(caf::sec::request_timeout);
   }
@@ -124,21 +130,22 @@ private:
   void expire(steady_time now) override {
     std::vector<uint64_t> expired;
     auto earliest = drained_at_;
-    for (auto& [number, call] : running_)
+    running_.for_each([&](uint64_t number, const pending_call& call) {
       if (has_expired(call, now))
         expired.push_back(number);
       else
         earliest = std::min(earliest, next_check(call, now));
+    });
     auto withdrawn = withdraw(expired);
     for (auto number : expired) {
-      auto& call = running_.at(number);
+      auto& call = *running_.find(number);
       if (std::ranges::binary_search(withdrawn, number)) {
         complete(call, [&] { call.state->fail(expiry_error(call, true)); });
-        running_.erase(number);
+        running_.take(number);
       } else {
         run_callback([&] { call.state->fail(expiry_error(call, false)); });
         call.deadline = steady_time::max();
-        call.request.fence = nullptr;
+        call.fence = nullptr;
       }
     }
     expire_at(earliest);
@@ -158,9 +165,10 @@ private:
   }
 
   std::shared_ptr<call_queue> queue_;
-  caf::actor of_elections_;                 // may be null
-  std::map<uint64_t, queued_call> running_; // by the number of the ticket
-  std::map<uint64_t, queued_call> subscribing_;
+  caf::actor of_elections_;              // may be null
+  numbered_queue<pending_call> running_; // by the number of the ticket
+  std::map<uint64_t, pending_call> subscribing_;
+  std::vector<queued_call> spare_; // empty
   uint64_t subscribes_ = 0;
   steady_time drained_at_ = steady_time::max(); // the end of the wait, once a stop was requested
 };
@@ -212,21 +220,22 @@ std::shared_ptr<call_state> call_queue::submit(call_request request) {
                   calls_.load(), options_.max_calls, bytes_.load(), max_bytes, bytes)}));
   } else {
     auto deadline = timeout < no_timeout ? actor_->home_system().clock().now() + std::max(timeout, {}) : steady_time::max();
-    state->set_deadline(deadline, request.what == call_request::kind::write);
+    pending_call call{state, std::move(request.fence), deadline, bytes, request.what == call_request::kind::write};
+    state->set_deadline(deadline, call.is_write);
     ++calls_;
     bytes_ += bytes;
-    waiting_.push_back({std::move(request), state, deadline, bytes});
+    waiting_.emplace_back(std::move(request), std::move(call));
     if (waiting_.size() == 1) // The lock keeps the actor's system alive.
       caf::anon_send(actor_, wake_atom_v);
   }
   return state;
 }
 
-std::vector<call_queue::queued_call> call_queue::take(bool detaches) {
+std::vector<call_queue::queued_call> call_queue::take(bool detaches, std::vector<queued_call> spare) {
   std::lock_guard guard{mutex_};
   if (detaches)
     actor_ = nullptr;
-  return std::exchange(waiting_, {});
+  return std::exchange(waiting_, std::move(spare));
 }
 
 void call_queue::release(size_t bytes) {

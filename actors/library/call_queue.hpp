@@ -35,15 +35,18 @@ public:
 private:
   class caller;
 
-  struct queued_call {
-    call_request request;
+  /// The part of a call that is needed until its reply.
+  struct pending_call {
     std::shared_ptr<call_state> state;
+    std::shared_ptr<const tenure> fence;
     std::chrono::steady_clock::time_point deadline;
     size_t bytes;
+    bool is_write;
   };
+  using queued_call = std::pair<call_request, pending_call>;
 
-  /// Returns the waiting calls. With `detaches`, later calls fail.
-  std::vector<queued_call> take(bool detaches);
+  /// Returns the waiting calls. With `detaches`, later calls fail. Later calls reuse the memory of `spare`, which must be empty.
+  std::vector<queued_call> take(bool detaches, std::vector<queued_call> spare = {});
   void release(size_t bytes);
   caf::actor spawn_caller(const environment_ptr& environment, client::options options, caf::actor of_elections);
   std::exception_ptr stop_error();

@@ -37,11 +37,12 @@ void check_may_wait(const char* what) {
                              "it from another thread"};
 }
 
-void call_state::complete(reply_value reply, std::exception_ptr why) {
+void call_state::complete(reply_value&& reply, std::exception_ptr why) {
   std::unique_lock guard{mutex_};
-  if (!std::exchange(is_complete_, true)) {
+  if (!is_complete_) {
     reply_ = std::move(reply);
     failure_ = std::move(why);
+    is_complete_.store(true, std::memory_order_release);
   }
   auto callback = std::exchange(callback_, nullptr);
   guard.unlock();
@@ -58,11 +59,11 @@ bool call_state::wait_for(std::chrono::nanoseconds limit) {
     check_may_wait("future::get or future::wait_for");
     auto part = tenure_of_thread ? std::min<std::chrono::nanoseconds>(limit, tenure_poll_interval) : limit;
     auto until = std::min(std::chrono::steady_clock::now() + part - loop_grace_time, deadline_);
-    if (completed_.wait_until(guard, until + loop_grace_time, [this] { return is_complete_; }))
+    if (completed_.wait_until(guard, until + loop_grace_time, [this] { return is_complete_.load(); }))
       break;
     if (until == deadline_) { // The callback stays for the loop, which completes the call too.
-      is_complete_ = true;
       failure_ = blocked_loop_error(claim() && is_write_);
+      is_complete_ = true;
     }
     if (has_tenure_ended())
       wait_after_tenure -= part;
@@ -72,29 +73,28 @@ bool call_state::wait_for(std::chrono::nanoseconds limit) {
 }
 
 const reply_value& call_state::get() {
-  while (!wait_for(no_timeout)) {
+  while (!is_complete_ && !wait_for(no_timeout)) {
   }
-  if (wait_after_tenure.count() <= 0)
-    if (std::lock_guard guard{mutex_}; !is_complete_) // The call continues, because other threads may wait for it too.
-      throw outcome_unknown{"the tenure has ended, and the call has no result; a command may still be performed"};
+  if (!is_complete_) // The call continues, because other threads may wait for it too.
+    throw outcome_unknown{"the tenure has ended, and the call has no result; a command may still be performed"};
   if (failure_)
     std::rethrow_exception(failure_);
   return reply_;
 }
 
 void call_state::drop_callback() {
-  std::function<void()> dropped; // Destroyed after the lock is released.
+  absl::AnyInvocable<void()> dropped; // Destroyed after the lock is released.
   std::lock_guard guard{mutex_};
   dropped.swap(callback_);
 }
 
-void call_state::then(std::function<void()> callback) {
+void call_state::then(absl::AnyInvocable<void()> callback) {
   std::unique_lock guard{mutex_};
   if (is_complete_) {
     guard.unlock();
     callback();
   } else if (callback_) {
-    callback_ = [first = std::move(callback_), second = std::move(callback)] {
+    callback_ = [first = std::move(callback_), second = std::move(callback)]() mutable {
       first();
       second();
     };

@@ -3,12 +3,15 @@
 
 #include "synod/actors/library/command_encoding.hpp"
 
+#include <absl/functional/any_invocable.h>
+
 #include <atomic>
 #include <condition_variable>
 #include <exception>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <utility>
 
 namespace synod {
 
@@ -31,21 +34,21 @@ public:
 
   bool wait_for(std::chrono::nanoseconds limit);
   const reply_value& get();
-  void then(std::function<void()> callback);
+  void then(absl::AnyInvocable<void()> callback);
   void drop_callback();
 
 private:
-  void complete(reply_value reply, std::exception_ptr why);
+  void complete(reply_value&& reply, std::exception_ptr why);
 
   std::mutex mutex_;
   std::condition_variable completed_;
   std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::time_point::max();
   std::atomic<bool> is_claimed_ = false;
   bool is_write_ = false;
-  bool is_complete_ = false;
+  std::atomic<bool> is_complete_ = false; // Once it is set, the outcome is constant and needs no lock.
   reply_value reply_;
   std::exception_ptr failure_;
-  std::function<void()> callback_;
+  absl::AnyInvocable<void()> callback_;
 };
 
 /// Returns true if this thread runs the function of a singleton, and its tenure has ended.
@@ -101,7 +104,7 @@ public:
     static_assert(accepts_future,
                   "A single callback must accept a const synod::future<Result>&; or use then(on_result, on_error).");
     if constexpr (accepts_future)
-      state_->then([ready = *this, held = std::make_shared<Callback>(std::move(callback))] { (*held)(ready); });
+      state_->then([ready = *this, held = std::move(callback)]() mutable { held(std::as_const(ready)); });
   }
 
   /// Like the other form, but calls `on_result(result)` or `on_error(const synod::error&)`. A `void` result has no argument.

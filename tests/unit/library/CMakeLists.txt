@@ -4,6 +4,7 @@ synod_sources(unit-tests
   layout_builder_test.cpp
   machine_test.cpp
   map_test.cpp
+  numbered_queue_test.cpp
   singleton_election_test.cpp
   snapshot_stream_test.cpp
   type_facts_test.cpp
