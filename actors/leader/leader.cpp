@@ -256,12 +256,14 @@ void leader::on_p2b(const message<schema::P2b>& p2b) {
     events_.ignored("p2b", "the votes are for an earlier ballot",
                     {{"acceptor", node_ref{p2b->getAcceptor()}}, {"ballot", under}});
   if (under == ballot_)
-    for (auto slot : p2b->getSlots())
+    for (auto slot : p2b->getSlots()) {
+      leading->thrifty.answered(p2b->getAcceptor(), slot, [this] { return clock().now(); });
       if (auto* voted = leading->proposals.find(slot)) {
         if (peers_->acceptors.find(p2b->getAcceptor())) // Measure only acceptors that are connected.
           leading->thrifty.voted(p2b->getAcceptor());
         send(voted->commander, vote{p2b->getAcceptor(), under});
       }
+    }
   send_waiting(*leading, p2b->getAcceptor());
 }
 

@@ -373,6 +373,8 @@ void leader::send_deferred() {
   if (!leading)
     return;
   leading->deferred_bytes = 0;
+  if (!leading->deferred.empty())
+    leading->thrifty.sent_deferred(leading->deferred.back()->getSlot(), clock().now());
   for (auto& pvalue : std::exchange(leading->deferred, {})) {
     auto slot = pvalue->getSlot();
     for (auto node : peers_->deferred) {

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,10 @@ namespace synod {
 /// During a measurement, no acceptor is deferred, and the class counts the votes that arrive before the decision. The resulting
 /// choice lasts for `choice_lifetime`. It is dropped early if a slot waits longer than `max_wait`, if latency stays well above
 /// the measured baseline, or if an acceptor disconnects. The next measurement then takes twice as long, up to `max_measurement`.
+///
+/// Under overload, the deferred acceptors are slow too, and sending to them at once would only add work. Twice their latency
+/// therefore replaces a lower baseline, provided that all chosen acceptors still take part in decisions. The factor allows for
+/// a decision's wait for the slowest of several votes.
 class thrifty_quorum {
 public:
   using time_point = caf::actor_clock::time_point;
@@ -48,6 +53,22 @@ public:
   void voted(node_id acceptor) {
     ++early_votes_[acceptor];
     ++votes_;
+    if (!deferred_.contains(acceptor))
+      recent_voters_.insert(acceptor);
+  }
+
+  /// Notes that the deferred acceptors were sent the p2a's up to `slot`.
+  void sent_deferred(uint64_t slot, time_point now) {
+    if (!probe_ && !deferred_.empty())
+      probe_ = probe{slot, now};
+  }
+
+  /// Notes any vote, also for a decided slot. Calls `now` only for the first answer to `sent_deferred`.
+  void answered(node_id acceptor, uint64_t slot, auto now) {
+    if (!probe_ || slot < probe_->slot || !deferred_.contains(acceptor))
+      return;
+    deferred_latency_ = std::chrono::duration_cast<duration>(now() - probe_->sent);
+    probe_.reset();
   }
 
   /// Records the time from a proposal to its decision.
@@ -62,7 +83,7 @@ public:
                          time_point::duration oldest_wait, time_point now) {
     auto all_connected =
       std::all_of(acceptors.begin(), acceptors.end(), [&](auto acceptor) { return connected.contains(acceptor); });
-    compare(std::exchange(recent_, {}));
+    compare(std::exchange(recent_, {}), accept.satisfied_by(std::exchange(recent_voters_, {})));
     if (oldest_wait > max_wait || slow_updates_ >= max_slow_updates || !all_connected) {
       if (!deferred_.empty())
         measure_for_ = std::min(2 * measure_for_, max_measurement);
@@ -83,11 +104,18 @@ public:
     early_votes_.clear();
     votes_ = 0;
     baseline_ = {};
+    probe_.reset();
+    deferred_latency_ = {};
     slow_updates_ = 0;
     since_ = now;
   }
 
 private:
+  struct probe {
+    uint64_t slot;
+    time_point sent;
+  };
+
   struct mean {
     duration sum{0};
     int64_t slots = 0;
@@ -100,11 +128,13 @@ private:
   };
 
   /// Counts consecutive updates whose latency is well above the baseline.
-  void compare(const mean& recent) {
+  void compare(const mean& recent, bool have_chosen_voted) {
     if (deferred_.empty() || recent.slots == 0)
       return;
     auto usual = baseline_.value();
-    slow_updates_ = recent.value() > usual + std::clamp(usual, min_slowdown, max_slowdown) ? slow_updates_ + 1 : 0;
+    auto limit =
+      (have_chosen_voted ? std::max(usual, 2 * deferred_latency_) : usual) + std::clamp(usual, min_slowdown, max_slowdown);
+    slow_updates_ = recent.value() > limit ? slow_updates_ + 1 : 0;
   }
 
   void choose(const node_set& acceptors, const quorum& accept, time_point now) {
@@ -118,10 +148,13 @@ private:
 
   node_set deferred_;
   std::map<node_id, uint64_t> early_votes_;
+  node_set recent_voters_; // chosen acceptors with an early vote since the last update
   uint64_t votes_ = 0;
-  time_point since_; // start of the current measurement or choice
-  mean baseline_;    // latency during the measurement
-  mean recent_;      // latency since the last update
+  time_point since_;             // start of the current measurement or choice
+  mean baseline_;                // latency during the measurement
+  mean recent_;                  // latency since the last update
+  std::optional<probe> probe_;   // the deferred p2a whose latency is being measured
+  duration deferred_latency_{0}; // of the latest probe
   int slow_updates_ = 0;
   std::chrono::milliseconds measure_for_ = min_measurement;
 };

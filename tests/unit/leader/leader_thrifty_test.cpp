@@ -120,4 +120,21 @@ TEST_CASE_FIXTURE(leader_fixture, "a deferred p2a that waits for credit is sent 
   CHECK(got() == slots{71});
 }
 
+TEST_CASE_FIXTURE(fixture, "slow decisions end the thrifty quorum only if the deferred acceptor answers faster") {
+  auto run = [this, slot = slot_number{65}](bool is_third_slow) mutable {
+    for (auto end = slot + 12; slot < end; ++slot) {
+      propose(value_of(mine, slot, 1));
+      pass(milliseconds{15});
+      vote(0, mine, {slot});
+      vote(1, mine, {slot});
+      pass(milliseconds{is_third_slow ? 20 : 5});
+      vote(2, mine, {slot});
+      pass(milliseconds{10});
+    }
+    return status("deferred acceptors").getNumber();
+  };
+  CHECK(run(true) == 1);
+  CHECK(run(false) == 0);
+}
+
 } // namespace synod::leader_thrifty_test

@@ -19,6 +19,8 @@ struct fixture {
   void decide(thrifty_quorum::duration latency, int times) {
     for (int i = 0; i < times; ++i)
       subject.decided(latency);
+    for (auto acceptor : voters)
+      vote(acceptor, times);
   }
   /// Returns the number of updates with this latency until no acceptor is deferred, at most `max_updates`.
   int updates_until_reset(thrifty_quorum::duration latency) {
@@ -38,6 +40,7 @@ struct fixture {
 
   static constexpr int max_updates = 30;
   node_set all{1, 2, 3}, connected{1, 2, 3};
+  node_set voters; // of each decision
   thrifty_quorum::time_point now{1h};
   thrifty_quorum subject{now};
 };
@@ -149,6 +152,29 @@ TEST_CASE_FIXTURE(fixture, "no acceptor is deferred if the quorum needs all of t
   vote(2, 60);
   now += 1h;
   CHECK(subject.update(all, connected, quorum{all, 3}, 0ms, now).empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "slow deferred acceptors raise the tolerated latency while the chosen acceptors vote") {
+  choose();
+  subject.sent_deferred(7, now);
+  subject.sent_deferred(8, now + 20ms);
+  subject.answered(1, 7, [&] { return now; });
+  subject.answered(2, 6, [&] { return now; });
+  subject.answered(2, 7, [&] { return now + 30ms; });
+  voters = {1, 3};
+  CHECK(updates_until_reset(65ms) == max_updates);
+  SUBCASE("up to twice their own") {
+    CHECK(updates_until_reset(66ms) == thrifty_quorum::max_slow_updates);
+  }
+  SUBCASE("not if a chosen acceptor is silent") {
+    voters = {1, 2};
+    CHECK(updates_until_reset(40ms) == thrifty_quorum::max_slow_updates);
+  }
+  SUBCASE("only until the next measurement") {
+    subject.reset(now);
+    choose();
+    CHECK(updates_until_reset(6ms) == thrifty_quorum::max_slow_updates);
+  }
 }
 
 } // namespace synod::thrifty_quorum_test
