@@ -33,14 +33,17 @@ struct load {
   clock_type::time_point end = clock_type::now() + 1s;
   std::vector<float> latencies_us{};
   std::promise<void> finished{};
+  std::future<void> done = finished.get_future();
 
   /// Records a call. Returns whether another one should follow.
   bool complete(clock_type::time_point started) {
     auto now = clock_type::now();
     latencies_us.push_back(std::chrono::duration<float, std::micro>{now - started}.count());
-    if (now >= end && --in_flight == 0)
-      finished.set_value();
-    return now < end;
+    if (now < end)
+      return true;
+    if (--in_flight == 0) // The main thread may destroy this object before `set_value` returns.
+      std::promise<void>{std::move(finished)}.set_value();
+    return false;
   }
 };
 
@@ -134,7 +137,7 @@ void measure(const std::filesystem::path& directory, int rounds) {
         auto start = clock_type::now();
         auto cpu = std::clock();
         ways[i].second(running);
-        running.finished.get_future().get();
+        running.done.get();
         std::lock_guard guard{mutex};
         auto calls = static_cast<double>(running.latencies_us.size());
         costs[i].push_back(static_cast<double>(std::clock() - cpu) / calls);
