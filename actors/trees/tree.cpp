@@ -171,12 +171,13 @@ void check_totals(const tree_nodes::node* visited) {
 
 } // namespace
 
-void tree::check_invariants() const {
+void tree::check_invariants(bool allows_equal_keys) const {
   if (root_)
     check_totals(root_);
   std::string_view previous; // The items of a list have empty keys.
   for (auto next : all()) {
-    check_invariant(previous.empty() || previous < next.key, "tree", "the keys do not ascend");
+    check_invariant(previous.empty() || previous < next.key || (allows_equal_keys && previous == next.key), "tree",
+                    "the keys do not ascend");
     previous = next.key;
   }
 }

@@ -65,6 +65,7 @@ public:
     size_t rank;                           ///< of the first item whose key is not lower
     std::optional<std::string_view> value; ///< set if that item has the key
   };
+  /// Also accepts a tree with equal keys, and then finds any of them.
   search_result find(std::string_view key) const;
 
   /// Visits the items of a range, as in `for (auto visited : items.range(0, 10))`. The tree must not change meanwhile.
@@ -108,9 +109,10 @@ public:
   bool put(item added, tree_garbage& garbage);
 
   /// Visits all nodes: none is empty, and the totals of each branch match its children. In a tree with keys, the keys ascend.
-  void check_invariants() const;
+  void check_invariants(bool allows_equal_keys = false) const;
 
 private:
+  friend class tree_builder;
   friend class tree_garbage;
 
   size_t bytes_before(size_t rank) const;

@@ -37,7 +37,8 @@ leaf& own_leaf(node* at, size_t more_bytes, tree_garbage& garbage) {
   if (old.references == 1 && old.used + more_bytes <= old.capacity)
     return old;
   mark_rare<"tree: copies a shared leaf">(old.references > 1);
-  auto spare_bytes = std::min<size_t>(old.used / 8, leaf::max_bytes - std::min<size_t>(leaf::max_bytes, old.used + more_bytes));
+  auto spare_bytes =
+    std::min<size_t>(old.used / 128 * 16, leaf::max_bytes - std::min<size_t>(leaf::max_bytes, old.used + more_bytes));
   auto* made = copy_of(old, 0, old.count, more_bytes + spare_bytes);
   garbage.add(at);
   return *made;
@@ -122,7 +123,7 @@ replacement split_in_half(node* at, size_t index, item added, tree_garbage& garb
   return replacement{}.add(left).add(right);
 }
 
-/// At either end of the tree, a full leaf stays full, because queues and streams insert only there.
+/// At either end of the tree, a full node stays full, because queues and streams insert only there.
 replacement insert_into(node* at, size_t rank, item added, bool is_at_end, tree_garbage& garbage) {
   if (at->is_leaf) {
     auto space = leaf::space_for(added);
@@ -140,9 +141,10 @@ replacement insert_into(node* at, size_t rank, item added, bool is_at_end, tree_
   if (parent.count <= branch::max_children)
     return replacement{}.add(&parent);
   mark_rare<"tree: splits a branch">();
+  size_t cut = !is_at_end ? parent.count / 2 : index == 0 ? 1 : parent.count - 1;
   auto* right = new branch;
-  right->replace(0, 0, parent.children().subspan(parent.count / 2));
-  parent.replace(parent.count / 2, parent.count, {});
+  right->replace(0, 0, parent.children().subspan(cut));
+  parent.replace(cut, parent.count, {});
   return replacement{}.add(&parent).add(right);
 }
 

@@ -22,8 +22,14 @@ leaf* leaf::make(size_t capacity) {
   return made;
 }
 
-size_t leaf::space_for(item added) {
-  return sizeof(uint16_t) + varint_bytes(added.key.size()) + added.size();
+leaf* leaf::make(std::span<const uint16_t> offsets, std::string_view items, size_t content) {
+  auto* made = make(offsets.size_bytes() + items.size());
+  made->count = static_cast<uint16_t>(offsets.size());
+  made->used = static_cast<uint32_t>(offsets.size_bytes() + items.size());
+  made->content = static_cast<uint32_t>(content);
+  std::copy(offsets.begin(), offsets.end(), made->offsets());
+  std::copy(items.begin(), items.end(), made->items());
+  return made;
 }
 
 size_t leaf::content_of(size_t first, size_t last) const {
@@ -43,8 +49,7 @@ void leaf::insert(size_t index, item added) {
     offsets()[i] = static_cast<uint16_t>(offsets()[i - 1] + bytes);
   offsets()[index] = static_cast<uint16_t>(start);
   ++count;
-  auto* to = write_varint(items() + start, added.key.size());
-  std::copy(added.value.begin(), added.value.end(), std::copy(added.key.begin(), added.key.end(), to));
+  pack(added, items() + start);
   used += static_cast<uint32_t>(bytes + sizeof(uint16_t));
   content += static_cast<uint32_t>(added.size());
 }

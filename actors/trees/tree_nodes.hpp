@@ -1,10 +1,11 @@
-// The nodes of a `tree`. Only the tree's own sources include this header.
+// The nodes of a `tree`. Only the classes of this folder use them.
 #pragma once
 
 #include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/actors/trees/tree.hpp"
 #include "synod/messages/varint.hpp"
 
+#include <algorithm>
 #include <array>
 #include <span>
 
@@ -30,8 +31,15 @@ struct leaf : node {
 
   /// Returns a leaf without items. Throws `std::bad_alloc`.
   static leaf* make(size_t capacity);
+  /// Returns a full leaf with these offsets and packed items.
+  static leaf* make(std::span<const uint16_t> offsets, std::string_view items, size_t content);
   /// Returns how much `used` grows with this item.
-  static size_t space_for(item added);
+  static size_t space_for(item added) { return sizeof(uint16_t) + varint_bytes(added.key.size()) + added.size(); }
+  /// Packs an item, and returns its end.
+  static char* pack(item added, char* to) {
+    to = std::copy(added.key.begin(), added.key.end(), write_varint(to, added.key.size()));
+    return std::copy(added.value.begin(), added.value.end(), to);
+  }
 
   item at(size_t index) const;
   /// Returns the share of the items in [first, last) in `used`.

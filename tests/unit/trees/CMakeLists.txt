@@ -1,1 +1,1 @@
-synod_sources(unit-tests tree_test.cpp)
+synod_sources(unit-tests tree_builder_test.cpp tree_test.cpp)
