@@ -1,5 +1,7 @@
 #include "synod/actors/library/byte_map.hpp"
 
+#include "synod/actors/trees/tree_builder.hpp"
+
 #include <algorithm>
 
 namespace synod::internal {
@@ -36,6 +38,25 @@ trees::tree_garbage& byte_map::collect() {
     garbage_ = std::make_shared<trees::tree_garbage>();
   garbage_->free_some(nodes_per_change);
   return *garbage_;
+}
+
+void byte_map::fill(size_t count, const std::function<trees::item()>& next) {
+  trees::tree_builder ascending;
+  std::string last_key;
+  for (size_t i = 0; i < count; ++i) {
+    auto added = next();
+    auto& garbage = collect();
+    if (items_.empty() && (i == 0 || added.key > last_key)) {
+      ascending.push_back(added);
+      last_key = added.key;
+      continue;
+    }
+    if (items_.empty())
+      items_ = ascending.finish();
+    items_.put(added, garbage);
+  }
+  if (items_.empty())
+    items_ = ascending.finish();
 }
 
 void byte_map::erase(size_t first, size_t last) {

@@ -15,6 +15,8 @@ public:
   const trees::tree& items() const { return items_; }
   /// Returns whether the key is new.
   bool put(std::string_view key, std::string_view value) { return items_.put({key, value}, collect()); }
+  /// Puts `count` results of `next` into an empty map. Ascending keys are fastest.
+  void fill(size_t count, const std::function<trees::item()>& next);
   /// Removes the ranks in [first, last).
   void erase(size_t first, size_t last);
 

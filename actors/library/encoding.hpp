@@ -13,6 +13,7 @@
 #include <limits>
 #include <string>
 #include <string_view>
+#include <utility>
 
 /// Encodes values so that equal values give equal bytes on every host. Supported are integers, `bool`, enums, `float`, `double`,
 /// `std::string`, durations and time points, `array`, `vector`, `deque`, `list`, sets, maps, `optional`, `variant`, `pair`,
@@ -334,7 +335,9 @@ void read(reader& from, T& value) {
   } else if constexpr (is_container<T>) {
     value.clear();
     auto weight = from.is_command() ? from.known.weight(facts_of<T>().parts[0]()) : 0;
-    auto left = from.enter(32 + weight);
+    auto count = from.enter(32 + weight), left = count;
+    if constexpr (requires { value.read_entries(from, left); })
+      value.read_entries(from, std::exchange(left, 0));
     if constexpr (is_a<T, std::vector>)
       value.reserve(from.source ? left : 0); // Growing would need the memory twice.
     for (; left > 0; --left) {
@@ -345,11 +348,10 @@ void read(reader& from, T& value) {
           return typename T::value_type{};
       }();
       encoding::read(from, element);
-      auto before = value.size();
       value.insert(value.end(), std::move(element));
-      if (value.size() == before && !from.is_command() && !from.is_tagged)
-        throw decode_error{"two keys of a container are equal; their comparison must not change"};
     }
+    if (value.size() != count && !from.is_command() && !from.is_tagged)
+      throw decode_error{"two keys of a container are equal; their comparison must not change"};
     from.leave();
   }
 }

@@ -95,6 +95,20 @@ public:
   /// \cond
   // For the encoding.
   void insert(iterator, const value_type& entry) { put(entry.first, entry.second); }
+  /// Requires an empty map. Values are encoded again, because another release may have written other bytes for them.
+  void read_entries(encoding::reader& from, size_t count) {
+    std::string key;
+    encoding::writer value;
+    bytes_.fill(count, [&] {
+      value_type entry{};
+      encoding::read(from, entry);
+      key.clear();
+      value.bytes.clear();
+      encoding::internal::write_key(key, entry.first);
+      encoding::write(value, entry.second);
+      return trees::item{key, value.bytes};
+    });
+  }
   /// Returns null for a small map, which is not worth a chunk of its own.
   std::unique_ptr<snapshot_sink::part> copy_for_snapshot() const {
     if (bytes_.items().bytes() < snapshot_sink::chunk_bytes / 16)

@@ -41,6 +41,22 @@ TEST_CASE("a map has the order and the encoding of a std::map") {
   check_order<std::pair<std::vector<int>, std::array<uint8_t, 2>>>({{{0, -1}, {}}, {{0}, {255, 1}}, {{}, {9, 9}}, {{0}, {1, 2}}});
 }
 
+TEST_CASE("a map decodes its entries in any order, and refuses equal keys") {
+  using entries = std::vector<std::pair<int, int>>;
+  auto decoded = [](const entries& given) {
+    auto subject = encoding::decode<map<int, int>>(encoding::encode(given));
+    return entries(subject.begin(), subject.end());
+  };
+  entries sorted;
+  for (int i = 0; i < 1000; ++i)
+    sorted.emplace_back(i, -i);
+  auto mixed = sorted;
+  std::swap(mixed[300], mixed[700]);
+  CHECK((decoded(sorted) == sorted));
+  CHECK((decoded(mixed) == sorted));
+  CHECK_THROWS_AS(decoded({{1, 1}, {1, 2}}), decode_error);
+}
+
 TEST_CASE("a map behaves like a std::map, and its copies keep their content") {
   map<int, std::string> subject, copy;
   std::map<int, std::string> model, copied;
