@@ -20,12 +20,12 @@ void change_feed::add(std::string_view database, std::string_view changed_key, s
   if (!is_enabled())
     return;
   const std::string_view fields[] = {"db", database, "key", changed_key, "event", action};
-  items_.push_back({stream::entry_key(next_), stream::pack(fields)}, garbage_);
   auto header = stream{items_}.read_header();
+  items_.push_back({stream::entry_key(next_), stream::pack(fields, header.field_names)}, garbage_);
   header.last_id = next_;
   ++header.entries_added;
   ++next_.sequence;
-  trim(header);
+  trim(std::move(header));
 }
 
 /// Drops the entries above the limit, and stores the header.

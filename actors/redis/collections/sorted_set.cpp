@@ -1,9 +1,14 @@
 #include "synod/actors/redis/collections/sorted_set.hpp"
 
 #include "synod/actors/redis/collections/members.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/trees/tree_builder.hpp"
+
+#include <endian.h>
 
 #include <algorithm>
 #include <bit>
+#include <cstring>
 
 namespace synod::redis {
 
@@ -11,28 +16,79 @@ namespace {
 
 constexpr uint64_t sign_bit = uint64_t{1} << 63;
 
+constexpr auto& max_unindexed_members = shrinkable<"store: members of a sorted set without an index", 16, 1, affects::results>();
+constexpr size_t max_unindexed_bytes = 4096;
+
 uint64_t ordered_bits(double score) {
   auto bits = std::bit_cast<uint64_t>(score == 0 ? 0.0 : score);
-  return (bits & sign_bit) != 0 ? ~bits : bits | sign_bit;
+  return (bits & sign_bit) != 0 ? -bits : bits | sign_bit;
+}
+
+/// The first three bytes have the upper 23 bits, and a bit that is set if the lower six bytes follow. They are left out if they
+/// add only zeros, as for the integers up to 4096.
+packer pack_score(std::string_view prefix, uint64_t bits) {
+  auto is_long = bits << 23 != 0;
+  const uint64_t head = htobe64(bits | uint64_t{is_long} << 40), tail = htobe64(bits << 16);
+  char digits[3 + sizeof tail];
+  std::memcpy(digits, &head, 3);
+  std::memcpy(digits + 3, &tail, sizeof tail);
+  packer packed{std::string{prefix}};
+  packed.raw({digits, is_long ? 9u : 3u});
+  return packed;
 }
 
 double unpack_score(unpacker& from) {
-  auto bits = from.number<uint64_t>();
-  return std::bit_cast<double>((bits & sign_bit) != 0 ? bits ^ sign_bit : ~bits);
+  auto bits = uint64_t{from.number<uint16_t>()} << 48;
+  if (uint64_t third = from.number<uint8_t>(); third % 2 == 0) {
+    bits |= third << 40;
+  } else {
+    bits |= uint64_t{from.number<uint16_t>()} << 32;
+    bits |= from.number<uint32_t>();
+  }
+  return std::bit_cast<double>((bits & sign_bit) != 0 ? bits ^ sign_bit : -bits);
+}
+
+tree tree_of(const std::vector<scored_member>& sorted, bool has_index) {
+  std::vector<std::pair<std::string, double>> index(has_index ? sorted.size() : 0);
+  for (size_t i = 0; i < index.size(); ++i)
+    index[i] = {sorted_set::hashed_key(sorted[i].member), sorted[i].score};
+  std::sort(index.begin(), index.end());
+  trees::tree_builder built;
+  for (auto& [key, score] : index)
+    built.push_back({key, sorted_set::packed_score(score)});
+  for (auto& scored : sorted)
+    built.push_back({sorted_set::order_key(scored), {}});
+  return built.finish();
 }
 
 } // namespace
+
+sorted_set::sorted_set(const tree& items)
+  : items_{&items}, index_size_{!items.empty() && items[0].key.starts_with(hashed_tag) ? items.size() / 2 : 0} {}
+
+bool sorted_set::needs_index() const {
+  return !has_index() && (size() > max_unindexed_members || items_->bytes() > max_unindexed_bytes);
+}
+
+tree sorted_set::with_index() const {
+  if (has_index())
+    return *items_;
+  std::vector<scored_member> members;
+  for (auto stored : items_->all())
+    members.push_back(ordered(stored));
+  return tree_of(members, true);
+}
 
 std::string sorted_set::hashed_key(std::string_view member) {
   return hashed_tag + member_key(member);
 }
 
 std::string sorted_set::order_key(scored_member of) {
-  return std::move(packer{"s"}.number(ordered_bits(of.score)).raw(of.member).bytes);
+  return std::move(pack_score("s", ordered_bits(of.score)).raw(of.member).bytes);
 }
 
 std::string sorted_set::packed_score(double score) {
-  return packer{}.number(ordered_bits(score)).bytes;
+  return pack_score("", ordered_bits(score)).bytes;
 }
 
 scored_member sorted_set::hashed(item stored) {
@@ -47,13 +103,19 @@ scored_member sorted_set::ordered(item stored) {
 }
 
 std::optional<double> sorted_set::score(std::string_view member) const {
-  auto found = items_.find(hashed_key(member)).value;
+  if (!has_index()) {
+    for (auto stored : items_->all())
+      if (stored.key.ends_with(member) && ordered(stored).member.size() == member.size())
+        return ordered(stored).score;
+    return std::nullopt;
+  }
+  auto found = items_->find(hashed_key(member)).value;
   unpacker value{found.value_or("")};
   return found ? std::optional{unpack_score(value)} : std::nullopt;
 }
 
 size_t sorted_set::count_below(double score, bool or_equal) const {
-  return items_.find(packer{"s"}.number(ordered_bits(score) + or_equal).bytes).rank - size();
+  return items_->find(pack_score("s", ordered_bits(score) + or_equal).bytes).rank - index_size_;
 }
 
 size_t sorted_set::count_below(std::string_view member, bool or_equal) const {
@@ -66,20 +128,12 @@ size_t sorted_set::count_below(std::string_view member, bool or_equal) const {
   return low;
 }
 
-tree sorted_set::build(const std::vector<scored_member>& members, tree_garbage& garbage) {
-  tree built;
-  std::vector<std::pair<std::string, double>> keys(members.size());
-  std::transform(members.begin(), members.end(), keys.begin(), [](auto& scored) {
-    return std::pair{hashed_key(scored.member), scored.score};
-  });
-  std::sort(keys.begin(), keys.end());
-  for (auto& [key, score] : keys)
-    built.push_back({key, packed_score(score)}, garbage);
-  auto by_score = members;
-  std::sort(by_score.begin(), by_score.end());
-  for (auto& scored : by_score)
-    built.push_back({order_key(scored), {}}, garbage);
-  return built;
+tree sorted_set::build(std::vector<scored_member> members) {
+  std::sort(members.begin(), members.end());
+  size_t bytes = 0;
+  for (auto& scored : members)
+    bytes += scored.member.size();
+  return tree_of(members, members.size() > max_unindexed_members || bytes > max_unindexed_bytes);
 }
 
 } // namespace synod::redis

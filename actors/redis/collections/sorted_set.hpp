@@ -21,19 +21,28 @@ struct scored_member {
 ///     'm' member_key(member)  ->  score
 ///     's' score member        ->  nothing
 ///
-/// The first half of the tree therefore finds a member's score, and the second half has the members in their order. A packed
-/// score has 8 bytes, which are ordered like the numbers.
+/// The first half of the tree is the *index*, which finds a member's score. The second half has the members in their order. A
+/// packed score has 3 or 9 bytes, which are ordered like the numbers.
+///
+/// A set has no index until it outgrows a linear search. Snapshots contain the items, so all replicas have the same form.
 class sorted_set {
 public:
-  /// `items` must outlive this object.
-  explicit sorted_set(const tree& items) : items_{items} {}
+  /// `items` must outlive this object. A change of `items` invalidates it.
+  explicit sorted_set(const tree& items);
 
-  size_t size() const { return items_.size() / 2; }
-  const tree& items() const { return items_; }
+  size_t size() const { return items_->size() - index_size_; }
+  /// Returns the number of items before the ordered ones: 0 or `size()`.
+  size_t index_size() const { return index_size_; }
+  bool has_index() const { return index_size_ > 0; }
+  /// Returns whether the set has become too large to stay without an index.
+  bool needs_index() const;
+  /// Returns the items of an equal set that has an index.
+  tree with_index() const;
+  const tree& items() const { return *items_; }
 
   std::optional<double> score(std::string_view member) const;
   /// Returns the number of members before this one.
-  size_t rank(scored_member of) const { return items_.find(order_key(of)).rank - size(); }
+  size_t rank(scored_member of) const { return items_->find(order_key(of)).rank - index_size_; }
   /// Returns the number of members with a lower score, or with a lower or equal one.
   size_t count_below(double score, bool or_equal) const;
   /// The same for the members themselves. The result is useful only if they ascend, as with equal scores.
@@ -41,13 +50,13 @@ public:
 
   /// Returns the items of the ranks [first, last), for `ordered`.
   tree::iterator range(size_t first, size_t last, bool is_reversed = false) const {
-    return items_.range(size() + first, size() + last, is_reversed);
+    return items_->range(index_size_ + first, index_size_ + last, is_reversed);
   }
-  scored_member operator[](size_t rank) const { return ordered(items_[size() + rank]); }
+  scored_member operator[](size_t rank) const { return ordered((*items_)[index_size_ + rank]); }
 
-  /// Decodes an item of the first half.
+  /// Decodes an item of the index.
   static scored_member hashed(item stored);
-  /// Decodes an item of the second half.
+  /// Decodes any other item.
   static scored_member ordered(item stored);
 
   static constexpr char hashed_tag = 'm';
@@ -56,10 +65,11 @@ public:
   static std::string packed_score(double score);
 
   /// Returns the tree of a sorted set with these members, which must be distinct.
-  static tree build(const std::vector<scored_member>& members, tree_garbage& garbage);
+  static tree build(std::vector<scored_member> members);
 
 private:
-  const tree& items_;
+  const tree* items_;
+  size_t index_size_;
 };
 
 } // namespace synod::redis

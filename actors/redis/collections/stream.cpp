@@ -7,9 +7,22 @@ namespace synod::redis {
 namespace {
 
 constexpr size_t id_bytes = 16;
+constexpr size_t field_names_offset = 2 * id_bytes + sizeof(uint64_t); // in the header
 
 stream_id unpack_id(unpacker& from) {
   return {from.number<uint64_t>(), from.number<uint64_t>()};
+}
+
+/// Returns the offset of a name in `names`, to which a new name is added. Returns `unlisted` if there is no space for it.
+uint8_t list_name(std::string_view name, std::string& names) {
+  for (unpacker listed{names}; !listed.rest.empty();)
+    if (auto offset = names.size() - listed.rest.size(); listed.text() == name)
+      return static_cast<uint8_t>(offset);
+  auto end = names.size();
+  if (end + varint_bytes(name.size()) + name.size() > entry_fields::unlisted)
+    return entry_fields::unlisted;
+  names += packer{}.text(name).bytes;
+  return static_cast<uint8_t>(end);
 }
 
 } // namespace
@@ -28,7 +41,11 @@ stream::header stream::read_header() const {
   if (items_.empty())
     return {};
   unpacker from{items_[0].value};
-  return {unpack_id(from), unpack_id(from), from.number<uint64_t>()};
+  return {unpack_id(from), unpack_id(from), from.number<uint64_t>(), std::string{from.rest}};
+}
+
+std::string_view stream::field_names() const {
+  return items_.empty() ? std::string_view{} : items_[0].value.substr(field_names_offset);
 }
 
 std::optional<item> stream::entry(stream_id id) const {
@@ -58,16 +75,16 @@ rank_range stream::with_prefix(std::string prefix) const {
   return {first, items_.find(prefix).rank};
 }
 
-rank_range stream::between(std::string_view prefix, stream_id first, stream_id last) const {
-  auto begin = items_.find(with_id(prefix, first)).rank;
-  auto end = items_.find(with_id(prefix, last));
+rank_range stream::between_keys(std::string_view first, std::string_view last) const {
+  auto begin = items_.find(first).rank;
+  auto end = items_.find(last);
   return {begin, std::max(begin, end.rank + end.value.has_value())};
 }
 
 // -- the lag of groups --------------------------------------------------------
 
 int64_t stream::entries_until(stream_id id) const {
-  auto [last_id, max_deleted_id, entries_added] = read_header();
+  auto [last_id, max_deleted_id, entries_added, names] = read_header();
   auto length = entries().size();
   if (entries_added == 0 || id == last_id || (length == 0 && id < last_id))
     return static_cast<int64_t>(entries_added);
@@ -92,12 +109,18 @@ std::string stream::with_id(std::string_view prefix, stream_id id) {
 }
 
 stream_id stream::id_in(std::string_view key) {
+  if (unpacker compact{key.substr(1)}; key[0] == 'x')
+    return {compact.ordered(), compact.ordered()};
   unpacker from{key.substr(key.size() - id_bytes)};
   return unpack_id(from);
 }
 
 std::string stream::pack(const header& value) {
-  return packer{with_id(with_id("", value.last_id), value.max_deleted_id)}.number(value.entries_added).bytes;
+  packer packed;
+  packed.bytes.reserve(field_names_offset + value.field_names.size());
+  for (auto id : {value.last_id, value.max_deleted_id})
+    packed.number(id.time).number(id.sequence);
+  return std::move(packed.number(value.entries_added).raw(value.field_names).bytes);
 }
 
 std::string stream::pack(const group_state& value) {
@@ -108,11 +131,16 @@ std::string stream::pack(const delivery& value) {
   return packer{}.number(value.time).varint(value.count).raw(value.consumer).bytes;
 }
 
-std::string stream::pack(std::span<const std::string_view> fields_and_values) {
+std::string stream::pack(std::span<const std::string_view> fields_and_values, std::string& field_names) {
   packer value;
-  value.varint(fields_and_values.size());
-  for (auto text : fields_and_values)
-    value.text(text);
+  value.varint(fields_and_values.size() / 2);
+  for (auto rest = fields_and_values; !rest.empty(); rest = rest.subspan(2)) {
+    auto offset = list_name(rest[0], field_names);
+    value.number(offset);
+    if (offset == entry_fields::unlisted)
+      value.text(rest[0]);
+    value.text(rest[1]);
+  }
   return std::move(value.bytes);
 }
 

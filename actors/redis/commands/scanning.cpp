@@ -44,9 +44,10 @@ void scan_members(const machine& m, arguments args, value_type type, reply resul
   // Applications are used to getting a small collection in one reply.
   constexpr auto& whole_up_to = shrinkable<"store: items that one scan returns together", 128, 2, affects::results>();
   auto cursor = scan_cursor_in(args[2]);
-  auto& items = m.items(args[1], type);
-  scan_options options{items.empty() ? arguments{} : args.subspan(3), false};
   auto is_sorted = type == value_type::sorted_set;
+  auto& stored = m.items(args[1], type);
+  auto items = is_sorted ? sorted_set{stored}.with_index() : stored; // A cursor must stay valid in both forms.
+  scan_options options{items.empty() ? arguments{} : args.subspan(3), false};
   auto end = is_sorted ? items.size() / 2 : items.size();
   packer start{is_sorted ? std::string{sorted_set::hashed_tag} : ""};
   auto first = cursor > UINT32_MAX ? end : items.find(start.number(static_cast<uint32_t>(cursor)).bytes).rank;

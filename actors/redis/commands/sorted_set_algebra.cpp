@@ -14,21 +14,23 @@ namespace {
 struct weighted_set {
   const entry* stored; // null if the key is absent
   double weight = 1;
+  std::optional<sorted_set> sorted = stored && is_sorted() ? std::optional{sorted_set{stored->items()}} : std::nullopt;
 
   bool is_sorted() const { return stored->type() == sorted_type; }
-  size_t size() const { return stored ? stored->items().size() / (1 + is_sorted()) : 0; }
+  size_t size() const { return !stored ? 0 : is_sorted() ? sorted->size() : stored->items().size(); }
 
   std::optional<double> score(std::string_view member) const {
-    if (stored && is_sorted())
-      return sorted_set{stored->items()}.score(member);
+    if (sorted)
+      return sorted->score(member);
     return stored && stored->items().find(member_key(member)).value ? std::optional{1.0} : std::nullopt;
   }
 
   /// Calls `use` with each member, until it returns false.
   void for_each(auto use) const {
+    auto decode = sorted && sorted->has_index() ? sorted_set::hashed : sorted_set::ordered;
     if (stored)
       for (auto scored : stored->items().range(0, size()))
-        if (!use(is_sorted() ? sorted_set::hashed(scored) : scored_member{member_in(scored.key), 1}))
+        if (!use(sorted ? decode(scored) : scored_member{member_in(scored.key), 1}))
           return;
   }
 

@@ -147,7 +147,7 @@ void remove_range(machine& m, arguments args, reply result) {
   collection stored{m, args[1], sorted_type};
   auto ranks = range.ranks(sorted_set{*stored});
   pay_for_erasing(m, sorted_set{*stored}, ranks);
-  erase_ranks(m, stored, ranks);
+  erase_ranks(stored, ranks);
   stored.finish(lower_case(args[0]));
   write_count(ranks.size(), result);
 }
@@ -181,22 +181,24 @@ void write_scored(const machine& m, const std::vector<scored_member>& members, b
 }
 
 void pay_for_erasing(const machine& m, sorted_set set, rank_range ranks) {
-  auto bytes = set.items().bytes(set.size() + ranks.first, set.size() + ranks.last);
+  auto bytes = set.items().bytes(set.index_size() + ranks.first, set.index_size() + ranks.last);
   if (rebuilds(set, ranks))
     m.budget().spend((set.size() - ranks.size()) * 2 * cost::search + (set.items().bytes() - 2 * bytes) * cost::byte, 1);
   else
     m.budget().spend(ranks.size() * cost::search + bytes * cost::byte, 1);
 }
 
-void erase_ranks(machine& m, collection& stored, rank_range ranks) {
+void erase_ranks(collection& stored, rank_range ranks) {
   sorted_set set{*stored};
+  if (!set.has_index())
+    return stored.erase(ranks.first, ranks.last);
   auto size = set.size();
   if (rebuilds(set, ranks)) {
     std::vector<scored_member> kept;
     for (auto part : {set.range(0, ranks.first), set.range(ranks.last, size)})
       for (auto scored : part)
         kept.push_back(sorted_set::ordered(scored));
-    return stored.assign(sorted_set::build(kept, m.data().removed().trees));
+    return stored.assign(sorted_set::build(std::move(kept)));
   }
   std::vector<std::string> keys;
   for (auto scored : set.range(ranks.first, ranks.last))
@@ -211,7 +213,7 @@ void store_sorted_set(machine& m, std::string_view key, const std::vector<scored
                       reply result) {
   for (auto& scored : members)
     m.budget().spend(1, 2 * cost::search + 2 * scored.member.size() * cost::byte);
-  store_collection(m, key, sorted_type, sorted_set::build(members, m.data().removed().trees), action);
+  store_collection(m, key, sorted_type, sorted_set::build(members), action);
   write_count(members.size(), result);
 }
 

@@ -108,18 +108,28 @@ void zadd(machine& m, arguments args, reply result) {
   collection set{m, args[1], sorted_type};
   size_t counted = 0;
   std::optional<double> score;
+  auto has_index = sorted_set{*set}.has_index();
   for (auto [member, number] : given) {
-    auto key = sorted_set::hashed_key(member);
-    auto found = set->find(key);
-    auto old = found.value ? std::optional{sorted_set::hashed({key, *found.value}).score} : std::nullopt;
+    auto key = has_index ? sorted_set::hashed_key(member) : std::string{};
+    auto found = has_index ? set->find(key) : tree::search_result{};
+    auto old = found.value ? sorted_set::hashed({key, *found.value}).score
+               : has_index ? std::nullopt
+                           : sorted_set{*set}.score(member);
     score = options.next_score(old, number);
     if (!score || score == old)
       continue;
-    auto packed = sorted_set::packed_score(*score);
-    old ? set.replace(found.rank, {key, packed}) : set.insert(found.rank, {key, packed});
+    if (has_index) {
+      auto packed = sorted_set::packed_score(*score);
+      old ? set.replace(found.rank, {key, packed}) : set.insert(found.rank, {key, packed});
+    }
     if (old)
       set.remove(sorted_set::order_key({member, *old}));
     set.put({sorted_set::order_key({member, *score}), {}});
+    if (!has_index && sorted_set{*set}.needs_index()) {
+      m.budget().count(set->size() * cost::search);
+      set.assign(sorted_set{*set}.with_index());
+      has_index = true;
+    }
     counted += !old || options.counts_changes;
   }
   set.finish(options.increments ? "zincr" : "zadd");
@@ -134,9 +144,10 @@ void zrem(machine& m, arguments args, reply result) {
   m.budget().spend(args.size() - 2, 2 * cost::search);
   size_t removed = 0;
   for (auto member : args.subspan(2))
-    if (auto score = sorted_set{*set}.score(member)) {
-      set.remove(sorted_set::order_key({member, *score}));
-      removed += set.remove(sorted_set::hashed_key(member));
+    if (sorted_set before{*set}; auto score = before.score(member)) {
+      if (before.has_index())
+        set.remove(sorted_set::hashed_key(member));
+      removed += set.remove(sorted_set::order_key({member, *score}));
     }
   set.finish("zrem");
   write_count(removed, result);
@@ -152,7 +163,7 @@ void pop_members(machine& m, std::string_view key, bool is_min, size_t count, au
   auto ranks = is_min ? rank_range{0, count} : rank_range{set.size() - count, set.size()};
   pay_for_erasing(m, set, ranks);
   write(members_of(m, set, ranks, !is_min, cost::reply_element));
-  erase_ranks(m, stored, ranks);
+  erase_ranks(stored, ranks);
   stored.finish(is_min ? "zpopmin" : "zpopmax");
 }
 

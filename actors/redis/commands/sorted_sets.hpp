@@ -16,7 +16,7 @@ void write_scored(const machine& m, const std::vector<scored_member>& members, b
 
 /// Pays for `erase_ranks`, so that it cannot fail.
 void pay_for_erasing(const machine& m, sorted_set set, rank_range ranks);
-void erase_ranks(machine& m, collection& set, rank_range ranks);
+void erase_ranks(collection& set, rank_range ranks);
 
 /// Pays for a new sorted set with these distinct members, stores it, and replies with its size.
 void store_sorted_set(machine& m, std::string_view key, const std::vector<scored_member>& members, std::string_view action,

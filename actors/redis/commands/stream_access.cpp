@@ -61,35 +61,43 @@ stream readable_stream(const machine& m, std::string_view key) {
   return stream{key == change_feed_key ? m.changes().feed.items() : m.items(key, stream_type)};
 }
 
-void pay_for_entry(const machine& m, item entry) {
-  m.budget().spend_on_reply(3 + unpacker{entry.value}.varint(), entry.size() + entry.key.size());
+void pay_for_entry(const machine& m, item entry, std::string_view field_names) {
+  constexpr size_t id_text_bytes = 35;
+  entry_fields fields{entry, field_names};
+  auto bytes = id_text_bytes;
+  for (size_t i = 0; i < fields.size(); ++i)
+    bytes += fields.next().size() + 2;
+  m.budget().spend_on_reply(3 + 2 * fields.size(), bytes);
 }
 
-void write_entry(item entry, reply result) {
+void write_entry(item entry, std::string_view field_names, reply result) {
   if (!result.wanted())
     return;
-  unpacker texts{entry.value};
-  array_writer fields{array_writer{result, 2}.field(stream::id_in(entry.key).text()), texts.varint()};
-  while (!texts.rest.empty())
-    fields.next().bulk(texts.text());
+  entry_fields fields{entry, field_names};
+  array_writer out{array_writer{result, 2}.field(stream::id_in(entry.key).text()), 2 * fields.size()};
+  for (size_t i = 0; i < fields.size(); ++i) {
+    auto [name, value] = fields.next();
+    out.field(name).bulk(value);
+  }
 }
 
 void write_entries(const machine& m, stream source, rank_range ranks, size_t count, bool is_reversed, reply result) {
   count = std::min(count, ranks.size());
   auto first = is_reversed ? ranks.last - count : ranks.first;
   auto entries = source.items().range(first, first + count, is_reversed);
+  auto names = source.field_names();
   for (auto visited : entries)
-    pay_for_entry(m, visited);
+    pay_for_entry(m, visited, names);
   array_writer out{result, count};
   for (auto visited : entries)
-    write_entry(visited, out.next());
+    write_entry(visited, names, out.next());
 }
 
 void write_entries(stream source, const std::vector<stream_id>& ids, reply result) {
   array_writer out{result, ids.size()};
   for (size_t i = 0; i < ids.size() && result.wanted(); ++i)
     if (auto entry = source.entry(ids[i]))
-      write_entry(*entry, out.next());
+      write_entry(*entry, source.field_names(), out.next());
     else
       array_writer{out.next(), 2}.field(ids[i].text()).no_array();
 }

@@ -23,8 +23,9 @@ stream_id range_end_in(std::string_view argument);
 /// Returns the stream at a key, or the change feed.
 stream readable_stream(const machine& m, std::string_view key);
 
-void pay_for_entry(const machine& m, item entry);
-void write_entry(item entry, reply result);
+// `field_names` are those of the entry's stream.
+void pay_for_entry(const machine& m, item entry, std::string_view field_names);
+void write_entry(item entry, std::string_view field_names, reply result);
 /// Pays for up to `count` entries from one end of a range, and writes them as an array.
 void write_entries(const machine& m, stream source, rank_range ranks, size_t count, bool is_reversed, reply result);
 /// Writes these entries as an array, without paying. An entry that was deleted has no fields.

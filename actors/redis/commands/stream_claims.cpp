@@ -37,7 +37,7 @@ public:
       return false;
     machine_.budget().spend(1, group_.assignment_cost(consumer_) + 2 * cost::search);
     if (entry && !returns_ids)
-      pay_for_entry(machine_, *entry);
+      pay_for_entry(machine_, *entry, source_.field_names());
     return true;
   }
 

@@ -192,8 +192,8 @@ void xinfo_stream(const machine& m, arguments args, reply result) {
     auto field = out.field(name);
     if (entries.size() == 0)
       continue;
-    pay_for_entry(m, source.items()[rank]);
-    write_entry(source.items()[rank], field);
+    pay_for_entry(m, source.items()[rank], header.field_names);
+    write_entry(source.items()[rank], header.field_names, field);
   }
 }
 

@@ -141,7 +141,7 @@ public:
     machine_.budget().spend(ranks.size(), price);
     for (auto visited : source.items().range(ranks.first, ranks.last))
       if (auto entry = pending_after_ ? source.entry(stream::id_in(visited.key)) : visited)
-        pay_for_entry(machine_, *entry);
+        pay_for_entry(machine_, *entry, source.field_names());
   }
 
   /// Delivers the entries. Returns their ids, or `nullopt` if the reply omits this stream.

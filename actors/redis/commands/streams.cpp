@@ -103,8 +103,9 @@ void xadd(machine& m, arguments args, reply result) {
   auto header = stream{*stored}.read_header();
   header.last_id = id_after(header.last_id, given, is_automatic, m.now());
   ++header.entries_added;
+  auto fields = stream::pack(options.rest.subspan(1), header.field_names);
   write_header(stored, header);
-  stored.insert(stored->size(), {stream::entry_key(header.last_id), stream::pack(options.rest.subspan(1))});
+  stored.insert(stored->size(), {stream::entry_key(header.last_id), fields});
   stored.finish("xadd");
   trim_stream(m, stored, options);
   m.changes().wake(m.selected(), args[1], stream_type);
@@ -164,8 +165,8 @@ void xsetid(machine& m, arguments args, reply result) {
   if (entries_added && *entries_added < all.size())
     refuse("ERR The entries_added specified in XSETID is smaller than the target stream length");
   auto old = stream{*stored}.read_header();
-  write_header(stored,
-               {id, max_deleted == stream_id{} ? old.max_deleted_id : max_deleted, entries_added.value_or(old.entries_added)});
+  write_header(stored, {id, max_deleted == stream_id{} ? old.max_deleted_id : max_deleted,
+                        entries_added.value_or(old.entries_added), old.field_names});
   stored.finish("xsetid");
   result.status("OK");
 }

@@ -3,6 +3,7 @@
 
 #include "synod/messages/varint.hpp"
 
+#include <bit>
 #include <cstdint>
 #include <stdexcept>
 #include <string>
@@ -23,6 +24,15 @@ struct packer {
     for (size_t i = 0; i < sizeof value; ++i)
       digits[i] = static_cast<char>(bits >> 8 * (sizeof value - 1 - i));
     return raw({digits, sizeof digits});
+  }
+  /// Appends 1 to 9 bytes, which are ordered like the numbers. The first four bits count the further bytes.
+  packer& ordered(uint64_t value) {
+    auto further = static_cast<unsigned>(std::bit_width(value) + 3) / 8;
+    char digits[1 + sizeof value];
+    for (auto i = further; i > 0; --i, value >>= 8)
+      digits[i] = static_cast<char>(value);
+    digits[0] = static_cast<char>(further << 4 | value);
+    return raw({digits, 1 + further});
   }
   packer& varint(uint64_t value) {
     char digits[max_varint_bytes];
@@ -49,11 +59,18 @@ struct unpacker {
       bits = bits << 8 | static_cast<uint8_t>(digits[i]);
     return static_cast<Integer>(bits);
   }
+  uint64_t ordered() {
+    auto first = number<uint8_t>();
+    uint64_t value = first & 15;
+    for (auto digit : raw(first >> 4))
+      value = value << 8 | static_cast<uint8_t>(digit);
+    return value;
+  }
   uint64_t varint() {
     uint64_t value = 0;
     const char *from = rest.data(), *end = from + rest.size();
     if (!read_varint(from, end, value))
-      throw std::out_of_range{"a packed number is incomplete or too long"};
+      fail("a packed number is incomplete or too long");
     rest = {from, end};
     return value;
   }
@@ -62,10 +79,15 @@ struct unpacker {
   }
   std::string_view raw(size_t size) {
     if (size > rest.size())
-      throw std::out_of_range{"packed bytes are missing"};
+      fail("packed bytes are missing");
     auto taken = rest.substr(0, size);
     rest.remove_prefix(size);
     return taken;
+  }
+
+private:
+  [[noreturn, gnu::cold]] static void fail(const char* why) {
+    throw std::out_of_range{why};
   }
 };
 

@@ -74,7 +74,7 @@ TEST_CASE_FIXTURE(fixture, "the change feed numbers changes by slot, and refuses
     return "**$__synod_changes__ **$" + id + " *$db $" + db + " $key $" + key + " $event $" + action + "     ";
   };
   CHECK(read("0").starts_with("-ERR the change feed is disabled"));
-  notified("CONFIG|SET synod-change-feed 400");
+  notified("CONFIG|SET synod-change-feed 250");
   notified("gateway|select 2 SET a secret PX 5");
   notified("FLUSHALL", 1005);
   CHECK(read("0") == entry("3-0", "2", "a", "set"));
