@@ -1,5 +1,6 @@
 synod_sources(synod_store
   collection.cpp
+  deadline_index.cpp
   entry.cpp
   garbage.cpp
   machine.cpp
@@ -8,6 +9,7 @@ synod_sources(synod_store
   script_cache.cpp
   snapshot.cpp
   store.cpp
+  store_loader.cpp
   store_transaction.cpp
 )
 if(SYNOD_STORE)

@@ -3,7 +3,6 @@
 #include <malloc.h>
 
 #include <cstdlib>
-#include <cstring>
 #include <new>
 
 namespace synod::redis {
@@ -19,32 +18,32 @@ const char* name_of(value_type type) {
   return names[static_cast<size_t>(type)];
 }
 
-entry_ptr entry::make(std::string_view key, size_t value_capacity, bool may_expire) {
-  auto is_long = key.size() >= long_key;
-  auto rest = (is_long ? long_key : static_cast<uint32_t>(key.size())) << key_shift | (may_expire ? expiry_bit : 0);
-  auto before = sizeof(entry) + (is_long ? sizeof(uint32_t) : 0) + (may_expire ? sizeof(int64_t) : 0);
+entry_ptr entry::make(std::string_view key, size_t value_capacity, int64_t deadline_ms) {
+  auto is_wide = key.size() > UINT8_MAX || !is_narrow(value_capacity, deadline_ms);
+  auto before = sizeof(entry) + (is_wide ? sizeof(wide_fields) : deadline_ms != 0 ? sizeof(uint48) : 0);
   auto* memory = std::malloc(before + key.size() + value_capacity);
   if (!memory)
     throw std::bad_alloc{};
-  entry_ptr made{new (memory) entry{rest}};
-  auto long_size = static_cast<uint32_t>(key.size());
-  if (is_long)
-    std::memcpy(made->bytes() + sizeof(entry), &long_size, sizeof long_size);
-  if (may_expire)
-    made->expires(0);
-  std::memcpy(made->bytes() + before, key.data(), key.size());
+  entry_ptr made{new (memory) entry};
+  made->key_size_ = static_cast<uint8_t>(key.size());
+  made->may_expire_ = deadline_ms != 0;
+  made->is_wide_ = is_wide;
+  if (is_wide)
+    made->wide() = {static_cast<uint32_t>(key.size()), 0, 0};
+  made->expires(deadline_ms);
+  key.copy(made->bytes() + before, key.size());
   return made;
 }
 
-entry_ptr entry::make(std::string_view key, value_type type, bool may_expire) {
-  auto made = make(key, alignof(tree) - 1 + sizeof(tree), may_expire);
+entry_ptr entry::make(std::string_view key, value_type type, int64_t deadline_ms) {
+  auto made = make(key, alignof(tree) - 1 + sizeof(tree), deadline_ms);
   new (made->bytes() + made->tree_offset()) tree;
-  made->type_ = static_cast<uint32_t>(type) & 7;
+  made->type_ = static_cast<uint8_t>(type) & 7;
   return made;
 }
 
-entry_ptr entry::copy(size_t value_capacity, bool may_expire) const {
-  auto made = is_string() ? make(key(), value_capacity, may_expire) : make(key(), type(), may_expire);
+entry_ptr entry::copy(size_t value_capacity, int64_t deadline_ms) const {
+  auto made = is_string() ? make(key(), value_capacity, deadline_ms) : make(key(), type(), deadline_ms);
   auto kept = value().substr(0, value_capacity);
   kept.copy(made->resize(kept.size()), kept.size());
   if (!is_string())
@@ -53,39 +52,15 @@ entry_ptr entry::copy(size_t value_capacity, bool may_expire) const {
   return made;
 }
 
-entry_ptr entry::copy() const {
-  auto made = copy(value().size(), may_expire());
-  if (may_expire())
-    made->expires(expires());
-  return made;
-}
-
-size_t entry::key_size() const {
-  if (auto size = short_key_size(); size != long_key)
-    return size;
-  uint32_t size = 0;
-  std::memcpy(&size, bytes() + sizeof(entry), sizeof size);
-  return size;
-}
-
-int64_t entry::expires() const {
-  int64_t number = 0;
-  if (may_expire())
-    std::memcpy(&number, bytes() + expiry_offset(), sizeof number);
-  return number;
-}
-
 size_t entry::held_bytes() const {
   return ::malloc_usable_size(const_cast<entry*>(this));
 }
 
-void entry::version(uint64_t new_version) {
-  version_low_ = static_cast<uint32_t>(new_version);
-  rest_ = (rest_ & ~version_bits) | static_cast<uint32_t>(new_version >> 32 & version_bits);
-}
-
 void entry::expires(int64_t deadline_ms) {
-  std::memcpy(bytes() + expiry_offset(), &deadline_ms, sizeof deadline_ms);
+  if (is_wide_)
+    wide().deadline_ms = deadline_ms;
+  else if (may_expire_)
+    after_header<uint48>().set(static_cast<uint64_t>(deadline_ms));
 }
 
 } // namespace synod::redis

@@ -22,7 +22,7 @@ size_t garbage::free_entry(entry_ptr removed) {
 }
 
 size_t garbage::free_some(size_t count) {
-  count = trees.free_some(undo_trees.free_some(count));
+  count = trees.free_some(copies.free_some(count));
   while (count > 0 && !entries_.empty()) {
     count -= std::min(count, free_entry(std::move(entries_.back().back())));
     entries_.back().pop_back();

@@ -14,17 +14,17 @@ namespace synod::redis {
 class garbage {
 public:
   tree_garbage trees;
-  tree_garbage undo_trees; ///< the copies in an `undo_log`
+  tree_garbage copies; ///< the trees that an `undo_log` or a snapshot no longer needs
 
-  /// Returns an estimate of all bytes that trees have left to their copies, without those that only an `undo_log` has retained.
-  int64_t shared_bytes() const { return static_cast<int64_t>(trees.shared_bytes() - undo_trees.freed_bytes()); }
+  /// Returns an estimate of all bytes that trees have left to their copies, without those that `copies` has freed.
+  int64_t shared_bytes() const { return static_cast<int64_t>(trees.shared_bytes() - copies.freed_bytes()); }
 
   /// Frees the entry at once, except for a large tree.
   void add(entry_ptr removed);
   void add(std::deque<entry_ptr> removed);
   /// The shards are freed only after all other owners have released them.
   void add(undo_log::cleared removed) {
-    trees.add(std::move(removed.deadlines));
+    removed.deadlines.clear(trees);
     shards_.push_back({std::move(removed.entries)});
   }
 

@@ -10,7 +10,9 @@ namespace {
 constexpr std::string_view receipt_patterns_key{"\0", 1}; // precedes every id
 
 std::string receipt_key(receipt_table::id name) {
-  return std::move(packer{}.number(name.session).number(name.number).bytes);
+  packer key;
+  key.bytes.reserve(sizeof name);
+  return std::move(key.number(name.session).number(name.number).bytes);
 }
 
 receipt receipt_in(std::string_view value) {

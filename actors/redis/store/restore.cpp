@@ -1,6 +1,8 @@
 // Reads snapshots of the key-value state machine, as snapshot_format.hpp describes.
 #include "synod/actors/redis/store/machine.hpp"
 #include "synod/actors/redis/store/snapshot_format.hpp"
+#include "synod/actors/redis/store/store_loader.hpp"
+#include "synod/actors/trees/tree_builder.hpp"
 
 namespace synod::redis {
 
@@ -35,6 +37,9 @@ public:
   void read_entries() {
     while (has_more())
       read_entry();
+    for (auto& loader : loaders_)
+      if (loader)
+        loader->finish();
     if (feed_.empty() != (feed_limit_bytes_ == 0))
       refuse("the snapshot's change feed does not match its limit");
     into_.changes().feed.restore(feed_limit_bytes_, std::move(feed_));
@@ -67,11 +72,11 @@ private:
     }
   }
 
-  void read_entry() {
+  [[gnu::flatten]] void read_entry() {
     constexpr const char* unknown = "an entry of the snapshot has an unknown space or type";
     auto space = number_below(snapshot_format::receipts_space + 1, unknown);
     auto type = static_cast<value_type>(number_below(static_cast<uint64_t>(value_type::stream) + 1, unknown));
-    key_ = text();
+    auto key = text();
     auto expires = static_cast<int64_t>(number());
     auto version = number_below(entry::max_version + 1, "an entry of the snapshot has a version above the maximum");
     auto size = number();
@@ -83,39 +88,58 @@ private:
       into_.known_scripts().restore(read_tree(size));
     else if (space == snapshot_format::receipts_space)
       into_.receipts().restore(read_tree(size));
-    else if (type == value_type::string)
-      into_.database(space).restore(key_, read_string(size), expires, version);
     else
-      into_.database(space).restore(key_, type, read_tree(size), expires, version);
+      load(space, version,
+           type == value_type::string ? read_string(key, expires, size) : read_collection(key, expires, type, size));
   }
 
-  std::string_view read_string(uint64_t size) {
-    for (value_.clear(); value_.size() < size;) {
+  void load(size_t database, uint64_t version, entry_ptr loaded) {
+    auto& loader = loaders_[database];
+    loaded->version(version);
+    (loader ? *loader : loader.emplace(into_.database(database))).add(std::move(loaded));
+  }
+
+  // The next two functions copy the key first, because it lies in the current chunk.
+
+  entry_ptr read_string(std::string_view key, int64_t expires, uint64_t size) {
+    constexpr const char* wrong_size = "a string of the snapshot has a wrong size";
+    if (size > entry::max_value_bytes)
+      refuse(wrong_size);
+    auto made = entry::make(key, size, expires);
+    for (auto* to = made->resize(size); size > 0;) {
       has_more();
-      value_ += text();
+      auto part = text();
+      if (part.size() > size)
+        refuse(wrong_size);
+      to = std::copy(part.begin(), part.end(), to);
+      size -= part.size();
     }
-    return value_;
+    return made;
+  }
+
+  entry_ptr read_collection(std::string_view key, int64_t expires, value_type type, uint64_t size) {
+    auto made = entry::make(key, type, expires);
+    made->items() = read_tree(size);
+    return made;
   }
 
   tree read_tree(uint64_t size) {
     if (size == 0)
       refuse("an entry of the snapshot is an empty collection");
-    tree items;
-    while (items.size() < size) {
+    trees::tree_builder items;
+    for (uint64_t count = 0; count < size;) {
       has_more();
-      for (auto left = number(); left > 0; --left)
-        items.push_back({text(), text()}, garbage_);
+      for (auto left = number(); left > 0; --left, ++count)
+        items.push_back({text(), text()});
     }
-    return items;
+    return items.finish();
   }
 
   machine& into_;
   const std::function<std::string()>& read_;
   std::string chunk_;
   unpacker from_;
-  std::string key_;
-  std::string value_;
-  tree_garbage garbage_;
+  std::array<std::optional<store_loader>, database_count> loaders_;
   size_t feed_limit_bytes_ = 0;
   tree feed_;
   subscriber_counts::by_gateway gateways_;

@@ -128,7 +128,8 @@ public:
   void drop_first_saved() {
     entry_bytes_ -= first_saved().held_bytes();
     tree_bytes_ -= tree_bytes_of(first_saved());
-    store_.removed().add(std::move(saved_.front()));
+    if (!first_saved().is_string()) // Its shared nodes belong to the store, and must not count as held by this snapshot.
+      store_.removed().copies.add(std::move(saved_.front()->items()));
     saved_.pop_front();
   }
 
@@ -198,7 +199,7 @@ private:
   void add_tree(uint64_t space, uint64_t version, const tree& items) {
     if (items.empty())
       return;
-    auto& added = trees_.emplace_back(space, entry::make("", value_type::hash, false)).second;
+    auto& added = trees_.emplace_back(space, entry::make("", value_type::hash, 0)).second;
     added->items() = items;
     added->version(version);
   }

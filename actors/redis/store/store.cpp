@@ -1,6 +1,5 @@
 #include "synod/actors/redis/store/store.hpp"
 
-#include "synod/actors/redis/protocol/packing.hpp"
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
@@ -17,18 +16,6 @@ constexpr auto absent_bit = uint64_t{1} << 63; // set in the versions of absent 
 constexpr size_t overhead_bytes = 96;          // upper bound for an entry's header and its share of the hash table
 constexpr size_t freed_bytes_per_unit = 16;    // of work
 
-size_t footprint(const entry& stored) {
-  constexpr size_t root_bytes = 48;
-  return stored.key().size() + overhead_bytes
-         + (stored.is_string() ? stored.value().size() : root_bytes + stored.items().bytes());
-}
-
-std::string deadline_key(int64_t expires, std::string_view key) {
-  packer packed;
-  packed.bytes.reserve(sizeof expires + key.size());
-  return std::move(packed.number(expires).raw(key).bytes);
-}
-
 constexpr size_t line_bytes = 64;
 constexpr size_t prefetched_entry_bytes = 2 * line_bytes; // prefetched from the start of an entry
 
@@ -40,6 +27,13 @@ void prefetch_memory(const void* what, size_t bytes) {
     __builtin_prefetch(from + i);
 }
 
+/// A table that grows reads all its keys, and would wait for each cache miss in turn. Abseil fills seven eighths of a table.
+void prefetch_if_full(const shard& table) {
+  if (table.size() == table.capacity() - table.capacity() / 8)
+    for (auto& stored : table)
+      prefetch_memory(stored.get(), prefetched_entry_bytes);
+}
+
 /// Returns the largest allocation that an entry of this size may keep. An allocator may round a size up by a quarter.
 size_t max_held(size_t size) {
   return size + size / 4 + 64;
@@ -48,11 +42,18 @@ size_t max_held(size_t size) {
 } // namespace
 
 size_t key_hash::operator()(std::string_view key) const {
-  return XXH3_64bits(key.data(), key.size());
+  return XXH3_64bits(key.data(), key.size()) >> (64 - 8 * bytes);
 }
 
 bool same_key::operator()(const entry_ptr& stored, prefetch_key) const {
   prefetch_memory(stored.get(), prefetched_entry_bytes);
+  return false;
+}
+
+bool same_key::operator()(const entry_ptr& stored, const expiring_key& wanted) const {
+  auto matches = stored->expires() == wanted.deadline_ms && key_hash{}(stored) == wanted.hash;
+  if (matches && (!wanted.lowest || stored->key() < wanted.lowest->key())) // The order of the table differs between replicas.
+    wanted.lowest = stored.get();
   return false;
 }
 
@@ -63,8 +64,8 @@ store::location store::look_up(std::string_view key) const {
 }
 
 /// A lookup has three dependent memory accesses: the table, the bucket and the entry. Doing each step for all keys before the
-/// next step lets their cache misses overlap.
-void store::prefetch(std::span<const std::string_view> keys) const {
+/// next step lets their cache misses overlap. Without `flatten`, GCC drops the call of Abseil's `prefetch`, which has no result.
+[[gnu::flatten]] void store::prefetch(std::span<const std::string_view> keys) const {
   std::array<size_t, max_prefetched> hashes;
   keys = keys.first(std::min(keys.size(), hashes.size()));
   for (size_t i = 0; i < keys.size(); ++i) {
@@ -89,29 +90,37 @@ std::vector<const entry*> store::sorted(const shard& unsorted) {
 std::optional<size_t> store::remove_expired() {
   if (deadlines_.empty() || *next_deadline() > now_)
     return std::nullopt;
-  auto key = deadlines_[0].key.substr(sizeof(int64_t));
-  auto where = look_up(key);
-  check_invariant(is_stored(where), "deadlines", "the index has a key that is not stored");
-  remove(where);
+  auto [deadline_ms, hash] = deadlines_[0];
+  const entry* first = nullptr;
+  static_cast<void>(at(shard_of(hash)).find(expiring_key{hash, deadline_ms, first}));
+  check_invariant(first != nullptr, "deadlines", "the index has a key that is not stored");
+  auto key = first->key();
+  remove({shard_of(hash), at(shard_of(hash)).find(key, hash)});
   ++expired_keys_;
   return key.size();
 }
 
 std::optional<int64_t> store::next_deadline() const {
-  return deadlines_.empty() ? std::nullopt : std::optional{unpacker{deadlines_[0].key}.number<int64_t>()};
+  return deadlines_.empty() ? std::nullopt : std::optional{deadlines_[0].deadline_ms};
+}
+
+size_t store::footprint(const entry& stored) {
+  constexpr size_t root_bytes = 48;
+  return stored.key().size() + overhead_bytes
+         + (stored.is_string() ? stored.value().size() : root_bytes + stored.items().bytes());
 }
 
 size_t store::bytes_of(const entry& stored) {
-  return footprint(stored) + (stored.may_expire() ? sizeof(int64_t) + stored.key().size() + tree::item_overhead_bytes : 0);
+  return footprint(stored) + (stored.may_expire() ? deadline_index::record_bytes : 0);
 }
 
 int64_t store::mean_time_left() const {
   constexpr size_t max_samples = 100;
-  auto first = deadlines_.find(deadline_key(now_ + 1, "")).rank, count = deadlines_.size() - first;
+  auto first = deadlines_.count_until(now_), count = deadlines_.size() - first;
   auto samples = std::min(count, max_samples);
   double sum = 0;
   for (size_t i = 0; i < samples; ++i)
-    sum += static_cast<double>(unpacker{deadlines_[first + (2 * i + 1) * count / (2 * samples)].key}.number<int64_t>() - now_);
+    sum += static_cast<double>(deadlines_[first + (2 * i + 1) * count / (2 * samples)].deadline_ms - now_);
   return samples == 0 ? 0 : static_cast<int64_t>(std::min(sum / static_cast<double>(samples), 9e18));
 }
 
@@ -135,13 +144,11 @@ uint64_t store::version(std::string_view key) const {
 void store::move_deadline(std::string_view key, int64_t from, int64_t to) {
   if (from == to)
     return;
-  if (from != 0) {
-    auto [rank, found] = deadlines_.find(deadline_key(from, key));
-    check_invariant(found.has_value(), "deadlines", "the index lacks the deadline {}", from);
-    deadlines_.erase(rank, rank + 1, garbage_.trees);
-  }
+  auto hash = key_hash{}(key);
+  if (from != 0)
+    deadlines_.remove({from, hash}, garbage_.trees);
   if (to != 0)
-    deadlines_.put({deadline_key(to, key), {}}, garbage_.trees);
+    deadlines_.add({to, hash}, garbage_.trees);
 }
 
 /// Prepares an entry for a value of `value_bytes` and sets its deadline. Keeps as much of the old value as fits. If the entry
@@ -150,9 +157,9 @@ entry& store::fit(const location& where, size_t value_bytes, size_t capacity, in
   auto& stored = where.stored();
   auto size = stored->size_with(value_bytes);
   move_deadline(stored->key(), stored->expires(), expires);
-  if (size > stored->held_bytes() || stored->held_bytes() > max_held(size) || stored->may_expire() != (expires != 0))
-    stored = stored->copy(capacity, expires != 0);
-  if (expires != 0)
+  if (auto held = stored->held_bytes(); size > held || held > max_held(size) || !stored->has_fields_for(value_bytes, expires))
+    stored = stored->copy(capacity, expires);
+  else if (expires != 0)
     stored->expires(expires);
   return *stored;
 }
@@ -181,36 +188,34 @@ entry& store::change(const entry& stored) {
   return changed;
 }
 
-void store::restore(std::string_view key, std::string_view value, int64_t expires, uint64_t version) {
+void store::put(std::string_view key, std::string_view value, int64_t expires) {
   auto where = look_up(key);
   if (!is_stored(where) || !where.stored()->is_string() || expired(*where.stored()) || undo_.is_open()) {
-    auto added = entry::make(key, value.size(), expires != 0);
+    auto added = entry::make(key, value.size(), expires);
     value.copy(added->resize(value.size()), value.size());
-    place(where, std::move(added), expires, version);
+    place(where, std::move(added));
     return;
   }
   before_change(where);
   bytes_ += value.size() - where.stored()->value().size();
   auto& stored = fit(where, value.size(), value.size(), expires);
   value.copy(stored.resize(value.size()), value.size());
-  stored.version(version);
+  stored.version(++version_);
 }
 
-entry& store::restore(std::string_view key, value_type type, tree items, int64_t expires, uint64_t version) {
-  auto added = entry::make(key, type, expires != 0);
+entry& store::put(std::string_view key, value_type type, tree items, int64_t expires) {
+  auto added = entry::make(key, type, expires);
   added->items() = std::move(items);
-  return place(look_up(key), std::move(added), expires, version);
+  return place(look_up(key), std::move(added));
 }
 
-/// Inserts a new entry, or replaces the entry with the same key.
-entry& store::place(location where, entry_ptr added, int64_t expires, uint64_t version) {
+/// Inserts a new entry, or replaces the entry with the same key. The entry gets a new version.
+entry& store::place(location where, entry_ptr added) {
   auto& placed = *added;
-  placed.version(version);
-  if (expires != 0)
-    placed.expires(expires);
+  placed.version(++version_);
   bytes_ += footprint(placed);
   auto is_new = !is_stored(where) || expired(*where.stored());
-  move_deadline(placed.key(), is_stored(where) ? where.stored()->expires() : 0, expires);
+  move_deadline(placed.key(), is_stored(where) ? where.stored()->expires() : 0, placed.expires());
   if (is_stored(where)) {
     before_change(where);
     bytes_ -= footprint(*where.stored());
@@ -227,6 +232,7 @@ entry& store::place(location where, entry_ptr added, int64_t expires, uint64_t v
   } else {
     if (undo_.is_open())
       undo_.add(undo_log::key_added{std::string{placed.key()}}, placed.key().size());
+    prefetch_if_full(at(where.shard_index));
     (*shards_)[where.shard_index].insert(std::move(added));
     ++size_;
   }
@@ -264,7 +270,7 @@ void store::clear() {
   auto version = ++version_;
   if (size_ == 0)
     return;
-  auto expired_count = deadlines_.find(deadline_key(now_ + 1, "")).rank;
+  auto expired_count = deadlines_.count_until(now_);
   auto visits = expired_count > 0 && expired_count <= max_visited;
   for (size_t i = 0; i < shard_count; ++i)
     for (auto& stored : at(i)) {
@@ -311,7 +317,7 @@ void store::commit(work_budget& budget) {
   for (undo_.close(); !undo_.empty(); budget.pause_if_due()) {
     budget.count(cost::argument);
     if (auto* changed = std::get_if<undo_log::collection_changed>(&undo_.last())) {
-      garbage_.undo_trees.add(std::move(changed->copy->items()));
+      garbage_.copies.add(std::move(changed->copy->items()));
     } else if (auto* one = std::get_if<undo_log::entry_removed>(&undo_.last())) {
       budget.count(one->removed->value().size() / freed_bytes_per_unit);
       garbage_.add(std::move(one->removed));
@@ -357,8 +363,7 @@ size_t store::undo(undo_log::change& made) {
   auto* changed = std::get_if<undo_log::collection_changed>(&made);
   auto& saved = changed ? changed->copy : std::get<undo_log::entry_removed>(made).removed;
   auto where = look_up(saved->key());
-  auto expires = saved->expires();
-  return place(where, std::move(saved), expires, ++version_).value().size() / freed_bytes_per_unit;
+  return place(where, std::move(saved)).value().size() / freed_bytes_per_unit;
 }
 
 // -- checking -----------------------------------------------------------------
@@ -373,7 +378,7 @@ void store::check_invariants() const {
       expiring_keys += stored->may_expire();
       sum += footprint(*stored);
       check_invariant(stored->version() <= version_, "store", "an entry has a future version, so a snapshot would omit it");
-      check_invariant(!stored->may_expire() || deadlines_.find(deadline_key(stored->expires(), stored->key())).value, "deadlines",
+      check_invariant(!stored->may_expire() || deadlines_.contains({stored->expires(), key_hash{}(stored)}), "deadlines",
                       "the index lacks the deadline {}", stored->expires());
       check_invariant(stored->is_string() || !stored->items().empty(), "store", "a key has an empty collection");
       if (!stored->is_string())

@@ -66,11 +66,9 @@ public:
 
   // -- changing. A deadline of 0 means none.
 
-  void put(std::string_view key, std::string_view value, int64_t expires) { restore(key, value, expires, ++version_); }
+  void put(std::string_view key, std::string_view value, int64_t expires);
   /// Sets the key to a collection. An empty collection must be filled or erased before the command ends.
-  entry& put(std::string_view key, value_type type, tree items, int64_t expires) {
-    return restore(key, type, std::move(items), expires, ++version_);
-  }
+  entry& put(std::string_view key, value_type type, tree items, int64_t expires);
   /// Pads an existing string with zeros to at least `last` bytes. Returns the value, whose bytes in [first, last) may be changed.
   std::span<char> grow(std::string_view key, size_t first, size_t last);
   /// Returns an existing collection for changing in place. Report the change of its size with `count_resized`.
@@ -111,7 +109,7 @@ public:
   /// Returns the size of all keys and values with their overhead, without `deadline_bytes`.
   size_t bytes() const { return bytes_; }
   /// Returns the size of the index of deadlines, including the deadlines in the entries.
-  size_t deadline_bytes() const { return deadlines_.bytes(); }
+  size_t deadline_bytes() const { return deadlines_.size() * deadline_index::record_bytes; }
   /// Returns the share of an entry in `bytes` and `deadline_bytes`.
   static size_t bytes_of(const entry& stored);
   size_t expiring() const { return deadlines_.size(); }
@@ -137,13 +135,12 @@ public:
   /// Returns a shard's entries sorted by key, so the order is the same on every host. Valid until the store changes.
   static std::vector<const entry*> sorted(const shard& unsorted);
 
-  /// Like `put`, but with the version from a snapshot.
-  void restore(std::string_view key, std::string_view value, int64_t expires, uint64_t version);
-  entry& restore(std::string_view key, value_type type, tree items, int64_t expires, uint64_t version);
   void restore_removal(size_t shard_index, uint64_t version) { removals_[shard_index] = version; }
   void restore_last_version(uint64_t version) { version_ = version; }
 
 private:
+  friend class store_loader;
+
   /// The result of a lookup. `position` is the end of the shard if the key is not stored.
   struct location {
     size_t shard_index;
@@ -152,7 +149,9 @@ private:
     /// The caller must keep the key.
     entry_ptr& stored() const { return const_cast<entry_ptr&>(*position); }
   };
-  static size_t shard_of(size_t hash) { return hash >> 50; } // the upper 14 bits
+  static size_t shard_of(size_t hash) { return hash >> key_hash::bits_in_shard; }
+  /// Returns the share of an entry in `bytes`.
+  static size_t footprint(const entry& stored);
   location look_up(std::string_view key) const;
   bool is_stored(const location& where) const { return where.position != at(where.shard_index).end(); }
   void remove(const location& where);
@@ -162,13 +161,13 @@ private:
   }
   void save_string(const entry& stored, size_t first, size_t last);
   size_t undo(undo_log::change& made);
-  entry& place(location where, entry_ptr added, int64_t expires, uint64_t version);
+  entry& place(location where, entry_ptr added);
   entry& fit(const location& where, size_t value_bytes, size_t capacity, int64_t expires);
   void move_deadline(std::string_view key, int64_t from, int64_t to);
 
   std::shared_ptr<shards> shards_ = std::make_shared<shards>();
   std::array<uint64_t, shard_count> removals_{}; // never equal to the version of a live key
-  tree deadlines_;                               // each key is a deadline followed by the entry's key
+  deadline_index deadlines_;
   garbage garbage_;
   undo_log undo_;
   int64_t now_ = 0;

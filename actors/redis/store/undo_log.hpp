@@ -1,6 +1,7 @@
 // The earlier values of the keys that a script or transaction has changed.
 #pragma once
 
+#include "synod/actors/redis/store/deadline_index.hpp"
 #include "synod/actors/redis/store/shards.hpp"
 
 #include <algorithm>
@@ -36,7 +37,7 @@ public:
   };
   struct cleared {
     std::shared_ptr<shards> entries;
-    tree deadlines;
+    deadline_index deadlines;
     size_t size;
     size_t bytes;
   };

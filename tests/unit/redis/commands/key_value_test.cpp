@@ -387,8 +387,8 @@ TEST_CASE("prefetching present or absent keys changes nothing") {
 TEST_CASE("the sorted entries of a shard do not depend on the order of insertion") {
   redis::shard one, other;
   for (int i = 0; i < 100; ++i) {
-    one.insert(redis::entry::make("k" + std::to_string(i), 0, false));
-    other.insert(redis::entry::make("k" + std::to_string(99 - i), 0, false));
+    one.insert(redis::entry::make("k" + std::to_string(i), 0, 0));
+    other.insert(redis::entry::make("k" + std::to_string(99 - i), 0, 0));
   }
   auto keys = [](const redis::shard& shard) {
     std::vector<std::string> found;

@@ -97,7 +97,7 @@ TEST_CASE_FIXTURE(fixture, "the store's limit counts all types and deadlines, an
   }
   auto without_deadline = subject.bytes();
   r("EXPIRE k 100");
-  CHECK(subject.bytes() == without_deadline + 1 + 24);
+  CHECK(subject.bytes() == without_deadline + 24);
   r("CONFIG|SET maxmemory 1000");
   for (auto* line :
        {"LPUSH list a", "SADD set x", "HSET hash x y", "ZADD z 1 a", "XADD stream * a b", "SETBIT b 1 1", "COPY set other"})
@@ -125,6 +125,83 @@ TEST_CASE_FIXTURE(fixture, "a full store refuses a transaction as a whole, or no
   subject.end_transaction();
   CHECK(begin({{"LPOP", "from"}, {"gateway|select", "1", "RPUSH", "to", "job"}}).value().starts_with("EXECABORT"));
   CHECK_FALSE(begin({{"LPOP", "from"}, {"DEL", "large"}, {"gateway|select"}, {}}));
+}
+
+// -- compact forms ------------------------------------------------------------
+
+TEST_CASE_FIXTURE(fixture, "a string keeps its value and deadline when either outgrows the small header") {
+  auto& r = *this;
+  r("SETRANGE k 65534 a");
+  CHECK(r("APPEND k b") == ":65536");
+  CHECK(r("GETRANGE k -2 -1") == "$ab");
+  r("SET k v PX 5");
+  r("PEXPIREAT k 281474976710656");
+  CHECK(r("PEXPIRETIME k") == ":281474976710656");
+  CHECK(r("GET k") == "$v");
+}
+
+TEST_CASE_FIXTURE(fixture, "a small sorted set stores its members once, and has the same replies as one with an index") {
+  auto& r = *this;
+  with_numbers({"ZADD", "large"}, 0, 17, 2);
+  for (auto* key : {"small", "large"})
+    r("ZADD " + std::string{key} + " -inf a -1.5 aa -1 b -0 \"\" 0.1 ba 1 c 1.0000000000000002 ab 1 cc inf d");
+  with_numbers({"ZREM", "large"}, 0, 17);
+  auto items = [&](auto* key) { return subject.data().find(key)->items().size(); };
+  CHECK(items("small") == 9);
+  CHECK(items("large") == 18);
+  CHECK(r("ZRANGE small 0 -1") == "*$a $aa $b $ $ba $c $cc $ab $d ");
+  CHECK(r("ZRANGEBYSCORE small (-1.5 1") == "*$b $ $ba $c $cc ");
+  for (std::string line :
+       {"ZMSCORE @ a aa \"\" x ab", "ZRANK @ cc", "ZSCAN @ 0", "ZSCAN @ 2000000000", "ZUNION 1 @ WITHSCORES", "ZINCRBY @ 3 b",
+        "ZREM @ a x", "ZPOPMAX @ 2", "ZREMRANGEBYSCORE @ 0 (1", "ZRANGE @ 0 -1 WITHSCORES", "ZCARD @"}) {
+    auto with = [&](auto* key) { return r(std::string{line}.replace(line.find('@'), 1, key)); };
+    CHECK(with("small") == with("large"));
+  }
+  run({"ZADD", "long", "1", std::string(5000, 'x'), "2", "y"});
+  CHECK(items("long") == 4);
+}
+
+TEST_CASE_FIXTURE(fixture, "a stream stores its first field names once, and later ones in each entry") {
+  auto& r = *this;
+  std::string expected = "*";
+  for (int i = 1; i < 64; ++i) {
+    auto id = std::to_string(uint64_t{1} << i) + '-' + std::to_string(UINT64_MAX >> i), name = "name" + std::to_string(i);
+    run({"XADD", "s", id, name, "a", "", "b", name, "c"});
+    r("XSETID s " + id);
+    expected += "*$" + id + " *$" + name + " $a $ $b $" + name + " $c   ";
+  }
+  CHECK(r("XRANGE s - +") == expected);
+  std::string name(200, 'n');
+  run({"XADD", "t", "*", name, "v"});
+  auto bytes = subject.bytes();
+  run({"XADD", "t", "*", name, "v"});
+  CHECK(subject.bytes() - bytes == 24);
+  auto work = subject.budget().total();
+  r("XRANGE t - +");
+  CHECK(subject.budget().total() - work
+        > 2 * (5 * redis::cost::reply_element + name.size() * redis::cost::reply_byte) + 4 * redis::cost::argument);
+}
+
+TEST_CASE_FIXTURE(fixture, "restoring and undoing keep the forms of sorted sets and streams, and thereby sizes and work") {
+  auto& r = *this;
+  with_numbers({"ZADD", "small"}, 0, 16, 2);
+  with_numbers({"ZADD", "shrunk"}, 0, 17, 2);
+  for (auto* line : {"ZPOPMIN shrunk 14", "XADD s * gone v", "XADD s MAXLEN 1 * kept v", "SET k v PX 9"})
+    r(line);
+  fixture other;
+  REQUIRE_FALSE(other.restore(chunks_of(subject)));
+  const auto changes = {
+    "ZADD shrunk 1 x", "ZUNIONSTORE u 2 small shrunk", "ZADD small 1 x", "XADD s * new v gone v", "XRANGE s - +", "PERSIST k"};
+  subject.begin_transaction({});
+  for (auto* line : changes)
+    r(line);
+  r("ZRANDMEMBER small -9999999999");
+  REQUIRE(subject.end_transaction());
+  for (auto* line : changes) {
+    CHECK(other(line) == r(line));
+    CHECK(other.subject.bytes() == subject.bytes());
+    CHECK(other.subject.budget().left() == subject.budget().left());
+  }
 }
 
 // -- equal replicas -----------------------------------------------------------

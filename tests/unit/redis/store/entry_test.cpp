@@ -18,31 +18,32 @@ void assign(entry& item, std::string_view value) {
 } // namespace
 
 TEST_CASE("an entry has its key, its value, its version and its deadline") {
-  for (size_t key_size : {0, 1, 16, 32766, 32767, 32768, 1 << 20})
-    for (auto may_expire : {false, true}) {
+  for (size_t key_size : {0, 1, 16, 255, 256, 1 << 20})
+    for (auto deadline : {int64_t{0}, (int64_t{1} << 48) - 1, int64_t{1} << 48, INT64_MAX}) {
+      auto may_expire = deadline != 0;
       CAPTURE(key_size);
       std::string key(key_size, 'k'), value(100, 'v');
-      auto x = entry::make(key, value.size(), may_expire);
+      auto x = entry::make(key, value.size(), deadline);
       CHECK(x->key() == key);
       CHECK(x->value().empty());
       CHECK(x->version() == 0);
       CHECK(x->may_expire() == may_expire);
-      CHECK(x->expires() == 0);
+      CHECK(x->expires() == deadline);
       CHECK(x->held_bytes() >= x->size_with(value.size()));
       assign(*x, value);
       x->version(entry::max_version);
       if (may_expire)
-        x->expires(INT64_MAX);
+        x->expires(deadline - 1);
       CHECK(x->key() == key);
       CHECK(x->value() == value);
       CHECK(x->version() == entry::max_version);
       CHECK(x->may_expire() == may_expire);
-      CHECK(x->expires() == (may_expire ? INT64_MAX : 0));
+      CHECK(x->expires() == (may_expire ? deadline - 1 : 0));
     }
 }
 
 TEST_CASE("an entry's version and value can be overwritten") {
-  auto x = entry::make("key", 10, true);
+  auto x = entry::make("key", 10, 5);
   x->version(entry::max_version);
   x->version(uint64_t{1} << 33);
   CHECK(x->version() == uint64_t{1} << 33);
@@ -54,10 +55,10 @@ TEST_CASE("an entry's version and value can be overwritten") {
   CHECK(x->key() == "key");
 }
 
-TEST_CASE("a small entry has twelve bytes of overhead") {
-  auto x = entry::make("0123456789abcdef", 100, false);
-  CHECK(x->size_with(100) == 128);
-  CHECK(entry::make("k", 1, true)->size_with(1) == 12 + 8 + 2);
+TEST_CASE("a small entry has ten bytes of overhead") {
+  auto x = entry::make("0123456789abcdef", 100, 0);
+  CHECK(x->size_with(100) == 126);
+  CHECK(entry::make("k", 1, 5)->size_with(1) == 10 + 6 + 2);
 }
 
 } // namespace synod::key_value_entry_test
