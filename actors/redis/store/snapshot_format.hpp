@@ -20,7 +20,7 @@
 namespace synod::redis::snapshot_format {
 
 /// Ends with the number of the format.
-constexpr std::string_view magic{"synstore\1"};
+constexpr std::string_view magic{"keyvalue\1"};
 
 /// The space of an entry is its database, or one of these.
 constexpr uint64_t change_feed_space = 16;

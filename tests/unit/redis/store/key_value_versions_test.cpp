@@ -115,7 +115,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot is the same bytes on every host") {
   using namespace std::string_literals;
   auto limits = "\x80\x80\x40\x80\xa8\xd6\xb9\x07\x80\x80\x80\x80\x02"s, time = "\x82\2"s, no_events = "\0\0\0"s,
        databases = "\1\0\1\0"s;
-  CHECK(chunk == "synstore\1" + limits + time + no_events + databases + "\0\0\1k\0\1\1\1v"s);
+  CHECK(chunk == "keyvalue\1" + limits + time + no_events + databases + "\0\0\1k\0\1\1\1v"s);
 }
 
 TEST_CASE_FIXTURE(fixture, "a damaged or incomplete snapshot is refused and leaves the store empty") {
