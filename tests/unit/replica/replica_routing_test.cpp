@@ -303,7 +303,7 @@ TEST_CASE_FIXTURE(replica_fixture, "decisions may wait only for a replica withou
     ++slot;
     leader.send(subject, decision_atom_v, pvalue_of(first_ballot, slot, {}), uint64_t{100 * slot});
     run();
-    pass(replica::tick_interval);
+    pass(std::chrono::milliseconds{50});
     return std::get<0>(leader->take<message<schema::Received>>())->getDecisionsMayWait();
   };
   CHECK(may_wait());
