@@ -301,7 +301,7 @@ TEST_CASE_FIXTURE(replica_fixture, "decisions may wait only for a replica withou
   start();
   auto may_wait = [this, slot = slot_number{0}]() mutable {
     ++slot;
-    leader.send(subject, decision_atom_v, pvalue_of(first_ballot, slot, {}), uint64_t{100 * slot});
+    leader.send(subject, decision_atom_v, pvalue_of(second_ballot, slot, {}), uint64_t{100 * slot});
     run();
     pass(std::chrono::milliseconds{50});
     return std::get<0>(leader->take<message<schema::Received>>())->getDecisionsMayWait();
