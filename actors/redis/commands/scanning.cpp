@@ -46,6 +46,8 @@ void scan_members(const machine& m, arguments args, value_type type, reply resul
   auto cursor = scan_cursor_in(args[2]);
   auto is_sorted = type == value_type::sorted_set;
   auto& stored = m.items(args[1], type);
+  if (is_sorted && !sorted_set{stored}.has_index())
+    m.budget().spend(1, stored.size() * cost::search + 2 * stored.bytes() * cost::byte);
   auto items = is_sorted ? sorted_set{stored}.with_index() : stored; // A cursor must stay valid in both forms.
   scan_options options{items.empty() ? arguments{} : args.subspan(3), false};
   auto end = is_sorted ? items.size() / 2 : items.size();
