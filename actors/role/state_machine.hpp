@@ -36,17 +36,11 @@ public:
   /// Returns the charged bytes, including those of dropped content.
   size_t taken() const { return taken_; }
   /// Restores an earlier value of `taken()`.
-  void back_to(size_t taken) {
-    taken_ = taken;
-    has_replaced_ = true;
-  }
-  /// Returns whether `back_to` was called. The message may then contain unreachable bytes.
-  bool has_replaced() const { return has_replaced_; }
+  void back_to(size_t taken) { taken_ = taken; }
 
 private:
   size_t limit_;
   size_t taken_ = 0;
-  bool has_replaced_ = false;
 };
 
 /// The maximum size of the reply to a command or transaction. Leaves space for the other fields within the message size limit.
