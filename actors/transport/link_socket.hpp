@@ -68,7 +68,7 @@ protected:
   /// Returns the buffer for outgoing bytes. Call `note_output` after appending.
   std::vector<char>& output() { return out_; }
   void note_output(bool urgent) { is_urgent_ |= urgent; }
-  /// Call when the peer reports that nobody waits for bytes that are not urgent. Lasts for `hold_permission`.
+  /// Call when the peer reports that no client waits for bytes that are not urgent. Lasts for `hold_permission`.
   void permit_holding() { may_hold_until_ = uv_now(&loop_.loop()) + hold_permission.count(); }
   /// Applies `max_unsent_bytes` now instead of at the end of the turn.
   void end_if_overfull();

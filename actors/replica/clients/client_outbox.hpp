@@ -79,7 +79,7 @@ public:
   }
   /// Notes a command, a read or a subscription. Probes do not count.
   void note_client(time_point now) { idle_from_ = now + min_idle_time; }
-  /// Returns whether nobody is likely to wait for the next decision.
+  /// Returns whether no client is likely to wait for the next decision.
   bool is_idle(time_point now) const { return now >= idle_from_ && followers_.empty(); }
   size_t follower_count() const { return followers_.size(); }
   /// Returns the clients that need no monitor from now on. Call periodically.
