@@ -84,10 +84,11 @@ def redis_cli(port, *words):
 
 def wait_until(holds, what):
     deadline = time.monotonic() + SECONDS_TO_START
-    while not holds():
+    while not (result := holds()):
         if time.monotonic() > deadline:
             sys.exit("waited %d s in vain until %s" % (SECONDS_TO_START, what))
         time.sleep(0.1)
+    return result
 
 
 def start_redis(processes, replicas=0):
@@ -117,13 +118,13 @@ def start_synod(processes, roles=(EVERY_ROLE,) * 3):
     for i in range(len(roles)):
         processes.start("synod-%d" % i, program("synod-node"), "--config-file=" + config, "--node=n%d" % i,
                         "--data-dir=" + os.path.join(processes.directory, "synod-%d" % i))
-    wait_until(lambda: all(redis_cli(port, "DBSIZE") == "0\n" for port in ports), "Synod serves")
+    wait_until(lambda: all(redis_cli(port, "DEL", "missing") == "0\n" for port in ports), "Synod accepts writes")
     return ports
 
 
 def leading_port(ports):
     """Returns the Redis port of the node with the active leader."""
-    return next(port for port in ports if "synod_leader_state:active" in redis_cli(port, "INFO", "synod"))
+    return wait_until(lambda: [port for port in ports if "synod_leader_state:active" in redis_cli(port, "INFO", "synod")], "a node leads")[0]
 
 
 def bench(port, *options):
