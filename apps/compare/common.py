@@ -27,14 +27,12 @@ def free_ports(count):
 
 
 def wait_for(port, what):
-    deadline = time.monotonic() + SECONDS_TO_START
-    while True:
-        try:
-            return socket.create_connection(("127.0.0.1", port), timeout=1).close()
-        except OSError:
-            if time.monotonic() > deadline:
-                sys.exit("%s does not listen on port %d after %d s" % (what, port, SECONDS_TO_START))
-            time.sleep(0.1)
+    def listens():
+        with socket.socket() as probe:
+            probe.settimeout(1)
+            return probe.connect_ex(("127.0.0.1", port)) == 0
+
+    wait_until(listens, "%s listens on port %d" % (what, port))
 
 
 class Processes:
