@@ -11,10 +11,22 @@ from cluster import BIN, Cluster, ReplyError, ctl, wait_until
 PATIENCE = 60
 
 
+def files_with(cluster, node, pattern, text):
+    return [each for each in pathlib.Path(cluster.data(node)).glob(pattern) if text in each.read_bytes()]
+
+
 def flip(cluster, node, pattern, text):
     """Flips a bit of each occurrence of `text` in the latest matching file that has one."""
-    path = max(each for each in pathlib.Path(cluster.data(node)).glob(pattern) if text in each.read_bytes())
+    path = max(files_with(cluster, node, pattern, text))
     path.write_bytes(path.read_bytes().replace(text, bytes([text[0] ^ 1]) + text[1:]))
+
+
+def write_until_accepted(cluster, node, value):
+    """Sets the key `node` until that node has voted for it. An acceptor that connects late misses the first writes."""
+    def is_accepted():
+        cluster.client("a").retry("SET", node, value)
+        return files_with(cluster, node, "acceptor/*.log", value)
+    wait_until(is_accepted, "the vote of " + node, PATIENCE)
 
 
 def role(cluster, node, name):
@@ -60,7 +72,7 @@ def test_the_cluster_waits_for_the_only_intact_copy_of_a_write():
 def test_nodes_with_different_damaged_records_serve_and_are_repaired():
     with Cluster() as cluster:
         for node in "abc":
-            cluster.client("a").retry("SET", node, "value at " + node)
+            write_until_accepted(cluster, node, b"value at " + node.encode())
         wait_for_marks(cluster, "abc")
         cluster.kill("a", "b", "c")
         for node in "ab":
