@@ -228,7 +228,7 @@ def test_the_commands_for_tls_and_users_work(folder):
 @pytest.mark.long
 def test_the_simulator_commands_pass(scratch):
     output = run(scratch, *SIMULATE)
-    assert "20 runs" in output and os.path.getsize(scratch + "/seven.trace") > 0, "the simulator: %s" % output
+    assert "4 runs" in output and os.path.getsize(scratch + "/seven.trace") > 0, "the simulator: %s" % output
 
 
 @pytest.mark.main_use

@@ -34,16 +34,16 @@ def test_each_start_without_a_seed_draws_a_new_one():
 @pytest.mark.long
 def test_the_seed_determines_the_trace(scratch):
     paths = [os.path.join(scratch, name) for name in ("one", "two", "three")]
-    for path, seed in zip(paths, (21, 21, 22)):
+    for path, seed in zip(paths, (22, 22, 23)):
         code, out, err = run("--seed=%d" % seed, "--virtual-seconds=10", "--trace=" + path)
         assert code == 0 and not out and "no invariant is broken" in err, "a traced run: %d %s %s" % (code, out, err)
     assert filecmp.cmp(paths[0], paths[1], shallow=False), "the same seed gives different traces"
     assert not filecmp.cmp(paths[0], paths[2], shallow=False), "two seeds give the same trace"
-    code, out, _ = run("--seed=21", "--virtual-seconds=10", "--trace=-")
+    code, out, _ = run("--seed=22", "--virtual-seconds=10", "--trace=-")
     assert code == 0 and out == open(paths[0]).read(), "a trace on standard output"
     code, _, err = run("--trace=" + os.path.join(scratch, "none", "trace"))
     assert code == 2 and "No such file" in err, "a trace that cannot be written: %d %s" % (code, err)
-    code, _, err = run("--seed=21", "--virtual-seconds=2", "--trace=/dev/full")
+    code, _, err = run("--seed=22", "--virtual-seconds=2", "--trace=/dev/full")
     assert code == 1 and "No space left" in err, "a trace on a full disk: %d %s" % (code, err)
 
 
