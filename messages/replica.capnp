@@ -20,7 +20,6 @@ struct Received {
   # Flow control: acknowledges messages to their sender.
   node @0 :UInt32;           # the acknowledging node; 0 for a client or a follower
   ackOffset @1 :UInt64;      # the highest ack offset received
-  decisionsMayWait @2 :Bool; # from a replica without clients: the link may hold its decisions until the next message
 }
 
 struct HigherBallot {

@@ -133,8 +133,6 @@ void replica::on_request(const request& request) {
   if (request->isConfiguration())
     return on_configuration(request);
   auto now = clock().now();
-  if (request->isCommands())
-    outbox_.note_client(now);
   auto added = requests_.add(request, current_sender(), {is_catching_up(now), proposer_.next_cids_known(gap())}, now);
   if (added == admission::finished) // refused, or a repetition
     return send_replies();

@@ -47,8 +47,6 @@ void replica::on_query(const message<schema::Query>& query) {
   }
   if (query->getIsProbe() && !execution_->members().empty())
     send(caf::actor_cast<node_actor>(client), progress_report());
-  if (!query->getIsProbe())
-    outbox_.note_client(clock().now());
   if (!reads_.on_query(query, client))
     return send_replies();
   serve_reads();
@@ -78,7 +76,6 @@ void replica::on_subscribe(const message<schema::Subscribe>& request) {
   auto& client = current_sender();
   if (!client || comparison_.is_quarantined()) // Without a reply, the client tries another replica.
     return events_.ignored("Subscribe", client ? "this replica is quarantined" : "it has no sender");
-  outbox_.note_client(clock().now());
   if (auto reply = subscribers_.add(client, *request, notification_source()))
     send(caf::actor_cast<subscriber_actor>(client), reply);
 }
@@ -383,7 +380,7 @@ void replica::on_tick() {
   auto now = clock().now();
   failure_log_.flush(now);
   comparison_.schedule().set_snapshot_bytes(snapshots_.local().latest_bytes());
-  send_acks(*this, acks_, options_.node, outbox_.is_idle(now) && !proposes());
+  send_acks(*this, acks_, options_.node);
   if (!resumes_at_)
     execution_->begin_turn(); // Light work never needs to yield.
   perform_decided();

@@ -15,12 +15,11 @@ using ack_receiver = caf::typed_actor<caf::reacts_to<message<schema::Received>>>
 
 /// Sends all pending acknowledgements of the role `self`, which runs on `node`.
 template <class Role>
-void send_acks(Role& self, pending_acks& acks, node_id node, bool decisions_may_wait = false) {
+void send_acks(Role& self, pending_acks& acks, node_id node) {
   for (auto& [sender, ack_offset] : acks.take()) {
     builder<schema::Received> received;
     received->setNode(node);
     received->setAckOffset(ack_offset);
-    received->setDecisionsMayWait(decisions_may_wait);
     self.send(caf::actor_cast<ack_receiver>(sender), received.finish());
   }
 }

@@ -63,8 +63,8 @@ shape shape_of() {
 template <class Predicate>
 const shape* find_shape(Predicate matches) {
   using namespace schema;
-  static const auto* const all = new std::array{shape_of<AskHighest>(), shape_of<Highest>(),       shape_of<Pvalue, true>(),
-                                                shape_of<P2b>(),        shape_of<Request, true>(), shape_of<Received>()};
+  static const auto* const all = new std::array{shape_of<AskHighest>(), shape_of<Highest>(), shape_of<Pvalue, true>(),
+                                                shape_of<P2b>(), shape_of<Request, true>()};
   auto match = std::find_if(all->begin(), all->end(), matches);
   return match == all->end() ? nullptr : &*match;
 }

@@ -20,11 +20,6 @@ bool may_wait(const caf::type_erased_tuple& frequent) {
   return frequent.size() > 1 && frequent.get_as<caf::atom_value>(0) == decision_atom::value;
 }
 
-bool permits_holding(const caf::type_erased_tuple& frequent) {
-  using ack = message<schema::Received>;
-  return frequent.type(0).second == &typeid(ack) && frequent.get_as<ack>(0)->getDecisionsMayWait();
-}
-
 /// Without these small messages, an actor would wait for its timeout, or keep running without an owner.
 bool must_not_be_dropped(const caf::mailbox_element& envelope, const caf::message& content) {
   return envelope.mid.is_response() ? content.match_elements<caf::error>() || content.match_elements<caf::strong_actor_ptr>()
@@ -175,8 +170,6 @@ bool basp_link::deliver_frequent(const header& frame, std::string_view payload) 
   if (!element)
     return false;
   element->sender = last_sender_;
-  if (permits_holding(element->content()))
-    permit_holding();
   if (auto receiver = unit_.system().registry().get(frame.dest_actor))
     receiver->enqueue(std::move(element), &unit_);
   return true;

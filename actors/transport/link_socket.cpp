@@ -34,9 +34,8 @@ link_socket::~link_socket() {
 void link_socket::begin() {
   uv_tcp_init(&loop_.loop(), &stream_);
   uv_timer_init(&loop_.loop(), &timer_);
-  uv_timer_init(&loop_.loop(), &hold_timer_);
-  stream_.data = timer_.data = hold_timer_.data = this;
-  open_handles_ = 3;
+  stream_.data = timer_.data = this;
+  open_handles_ = 2;
   loop_.add_handler(shared_from_this());
   if (auto failure = uv_tcp_open(&stream_, connection_.socket); failure != 0)
     return end(uv_strerror(failure));
@@ -69,7 +68,6 @@ void link_socket::end(const std::string& why) {
   if (open_handles_ > 0) {
     uv_close(reinterpret_cast<uv_handle_t*>(&stream_), closed);
     uv_close(reinterpret_cast<uv_handle_t*>(&timer_), closed);
-    uv_close(reinterpret_cast<uv_handle_t*>(&hold_timer_), closed);
   }
   on_end(why);
 }
@@ -96,24 +94,13 @@ void link_socket::end_if_overfull() {
 void link_socket::on_turn_end() {
   end_if_overfull();
   read_budget_bytes_ = loop_.is_overloaded() ? busy_turn_bytes : turn_bytes;
-  if (is_writing_ || hold())
+  if (is_writing_)
     return;
   if (!is_urgent_ && loop_.is_busy() && ++delayed_turns_ < max_delayed_turns)
     return;
   is_urgent_ = false;
   delayed_turns_ = 0;
   flush();
-}
-
-/// Returns true if the output may wait. A timer then sends it.
-bool link_socket::hold() {
-  if (is_urgent_ || out_.empty() || out_.size() > max_held_bytes || uv_now(&loop_.loop()) >= may_hold_until_ || ended_
-      || queued_bytes() > 0)
-    return false;
-  if (!uv_is_active(reinterpret_cast<uv_handle_t*>(&hold_timer_)))
-    uv_timer_start(
-      &hold_timer_, [](uv_timer_t* timer) { static_cast<link_socket*>(timer->data)->flush(); }, max_hold.count(), 0);
-  return true;
 }
 
 void link_socket::flush() {
@@ -123,7 +110,6 @@ void link_socket::flush() {
     write_queued_chunk();
   if (out_.empty())
     return;
-  uv_timer_stop(&hold_timer_);
   auto has_more = queued_bytes() > 0;
   if (has_more && !std::exchange(limits_unsent_, true)) // Urgent bytes cannot overtake what the kernel has accepted.
     limit_unsent(descriptor(), max_kernel_unsent_bytes);

@@ -22,9 +22,6 @@ namespace synod {
 /// A stream socket in the loop of the actors. Everything that is written during one turn of the loop is sent together at the end
 /// of the turn. Bytes that are not urgent may wait up to `max_delayed_turns` turns while actors have work to do.
 ///
-/// After `permit_holding`, they wait up to `max_hold` for urgent bytes. A decision then travels with the next p2a, which saves a
-/// system call here and a wake-up at the peer.
-///
 /// The connection ends with a reason if
 /// - more than `max_unsent_bytes` wait to be sent,
 /// - the other host acknowledges none of the sent bytes for `max_unacknowledged`: it is lost, the network is cut, or its process
@@ -42,9 +39,6 @@ public:
   static constexpr size_t turn_bytes = 1u << 20;
   static constexpr size_t busy_turn_bytes = 64u << 10;
   static constexpr int max_delayed_turns = 8;
-  static constexpr std::chrono::milliseconds max_hold{2};
-  static constexpr std::chrono::milliseconds hold_permission{75}; ///< a replica renews it every 50 ms
-  static constexpr size_t max_held_bytes = 64u << 10;
   static constexpr std::chrono::milliseconds heartbeat{500};
   static constexpr std::chrono::seconds max_silence{20};
   static constexpr std::chrono::seconds max_unacknowledged{3};
@@ -68,8 +62,6 @@ protected:
   /// Returns the buffer for outgoing bytes. Call `note_output` after appending.
   std::vector<char>& output() { return out_; }
   void note_output(bool urgent) { is_urgent_ |= urgent; }
-  /// Call when the peer reports that no client waits for bytes that are not urgent. Lasts for `hold_permission`.
-  void permit_holding() { may_hold_until_ = uv_now(&loop_.loop()) + hold_permission.count(); }
   /// Applies `max_unsent_bytes` now instead of at the end of the turn.
   void end_if_overfull();
 
@@ -91,7 +83,6 @@ private:
   void on_loop_end() override { end({}); }
   void on_timer();
   void on_closed();
-  bool hold();
   void flush();
   void on_written(int status);
   int descriptor() const;
@@ -106,7 +97,6 @@ private:
   peer_connection connection_; // owns the socket until libuv does
   uv_tcp_t stream_;
   uv_timer_t timer_;
-  uv_timer_t hold_timer_;
   uv_write_t writing_;
   int open_handles_ = 0;
   std::atomic<bool> ended_ = false;
@@ -118,8 +108,7 @@ private:
   bool is_urgent_ = false;      // `out_` must be sent in this turn
   bool limits_unsent_ = false;  // `limit_unsent` was applied to the socket
   int delayed_turns_ = 0;
-  uint64_t may_hold_until_ = 0; // milliseconds of `uv_now`
-  bool has_written_ = false;    // since the last heartbeat
+  bool has_written_ = false; // since the last heartbeat
   uint64_t acknowledged_ = 0;
   int unacknowledged_heartbeats_ = 0;
 

@@ -24,7 +24,6 @@ public:
   using time_point = clients::time_point;
 
   static constexpr size_t max_followers = 64;
-  static constexpr std::chrono::seconds min_idle_time{10};
 
   struct decision {
     message<schema::Pvalue> pvalue;
@@ -77,10 +76,6 @@ public:
     followers_.push_back({from, window_bytes});
     return !flow_.knows(from);
   }
-  /// Notes a command, a read or a subscription. Probes do not count.
-  void note_client(time_point now) { idle_from_ = now + min_idle_time; }
-  /// Returns whether no client is likely to wait for the next decision.
-  bool is_idle(time_point now) const { return now >= idle_from_ && followers_.empty(); }
   size_t follower_count() const { return followers_.size(); }
   /// Returns the clients that need no monitor from now on. Call periodically.
   std::vector<client> forget_idle() {
@@ -112,7 +107,6 @@ private:
   const caf::actor_clock& clock_;
   clients flow_;
   std::vector<follower> followers_;
-  time_point idle_from_{};
   event_reporter events_;
   std::vector<entry> entries_;
 };

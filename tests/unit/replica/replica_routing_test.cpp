@@ -297,28 +297,4 @@ TEST_CASE_FIXTURE(replica_fixture, "requests are accepted again when the report 
   CHECK_FALSE(client->has<message<schema::CommandReplies>>());
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "decisions may wait only for a replica without writers, readers and subscribers") {
-  start();
-  auto may_wait = [this, slot = slot_number{0}]() mutable {
-    ++slot;
-    leader.send(subject, decision_atom_v, pvalue_of(second_ballot, slot, {}), uint64_t{100 * slot});
-    run();
-    pass(std::chrono::milliseconds{50});
-    return std::get<0>(leader->take<message<schema::Received>>())->getDecisionsMayWait();
-  };
-  CHECK(may_wait());
-  SUBCASE("a writer") {
-    ask(1, {{"SET", "k", "v"}});
-  }
-  SUBCASE("a reader") {
-    query({"GET", "k"});
-  }
-  SUBCASE("a subscriber") {
-    client.send(subject, builder<schema::Subscribe>{}.finish());
-  }
-  CHECK_FALSE(may_wait());
-  pass(client_outbox::min_idle_time);
-  CHECK(may_wait());
-}
-
 } // namespace synod::replica_routing_test

@@ -1,5 +1,4 @@
 #include "synod/actors/transport/remote_link.hpp"
-#include "synod/messages/roles.hpp"
 
 #include "transport/processes.hpp"
 
@@ -60,28 +59,6 @@ TEST_CASE_FIXTURE(fixture, "messages arrive in their order") {
   REQUIRE(result.wait_for(30s) == std::future_status::ready);
   CHECK(result.get());
   end(sender);
-}
-
-TEST_CASE_FIXTURE(fixture, "a held decision is sent without a further message or a heartbeat") {
-  test_process third;
-  auto leader = third.system.spawn([](caf::event_based_actor* actor) -> caf::behavior {
-    return {[actor](const message<schema::Received>&) {
-      builder<schema::Pvalue> decided;
-      decided->setSlot(1);
-      actor->send(caf::actor_cast<caf::actor>(actor->current_sender()), decision_atom_v, decided.finish(), uint64_t{0});
-    }};
-  });
-  auto proxy = connect(left, third, leader);
-  builder<schema::Received> ack;
-  ack->setDecisionsMayWait(true);
-  auto permission = ack.finish();
-  auto limit = std::chrono::high_resolution_clock::now() + 30s; // With heartbeats alone, all rounds would take 100 s.
-  for (int round = 0; round < 200; ++round) {
-    self->send(proxy, permission);
-    REQUIRE(self->await_data(limit));
-    self->receive([](decision_atom, const message<schema::Pvalue>&, uint64_t) {});
-  }
-  end(leader);
 }
 
 TEST_CASE_FIXTURE(fixture, "an actor that has ended is reported, and requests to it are refused") {
