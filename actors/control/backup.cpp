@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <csignal>
 #include <cstring>
 #include <fstream>
 #include <iostream>
@@ -96,6 +97,19 @@ std::filesystem::path download_path(const std::filesystem::path& to) {
   return std::filesystem::absolute(folder && *folder ? folder : "/var/tmp") / "synod-backup";
 }
 
+/// Removes the file before a signal ends the process, because a download can have gigabytes. Call it only once.
+void remove_at_signal(const std::string& path) {
+  static const char* const removed = ::strdup(path.c_str()); // A signal can arrive after static destructors.
+  auto remove_and_exit = [](int number) {
+    ::unlink(removed);
+    std::signal(number, SIG_DFL);
+    std::raise(number);
+  };
+  for (auto number : {SIGHUP, SIGINT, SIGTERM})
+    if (std::signal(number, remove_and_exit) == SIG_IGN) // for example under nohup
+      std::signal(number, SIG_IGN);
+}
+
 /// Verifies the downloaded temporary file, and renames or prints it.
 fetch_result finish(disk& files, unfinished_file& temporary, const std::filesystem::path& to, terminal_progress& shown,
                     bool json) {
@@ -142,6 +156,7 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
                                 : "node " + only + " is unreachable, or its replica is missing or quarantined");
   auto rate = file.options_of("replica").bytes("snapshot-rate");
   auto suffix = fmt::format(".{:016x}", random_number()); // Concurrent backups use different temporary files.
+  remove_at_signal(download_path(to).string() + suffix + unfinished_suffix);
   std::string problems;
   for (auto& source : from) {
     unfinished_file unfinished{files, download_path(to), suffix.c_str()};

@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import signal
 import subprocess
 import time
 
@@ -277,6 +278,15 @@ def test_restore_accepts_a_custom_role_but_no_other_state_machine(path, scratch)
         f.write('state-machine = "counter"\n' + text)
     refused("was written by state machine 'key-value', but the cluster file says 'counter'", "--config-file=" + file, "--node=a", "restore",
             path, os.path.join(scratch, "other"))
+
+
+def test_an_interrupted_backup_leaves_no_file(serving, scratch):
+    cluster = serving(Cluster({"a": ROLES}, extra='[replica]\nsnapshot-rate = "64KiB"\n'))
+    cluster.client("a", 60).retry("SET", "a minute of download", bytes(4 << 20))
+    backup = subprocess.Popen([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "backup", scratch + "/backup"])
+    wait_until(lambda: os.listdir(scratch), "the download starts", 60)
+    backup.terminate()
+    assert backup.wait(60) == -signal.SIGTERM and not os.listdir(scratch)
 
 
 def test_a_backup_needs_a_majority_but_not_the_leader(cluster, scratch):
