@@ -46,7 +46,7 @@ if(SYNOD_APPS)
   foreach(page README.md actors/README.md actors/page/README.md actors/page/page.png actors/page/steps/README.md actors/redis/README.md actors/redis/scripts/README.md
       actors/redis/applications.md apps/compare/README.md apps/compare/compare.svg
       apps/examples/README.md apps/examples/roles.md config/README.md config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf
-      config/gateway-only.conf config/debian/changelog messages/protocol.md tests/README.md tests/simulation/mutants.md)
+      config/gateway-only.conf config/guarantees.md config/debian/changelog messages/protocol.md tests/README.md tests/simulation/mutants.md)
     cmake_path(GET page PARENT_PATH folder)
     install(FILES ${page} DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
   endforeach()
