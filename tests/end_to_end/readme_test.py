@@ -19,10 +19,12 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/examples/README.md"
 RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
     "config/operations/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
+GUARANTEES = "config/guarantees.md"
 KUBERNETES = "config/operations/kubernetes.md"
 CONTAINERS = "config/container/README.md"
 PAGES = ["README.md", OPERATIONS, CONTAINERS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "actors/README.md", "actors/page/README.md",
          "actors/page/steps/README.md", "actors/redis/applications.md", "apps/compare/README.md", "tests/README.md",
+         GUARANTEES, "actors/redis/scripts/README.md", "messages/protocol.md",
          *(str(page.relative_to(ROOT)) for page in sorted(ROOT.glob("config/operations/*.md")))]
 
 # The sections whose commands are tested. commands() adds those that run here; other tests run the ones listed below.
@@ -252,6 +254,22 @@ def test_a_page_has_no_untested_command_and_no_broken_link(page):
 
 
 @pytest.mark.main_use
+def test_each_guarantee_names_scenarios_mutants_or_tests_that_exist():
+    scenarios = "".join(file.read_text() for file in ROOT.glob("actors/simulation/scenarios/*scenarios.cpp"))
+    known = {"Scenarios": re.findall(r'^ +\{"([a-z-]+)",', scenarios, re.M),
+             "Mutants": re.findall(r"^\| `(.*?)`", (ROOT / "tests/simulation/mutants.md").read_text(), re.M),
+             "Tests": [file.name for file in ROOT.glob("tests/**/*_test.*")]}
+    promises = {title: text for title, text in sections(GUARANTEES).items() if title not in ("Guarantees", "Assumptions")}
+    assert promises
+    for title, text in promises.items():
+        proofs = re.findall(r"^> (\w+): (`.*)", text, re.M)
+        assert proofs and len(proofs) == text.count("\n>"), "'%s' lacks a proof, or has a malformed one" % title
+        for kind, names in proofs:
+            missing = set(re.findall(r"`(.*?)`", names)) - set(known[kind])
+            assert not missing, "%s of '%s' do not exist: %s" % (kind, title, sorted(missing))
+
+
+@pytest.mark.main_use
 @pytest.mark.parametrize("page, title", [("README.md", "A replicated counter"), (EXAMPLE, "The counter")], ids=["readme", "examples"])
 def test_the_counter_is_printed_completely_in_20_lines(page, title):
     source = (ROOT / "apps/examples/counter/counter.cpp").read_text()
@@ -263,3 +281,8 @@ def test_the_counter_is_printed_completely_in_20_lines(page, title):
 def test_the_role_is_printed_completely_in_20_lines(file, language):
     source = (ROOT / "apps/examples/learner" / file).read_text()
     assert blocks("apps/examples/roles.md", "A whole role", language=language)[0] == source and source.count("\n") <= 20
+
+
+@pytest.mark.main_use
+def test_the_role_in_the_readme_is_that_of_the_example():
+    assert blocks("README.md", "A replicated counter", language="cpp")[1] in (ROOT / "apps/examples/learner/learner.cpp").read_text()
