@@ -1,6 +1,6 @@
 #include "synod/actors/redis/with_store.hpp"
 
-#include "synod/actors/redis/store/machine.hpp"
+#include "synod/actors/redis/store/previewed_machine.hpp"
 
 namespace synod {
 
@@ -17,10 +17,11 @@ state_machine_definition store_definition() {
             "first value of synod-script-memory; a script or transaction needs up to twice as much", 1 << 20,
             redis::store_limits::max_script_bytes, true}},
           [](const option_values& options, uint64_t seed) {
-            return std::make_unique<redis::machine>(redis::machine::limits{.value_bytes = options.bytes("value-limit"),
-                                                                           .store_bytes = options.bytes("store-limit"),
-                                                                           .script_bytes = options.bytes("script-memory")},
-                                                    seed);
+            return std::make_unique<redis::previewed_machine>(
+              redis::machine::limits{.value_bytes = options.bytes("value-limit"),
+                                     .store_bytes = options.bytes("store-limit"),
+                                     .script_bytes = options.bytes("script-memory")},
+              seed);
           }};
 }
 

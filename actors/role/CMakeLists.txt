@@ -38,6 +38,7 @@ synod_headers(synod
   simulator_hooks.hpp
   sockets.hpp
   state_machine.hpp
+  state_preview.hpp
   step_observer.hpp
   user_table.hpp
 )

@@ -9,6 +9,18 @@
 
 namespace synod::steps {
 
+namespace {
+
+/// Returns whether the batch is a no-op or changes the members.
+bool serves_protocol(schema::Batch::Reader batch) {
+  for (auto request : batch.getRequests())
+    if (request.isConfiguration())
+      return true;
+  return batch.getRequests().size() == 0 && !batch.getTime();
+}
+
+} // namespace
+
 /// Returns the role and the node, such as "leader a". Scouts and commanders have their actor id instead of the node.
 const std::string& recorder::implementation::name_of(caf::scheduled_actor& actor) {
   auto& known = actors.at(actor.id());
@@ -58,12 +70,18 @@ void recorder::implementation::read_commander(const commander& child, const know
   auto& members = child.members();
   auto value = value_text(child.pvalue()->getValue());
   auto needed = members.quorum(phase::accept).needed();
-  proposals.try_emplace({slot, under}, proposal{value, members.acceptors()});
+  auto [proposed, is_new] = proposals.try_emplace({slot, under}, proposal{value, members.acceptors()});
+  if (is_new) {
+    auto batch = child.pvalue()->getValue();
+    auto has_commands = commands.add(slot, batch);
+    proposed->second.is_housekeeping = !has_commands && !serves_protocol(batch);
+  }
   set(step->frame, "children", known.name,
       {{"node", known.where.node},
        {"ballot", name_of(under)},
        {"slot", slot},
        {"value", value},
+       {"housekeeping", proposed->second.is_housekeeping},
        {"acceptors", names_of(members.acceptors())},
        {"needed", needed},
        {"answered", names_of(child.answered())}});
@@ -127,16 +145,21 @@ void recorder::implementation::record_if_chosen(slot_number slot, ballot under) 
                 {"ballot", name_of(under)},
                 {"text", proposed.value},
                 {"voters", names_of(proposed.voters)}});
-  set(frame, "chosen", key, {{"ballot", name_of(under)}, {"value", proposed.value}});
+  set(frame, "chosen", key, {{"ballot", name_of(under)}, {"value", proposed.value}, {"housekeeping", proposed.is_housekeeping}});
   while (proposals.size() > bounds.slots)
     set(frame, "chosen", std::to_string(proposals.extract(proposals.begin()).key().first), nullptr);
   add(std::move(frame));
 }
 
-void recorder::implementation::read_replica(const replica& role, const known_actor& known) {
+void recorder::implementation::read_replica(const replica& role, known_actor& known) {
   auto& frame = step->frame;
   set(frame, known.name, "slot_in", role.parts().proposals.slot_in());
   set(frame, known.name, "slot_out", role.slot_out());
+  auto* machine = dynamic_cast<const state_preview*>(role.performed().state().machine.get());
+  if (machine && !role.performed().is_in_batch() && std::exchange(known.previewed_at, role.slot_out()) != role.slot_out()) {
+    auto values = commands.values(*machine, role.slot_out());
+    set(frame, known.name, "values", values.empty() ? json{} : json(values));
+  }
   if (auto& known_members = role.performed().members();
       !known_members.empty() && known_members.latest().number() >= latest_configuration) {
     latest_configuration = known_members.latest().number();

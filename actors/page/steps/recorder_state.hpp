@@ -1,6 +1,7 @@
 // The private part of the recorder. It is apart so that its users do not compile the JSON library.
 #pragma once
 
+#include "synod/actors/page/steps/recent_commands.hpp"
 #include "synod/actors/page/steps/recorder.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
 #include "synod/actors/role/step_observer.hpp"
@@ -35,12 +36,14 @@ public:
     std::set<slot_number> not_durable{}; // of an acceptor
     uint64_t accepts = 0;                // of an acceptor
     slot_number first_kept = 1;          // of an acceptor
+    slot_number previewed_at = 0;        // of a replica: its slot_out when its values were read
   };
   /// The value of a commander, and the acceptors that have it on disk.
   struct proposal {
     std::string value;
     node_set acceptors;
     node_set voters{};
+    bool is_housekeeping = false; // has only sessions or the time
   };
   struct running_step {
     caf::actor_id actor;
@@ -85,7 +88,7 @@ public:
   void read_acceptor(const acceptor& role, known_actor& known);
   void read_vote(const acceptor& role, known_actor& known, slot_number slot);
   void read_commander(const commander& child, const known_actor& known);
-  void read_replica(const replica& role, const known_actor& known);
+  void read_replica(const replica& role, known_actor& known);
   void record_if_chosen(slot_number slot, ballot under);
 
   // recorder_windows.cpp
@@ -115,6 +118,7 @@ public:
   std::map<std::string, ballot> ballots;
   std::map<std::pair<slot_number, ballot>, proposal> proposals;
   std::map<std::string, std::set<slot_number>> votes; // the keys of each acceptor's table
+  recent_commands commands;
 
   double allowance = 0; // steps that the present or the next window may have
   std::chrono::nanoseconds refilled_at{0};

@@ -4,6 +4,7 @@ synod_sources(synod_store
   entry.cpp
   garbage.cpp
   machine.cpp
+  previewed_machine.cpp
   receipt_table.cpp
   restore.cpp
   script_cache.cpp

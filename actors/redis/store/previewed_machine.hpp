@@ -1,0 +1,17 @@
+// The store, with values for the page.
+#pragma once
+
+#include "synod/actors/redis/store/machine.hpp"
+#include "synod/actors/role/state_preview.hpp"
+
+namespace synod::redis {
+
+/// Shows the start of a string, and the type and size of a collection.
+class previewed_machine final : public machine, public state_preview {
+public:
+  using machine::machine;
+
+  std::vector<named_value> preview(arguments args) const override;
+};
+
+} // namespace synod::redis
