@@ -14,7 +14,7 @@ add_subdirectory(steps)
 
 # Each file of the page becomes a string literal, so the programs need no files at run time.
 set(page_files index.html style.css cluster.js controls.js diagram.js health.js inspector.js main.js markup.js recording.js slots.js
-  sources.js story.js timeline.js)
+  sources.js story.js timeline.js tour.html tour.css tour.js tour_picture.js tour_runs.js tour_story.js)
 set(literals "")
 foreach(name IN LISTS page_files)
   file(READ static/${name} content)

@@ -37,14 +37,47 @@ std::string without_tags(std::string_view json) {
   return safe;
 }
 
+/// Returns the tour or the main page with all its files. Browsers load no modules from files, so an import map gives each module
+/// a data address.
+std::string as_one_file(bool is_tour, std::string_view data) {
+  std::string modules, styles;
+  for (auto [name, content] : page_files()) {
+    if (name.starts_with("tour") != is_tour && name != "markup.js" && name != "style.css")
+      continue;
+    if (name.ends_with(".js"))
+      modules += fmt::format(R"({}"{}":"{}")", modules.empty() ? "" : ",", name, data_address(content));
+    if (name.ends_with(".css"))
+      styles += content;
+  }
+  std::string html{page_files().at(is_tour ? "tour.html" : "index.html")};
+  html.insert(html.find("<title>"), "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; "
+                                    "script-src 'unsafe-inline' data:; style-src 'unsafe-inline'; img-src data:\">\n");
+  return fmt::format("{}<style>\n{}</style>\n<script type=\"importmap\">{{\"imports\":{{{}}}}}</script>\n"
+                     "{}<script type=\"module\">import \"{}\";</script>\n",
+                     html, styles, modules, data, is_tour ? "tour.js" : "main.js");
+}
+
+http::response html_response(std::string body) {
+  return {.body = std::move(body), .content_type = "text/html; charset=utf-8"};
+}
+
 } // namespace
 
 std::optional<http::response> static_page::file(std::string_view path) const {
   if (path == "/")
-    return http::response{.body = fmt::format("{}<link rel=\"stylesheet\" href=\"style.css\">\n"
-                                              "<script type=\"module\" src=\"main.js\"></script>\n",
-                                              page_files().at("index.html")),
-                          .content_type = "text/html; charset=utf-8"};
+    return html_response(fmt::format("{}<link rel=\"stylesheet\" href=\"style.css\">\n"
+                                     "<script type=\"module\" src=\"main.js\"></script>\n",
+                                     page_files().at("index.html")));
+  if (path == "/tour")
+    return html_response(fmt::format("{}<link rel=\"stylesheet\" href=\"style.css\"><link rel=\"stylesheet\" href=\"tour.css\">\n"
+                                     "<script type=\"module\" src=\"tour.js\"></script>\n",
+                                     page_files().at("tour.html")));
+  if (path == "/why-paxos.html") {
+    static const auto& tour = never_destroyed(as_one_file(true, ""));
+    auto download = html_response(tour);
+    download.headers = "Content-Disposition: attachment\r\n"; // The server's policy would block the file's inline scripts.
+    return download;
+  }
   auto found = page_files().find(path.substr(1));
   if (found == page_files().end() || path.ends_with(".html"))
     return std::nullopt;
@@ -52,19 +85,9 @@ std::optional<http::response> static_page::file(std::string_view path) const {
                         .content_type = path.ends_with(".css") ? "text/css; charset=utf-8" : "text/javascript; charset=utf-8"};
 }
 
-/// Browsers load no modules from files, so an import map gives each module a data address.
 std::string self_contained_page(std::string_view recording) {
-  std::string modules;
-  for (auto [name, content] : page_files())
-    if (name.ends_with(".js"))
-      modules += fmt::format(R"({}"{}":"{}")", modules.empty() ? "" : ",", name, data_address(content));
-  std::string html{page_files().at("index.html")};
-  html.insert(html.find("<title>"), "<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; "
-                                    "script-src 'unsafe-inline' data:; style-src 'unsafe-inline'; img-src data:\">\n");
-  return fmt::format("{}<style>\n{}</style>\n<script type=\"importmap\">{{\"imports\":{{{}}}}}</script>\n"
-                     "<script type=\"application/json\" id=\"recording\">{}</script>\n"
-                     "<script type=\"module\">import \"main.js\";</script>\n",
-                     html, page_files().at("style.css"), modules, without_tags(recording));
+  return as_one_file(false,
+                     fmt::format("<script type=\"application/json\" id=\"recording\">{}</script>\n", without_tags(recording)));
 }
 
 } // namespace synod

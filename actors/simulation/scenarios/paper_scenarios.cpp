@@ -109,6 +109,43 @@ void fourth_member(scripted_cluster& cluster) {
   cluster.check(cluster.host(0).members().is_member(cluster.host(added).id()), "the other nodes know the new member");
 }
 
+// -- the tour "Why Paxos?", which tests/page/tour_runs.mjs records ----------------
+
+/// Nodes a and b have the replicas. Nodes c, d and e have the leaders and acceptors.
+constexpr scenario_cluster tour_cluster{.full_nodes = 2, .witnesses = 3, .full_nodes_vote = false, .full_nodes_lead = false};
+
+scripted_cluster::assignment tour_nodes(scripted_cluster& cluster) {
+  std::array<scripted_cluster::node, 3> all{2, 3, 4};
+  std::stable_partition(all.begin(), all.end(), [&](auto node) { return cluster.host(node).inspect().leads(); });
+  return {all[0], all[1], all[2]};
+}
+
+void tour_two_clients(scripted_cluster& cluster) {
+  for (auto write : {cluster.send(0, "SET color blue"), cluster.send(1, "SET color orange")})
+    cluster.check(cluster.reply_to(write) == "OK", "both writes are performed");
+  cluster.expect(1, "GET color", cluster.reply_to(cluster.send(0, "GET color")));
+}
+
+void tour_leader_fails(scripted_cluster& cluster) {
+  cluster.expect(0, "SET color blue", "OK");
+  cluster.wait(200ms);
+  cluster.cut_power(tour_nodes(cluster).leader);
+  cluster.expect(1, "SET color orange", "OK");
+  cluster.expect(0, "GET color", "orange");
+}
+
+void tour_majority_fails(scripted_cluster& cluster) {
+  auto [leader, passive, other] = tour_nodes(cluster);
+  cluster.kill(passive);
+  cluster.kill(other);
+  auto write = cluster.send(0, "SET color blue");
+  cluster.wait(300ms); // After about a second without a majority, the gateway would disconnect its client.
+  cluster.check(cluster.received(write).empty(), "the write waits");
+  cluster.start(passive);
+  cluster.check(cluster.reply_to(write) == "OK", "the write is performed when a majority is back");
+  cluster.expect(1, "GET color", "blue");
+}
+
 constexpr scenario all_paper_scenarios[] = {
   {"first-write", "a write takes less than 10 ms, and reaches every replica", first_write},
   {"two-proposals-for-one-slot",
@@ -126,6 +163,9 @@ constexpr scenario all_paper_scenarios[] = {
    "the cluster decides on a new member like on any other value, and the change applies WINDOW slots later",
    fourth_member,
    {.options = "[replica]\nwindow = 2"}},
+  {"tour-two-clients", "two clients write at once, and both replicas reach the same state", tour_two_clients, tour_cluster},
+  {"tour-leader-fails", "a write is performed although the leader has failed", tour_leader_fails, tour_cluster},
+  {"tour-majority-fails", "a write waits while two of three acceptors are down", tour_majority_fails, tour_cluster},
 };
 
 } // namespace
