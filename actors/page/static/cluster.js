@@ -29,12 +29,12 @@ function card(node, selected, isControlled) {
   const label = status === "up" ? { active: "leads", candidate: "candidate" }[mode] ?? (table("slow disks").has(node) && "slow disk") : source.kind === "node" ? "no answer" : status ?? (isCompact ? "off" : "not started");
   const style = status !== "up" ? status && "fault" : label && `${hue(leader.get("ballot_num"))} ${mode === "active" ? "leads" : ""}`;
   const slotOut = table(`replica ${node}`).get("slot_out"), promised = table(`acceptor ${node}`).get("ballot_num");
-  const values = { replica: slotOut && `${slotOut < 1e3 ? "at slot " : ""}${slotOut}`, leader: mode === "passive" ? mode : mode && chip(leader.get("ballot_num")), acceptor: promised && chip(promised) };
+  const values = { replica: slotOut && `${slotOut < 1e3 ? "slot " : ""}${slotOut}`, leader: mode === "passive" ? mode : mode && chip(leader.get("ballot_num")), acceptor: promised && chip(promised) };
   const action = isControlled && !isCompact && switchOf(node);
   const roles = [...Object.keys(values), ...usersRoles].filter((role) => nodesWith(role).includes(node)).slice(0, 3); // The card has three rows.
-  const row = (role) => html`<button data-select="${role} ${node}" title="${role} ${node}" aria-label="${role} ${node}"
+  const row = (role) => html`<button data-select="${role} ${node}" title="${role} ${node}"
     aria-pressed="${String(selected === `${role} ${node}`)}"><span>${isCompact ? role[0].toUpperCase() : role}</span><span>${!isCompact && values[role]}</span></button>`;
-  return html`<div class="node ${style} ${isCompact && "compact"}"
+  return html`<div class="node ${style} ${isCompact && "compact"}" role="group" aria-label="Node ${node}"
     style="left: ${x - cardWidth / 2}px; top: ${y - cardHeight / 2}px; width: ${cardWidth}px; height: ${cardHeight}px">
     <div><b class="${node.length > 2 && "long"}" title="${node}">${node}</b>${label}${action && html`<button class="switch" data-act="${action}:${node}:" title="${capital(action)} node ${node}"
       aria-label="${capital(action)} node ${node}"><svg class="icon" viewBox="0 0 16 16"><path d="M8 2v5M4.6 4.4a5 5 0 1 0 6.8 0"/></svg></button>`}</div>${roles.map(row)}</div>`;

@@ -69,8 +69,8 @@ export function mutantMenu(run) {
   const base = run.scenario ? run : { scenario: "sandbox" };
   const row = ([mutant, bug, scenario]) => html`<p><span>${capital(bug)}.</span>
     <a class="button" href="#${addressOf({ ...base, mutant: mutant === run.mutant ? "" : mutant })}" aria-current="${String(mutant === run.mutant)}"
-      aria-label="Switch ${mutant}">${mutant === run.mutant ? "Switch off" : "Switch on"}</a>
-    <a class="button" href="#${addressOf({ scenario, mutant })}" aria-label="Show ${mutant}">Show me</a></p>`;
+      title="Switch ${mutant}">${mutant === run.mutant ? "Switch off" : "Switch on"}</a>
+    <a class="button" href="#${addressOf({ scenario, mutant })}" title="Show ${mutant}">Show me</a></p>`;
   return html`<h2>Try to break it</h2><small>Switch a bug on, then find the commands and faults that break an invariant. The page stops at that step.</small>
     ${source.mutants.map(row)}`;
 }

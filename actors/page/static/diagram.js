@@ -1,6 +1,6 @@
 // The space-time diagram. Each step gets one column: a write takes a millisecond and an election timeout 500, so a linear
 // time axis would show nothing but vertical lines. Pauses are folded into bands that name their length.
-import { cross, duration, gutter, html, lowerBound, narrow } from "./markup.js";
+import { cross, duration, gutter, html, lowerBound, narrow, widthOf } from "./markup.js";
 import { children, hue, moments, nodeOf, nodesWith, periods, present, frames, roleOf, usersRoles } from "./recording.js";
 
 const column = 30, pauseWidth = 36, pauseUs = 5000, childRows = 2, childHeight = 17, laterArrows = 60;
@@ -36,7 +36,9 @@ function arrange(visible) {
     if (frame === visible[next]) [x, next] = [x + column, next + 1];
     xs[frame.index] = frame === visible[next - 1] ? x : x + column / 2;
   }
+  const actors = new Set(visible.flatMap(({ sender, to }) => [sender, to]));
   for (const child of children.values()) {
+    if (child.housekeeping && !actors.has(child.name)) continue;
     const free = rowEnds.findIndex((end) => end + 26 < xs[child.start]);
     const row = free >= 0 ? free : rowEnds.indexOf(Math.min(...rowEnds));
     rowEnds[row] = xs[child.end] ?? x;
@@ -68,6 +70,17 @@ function arrow(frame, from, to, label, style) {
       <rect x="-22" y="-8" width="44" height="16" rx="4"/><text>${frame.slots.length > 1 || frame.slots[0] > 99 ? "votes" : `slot ${frame.slots[0]}`}</text></g>`}</g>`;
 }
 
+/** Removes each label that the picture's edge cuts, or that touches a more important or a later one. Only the browser knows their sizes. */
+export function removeCoveredLabels(container) {
+  const { left, right } = container.getBoundingClientRect(), kept = [];
+  const rankOf = (label) => [".current", ".cell", ".child", ".major", "svg"].findIndex((selector) => label.closest(selector));
+  const labels = [...container.querySelectorAll("svg svg text")].map((label) => ({ label, rank: rankOf(label), box: label.getBoundingClientRect() }));
+  const touch = (a, b) => a.left < b.right + 3 && b.left < a.right + 3 && a.top < b.bottom - 2 && b.top < a.bottom - 2;
+  for (const { label, box } of labels.reverse().sort((a, b) => a.rank - b.rank))
+    if (box.left < left + gutter + 8 || box.right > right || kept.some((other) => touch(box, other))) (label.closest(".cell") ?? label).remove();
+    else kept.push(box);
+}
+
 export function diagram(visible, selected, width, height) {
   if (layout?.visible !== visible) layout = arrange(visible);
   const { xs, pauses, rows } = layout, ys = lanePositions(height), room = width - gutter, step = present().index, now = xs[step];
@@ -78,7 +91,7 @@ export function diagram(visible, selected, width, height) {
   const inView = (from, to = from) => to > scroll - 60 && from < scroll + room + 60;
   const clipped = (x) => Math.min(Math.max(x, scroll - 20), scroll + room + 20);
   const near = visible.slice(lowerBound(visible, (x) => xOf(x) >= scroll + column), lowerBound(visible, (x) => xOf(x) > scroll + room) + laterArrows);
-  const nearChildren = [...children.values()].filter(({ start, end }) => inView(xs[start], xs[end] ?? layout.end));
+  const nearChildren = [...children.values()].filter(({ name, start, end }) => rows.has(name) && inView(xs[start], xs[end] ?? layout.end));
   // A selected slot hides the others. Otherwise, slots that overlap the present one step back a little.
   const focus = roleOf(selected) === "slot" && Number(nodeOf(selected)), current = present().slots;
   const dim = (slots) => focus ? !slots?.includes(focus) && (slots ? "dim" : "aside") : current && slots && !slots.some((slot) => current.includes(slot)) && "aside";
@@ -97,7 +110,7 @@ export function diagram(visible, selected, width, height) {
     const style = `${hue(frame.ballot)} ${frame.lost ? "lost" : ""} ${frame.layer ? "minor" : ""} ${isCurrent ? "current" : ""} ${dim(frame.slots) || ""}`;
     const to = { x: xOf(frame), y: yOf(frame.to), isChild: rows.has(frame.to) && !frame.lost };
     const from = { x: frame.cause ? xOf(frame.cause) : to.x - 0.6 * column, y: yOf(sender) };
-    const repeats = near[i - 1]?.kind === kind && near[i - 1].to === frame.to && !isCurrent;
+    const repeats = near[i - 1]?.kind === kind && (near[i - 1].to === frame.to || kind === "decision") && !isCurrent;
     const name = frame.lost ? `${kind} lost` : Object.hasOwn(labels, kind) ? labels[kind] : kind;
     const label = !repeats && index <= step && name;
     if (!inView(from.x, to.x) || !(frame.to || ["chosen", "client"].includes(kind))) return "";
@@ -125,14 +138,12 @@ export function diagram(visible, selected, width, height) {
       : x2 > scroll + 60 && html`<text class="middle" x="${(x1 + x2) / 2}" y="${y}">${role} ${slot}</text>`}</g>`;
   };
 
-  // Labels that would overlap are left out, the plain ones first.
-  const nearMoments = moments.filter(({ frame }) => inView(xOf(frame))).sort((a, b) => !a.style - !b.style), taken = [];
+  const nearMoments = moments.filter(({ frame }) => inView(xOf(frame)));
   const flag = ({ frame, label, style }) => {
-    const x = xOf(frame), half = 3.2 * label.length;
-    const fits = x - half > scroll + 10 && x + half < scroll + room - 20 && taken.every((other) => Math.abs(other.x - x) > other.half + half);
-    if (fits) taken.push({ x, half });
-    return html`<g class="${style} ${frame.index > step && "aside"}" data-step="${frame.index}">
-      ${fits && html`<text class="hue middle" x="${x}" y="17">${label}</text>`}<line class="flag" x1="${x}" x2="${x}" y1="26" y2="34"/></g>`;
+    const x = xOf(frame), half = widthOf(label) / 2, start = style ? x - half : x - 12; // A command's steps follow its flag.
+    const middle = x > scroll && x < scroll + room ? Math.min(Math.max(start, scroll + 18), scroll + room - 2 * half - 24) + half : x;
+    return html`<g class="${style} ${style && "major"} ${frame.index > step && "aside"}" data-step="${frame.index}">
+      <text class="hue middle" x="${middle}" y="17">${label}</text><line class="flag" x1="${x}" x2="${x}" y1="26" y2="34"/></g>`;
   };
 
   const gutterOf = ({ title, hint, lanes }) => html`<text class="name" y="${ys.get(lanes[0])}">${title}</text>
@@ -143,7 +154,7 @@ export function diagram(visible, selected, width, height) {
   return html`<svg class="${laneCount() > 18 && "tight"}" width="${width}" height="${height}" role="img" aria-label="Space-time diagram">${groupsOf().map(gutterOf)}
     <svg x="${gutter}" width="${room}" height="${height}" viewBox="0 0 ${room} ${height}"><g transform="translate(${-scroll})">
       ${nearPauses.map(({ x, waited }) => html`<rect class="pause-band" x="${x}" y="${top}" width="${pauseWidth}" height="${bottom - top}"/>
-        <text class="middle" x="${x + pauseWidth / 2}" y="${bottom + 9}">+${duration(waited)}</text>`)}
+        ${x < now && html`<text class="middle" x="${x + pauseWidth / 2}" y="${bottom + 9}">+${duration(waited)}</text>`}`)}
       <rect class="now" x="${now - column / 2}" y="${top}" width="${column}" height="${bottom - top}" rx="5"/>
       ${[...ys].filter(([lane]) => !/^(row\d|chosen)$/.test(lane)).map(([, y]) => html`<line class="lane" x1="${scroll}" x2="${scroll + room}" y1="${y}" y2="${y}"/>`)}
       ${periods.filter((x) => x.role !== "node").map(period)}${periods.filter((x) => x.role === "node").map(period)}
@@ -151,7 +162,7 @@ export function diagram(visible, selected, width, height) {
       <rect class="veil" x="${now + column / 2}" width="${room}" height="${height}"/>
       ${near.map((frame, i) => frame.index <= step && message(frame, i))}${nearChildren.map(child("name"))}
       ${nearMoments.map(flag)}
-      ${!nearPauses.some(({ x }) => Math.abs(x + pauseWidth / 2 - now) < 50) && html`<text class="strong middle" x="${now}" y="${bottom + 9}">now</text>`}
+      ${!nearPauses.some(({ x }) => x < now && now - x < 70) && html`<text class="strong middle" x="${now}" y="${bottom + 9}">now</text>`}
       </g><rect class="edge" width="18" height="${height}"/><rect class="edge" x="${-room}" width="36" height="${height}" transform="scale(-1 1)"/>
     </svg></svg>`;
 }

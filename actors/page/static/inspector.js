@@ -50,6 +50,8 @@ function role(actor) {
       scalar(actor, "mode", "active after a majority's promise"),
       pvalues("proposals", "each has a commander", [...table("children").values()].filter((x) => x.node === node && x.slot).map((x) => [x.slot, x]))]];
     case "replica": return ["Holds a copy of the state, and performs the decided commands in slot order.", [
+      table(actor).has("values") && variable("state", "keys of the latest commands",
+        table(actor).get("values").map(([key, value], i) => row(`${key} = ${value}`, "", i === 0 && changesOf(present(), actor, "values").length > 0))),
       scalar(actor, "slot_in", "next slot to propose"),
       scalar(actor, "slot_out", "next slot to perform"),
       pvalues("decisions", "waiting for an earlier slot", table(`${actor} decisions`), changeIn(`${actor} decisions`))]];

@@ -1,7 +1,7 @@
 // Holds what the viewer has chosen, keeps it in the address, and redraws everything from it. No step waits for an animation.
 import { cluster } from "./cluster.js";
 import { addressOf, faults, mutantMenu, scenarioMenu, titleOf } from "./controls.js";
-import { diagram, minHeight } from "./diagram.js";
+import { diagram, minHeight, removeCoveredLabels } from "./diagram.js";
 import { assessment, curves, recentChanges, rememberedSlot } from "./health.js";
 import { inspector } from "./inspector.js";
 import { capital, clock, element, html, lowerBound, seconds, show } from "./markup.js";
@@ -24,7 +24,8 @@ const isReply = ({ kind, text }) => kind === "client" && text.startsWith("client
 const isControlled = () => source.kind === "dev" || Boolean(view.run.scenario && frames.length);
 
 function filter() {
-  const isShown = ({ layer, kind }) => !layer || view.layers.includes(layer) || (view.layers.includes("details") && !["health sample", "branch"].includes(kind));
+  const isShown = ({ layer, kind }) => !layer || view.layers.includes(layer) || (view.layers.includes("details") && !["health sample", "branch"].includes(kind))
+    || (layer === "housekeeping" && failure); // Any slot may have caused the failure.
   visible = view.tab === "health" ? [...samples] : frames.filter(isShown);
   if (visible.length === 0) visible = [...frames];
 }
@@ -47,6 +48,7 @@ function drawHeader() {
     recording.omitted > 0 && source.kind !== "node" && `; the first ${recording.omitted.toLocaleString("en")} frames are omitted`}`);
   element("source").title = element("source").textContent;
   show(element("mutant"), mutant ? html`<b class="fault">Bug: ${mutant}</b>` : "Try to break it");
+  element("mutant").ariaLabel = mutant ? `Try to break it. Bug: ${mutant}` : null;
   const name = failure?.text.split(":")[0];
   show(element("verdict"), failure ? html`<b class="fault">✕ ${name === "scenario" ? "The scenario fails" : `${name} is broken`}</b>` : frames.length > 0 && "✓ No invariant is broken");
   if (!source.scenarios?.length) return;
@@ -71,6 +73,7 @@ function draw() {
     show(element("slots"), slots(selected, width));
     element("diagram").style.minHeight = `${minHeight()}px`;
     show(element("diagram"), diagram(visible, selected, width, element("diagram").clientHeight));
+    removeCoveredLabels(element("diagram"));
   }
   if (isControlled()) {
     show(element("faults"), faults(view.run, branches));

@@ -25,6 +25,16 @@ export function show(target, markup) {
   buttons()[focused]?.focus();
 }
 
+const ruler = document.createElement("canvas").getContext("2d");
+ruler.font = "600 11px Inter, system-ui, sans-serif";
+/** Returns the pixels that a label in a picture needs at most. */
+export const widthOf = (text) => ruler.measureText(text).width;
+
+export function shortened(text, width) {
+  if (widthOf(text) <= width) return text;
+  return `${text.slice(0, lowerBound(Array.from(text, (_, i) => i), (i) => widthOf(`${text.slice(0, i + 1)}…`) > width))}…`;
+}
+
 export const gutter = 140;
 export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 /** With `startedMs`, times are shown as the time of day. */

@@ -1,5 +1,5 @@
 // The frames, and the state after any of them. The state is the sum of the recorded changes, so no module imitates a role.
-import { html } from "./markup.js";
+import { gutter, html, shortened } from "./markup.js";
 
 /** The title, the number of `omitted` frames, the `mutant`, the `script` frame, and `showsRequests`: whether any client's request is a key event. */
 export const recording = {};
@@ -57,13 +57,15 @@ export const commandOf = (value) => value.slice(value.indexOf(" ") + 1);
 const layers = new Map(Object.entries({
   reads: "read, ask highest, highest, query replies",
   heartbeats: "ping, pong, leading, ask lease, lease, leased, connected, disconnected",
+  housekeeping: "decide again, open, opened",
   details: `alive, begin, branch, close, compare, credit, decided, down msg, durable, error, exit msg, explain, follow, health, health sample, io completed, later,
-    learn, learned, message, peer, peer view, perform, performed, probe, query, received, frame, role status, send blocked, state digest, status, sync, tick, wake`,
+    learn, learned, message, peer, peer view, perform, performed, probe, query, received, record, role status, send blocked, state digest, status, sync, tick, wake`,
 }).flatMap(([layer, kinds]) => kinds.split(/,\s+/).map((kind) => [kind, layer])));
 const receivers = { "p1a": "acceptor", "p2a": "acceptor", "learn": "acceptor", "p1b": "leader", "p2b": "leader", "propose": "leader" };
 const learningRoundUs = 2000;
 const minRequestGapUs = 200_000, maxRepetitionGapUs = 3e6;
 const byNumber = new Map(), openPeriods = new Map(), firstBallots = new Map(), proposedSlots = new Map(), repetitions = new Map();
+const housekeepingSlots = new Set(), sessionRequest = /^(the \w+ of a (silent )?session|a keep-alive)$/;
 export const frameOf = (number) => byNumber.get(number);
 
 function enter(node, role, frame, state, ballot) {
@@ -77,6 +79,7 @@ function follow(frame, { table: name, key, is, was }) {
   const [role, node, set] = name.split(" ");
   if (name === "children" && is && !children.has(key)) {
     children.set(key, { ...is, name: key, role: roleOf(key), start: frame.index });
+    housekeepingSlots[is.housekeeping ? "add" : "delete"](is.slot);
     if (is.slot && !firstBallots.has(`${is.slot} ${is.value}`)) firstBallots.set(`${is.slot} ${is.value}`, is.ballot);
   }
   if (name === "children" && !is) children.get(key).end = frame.index;
@@ -121,12 +124,25 @@ function repeats({ index, kind, to, slots, ballot, text, lost, events, changes, 
   return isRepeated;
 }
 
+/** Returns whether a step serves only sessions or the log's time. Elections and the viewer's own actions never count. */
+function isHousekeeping({ index, kind, to, text, slots, cause, changes }) {
+  if (frames[index - 1]?.kind === "branch" || changes.some(({ key }) => ["mode", "ballot_num", "values"].includes(key))) return false;
+  if (["request", "forward"].includes(kind)) return sessionRequest.test(text);
+  if (kind === "command replies") return cause?.layer === "housekeeping";
+  const { was, is } = changes.find(({ key }) => key === "slot_out") ?? {};
+  for (let slot = was; slot < is; slot++) if (!housekeepingSlots.has(slot)) return false;
+  if (kind === "propose" && !changes.some((x) => x.table === "children")) return sessionRequest.test(commandOf(text));
+  return kind !== "p1b" && (children.get(to)?.housekeeping || slots?.every((slot) => housekeepingSlots.has(slot)));
+}
+
 /** A node's page has only samples, so its key events come from them. */
 function momentOfSample({ changes }) {
   const status = changes.find((x) => x.table === "nodes" && (x.was || x.is === "down")), mode = changes.find((x) => x.key === "mode" && x.is === "active");
   if (status) return status.is === "down" ? [`node ${status.key} is unreachable`, "fault"] : [`node ${status.key} answers`, ""];
   return mode && [`node ${nodeOf(mode.table)} leads`, hue(table(mode.table).get("ballot_num"))];
 }
+
+const briefly = (command) => shortened(command, gutter - 20);
 
 function momentOf(frame) {
   const { kind, node, text } = frame, [mode] = frame.to ? changesOf(frame, frame.to, "mode") : [];
@@ -138,11 +154,11 @@ function momentOf(frame) {
   if (frame.chosenBallot) return [`slot ${frame.slots[0]} stays chosen`, hue(frame.ballot)];
   if (kind === "node starts") return frame.changes.some((x) => x.was === "down") && [`node ${node} restarts`, ""];
   if (kind === "node stops") return [`node ${node} ${text.split(":")[0]}`, "fault"];
-  if (kind === "client" && text.startsWith("client ->")) return ["a command", ""];
+  if (kind === "client" && text.startsWith("client ->")) return [briefly(text.slice(text.indexOf(": ") + 2)), ""];
   if (kind === "health sample") return momentOfSample(frame);
-  const isFirstRequest = ["request", "read"].includes(kind) && !frame.sender && !/^(the .* of a session|a keep-alive)$/.test(text)
+  const isFirstRequest = ["request", "read"].includes(kind) && !frame.sender && !sessionRequest.test(text)
     && !(frame.t - moments.at(-1)?.frame.t < minRequestGapUs);
-  if (isFirstRequest && recording.showsRequests) return [kind === "read" ? "a read" : "a command", ""];
+  if (isFirstRequest && recording.showsRequests) return [briefly(text), ""];
   return !frame.layer && {
     "node freezes": [`node ${node} freezes`, "fault"], "node resumes": [`node ${node} resumes`, ""], "cut": ["a link is cut", "fault"],
     "gap": ["frames omitted", ""], "disk slows": [`disk ${node} slows`, "fault"], "disk recovers": [`disk ${node} recovers`, ""],
@@ -185,7 +201,8 @@ function load(frame, next) {
   const ending = children.get(frame.to)?.end === index && children.get(frame.to), chosen = ending && table("chosen").get(String(ending.slot));
   if (frame.kind === "p2b" && chosen && frame.ballot === ending.ballot && chosen.ballot !== ending.ballot) frame.chosenBallot = chosen.ballot;
   hue(frame.ballot);
-  const [label, style] = momentOf(frame) || [];
+  if (!frame.layer && isHousekeeping(frame)) frame.layer = "housekeeping";
+  const [label, style] = (frame.layer !== "housekeeping" && momentOf(frame)) || [];
   if (label) moments.push({ frame, label, style });
 }
 
@@ -195,7 +212,7 @@ export function add({ title, omitted, before, frames: added }) {
   const shown = before ? initial() : tables;
   if (before) {
     for (const array of [frames, samples, periods, moments]) array.length = 0;
-    for (const map of [children, hues, byNumber, openPeriods, firstBallots, proposedSlots, repetitions]) map.clear();
+    for (const map of [children, hues, byNumber, openPeriods, firstBallots, proposedSlots, repetitions, housekeepingSlots]) map.clear();
     [latest, position, failure] = [initial(), -1, undefined];
     Object.assign(recording, { title, omitted, script: undefined });
   }

@@ -27,7 +27,7 @@ export function timeline(width) {
     const place = Math.round(x(moment.frame.t) / 4);
     if (moment.frame.t >= begin && pins.get(place)?.style !== "fault") pins.set(place, moment);
   }
-  const ticks = Array.from({ length: 11 }, (_, i) => (Math.ceil(begin / tickUs) + i) * tickUs).filter((time) => time <= end);
+  const ticks = Array.from({ length: 11 }, (_, i) => (Math.ceil(begin / tickUs) + i) * tickUs).filter((time) => time <= end && Math.abs(x(time) - now) > 28); // The handle would cover it.
   return html`<svg class="${spacing < 12 && "tight"}" width="${width}" height="80">
     <text class="name" y="29">Next key event</text><text y="45">${next?.label ?? "none"}</text>
     ${hasLabels && nodes.map((node) => html`<text class="middle lane-name" x="${gutter - 8}" y="${yOf(node)}">${narrow(node)}</text>`)}
