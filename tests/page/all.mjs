@@ -4,5 +4,6 @@ import { browser } from "./browser.mjs";
 import "./cluster_test.mjs";
 import "./exported_test.mjs";
 import "./simulator_test.mjs";
+import "./tour_test.mjs";
 
 after(() => browser.close());

@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { createServer } from "node:net";
 import { resolve } from "node:path";
 
-const { chromium } = createRequire(resolve("package.json"))("playwright-core");
+const installed = createRequire(resolve("package.json")), { chromium } = installed("playwright-core");
 const executablePath = spawnSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).stdout.trim();
 const pathOf = (program) => program.startsWith("redis") ? program : resolve(process.env.SYNOD_BIN, program);
 const running = new Set();
@@ -30,6 +30,9 @@ export async function start(program, options, ready) {
   };
   return { match, stop, signal: (name) => child.kill(name) };
 }
+
+export const startDev = (port, ...more) => start("synod-dev", [`--resp-port=${port + 1}`, ...more], /at work: (\S+)[^]*Ctrl-C/);
+export const redis = (port, ...command) => run("redis-cli", "-p", port, ...command).stdout.trim();
 
 /** Returns the first of ten free ports. They lie below those of the other tests and of outgoing connections. */
 export async function freePorts() {
@@ -99,3 +102,22 @@ export const stepTime = (page, options) => page.evaluate(async (more) => {
   }
   return Math.round(times.sort((a, b) => a - b)[20]);
 }, options);
+
+/** Fails if axe-core finds a violation of its usual rules, or a name that differs from the visible label. */
+export async function assertAccessible(page) {
+  await page.evaluate(installed("axe-core").source);
+  const { violations } = await page.evaluate(() => axe.run({ resultTypes: ["violations"], rules: { "label-content-name-mismatch": { enabled: true } } }));
+  assert.deepEqual(violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`)), []);
+}
+
+/** Goes forward by some steps. Fails if two labels of the pictures overlap at one of them. */
+export const assertLegible = async (page, steps) => assert.deepEqual(await page.evaluate((count) => {
+  const problems = new Set(), lineGap = 3.5; // The box of a text is higher than its letters.
+  for (let step = 0; step < count; step++, dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowRight" }))) {
+    const labels = [...document.querySelectorAll("main svg text")].map((label) => [label.textContent, label.getBoundingClientRect()]).filter(([, box]) => box.width);
+    for (const [i, [one, a]] of labels.entries())
+      for (const [other, b] of labels.slice(0, i))
+        if (a.left < b.right && b.left < a.right && a.top < b.bottom - lineGap && b.top < a.bottom - lineGap) problems.add(`${one} covers ${other}`);
+  }
+  return [...problems];
+}, steps), []);

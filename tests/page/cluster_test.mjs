@@ -2,10 +2,8 @@
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { awaitHeadline, awaitText, choose, freePorts, headline, playUntil, pressUntil, run, sendCommand, start, stepTime, withPage } from "./browser.mjs";
-
-const startDev = (port, ...more) => start("synod-dev", [`--resp-port=${port + 1}`, ...more], /at work: (\S+)[^]*Ctrl-C/);
-const redis = (port, ...command) => run("redis-cli", "-p", port, ...command).stdout.trim();
+import { assertAccessible, assertLegible, awaitHeadline, awaitText, choose, freePorts, headline, playUntil, pressUntil, redis, run, sendCommand, start, startDev,
+  stepTime, withPage } from "./browser.mjs";
 
 async function withDev(name, use, options) {
   const port = await freePorts(), dev = await startDev(port);
@@ -16,11 +14,26 @@ async function withDev(name, use, options) {
 test("synod-dev opens on its first election, and follows commands to their replies", () => withDev("dev", async (page, port) => {
   assert.match(await headline(page), /wins the election/);
   await page.screenshot({ path: "dev-opening.png" });
+  assert.doesNotMatch(await page.textContent("#diagram"), /request|decide again|open/);
   assert.equal(redis(port + 2, "SET", "greeting", "<i>hello</i>"), "OK");
   for (const expected of [/receives SET greeting <i>hello<\/i>/, /is chosen/, /completes a majority/, /answers gateway b with OK/]) await playUntil(page, expected);
+  assert.match(await page.textContent("#slots"), /\d: SET greeting <i[^]*greeting = <i>hello<\/i>/);
+  await assertAccessible(page);
   await sendCommand(page, "c", "GET greeting");
   await awaitHeadline(page, /sends GET greeting/);
   await playUntil(page, /GET greeting returns <i>hello<\/i>/);
+}));
+
+test("a replica shows the values of the latest keys, short and printable", () => withDev("dev-values", async (page, port) => {
+  await page.click('#cluster [data-select="replica a"]');
+  for (const [command, expected] of [
+    [["MSET", "x", "1", "long", `\t${"v".repeat(999)}`], /x = 1\s*long = \\x09v{36}…/], [["INCR", "x"], /x = 2\s*long/],
+    [["-n", "2", "ZADD", "z", "1", "m"], /z in database 2 = \(zset of 1\)/],
+    [["EVAL", "redis.call('RPUSH', KEYS[1], 1, 2)", "1", "jobs", "other"], /commands\s*jobs = \(list of 2\)\s*z in.*x = 2\s*slot_in/], [["FLUSHALL"], /jobs = \(nil\)/]]) {
+    redis(port + 1, ...command);
+    await page.waitForFunction((pattern) => document.getElementById("live").click() ?? RegExp(pattern).test(document.getElementById("inspector").textContent), expected.source, { polling: 100 });
+  }
+  await assertLegible(page, 1);
 }));
 
 test("a click stops the leader, the application fails over, and another click starts the node", () => withDev("dev-failover", async (page, port) => {
@@ -34,6 +47,7 @@ test("a click stops the leader, the application fails over, and another click st
   await page.click("[data-tab=health]");
   await awaitHeadline(page, /cannot lose another node/);
   await page.screenshot({ path: "dev-health.png" });
+  await assertAccessible(page);
   await choose(page, "Commands and faults", `[data-act="stop:${"abc"[third - port - 1]}:"]`);
   await awaitHeadline(page, /cannot serve/);
   for (const stopped of [own, third]) {

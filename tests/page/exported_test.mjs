@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { test } from "node:test";
-import { headline, pressUntil, run, stepTime, withPage } from "./browser.mjs";
+import { assertLegible, headline, pressUntil, run, stepTime, withPage } from "./browser.mjs";
 
 async function withExport(name, options, use, { program = "synod-sim", edit = (text) => text } = {}) {
   const file = resolve(`${name}.html`);
@@ -17,6 +17,24 @@ const scenario = (name) => [`--scenario=${name}`, "--seed=1"];
 test("a write is accepted, durable, chosen, performed and answered", () => withExport("write", scenario("first-write"), async (page) => {
   for (const expected of [/sends SET greeting hello/, /proposes SET/, /accepts slot/, /on disk/, /is chosen/, /performs/, /returns OK/])
     await pressUntil(page, "ArrowRight", expected);
+}));
+
+test("a replica's value changes when it performs the slot", () => withExport("values", scenario("first-write"), async (page) => {
+  const holders = () => page.locator("#slots .values", { hasText: "greeting = hello" }).count();
+  await pressUntil(page, "ArrowRight", /is chosen/);
+  assert.match(await page.textContent("#slots .chosen.current"), /SET greeting hello/);
+  assert.equal(await holders(), 0);
+  await pressUntil(page, "ArrowRight", /performs/);
+  assert.equal(await holders(), 1);
+}));
+
+test("housekeeping is shown only on request, and no labels overlap", () => withExport("labels", scenario("first-write"), async (page) => {
+  await pressUntil(page, "Shift+ArrowLeft", /wins the election/);
+  await pressUntil(page, "ArrowRight", /proposes/);
+  assert.match(await headline(page), /proposes SET/);
+  await page.getByLabel("Housekeeping").check();
+  await pressUntil(page, "ArrowLeft", /proposes the opening of a session/);
+  await assertLegible(page, 60);
 }));
 
 test("the page says why a write waits", () => withExport("frozen", scenario("majority-freezes"), (page) =>

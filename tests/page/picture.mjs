@@ -1,8 +1,9 @@
 // Makes the README's picture from a scenario: build/page/picture.png. Copy it to actors/page/page.png after a change of the page.
+// The picture looks best with the package fonts-inter.
 import { browser, pressUntil, start, withPage } from "./browser.mjs";
 
 const server = await start("synod-sim", ["--view", "--http-port=0"], /http:\S+/);
-await withPage("picture", `${server.match[0]}/#scenario=value-survives-its-leader`, async (page) => {
+await withPage("picture", `${server.match[0]}/#scenario=value-survives-its-leader&seed=2`, async (page) => {
   await pressUntil(page, "Shift+ArrowRight", /wins the election/);
   await pressUntil(page, "Shift+ArrowRight", /is chosen/);
 }, { viewport: { width: 1540, height: 860 } });

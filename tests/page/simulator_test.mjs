@@ -1,7 +1,7 @@
 // Uses synod-sim --view in Chromium, as a person would.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { awaitHeadline, awaitText, choose, freePorts, headline, playUntil, pressUntil, run, sendCommand, start, withPage } from "./browser.mjs";
+import { assertAccessible, awaitHeadline, awaitText, choose, freePorts, headline, playUntil, pressUntil, run, sendCommand, start, withPage } from "./browser.mjs";
 
 const serve = (port, program = "synod-sim", options = []) => start(program, [...options, "--view", `--http-port=${port}`], /http:\S+/);
 
@@ -92,13 +92,14 @@ test("the menu offers the stories", () => withView("menu", "", async (page) => {
 
 test("each mutant breaks its invariant, and the real role does not", () => withView("mutants", "", async (page) => {
   for (const [mutant, invariant] of [["forgets-ballot", "A1"], ["commander-minority", "R1"], ["ignores-adopted", "C2"]]) {
-    await choose(page, "Try to break it", `[aria-label="Show ${mutant}"]`);
+    await choose(page, "Try to break it", `[title="Show ${mutant}"]`);
     await awaitHeadline(page, `“${invariant}” fails`);
     await page.screenshot({ path: `${mutant}.png` });
-    await choose(page, "Try to break it", `[aria-label="Switch ${mutant}"]`);
+    await choose(page, "Try to break it", `[title="Switch ${mutant}"]`);
     await awaitText(page, "#verdict", "No invariant is broken");
   }
   await page.getByRole("button", { name: "Try to break it" }).click();
+  await assertAccessible(page);
 }));
 
 test("a pending change of the address does not undo a click on a link", () => withView("late-address", "#scenario=first-write", async (page) => {
