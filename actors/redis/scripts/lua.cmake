@@ -2,9 +2,10 @@
 # - Their calls of the functions below go to synod_metered_NAME (metered_lua.cpp, metered_numbers.cpp).
 # - Their own functions get the prefix synod_, so that a program can link another Lua. lua_names.hpp has a macro for each one.
 # - Their references to the standard streams go to metered_lua.cpp, because a shared library could not link them.
+# - On arm64, patch-arm64 replaces the instructions whose results differ from those on x86-64.
 set(metered
   luaD_poscall luaD_precall luaD_throw luaF_findupval luaH_get luaH_getn luaH_getnum luaH_next luaH_set luaH_setnum luaH_setstr
-  luaS_newlstr lua_checkstack lua_tointeger free malloc memcmp realloc strcoll strtod __snprintf_chk __sprintf_chk
+  luaS_newlstr luaX_token2str lua_checkstack lua_tointeger free malloc memcmp realloc strcoll strtod __snprintf_chk __sprintf_chk
   acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
 set(used lua_newstate luaopen_base luaopen_bit luaopen_cjson luaopen_math luaopen_string luaopen_table)
 
@@ -14,13 +15,21 @@ foreach(name lua5.1-cjson lua5.1-bitop lua5.1)
   find_library(SYNOD_${name}_LIBRARY lib${name}.a REQUIRED)
   list(APPEND archives ${SYNOD_${name}_LIBRARY})
 endforeach()
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${archives})
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${archives} patch-arm64)
 
 find_program(SYNOD_GNU_LINKER ld.bfd REQUIRED) # LLD would also redirect the calls within an object file.
 set(object ${CMAKE_CURRENT_BINARY_DIR}/lua.o)
 list(TRANSFORM metered PREPEND --wrap= OUTPUT_VARIABLE redirections)
 list(TRANSFORM used PREPEND --undefined=)
-execute_process(COMMAND ${SYNOD_GNU_LINKER} --relocatable ${redirections} ${used} ${archives} -o ${object}.new COMMAND_ERROR_IS_FATAL ANY)
+set(link ${SYNOD_GNU_LINKER} --relocatable ${redirections} ${used} ${archives} -o ${object}.new)
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(aarch64|arm64)$")
+  file(WRITE ${object}.ld "SECTIONS { .text 0 : { . += 256; *(.text) } }") # space for the patches
+  execute_process(COMMAND ${link} --script=${object}.ld COMMAND_ERROR_IS_FATAL ANY)
+  string(REGEX REPLACE "ld.bfd$" "" binutils ${SYNOD_GNU_LINKER})
+  execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/patch-arm64 ${object}.new "${binutils}" COMMAND_ERROR_IS_FATAL ANY)
+else()
+  execute_process(COMMAND ${link} COMMAND_ERROR_IS_FATAL ANY)
+endif()
 execute_process(COMMAND ${CMAKE_NM} --extern-only ${object}.new OUTPUT_VARIABLE symbols COMMAND_ERROR_IS_FATAL ANY)
 
 set(renames --redefine-sym=stdin=synod_lua_stdin --redefine-sym=stdout=synod_lua_stdout --redefine-sym=stderr=synod_lua_stderr)

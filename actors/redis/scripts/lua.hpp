@@ -12,7 +12,9 @@
 #include <lua5.1/lua.hpp>
 
 #include <clocale>
+#include <cmath>
 #include <csetjmp>
+#include <limits>
 
 namespace synod::redis::scripts {
 
@@ -96,6 +98,11 @@ inline int64_t to_integer(double number) {
   return number >= -0x1p63 && number < 0x1p63 ? static_cast<int64_t>(number) : INT64_MIN;
 }
 
+/// The sign and the other bits of a NaN differ between processors.
+inline double with_plain_nan(double number) {
+  return std::isnan(number) ? std::numeric_limits<double>::quiet_NaN() : number;
+}
+
 extern "C" void luaS_resize(lua_State* lua, int bucket_count);
 
 inline layout::state& layout_of(lua_State* lua) {
@@ -125,6 +132,12 @@ void* reallocate(void* unused, void* block, size_t old_bytes, size_t bytes);
 void count_instructions(lua_State* lua);
 /// Pushes the compiled function and returns true, or pushes the error. Refuses bytecode.
 bool compile(lua_State* lua, std::string_view source, const char* name);
+
+// metered_numbers.cpp
+
+/// Makes the functions of `math`, which is on top of the stack, read their second argument first, as on x86-64. Lua leaves the
+/// order to its compiler, and the order decides which of two wrong arguments an error names.
+void fix_argument_order(lua_State* lua);
 
 // sandbox.cpp
 

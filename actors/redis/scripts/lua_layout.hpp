@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 
+struct lua_State;
+
 namespace synod::redis::scripts::layout {
 
 struct value {
@@ -65,6 +67,14 @@ struct closure {
   void* next_gray;
   table* globals;
   const prototype* bytecode; // The upvalues follow.
+};
+/// A function that is written in C.
+struct native_closure {
+  void* next_object;
+  uint8_t type, marks, is_native, upvalue_count;
+  void* next_gray;
+  table* globals;
+  int (*function)(lua_State*); // The upvalues follow.
 };
 struct state {
   void* next_object;

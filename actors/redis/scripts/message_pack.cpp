@@ -169,7 +169,7 @@ struct value_reader {
     if (first >= unsigned_8)
       return static_cast<double>(number(1u << (first - unsigned_8)));
     auto value = first == float_32 ? std::bit_cast<float>(static_cast<uint32_t>(number(4))) : std::bit_cast<double>(number(8));
-    return std::isnan(value) ? std::numeric_limits<double>::quiet_NaN() : value;
+    return with_plain_nan(value);
   }
 
   uint64_t number(size_t bytes) {

@@ -9,6 +9,7 @@
 #include <cctype>
 #include <cmath>
 #include <cstring>
+#include <limits>
 
 namespace synod::redis::scripts {
 
@@ -26,6 +27,7 @@ int luaH_next(lua_State* lua, layout::table* table, layout::value* key);
 layout::value* luaH_set(lua_State* lua, layout::table* table, const layout::value* key);
 layout::value* luaH_setnum(lua_State* lua, layout::table* table, int key);
 void* luaF_findupval(lua_State* lua, layout::value* variable);
+const char* luaX_token2str(void* lexer, int token);
 }
 
 namespace {
@@ -39,6 +41,12 @@ size_t first_node_of(size_t node_count, const layout::value& key) {
   if (key.type == LUA_TNUMBER)
     return std::bit_cast<double>(key.bits) == 0 ? 0 : (low + high) % (mask | 1);
   return key.type == LUA_TNIL ? 0 : key.type == LUA_TBOOLEAN ? low & mask : low % (mask | 1);
+}
+
+/// The sign of a NaN differs between processors, and would select the chain for which a lookup pays.
+const layout::value* portable_key(const layout::value* key) {
+  static constexpr layout::value plain_nan{std::bit_cast<uint64_t>(std::numeric_limits<double>::quiet_NaN()), LUA_TNUMBER};
+  return key->type == LUA_TNUMBER && std::isnan(std::bit_cast<double>(key->bits)) ? &plain_nan : key;
 }
 
 void charge_lookup(const layout::table& table, const layout::value& key) {
@@ -235,11 +243,13 @@ int synod_metered_lua_checkstack(lua_State* lua, int slots) {
 // -- tables -------------------------------------------------------------------
 
 const layout::value* synod_metered_luaH_get(layout::table* table, const layout::value* key) {
+  key = portable_key(key);
   charge_lookup(*table, *key);
   return luaH_get(table, key);
 }
 
 layout::value* synod_metered_luaH_set(lua_State* lua, layout::table* table, const layout::value* key) {
+  key = portable_key(key);
   charge_lookup(*table, *key);
   return charge_growth(*table, *key, [=] { return luaH_set(lua, table, key); });
 }
@@ -274,6 +284,7 @@ int synod_metered_luaH_getn(layout::table* table) {
 
 /// Replaces `key` by the next one. Lua passes all empty slots on the way.
 int synod_metered_luaH_next(lua_State* lua, layout::table* table, layout::value* key) {
+  *key = *portable_key(key);
   charge_lookup(*table, *key);
   auto previous = *key;
   auto has_more = luaH_next(lua, table, key);
@@ -296,6 +307,11 @@ const layout::string* synod_metered_luaS_newlstr(lua_State* lua, const char* byt
     if (auto* found = table ? find_string(*table, text, hash) : nullptr)
       return found;
   return add_string(lua, text, hash);
+}
+
+/// For an unclosed bracket, Lua would create the strings of both brackets, in an order that depends on the processor.
+const char* synod_metered_luaX_token2str(void* lexer, int token) {
+  return token == '(' ? "(" : token == '{' ? "{" : luaX_token2str(lexer, token);
 }
 
 int synod_metered_memcmp(const void* first, const void* second, size_t bytes) {

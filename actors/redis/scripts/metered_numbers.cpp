@@ -3,6 +3,7 @@
 
 #include <mpfr.h>
 
+#include <bit>
 #include <cctype>
 #include <charconv>
 #include <cmath>
@@ -13,11 +14,6 @@
 namespace synod::redis::scripts {
 
 namespace {
-
-/// The sign and the other bits of a NaN differ between processors.
-double with_plain_nan(double number) {
-  return std::isnan(number) ? std::numeric_limits<double>::quiet_NaN() : number;
-}
 
 /// MPFR rounds correctly, so all its releases agree. The C library gives other results on a processor with FMA.
 template <class Function>
@@ -55,6 +51,17 @@ int format_one(char* to, size_t space, const char* format, va_list values) {
   auto exponent = std::isnormal(number) ? std::abs(std::ilogb(number)) : number == 0 ? 0 : 1024;
   charge(price::float_text + static_cast<uint64_t>(size + exponent / 16) * price::lookup * 2);
   return size;
+}
+
+template <double (*Function)(double, double)>
+int call_with_two_numbers(lua_State* lua) {
+  auto second = luaL_checknumber(lua, 2);
+  lua_pushnumber(lua, Function(luaL_checknumber(lua, 1), second));
+  return 1;
+}
+
+double times_power_of_two(double number, double exponent) {
+  return std::ldexp(number, static_cast<int>(to_integer(exponent)));
 }
 
 } // namespace
@@ -139,5 +146,17 @@ SYNOD_METERED(tanh)
 #undef SYNOD_METERED
 
 } // extern "C"
+
+void fix_argument_order(lua_State* lua) {
+  static constexpr luaL_Reg functions[] = {{"atan2", call_with_two_numbers<synod_metered_atan2>},
+                                           {"fmod", call_with_two_numbers<synod_metered_fmod>},
+                                           {"ldexp", call_with_two_numbers<times_power_of_two>},
+                                           {"pow", call_with_two_numbers<synod_metered_pow>}};
+  for (auto& [name, function] : functions) { // Changes the closures in place, because `math.mod` shares that of `fmod`.
+    lua_getfield(lua, -1, name);
+    std::bit_cast<layout::native_closure*>(lua_topointer(lua, -1))->function = function;
+    lua_pop(lua, 1);
+  }
+}
 
 } // namespace synod::redis::scripts

@@ -266,6 +266,7 @@ void add_standard_libraries(lua_State* lua) {
   pop_library(lua, "string");
 
   push_library(lua, luaopen_math);
+  fix_argument_order(lua);
   set_function(lua, "random", random_number);
   set_function(lua, "randomseed", seed_random);
   pop_library(lua, "math");

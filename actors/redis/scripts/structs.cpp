@@ -4,9 +4,7 @@
 #include <algorithm>
 #include <bit>
 #include <cctype>
-#include <cmath>
 #include <cstring>
-#include <limits>
 
 namespace synod::redis::scripts {
 
@@ -81,7 +79,7 @@ private:
 };
 
 uint64_t bits_of(double number, char kind) {
-  number = std::isnan(number) ? std::numeric_limits<double>::quiet_NaN() : number;
+  number = with_plain_nan(number);
   if (kind == 'f')
     return std::bit_cast<uint32_t>(static_cast<float>(number));
   if (kind == 'd')
@@ -95,7 +93,7 @@ double number_in(std::string_view field, const record_format& format) {
   for (size_t byte = 0; byte < used; ++byte)
     bits |= uint64_t{static_cast<uint8_t>(field[format.position_of(byte)])} << 8 * byte;
   if (!format.is_integer())
-    return format.kind == 'f' ? std::bit_cast<float>(static_cast<uint32_t>(bits)) : std::bit_cast<double>(bits);
+    return with_plain_nan(format.kind == 'f' ? std::bit_cast<float>(static_cast<uint32_t>(bits)) : std::bit_cast<double>(bits));
   if (used == 0 || std::isupper(format.kind))
     return static_cast<double>(bits);
   auto unused_bits = 64 - 8 * used;
