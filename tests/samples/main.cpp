@@ -1,0 +1,143 @@
+// The program `samples`. See README.md.
+#include "samples.hpp"
+
+#include "../unit/temporary_directory.hpp"
+
+#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/storage/verify.hpp"
+#include "synod/actors/redis/with_gateway.hpp"
+#include "synod/actors/redis/with_store.hpp"
+#include "synod/actors/role/error_text.hpp"
+
+#include <spdlog/fmt/ranges.h>
+
+#include <fstream>
+#include <iostream>
+#include <sstream>
+
+namespace synod::samples {
+
+void require(const caf::error& problem) {
+  if (problem)
+    throw std::runtime_error{text_of(problem)};
+}
+
+std::string read_file(const fs::path& path) {
+  std::ostringstream bytes;
+  if (!(bytes << std::ifstream{path}.rdbuf()))
+    throw std::runtime_error{path.string() + " is missing or empty"};
+  return bytes.str();
+}
+
+void write_file(const fs::path& path, std::string_view bytes) {
+  if (!(std::ofstream{path} << bytes << std::flush))
+    throw std::runtime_error{"cannot write " + path.string()};
+}
+
+std::string printable(std::string_view bytes, size_t max_letters) {
+  std::string text;
+  for (auto letter : bytes) {
+    if (text.size() >= max_letters)
+      return fmt::format("{}... #{:016x}", text, hash_for_digest(bytes));
+    text += letter >= ' ' && letter <= '~' ? std::string(1, letter) : fmt::format("\\x{:02x}", static_cast<uint8_t>(letter));
+  }
+  return text;
+}
+
+sample_folder::sample_folder(fs::path folder) : path{std::move(folder)}, known{with_gateway(with_store())} {
+  test::temporary_directory etc; // A secret needs permissions that Git does not keep.
+  write_file(etc.path() / "secret", std::string(32, 's'));
+  fs::permissions(etc.path() / "secret", fs::perms::owner_read);
+  config = value_of(parse_cluster(read_file(path / "cluster.conf"), etc.path() / "cluster.conf", known));
+}
+
+namespace {
+
+void read_cluster_file(sample_folder& from) {
+  auto text = read_file(from.path / "cluster.conf");
+  auto tables = from.config.role_options;
+  tables["state-machine"] = from.config.machine_options;
+  for (auto& [table, options] : tables)
+    for (auto& [name, value] : options.all())
+      if (text.find('\n' + name + " = ") != text.npos) // Defaults may change.
+        from.results.push_back(fmt::format("option {}.{} => {}", table, name, value));
+  for (auto& node : from.config.nodes)
+    from.results.push_back(fmt::format("node {} => {} {} {}", node.name, to_string(node.node_port()),
+                                       node.resp ? to_string(node.client_port()) : "-", fmt::join(node.roles, " ")));
+}
+
+std::vector<std::string> results_of(const fs::path& folder) {
+  test::temporary_directory copy; // The disk opens files for writing, and the folder may be read-only.
+  fs::copy(folder, copy.path(), fs::copy_options::recursive);
+  sample_folder from{copy.path()};
+  read_cluster_file(from);
+  perform_log(from);
+  for (std::string name : {"snapshot", "backup"}) {
+    auto state = value_of(read_state(from.tools(), from.path / name, from.config));
+    from.results.push_back(name + " => " + describe_state(state));
+  }
+  for (auto& node : fs::directory_iterator{from.path / "data"})
+    verify_data_directory(from.known, from.files, node, [](const finding& found) {
+      if (found.is_problem)
+        throw std::runtime_error{found.text};
+    });
+  read_messages(from);
+  return from.results;
+}
+
+void write_samples(const fs::path& folder, const fs::path& commands) {
+  sample_folder to{folder};
+  write_log(to, read_file(commands));
+  auto state = perform_log(to);
+  write_file(folder / "snapshot", snapshot_bytes(to, state));
+  write_messages(to);
+  write_file(folder / "results.txt", fmt::format("{}\n", fmt::join(results_of(folder), "\n")));
+}
+
+/// Prints each recorded result that this build lacks, and returns their number. Further results, such as new fields, are allowed.
+size_t count_differences(const fs::path& folder) {
+  std::cout << "reading " << folder.string() << std::endl;
+  auto results = results_of(folder);
+  std::istringstream recorded{read_file(folder / "results.txt")};
+  size_t lines = 0, differences = 0;
+  for (std::string line; std::getline(recorded, line); ++lines) {
+    if (std::ranges::find(results, line) != results.end())
+      continue;
+    ++differences;
+    auto subject = line.substr(0, line.find("=>") + 2);
+    auto found = std::ranges::find_if(results, [&](auto& result) { return result.starts_with(subject); });
+    std::cout << "recorded: " << line << "\n   found: " << (found == results.end() ? "nothing" : *found) << '\n';
+  }
+  std::cout << differences << " of " << lines << " results differ" << std::endl;
+  return differences;
+}
+
+void check_releases(const fs::path& parent) {
+  size_t releases = 0, differences = 0;
+  for (auto& folder : fs::directory_iterator{parent})
+    if (folder.is_directory()) {
+      ++releases;
+      differences += count_differences(folder);
+    }
+  if (releases == 0)
+    throw std::runtime_error{parent.string() + " has no samples"};
+  if (differences > 0)
+    throw std::runtime_error{"this build is incompatible with a release; see tests/samples/README.md"};
+}
+
+} // namespace
+
+} // namespace synod::samples
+
+int main(int argc, char** argv) try {
+  if (argc == 3 && argv[1] == std::string_view{"check"})
+    synod::samples::check_releases(argv[2]);
+  else if (argc == 4 && argv[1] == std::string_view{"write"})
+    synod::samples::write_samples(argv[2], argv[3]);
+  else
+    throw std::runtime_error{"expected the arguments 'check PARENT_FOLDER' or 'write FOLDER COMMANDS_FILE'"};
+  return 0;
+} catch (const std::exception& problem) {
+  std::cerr << "samples: " << problem.what() << std::endl;
+  return 1;
+}
