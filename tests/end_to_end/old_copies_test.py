@@ -12,9 +12,10 @@ from cluster import EVERY_ROLE, Cluster, free_ports, wait_until
 EXTRA = '[gateway]\nrequest-timeout = "2s"\n'
 
 
-def write(cluster, node, count=20):
+def write(cluster, node):
+    cluster.wait_for_service([node])  # A node that was stopped for over a second first disconnects its writers.
     client = cluster.client(node)
-    for i in range(count):
+    for i in range(20):
         assert client.retry("SET", "key:%d" % i, time.monotonic_ns()) == "OK", "a write failed"
     client.close()
 
@@ -110,7 +111,8 @@ def test_a_staging_clone_never_contacts_the_real_cluster():
                 for name in "abc":
                     shutil.copytree(real.data(name), staging.data(name))
                     real.signal(name, signal.SIGCONT)
-                write(real, "a", 20 * is_busy)
+                if is_busy:
+                    write(real, "a")
                 staging.start("a", "b")
                 wait_until(lambda: all(staging.logged(name, "peer=c") for name in "ab"), "staging has looked for c")
                 staging.start("c")
