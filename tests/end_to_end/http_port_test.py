@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from cluster import BIN, Cluster, free_ports, wait_until
+from cluster import BIN, Cluster, ctl, free_ports, wait_until
 from monitoring import get, metric, series_of
 
 PATIENCE = 60
@@ -77,7 +77,7 @@ def test_each_stage_of_a_command_is_timed(cluster):
 
 @pytest.mark.main_use
 def test_a_stopping_node_is_unready_but_serves_and_no_other_node_may_stop(cluster):
-    assert ok_to_stop(cluster, "--wait", "a") == (0, "node a may stop\n"), "a healthy cluster cannot spare a node"
+    assert ctl("--config-file=" + cluster.config, "ok-to-stop", "--wait", "a") == "node a may stop\n", "a healthy cluster cannot spare a node"
     assert ok_to_stop(cluster, "x")[0] == 2, "an unknown node"
     client = cluster.client("a")
     cluster.signal("a", signal.SIGTERM)

@@ -40,24 +40,23 @@ TEST_CASE_FIXTURE(fixture, "floating-point infinity can be sent in a message and
 
 TEST_CASE_FIXTURE(fixture, "messages arrive in their order") {
   constexpr uint64_t count = 20000;
-  std::promise<bool> in_order;
-  auto sender = left.system.spawn([&](caf::event_based_actor* actor) -> caf::behavior {
+  auto in_order = std::make_shared<std::promise<bool>>(); // After a timeout, the actor outlives this function.
+  auto sender = left.system.spawn([=, this](caf::event_based_actor* actor) -> caf::behavior {
     auto next = std::make_shared<uint64_t>(0);
     auto right_so_far = std::make_shared<bool>(true);
     return {[=, this](caf::tick_atom) {
               for (uint64_t i = 0; i < count; ++i)
                 actor->send(served_proxy, i);
             },
-            [=, &in_order](uint64_t number) {
+            [=](uint64_t number) {
               *right_so_far &= number == (*next)++;
               if (*next == count)
-                in_order.set_value(*right_so_far);
+                in_order->set_value(*right_so_far);
             }};
   });
   caf::anon_send(sender, caf::tick_atom::value);
-  auto result = in_order.get_future();
-  REQUIRE(result.wait_for(30s) == std::future_status::ready);
-  CHECK(result.get());
+  auto result = in_order->get_future();
+  CHECK((result.wait_for(30s) == std::future_status::ready && result.get()));
   end(sender);
 }
 
