@@ -115,6 +115,10 @@ class Client:
     """One connection. Uses RESP2 until the test sends HELLO 3. Commands are lists of str, bytes or int."""
 
     def __init__(self, port, timeout=10.0, tls=None):
+        self.target = port, timeout, tls
+        self.connect(*self.target)
+
+    def connect(self, port, timeout, tls):
         self.sock = socket.create_connection(("127.0.0.1", port), timeout=timeout)
         self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls:
@@ -175,12 +179,20 @@ class Client:
     def retry(self, *args, limit=15):
         """Sends an idempotent command, and repeats it if it times out. For clusters with a short request-timeout."""
         deadline = time.monotonic() + limit
+        was_refused = False
         while True:
             try:
                 return self(*args)
+            except ConnectionError:  # A node that stays cut off disconnects the clients that it has refused.
+                if not was_refused:
+                    raise
+                was_refused = False
+                self.close()
+                self.connect(*self.target)
             except ReplyError as problem:
                 if not str(problem).startswith(("UNKNOWN", "TRYAGAIN", "TIMEOUT")) or time.monotonic() > deadline:
                     raise
+                was_refused = str(problem).startswith("TRYAGAIN")
                 time.sleep(0.02)
 
     def pipeline(self, commands):

@@ -38,7 +38,8 @@ struct client_state {
   time_point without_login_since = created;
   size_t failed_logins = 0; ///< a later success does not reset it
 
-  bool has_unknown_outcome = false; ///< a logged command got UNKNOWN, and no later one was performed
+  bool has_unknown_outcome = false;             ///< a logged command got UNKNOWN, and no later one was performed
+  time_point refused_since = time_point::max(); ///< the first command that was refused because no majority answers
 
   static constexpr size_t max_failed_logins = 5; ///< the connection then closes
 

@@ -88,7 +88,9 @@ size_t client_table::close_now(selection which) {
   std::vector<uint64_t> selected;
   for (auto& [id, client] : clients_) {
     auto has_waiting_input = client.state.is_stalled() && !client.state.client().is_listening();
-    if (which == selection::all || has_waiting_input || client.state.replies().has_in_flight(route::logged))
+    auto is_writer = has_waiting_input || client.state.replies().has_in_flight(route::logged);
+    auto is_refused = client.state.client().refused_since <= shared_.now - readiness::max_refusal_time;
+    if (which == selection::all || (which == selection::writers ? is_writer : is_refused))
       selected.push_back(id);
   }
   for (auto id : selected) {

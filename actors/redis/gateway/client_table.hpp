@@ -82,9 +82,10 @@ public:
 
   /// Stops reading. Each connection closes after the reply to its last complete command.
   void dismiss_all();
-  enum class selection { all, writers };
+  enum class selection { all, writers, refused };
   /// Closes connections at once, after the replies that are complete. *Writers* have a command for the log in flight, or input
-  /// that waits and may contain one. Returns the number of closed connections.
+  /// that waits and may contain one. *Refused* clients have had no majority for `readiness::max_refusal_time`. Returns the number
+  /// of closed connections.
   size_t close_now(selection which);
   /// Confirms the receipts of the clients that are still connected and have received all replies.
   void confirm_delivered();

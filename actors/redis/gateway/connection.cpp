@@ -564,6 +564,8 @@ void connection::refuse(const gateway_command& command, arguments args, const pl
     transaction_.watch_failed(args);
   if (command.how == gateway_command::kind::subscribe)
     transaction_.fail();
+  if (refusal.error == no_majority)
+    client_.refused_since = std::min(client_.refused_since, shared_.now);
   report_refused(refusal.reason);
   reply_error(refusal.error);
 }

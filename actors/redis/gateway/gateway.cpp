@@ -431,6 +431,10 @@ void gateway::follow_readiness(readiness::action next) {
     return;
   if (next == readiness::action::disconnect_writers)
     return abandon_session(client_table::selection::writers);
+  if (next == readiness::action::disconnect_refused) { // Sentinel libraries look for another master only when they reconnect.
+    dropped_connections_ += shared_.node.is_in_service() ? clients_.close_now(client_table::selection::refused) : 0;
+    return;
+  }
   if (next == readiness::action::resume) {
     events_.changed("in contact with a majority", "the links of the node work again");
     return environment_->log().info("gateway accepts commands again: a majority answers");

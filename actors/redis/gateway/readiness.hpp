@@ -12,7 +12,7 @@ namespace synod {
 ///
 /// A gateway that is cut off disconnects its clients twice, because the other sentinels may send them back for two more rounds.
 /// Commands are refused only after the second time. A library that gets an error would stay connected, or exit.
-/// A slow client can arrive even later, so the gateway repeats the disconnection while it is cut off.
+/// A client that arrives even later gets errors for `max_refusal_time`, and is then disconnected too.
 ///
 /// Bound: that of `master_choice`.
 class readiness {
@@ -24,9 +24,9 @@ public:
   static constexpr unsigned resume_ticks = 2; // Ticks count instead of time, because the loop reads its sockets between them.
 
   static constexpr uint64_t reports_until_refusal = 4;
-  static constexpr uint64_t reports_between_disconnections = 100; ///< about 20 s
+  static constexpr std::chrono::seconds max_refusal_time{2};
 
-  enum class action { none, disconnect_all, disconnect_writers, resume };
+  enum class action { none, disconnect_all, disconnect_writers, disconnect_refused, resume };
 
   explicit readiness(master_choice choice) : masters{std::move(choice)} {}
 
@@ -54,9 +54,9 @@ public:
     was_ready_ |= health.getNoReads().size() == 0;
     if (!health.getIsCutOff())
       return std::exchange(cut_off_reports_, 0) > 0 ? action::resume : action::none;
-    if (++cut_off_reports_ == 1 || cut_off_reports_ % reports_between_disconnections == reports_until_refusal)
+    if (++cut_off_reports_ == 1 || cut_off_reports_ == reports_until_refusal)
       return action::disconnect_all;
-    return refuses_commands() ? action::none : action::disconnect_writers;
+    return refuses_commands() ? action::disconnect_refused : action::disconnect_writers;
   }
 
   /// Returns whether the node has just started and may turn ready in a moment.

@@ -189,6 +189,19 @@ void clients_leave_lease_holder(scripted_cluster& cluster) {
   expect_failover(cluster, 2900ms);
 }
 
+void late_client_leaves(scripted_cluster& cluster) {
+  cut_off(cluster, a);
+  cluster.wait(3s);
+  auto monitor = cluster.send(a, "PING");
+  for (auto* command : {"SET key late", "GET key", "BRPOP jobs 0", "SUBSCRIBE news"}) {
+    auto late = cluster.send(a, command);
+    cluster.check(cluster.all_replies_to(late, 2210ms).starts_with("-TRYAGAIN"), "the client gets an error first");
+  }
+  cluster.send_next(monitor, "ECHO connected");
+  cluster.check(cluster.reply_to(monitor) == "connected", "a client that needs no majority stays connected");
+  heal(cluster, a);
+}
+
 void second_node_is_cut_off(scripted_cluster& cluster) {
   for (auto second : {b, c}) {
     cut_off(cluster, a);
@@ -357,6 +370,8 @@ constexpr scenario all_cut_scenarios[] = {
    "a lease of 2 s delays the failover of clients to at most 2.9 s",
    clients_leave_lease_holder,
    {.options = "[leader]\nlease = \"2s\""}},
+  {"late-client-leaves", "a node that is cut off disconnects a client within 2.2 s after refusing its command",
+   late_client_leaves},
   {"second-node-is-cut-off",
    "5 s after its own cut, a node serves while another one is cut off",
    second_node_is_cut_off,

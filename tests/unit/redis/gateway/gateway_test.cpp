@@ -272,23 +272,6 @@ TEST_CASE_FIXTURE(fixture, "without a majority clients are refused at once, unti
   CHECK(local_replica->has<message<schema::Query>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "a client that arrives late at a node that is cut off is disconnected too") {
-  auto stay_cut_off = [this](uint64_t reports) {
-    for (; reports > 0; --reports)
-      report_health([](auto health) { health.setIsCutOff(true); });
-  };
-  reach(local_replica, 1);
-  report_health();
-  stay_cut_off(readiness::reports_until_refusal);
-  for (uint64_t late : {5, 6}) {
-    clients->connect(late);
-    stay_cut_off(readiness::reports_between_disconnections - 1);
-    CHECK_FALSE(clients->closed.contains(late));
-    stay_cut_off(1);
-    CHECK(clients->closed.contains(late));
-  }
-}
-
 TEST_CASE_FIXTURE(fixture, "a client that reads is not idle") {
   clients->connect(5);
   for (int i = 0; i < 10; ++i) {
