@@ -15,7 +15,7 @@ TEST_CASE("a gateway that is cut off disconnects its clients twice, and then ref
     CHECK(subject.on_health(health->asReader()) == expected);
   }
   CHECK(subject.refuses_commands());
-  CHECK(subject.on_health(health->asReader()) == action::none);
+  CHECK(subject.on_health(health->asReader()) == action::disconnect_refused);
   CHECK(subject.on_health({}) == action::resume);
 }
 
