@@ -15,6 +15,7 @@ import time
 import pytest
 
 from cluster import BIN, Cluster, wait_until
+from members import clean_status
 
 EXTRA = '\n[replica]\nsnapshot-after = "256KiB"\n[acceptor]\nsegment-size = "64KiB"\n'
 
@@ -52,11 +53,10 @@ def cluster(serving):
 @pytest.mark.main_use
 def test_status_prints_a_verdict_and_on_request_a_table_for_each_role(cluster):
     leader = cluster.leader()
-    status, text = ctl(cluster, "status")
-    assert status == 0, "status exited with %d" % status
+    text = clean_status(cluster)
     assert len(text.splitlines()) == 5 and re.search(r"leads under ballot \d+%s$" % leader, text, re.M), text
     wait_until(lambda: ctl(cluster, "status")[1].startswith("The cluster is healthy, and survives 1 more failure.\n"), "the verdict")
-    text = ctl(cluster, "status", "--tables")[1]
+    text = clean_status(cluster, "--tables")
     for title in ("node ", "leader ", "replica ", "acceptor ", "gateway "):
         assert len(re.findall("^" + title, text, re.M)) == 1, "expected one table per role:\n" + text
     assert len(re.findall("^[abc] ", text, re.M)) == 18, "expected one row per node in each of six tables:\n" + text
@@ -131,7 +131,7 @@ def test_status_and_explain_name_a_node_that_is_down(cluster):
 def test_a_lost_majority_has_one_problem_for_each_missing_node(cluster):
     cluster.kill("b", "c")
     wait_until(lambda: "no-majority" in cluster.problems(), "node a notices the outage", 60)
-    assert cluster.causes() == ["not-reached", "not-reached"]
+    wait_until(lambda: cluster.causes() == ["not-reached", "not-reached"], "status names only the missing nodes", 60)
     assert ctl(cluster, "status")[1].startswith("The cluster cannot serve.")
 
 

@@ -3,7 +3,7 @@
 import os
 import subprocess
 
-from cluster import BIN, check, free_ports
+from cluster import BIN, check, free_ports, wait_until
 
 # Small enough to cause snapshots and log truncation during the test.
 EXTRA = '\n[replica]\nsnapshot-after = "256KiB"\n[acceptor]\nsegment-size = "64KiB"\n'
@@ -20,6 +20,17 @@ def change(cluster, *args, **options):
     status, out, err = ctl(cluster, *args, **options)
     check(status == 0, "%s: %s%s" % (" ".join(args), out, err))
     return out
+
+
+def clean_status(cluster, *options):
+    """Waits until `status` succeeds, and returns its output. A disk write that takes 1 s is a problem while it lasts."""
+    results = []
+
+    def succeeds():
+        results.append(ctl(cluster, "status", *options))
+        return results[-1][0] == 0
+    wait_until(succeeds, "status reports no problem", 60)
+    return results[-1][1]
 
 
 def refused(cluster, why, *args, **options):

@@ -301,7 +301,7 @@ def test_status_is_correct_on_nodes_without_a_replica():
         wait_until(lambda: cluster.status()["a"]["uptime ms"] > 5000, "status stops excusing missing connections")
         change(cluster, "remove-node", "c")
         wait_for_exit(cluster, "c")
-        assert not cluster.problems(), "after a clean removal: %s" % cluster.problems()
+        wait_until(lambda: not cluster.problems(), "status has no problem after a clean removal")
     del layout["c"]
     with Cluster(layout, extra=EXTRA) as cluster:
         client = cluster.client("b")

@@ -195,7 +195,9 @@ def test_the_commands_for_monitoring_backups_and_disasters_work(folder):
     compare, repair = REPAIR_REPLICA
     # Node c may have connected late and missed slots. The page then advises --past-gaps.
     accepted = "until synod-ctl --config-file=cluster.conf --node=c --json status | grep '\"highest slot\": *[1-9]'; do %s; done" % wait_for(7201)
-    output = run(folder, *START_NODES, accepted, *INSPECT,
+    # `status` fails while a disk write takes over 1 s.
+    inspect = [re.sub(r"(?m)^synod-ctl .* status$", r"until \g<0>; do :; done", block) for block in INSPECT]
+    output = run(folder, *START_NODES, accepted, *inspect,
                  *MONITOR, *RAISE_VERSION, compare,
                  *BACK_UP, STOP_NODES, *RESTORE_COPIES,
                  "%s || %s --past-gaps" % (restore, restore), start, wait_for(7201), STOP_NODES, repair)

@@ -5,7 +5,7 @@ import os
 import pytest
 
 from cluster import ReplyError, wait_until
-from members import change, ctl, join, refused
+from members import change, clean_status, ctl, join, refused
 from orders import orders_cluster, totals
 
 
@@ -48,8 +48,8 @@ def test_nodes_can_go_back_until_the_version_is_raised():
         transaction = cluster.client("b").pipeline([["MULTI"], ["SET", "part", 1], ["ORDER", 7], ["EXEC"]])
         assert str(transaction[-1]).startswith("EXECABORT") and reply(cluster, "c", "GET", "part") is None, "%r" % transaction
         assert totals(cluster) == [0, 0, 0], "no replica has performed ORDER"
-        status, out, _ = ctl(cluster, "status")
-        assert status == 0 and "synod-ctl raise-version" in out and "node b supports 2" in out, out
+        out = clean_status(cluster)
+        assert "synod-ctl raise-version" in out and "node b supports 2" in out, out
         refused(cluster, "node c supports only up to version 1", "raise-version")
         install(cluster, "2", "c")
         cluster.kill(*"abc")  # The replicas start without a snapshot, and so without a version.
