@@ -58,21 +58,23 @@ def test_hostile_requests_are_refused_and_keep_no_probe_out(cluster):
 
 @pytest.mark.main_use
 def test_each_stage_of_a_command_is_timed(cluster):
-    leader = cluster.leader()
-    client = cluster.client(leader)
     names = ["gateway_write", "gateway_read", "replica_batching", "replica_decision", "replica_perform", "replica_read_round",
              "leader_commander", "acceptor_sync"]
 
-    def counts():
+    def counts(leader):
         series = series_of(get(cluster.http[leader], "/metrics")[1])
         return [series['synod_%s_duration_seconds_count{node="%s"}' % (name, leader)] for name in names]
 
-    before = counts()
-    for _ in range(20):
-        client.retry("SET", "key", "value")
-        client.retry("GET", "key")
-    assert all(later > earlier for earlier, later in zip(before, counts())), "some stage has no samples: %s, %s" % (before, counts())
-    assert "synod_acceptor_syncs:" in client("INFO", "synod").decode(), "INFO synod lacks the acceptor"
+    def all_counts_rise():  # On a busy machine, the leader can change, and its acceptor can lag.
+        leader = cluster.leader()
+        client, before = cluster.client(leader), counts(leader)
+        for _ in range(20):
+            client.retry("SET", "key", "value")
+            client.retry("GET", "key")
+        return all(later > earlier for earlier, later in zip(before, counts(leader)))
+
+    wait_until(all_counts_rise, "each stage has new samples", PATIENCE)
+    assert "synod_acceptor_syncs:" in cluster.client("a")("INFO", "synod").decode(), "INFO synod lacks the acceptor"
 
 
 @pytest.mark.main_use

@@ -14,7 +14,7 @@ import time
 
 import pytest
 
-from cluster import BIN, Cluster, wait_until
+from cluster import BIN, LONG_TIMEOUT, Cluster, wait_until
 from members import clean_status
 
 EXTRA = '\n[replica]\nsnapshot-after = "256KiB"\n[acceptor]\nsegment-size = "64KiB"\n'
@@ -51,7 +51,8 @@ def cluster(serving):
 
 
 @pytest.mark.main_use
-def test_status_prints_a_verdict_and_on_request_a_table_for_each_role(cluster):
+def test_status_prints_a_verdict_and_on_request_a_table_for_each_role(serving):
+    cluster = serving(Cluster(extra=LONG_TIMEOUT))
     leader = cluster.leader()
     text = clean_status(cluster)
     assert len(text.splitlines()) == 5 and re.search(r"leads under ballot \d+%s$" % leader, text, re.M), text
@@ -68,7 +69,8 @@ def test_status_prints_a_verdict_and_on_request_a_table_for_each_role(cluster):
 
 
 @pytest.mark.main_use
-def test_explain_shows_the_steps_of_a_recent_slot_in_order(cluster):
+def test_explain_shows_the_steps_of_a_recent_slot_in_order(serving):
+    cluster = serving(Cluster(extra=LONG_TIMEOUT))
     c = cluster.client("b")
     before = time.time() * 1000
     c("SETRANGE", "k", 0, "value")

@@ -318,7 +318,7 @@ def test_the_leader_and_a_node_can_move(cluster):
     cluster.leader()
     for each in "cab":
         change(cluster, "move-leader", each)
-        assert cluster.leader() == each, "node %s does not lead" % each
+        wait_until(lambda: cluster.leader() == each, "node %s leads" % each)  # The previous leader may notice its preemption later.
     cluster.terminate("c")
     with open(cluster.config) as f:
         text = f.read()

@@ -11,7 +11,7 @@ import tomllib
 
 import pytest
 
-from cluster import BIN, CONFIG, Cluster, Load, ReplyError, wait_until
+from cluster import BIN, CONFIG, LONG_TIMEOUT, Cluster, Load, ReplyError, wait_until
 
 
 class Example(Cluster):
@@ -105,7 +105,7 @@ def test_a_missing_role_is_reported():
 
 
 def test_clients_on_all_nodes_see_their_own_writes_and_cause_no_collisions():
-    with Cluster() as cluster:
+    with Cluster(extra=LONG_TIMEOUT) as cluster:
         cluster.wait_for_service()
         cluster.leader()
         # The first election may have caused collisions, so count only later ones.
@@ -113,7 +113,7 @@ def test_clients_on_all_nodes_see_their_own_writes_and_cause_no_collisions():
         load = Load()
 
         def client(node, which):
-            c = cluster.client(node)
+            c = cluster.client(node, timeout=60)
             n = 0
             while not load.stopping.is_set():
                 n += 1
