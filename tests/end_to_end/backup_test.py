@@ -98,7 +98,7 @@ def fill(cluster):
 def check_data(cluster, name, before, after):
     client = cluster.client(name, timeout=30)
     for i in range(0, KEYS, 97):
-        assert client("GET", "key:%d" % i) == b"value:%d" % i, "key:%d at %s" % (i, name)
+        assert client.retry("GET", "key:%d" % i, limit=60) == b"value:%d" % i, "key:%d at %s" % (i, name)
     assert client("GET", "binary") == bytes(range(256)), "bytes at %s" % name
     assert client("GET", "long gone") is None, "an expired key came back"
     assert 7000 < client("TTL", "for hours") <= 7200, "TTL at %s" % name

@@ -92,7 +92,7 @@ def test_writes_survive_stops_and_starts(page):
     page.request("act", "POST", action="send", node="c", argument="PING")  # The command waits for the end of that start.
     page.wait_for_record("the node has started", lambda frame: frame.get("text") == "client: PING returns PONG")
     for port in page.resp.values():
-        assert 0 <= int(Client(port, 30)("GET", "n")) - counts["acknowledged"] <= counts["unknown"], "a write is lost: %s" % counts
+        assert 0 <= int(Client(port, 30).retry("GET", "n")) - counts["acknowledged"] <= counts["unknown"], "a write is lost: %s" % counts
 
 
 def test_a_failed_start_is_reported(page):

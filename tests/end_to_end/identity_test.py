@@ -1,5 +1,6 @@
 """Nodes detect data directories that are wiped, replaced or incomplete, and wrong addresses."""
 
+import glob
 import os
 import shutil
 import subprocess
@@ -113,6 +114,9 @@ def test_without_healing_a_node_refuses_an_incomplete_directory_and_names_the_mi
         c = cluster.client("a")
         for i in range(30):
             assert c("SET", "k%d" % i, "x" * 10000) == "OK", "a write failed"
+        # The acceptor of node b may lag, or may have connected late.
+        wait_until(lambda: c.retry("SET", "more", "x" * 10000) and len(glob.glob(cluster.data("b") + "/acceptor/*.log")) > 3,
+                   "node b has too few segments", 60)
         c.close()
         stop_all(cluster)
         directory = cluster.data("b")

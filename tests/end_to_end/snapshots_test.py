@@ -71,7 +71,7 @@ def wait_for_log(cluster, name, offset, text):
 def check_values(cluster, name, prefix):
     client = Client(cluster.resp[name], timeout=30)
     for key in (0, KEYS // 2, KEYS - 1):
-        value = client("GET", "key:%d" % key)
+        value = client.retry("GET", "key:%d" % key, limit=60)
         assert value is not None and value.startswith(prefix.encode()), "%s has %r for key %d" % (name, value, key)
     client.close()
 

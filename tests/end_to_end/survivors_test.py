@@ -125,7 +125,7 @@ def copy_with_gap(cluster, node, copy, gap="GAP"):
 
 def test_a_restore_passes_a_gap_only_on_request():
     """The survivor has missed slots. --past-gaps keeps the later commands, even of sessions that lost commands in the gap."""
-    with Cluster(extra=GATEWAY) as cluster:
+    with FirstTwo(extra=GATEWAY) as cluster:
         cluster.wait_for_service()
         write(cluster, "a", "before", 50)
         wait_for_acceptor(cluster, "c")
