@@ -49,26 +49,27 @@ void key_expires_without_leader(scripted_cluster& cluster) {
   cluster.expect(passive, "GET s", "(nil)", 3s);
 }
 
-// Each leader fails in turn, and the median of the remaining clocks changes with it.
+// The leader fails four times, and one of the two remaining clocks is wrong.
 void lock_outlasts_failovers(scripted_cluster& cluster) {
-  cluster.expect(0, "SET lock holder EX 20", "OK", 10ms);
+  cluster.expect(0, "SET lock holder EX 30", "OK", 10ms);
   auto start = cluster.now();
-  set_clock_ahead(cluster, 1, 1h);
-  set_clock_ahead(cluster, 2, 300ms);
   auto expect_lifetime = [&](scripted_cluster::node at) {
     cluster.expect(at, "SET lock other NX", "(nil)");
     std::chrono::milliseconds left{std::stoll(cluster.reply_to(cluster.send(at, "PTTL lock"), 20ms))};
     auto elapsed = cluster.now() - start;
-    cluster.check(std::chrono::abs(elapsed + left - 20s) <= elapsed / 50 + 30ms, "the lock ages at the right rate, within 2 %");
+    cluster.check(std::chrono::abs(elapsed + left - 30s) <= elapsed / 50 + 30ms, "the lock ages at the right rate, within 2 %");
   };
-  for (int i = 0; i < 3; ++i) {
+  for (auto error : {3'600'000ms, -3'600'000ms, 300ms, -300ms}) {
     auto [leader, passive, other] = cluster.nodes();
+    set_clock_ahead(cluster, passive, error);
     cluster.cut_power(leader);
     cluster.wait(2s);
     expect_lifetime(passive);
     cluster.start(leader);
     cluster.wait(3s);
     expect_lifetime(leader);
+    set_clock_ahead(cluster, passive, 0ms);
+    cluster.wait(1s);
   }
 }
 
@@ -136,7 +137,7 @@ std::span<const scenario> expiry_scenarios() {
      "while a lost leader's lease delays the election, reads wait from 100 ms after an expiry",
      key_expires_without_leader,
      {.options = "[leader]\nlease = \"3s\""}},
-    {"lock-outlasts-failovers", "a lock ages at most 2 % too fast or too slowly while leaders with different clocks fail",
+    {"lock-outlasts-failovers", "a lock ages at most 2 % too fast or too slowly while leaders fail and a clock is wrong",
      lock_outlasts_failovers},
     {"keys-expire-on-slow-disks", "a read returns no key 100 ms after its expiry, and waits for at most two syncs",
      keys_expire_on_slow_disks},
