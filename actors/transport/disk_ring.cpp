@@ -41,7 +41,7 @@ bool disk_ring::write(int file, size_t offset, std::span<const std::byte> blocks
   auto submitted = std::make_unique<request>(request{file, offset, blocks, std::move(then)});
   if (!submit(*submitted))
     return false;
-  submitted.release(); // The ring owns the request until it completes.
+  std::ignore = submitted.release(); // The ring owns the request until it completes.
   ++in_flight_;
   return true;
 }

@@ -24,6 +24,7 @@ void probe_threads() {
   std::vector<std::jthread> threads;
   std::promise<void> may_end; // Its destructor releases the threads.
   auto end = may_end.get_future().share();
+  threads.reserve(count);
   for (int i = 0; i < count; ++i)
     threads.emplace_back([end] { end.wait(); });
 }
