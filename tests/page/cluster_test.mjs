@@ -11,6 +11,10 @@ async function withDev(name, use, options) {
   await withPage(name, `${dev.match[1]}/`, (page) => use(page, port), options).finally(async () => assert.equal(await dev.stop(), 0));
 }
 
+/** Presses Live until the text of an element matches. */
+const awaitLive = (page, id, expected) => page.waitForFunction(([name, pattern]) =>
+  document.getElementById("live").click() ?? RegExp(pattern).test(document.getElementById(name).textContent), [id, expected.source], { polling: 100 });
+
 test("synod-dev opens on its first election, and follows commands to their replies", () => withDev("dev", async (page, port) => {
   assert.match(await headline(page), /wins the election/);
   await page.screenshot({ path: "dev-opening.png" });
@@ -31,9 +35,21 @@ test("a replica shows the values of the latest keys, short and printable", () =>
     [["-n", "2", "ZADD", "z", "1", "m"], /z in database 2 = \(zset of 1\)/],
     [["EVAL", "redis.call('RPUSH', KEYS[1], 1, 2)", "1", "jobs", "other"], /commands\s*jobs = \(list of 2\)\s*z in.*x = 2\s*slot_in/], [["FLUSHALL"], /jobs = \(nil\)/]]) {
     redis(port + 1, ...command);
-    await page.waitForFunction((pattern) => document.getElementById("live").click() ?? RegExp(pattern).test(document.getElementById("inspector").textContent), expected.source, { polling: 100 });
+    await awaitLive(page, "inspector", expected);
   }
   await assertLegible(page, 1);
+}));
+
+test("commands are shown without the gateway's prefixes", () => withDev("dev-prefixes", async (page, port) => {
+  for (const [command, expected] of [
+    ["-n 2 SET k v", /slot \d+: SET k v in database 2/],
+    ["BZPOPMIN z 0.01", /slot \d+: BZPOPMIN z 0.01/],
+    ["CONFIG SET synod-receipt-keys q", /slot \d+: CONFIG set synod/],
+  ]) {
+    redis(port + 1, ...command.split(" "));
+    await awaitLive(page, "slots", expected);
+    assert.doesNotMatch(await page.textContent("body"), /(gateway|config)\|/);
+  }
 }));
 
 test("a click stops the leader, the application fails over, and another click starts the node", () => withDev("dev-failover", async (page, port) => {

@@ -35,6 +35,7 @@ export function shortened(text, width) {
   return `${text.slice(0, lowerBound(Array.from(text, (_, i) => i), (i) => widthOf(`${text.slice(0, i + 1)}…`) > width))}…`;
 }
 
+export const excerpt = (text) => text.replace(/^(.{40}).+/, "$1…");
 export const gutter = 140;
 export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 /** With `startedMs`, times are shown as the time of day. */

@@ -1,5 +1,5 @@
 // The frames, and the state after any of them. The state is the sum of the recorded changes, so no module imitates a role.
-import { gutter, html, shortened } from "./markup.js";
+import { excerpt, gutter, html, shortened } from "./markup.js";
 
 /** The title, the number of `omitted` frames, the `mutant`, the `script` frame, and `showsRequests`: whether any client's request is a key event. */
 export const recording = {};
@@ -50,7 +50,16 @@ export const owner = (ballot) => ballot.replace(/^\d+\/?|\.\d+$/g, "");
 export const chip = (ballot) => !ballot ? "none"
   : html`<span class="ballot ${hue(ballot)}" title="Ballot of round ${parseInt(ballot)}, led by node ${owner(ballot)}">${ballot}</span>`;
 export const hashOf = (value) => value.split(" ")[0];
-export const commandOf = (value) => value.slice(value.indexOf(" ") + 1);
+export const commandOf = (value) => withoutPrefixes(value.slice(value.indexOf(" ") + 1));
+
+/** Returns a command as its client sent it. `for_gateways` in actors/redis/protocol/store_contract.hpp lists what gateways add. */
+function withoutPrefixes(text) {
+  const [, name, database, rest, more = ""] = text.match(/^gateway\|(\w+) (\d+) ?(.*?)( and \d+ more)?$/) ?? [];
+  if (!name) return text.replace(/^config\|/, "CONFIG ");
+  if (name === "subscribers") return `a count of subscribers${more}`;
+  if (name === "settle") return `a settlement of receipts${more}`;
+  return excerpt(rest.replace(name === "restrict" ? /^[rw]? / : /^gateway\|\w+ \d+ /, "")) + (database === "0" ? "" : ` in database ${database}`) + more;
+}
 
 // -- loading ------------------------------------------------------------------------
 
@@ -169,6 +178,7 @@ function momentOf(frame) {
 function load(frame, next) {
   const { kind } = frame, index = frames.push(frame) - 1;
   byNumber.set(frame.n, Object.assign(frame, { index, cause: byNumber.get(frame.cause), events: frame.events ?? [] }));
+  if (["request", "forward", "read"].includes(kind)) frame.text &&= withoutPrefixes(frame.text);
   frame.changes = (frame.changes ?? []).map(([name, key, is]) => {
     const was = table(name).get(key) ?? null;
     put(name, key, is);
