@@ -30,6 +30,16 @@ test("a write waits while two nodes are frozen, and is chosen when one resumes",
   await pressUntil(page, "ArrowRight", /returns OK/);
 }));
 
+test("the story distinguishes values from errors, and shortens commands", () => withView("replies", "", async (page) => {
+  for (const [command, expected] of [
+    ["ECHO ERROR", /returns ERROR\.$/], ["LPUSH started x", /returns the error WRONGTYPE/], ['ECHO ""', /returns an empty string/],
+    [`GET ${"é".repeat(50)}`, /^GET .{36}… returns \(nil\)/]]) {
+    await sendCommand(page, "a", command);
+    await awaitHeadline(page, /sends .{1,41} to node/);
+    await pressUntil(page, "ArrowRight", expected);
+  }
+}));
+
 test("the viewer kills and restarts a node, cuts a link and slows a disk", () => withView("faults", "#scenario=sandbox&nodes=5", async (page) => {
   await act(page, "kill:a", /Node a is killed while it leads/);
   await pressUntil(page, "Shift+ArrowRight", /wins the election/);

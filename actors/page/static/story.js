@@ -1,5 +1,5 @@
 // One sentence on what happens at the present step, and one or two on why.
-import { capital, count, duration, element, html, list, slotsText } from "./markup.js";
+import { capital, count, duration, element, excerpt, html, list, slotsText } from "./markup.js";
 import { changesOf, children, chip, commandOf, majority, nodeOf, owner, present, recording, frames, roleOf, statusOf, table, voters } from "./recording.js";
 import { source } from "./sources.js";
 
@@ -100,12 +100,12 @@ const stories = {
   "script": () => [claim() ?? "The cluster is ready.", "The cluster has a leader, and has chosen its first slots for sessions and one write at each node. Press space to play, or → for one step."],
   "narration": ({ text }) => text.split(" | "),
   "client": ({ text }) => {
-    const [, node, command] = text.match(/^client -> (\S+): (.*)/) ?? [], [, asked, reply] = text.match(/^client: (.*?) returns (.*)/) ?? [];
-    if (node) return [`A client sends ${command} to node ${node}.`, "The node's gateway passes the command to a replica. Any node accepts any command."];
-    const [, fault, detail] = reply.match(/^(\(connection|\(no reply|UNKNOWN|TIMEOUT|TRYAGAIN|ERR|NOAUTH)(.*)/) ?? [];
-    if (fault?.startsWith("(")) return [`${asked} gets no reply: ${reply.slice(1, -1)}.`, "A client must then connect to another node. It cannot know whether a write was performed."];
+    const [, node, command] = text.match(/^client -> (\S+): (.*)/) ?? [], [, whole, reply] = text.match(/^client: (.*?) returns (.*)/) ?? [];
+    if (node) return [`A client sends ${excerpt(command)} to node ${node}.`, "The node's gateway passes the command to a replica. Any node accepts any command."];
+    const asked = excerpt(whole), [, fault, detail] = reply.match(/^(UNKNOWN|TIMEOUT|TRYAGAIN|ERR|NOAUTH|WRONGTYPE) (.*)/) ?? [];
+    if (/^\((connection \w+|no reply)\)$/.test(reply)) return [`${asked} gets no reply: ${reply.slice(1, -1)}.`, "A client must then connect to another node. It cannot know whether a write was performed."];
     return fault ? [`${asked} returns the error ${fault}.`, sentence(detail.trim())]
-      : [`${asked} returns ${reply.replace(/(.{40}).+/, "$1…")}.`, "A reply reflects every write that was acknowledged before the command was sent."];
+      : [`${asked} returns ${excerpt(reply) || "an empty string"}.`, "A reply reflects every write that was acknowledged before the command was sent."];
   },
   "broken": ({ text }) => {
     const [, name, details] = text.match(/^(.*?): (.*)/s), definition = [...element("invariants").querySelectorAll("dt")].find((x) => x.textContent === name)?.nextSibling.textContent.trim();
