@@ -124,6 +124,10 @@ test("a pending change of the address does not undo a click on a link", () => wi
   await awaitText(page, "#source", "A value survives");
 }));
 
+test("an address cannot select a slot without a number", () => withView("wrong-slot", "#select=slot+a", async (page) => {
+  assert.match(await page.textContent("#inspector h2"), /follows the present step/);
+}));
+
 test("a failing seed opens at its failure", () => {
   const mutant = ["--run", "forgets-ballot"];
   const options = run("find-mutants", ...mutant, "--seed=1", "--runs=50").stdout.match(/To repeat it: +synod-sim (.*)/)[1].split(" ");

@@ -177,7 +177,7 @@ async function readAddress() {
   const select = address.get("select") ?? "", named = frameOf(Number(address.get("frame")));
   Object.assign(view, { layers: address.get("layers") ?? "", tab: source.kind === "node" || address.get("tab") === "health" ? "health" : "protocol" });
   filter();
-  const isKnown = /^(slot [1-9]\d{0,14}|(scout|commander) \d+)$/.test(select) || nodes.includes(select.split(" ")[1]);
+  const isKnown = /^(slot [1-9]\d{0,14}|(scout|commander) \d+)$/.test(select) || (!select.startsWith("slot ") && nodes.includes(select.split(" ")[1]));
   change({ step: (named ?? opening()).index, select: isKnown ? select : "", follows: !named });
 }
 
