@@ -44,6 +44,7 @@ test("commands are shown without the gateway's prefixes", () => withDev("dev-pre
   for (const [command, expected] of [
     ["-n 2 SET k v", /slot \d+: SET k v in database 2/],
     ["BZPOPMIN z 0.01", /slot \d+: BZPOPMIN z 0.01/],
+    ["BLPOP jobs 0.01", /jobs = \(nil\)[^]*slot \d+: BLPOP jobs 0.01/],
     ["CONFIG SET synod-receipt-keys q", /slot \d+: CONFIG set synod/],
   ]) {
     redis(port + 1, ...command.split(" "));

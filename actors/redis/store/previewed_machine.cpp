@@ -40,11 +40,13 @@ std::vector<std::string_view> previewed_keys(arguments args) {
 
 std::vector<state_preview::named_value> previewed_machine::preview(arguments args) const {
   size_t index = 0;
-  if (args.size() > 2
-      && (args[0] == for_gateways::select || args[0] == for_gateways::attempt || args[0] == for_gateways::retry)) {
+  auto has_prefix = [&](auto... names) { return args.size() > 2 && ((args[0] == names) || ...); };
+  if (has_prefix(for_gateways::select, for_gateways::attempt, for_gateways::retry, for_gateways::restrict)) {
     index = static_cast<size_t>(parse_integer(args[1]).value_or(0));
-    args = args.subspan(2);
+    args = args.subspan(has_prefix(for_gateways::restrict) ? 3 : 2);
   }
+  if (has_prefix(for_gateways::pop, for_gateways::recover))
+    args = args.subspan(2);
   auto is_used = std::ranges::count(used_databases(), index) > 0; // `database` would create an unused one.
   std::vector<named_value> values;
   for (auto key : previewed_keys(args))

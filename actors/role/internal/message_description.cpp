@@ -17,6 +17,7 @@ namespace synod {
 namespace {
 
 constexpr size_t max_command_characters = 40;
+constexpr size_t max_prefix_characters = 56;
 constexpr size_t max_hashed_bytes = 32u << 10;
 
 /// Returns "ask highest" for `message<schema::AskHighest>`, and "io completed" for `io_completed`.
@@ -57,11 +58,14 @@ std::string command_text(const operation& performed) {
     case operation::kind::keep_alive:
       return "a keep-alive";
   }
+  // A name with "|" is internal. It may be a prefix, which would leave no room for the client's command.
+  auto is_internal = !performed.texts().empty() && performed.texts()[0].find('|') != std::string_view::npos;
+  auto limit = max_command_characters + (is_internal ? max_prefix_characters : 0);
   std::string words;
   for (auto word : performed.texts())
-    if (words.size() <= max_command_characters)
-      words.append(words.empty() ? "" : " ").append(word.substr(0, max_command_characters + 1));
-  return printable(words, max_command_characters);
+    if (words.size() <= limit)
+      words.append(words.empty() ? "" : " ").append(word.substr(0, limit + 1));
+  return printable(words, limit);
 }
 
 std::string and_more(size_t count) {
