@@ -164,7 +164,7 @@ int move_leader(const cluster& file, const std::string& to, bool json) {
   while (!node.problem() && !leads_with_majority(node)) {
     if (clock::now() - started > leader_limit)
       return print_outcome(schema::ChangeState::Outcome::REFUSED,
-                           "the leader of node " + to + " did not become active: " + waits_for, json);
+                           fmt::format("the leader of node {} did not become active: {}", to, waits_for), json);
     builder<schema::Change> what;
     what->setMoveLeader();
     auto state = node.ask(what.finish());

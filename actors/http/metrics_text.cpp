@@ -117,6 +117,7 @@ void metrics_text::add_entries(schema::RoleStatus::Reader part) {
 void metrics_text::add_histogram(const std::string& name, schema::Entry::Reader entry) {
   static const auto& labels = never_destroyed([] {
     std::vector<std::string> all;
+    all.reserve(std::size(latency_histogram::bounds_us) + 1);
     for (auto bound : latency_histogram::bounds_us)
       all.push_back(fmt::format(",le=\"{}\"", decimal(bound, 6)));
     all.push_back(",le=\"+Inf\"");

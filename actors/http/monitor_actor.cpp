@@ -176,7 +176,7 @@ void monitor_actor::start_checks() {
         if (reason.empty())
           continue;
         verdict.status = found != healths.end() && found->second->getIsStopping() ? check.status_when_stopping : 503;
-        verdict.body += (check.nodes.size() > 1 ? "node " + name + ": " : "") + reason + "\n";
+        verdict.body += check.nodes.size() > 1 ? fmt::format("node {}: {}\n", name, reason) : reason + "\n";
       }
       server_.respond(check.client, verdict.body.empty() ? plain_response(200, "ok") : verdict);
     }

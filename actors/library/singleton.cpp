@@ -30,7 +30,7 @@ message<schema::RoleStatus> with_entries(schema::RoleStatus::Reader status, sche
 } // namespace
 
 role_definition singleton(role_definition role, singleton_options options) {
-  singleton_election{{role.name, options.ttl, 0}, nullptr}; // Throws if the name or the ttl is invalid.
+  const singleton_election trial{{role.name, options.ttl, 0}, nullptr}; // Throws if the name or the ttl is invalid.
   role.options.push_back({ttl_option, option_spec::kind::duration, std::to_string(options.ttl.count()) + "ms",
                           "another node takes over after it has seen no renewal for this time",
                           singleton_election::min_ttl.count(), singleton_election::max_ttl.count()});

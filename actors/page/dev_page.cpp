@@ -54,7 +54,7 @@ dev_page::dev_page(std::shared_ptr<const cluster> config, loop_scheduler& loop, 
   : health_page{std::move(config), frame_limits}, loop_{loop}, controls_{std::move(controls)} {}
 
 void dev_page::start(std::function<void(const std::string&)> print) {
-  loop_.post(loop_task{[self = shared_from_this(), print] {
+  loop_.post(loop_task{[self = shared_from_this(), print = std::move(print)] {
     self->recorder_.start({.now = [&page = *self] { return page.elapsed(); }, .names = self->config_, .print = print});
   }});
 }
@@ -132,8 +132,8 @@ void dev_page::switch_next_node() {
 }
 
 /// Records the result of `work`, unless it is empty. Calls `then` in the loop.
-void dev_page::run_in_thread(const char* kind, std::function<std::string()> work, std::function<void()> then) try {
-  std::thread{[self = shared_from_this(), kind, work, then] {
+void dev_page::run_in_thread(const char* kind, std::function<std::string()> work, const std::function<void()>& then) try {
+  std::thread{[self = shared_from_this(), kind, work = std::move(work), then] {
     self->loop_.post(loop_task{[self, kind, then, result = work()] {
       if (!result.empty())
         self->recorder_.note(kind, result);

@@ -36,7 +36,7 @@ public:
 private:
   http::response act(const std::string& action, const std::string& node, const std::string& command);
   void switch_next_node();
-  void run_in_thread(const char* kind, std::function<std::string()> work, std::function<void()> then);
+  void run_in_thread(const char* kind, std::function<std::string()> work, const std::function<void()>& then);
 
   loop_scheduler& loop_;
   cluster_controls controls_;

@@ -72,7 +72,7 @@ std::string slot_json(uint64_t slot, reports_ref reports) {
     history.update(
       {{"ballot", ballot_in(reports, chosen->under)}, {"commands", chosen->value ? chosen->value->getCommands().cStr() : ""}});
   for (auto& [ms, node, role, text] : moments_of(reports))
-    history["events"].push_back({{"ms", ms}, {"actor", role + " " + node}, {"text", text}});
+    history["events"].push_back({{"ms", ms}, {"actor", fmt::format("{} {}", role, node)}, {"text", text}});
   return dumped(history);
 }
 

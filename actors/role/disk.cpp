@@ -16,7 +16,7 @@ caf::error disk_full_error(std::string text) {
 bool is_disk_full(const caf::error& failure) {
   if (!failure)
     return false; // `context()` requires an error.
-  auto context = failure.context();
+  auto& context = failure.context();
   return context.size() == 2 && context.match_element<int32_t>(1) && context.get_as<int32_t>(1) == ENOSPC;
 }
 

@@ -40,7 +40,7 @@ std::string text_of(const caf::error& problem) {
   if (!problem)
     return "no error";
   std::string text;
-  auto context = problem.context();
+  auto& context = problem.context();
   if (context.size() > 0 && context.match_element<std::string>(0)) // Further elements are not meant for users.
     text = context.get_as<std::string>(0);
   return text.empty() ? name_of(problem) : text;

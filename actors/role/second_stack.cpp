@@ -29,12 +29,12 @@ struct task_abandoned {};
 class second_stack::contexts {
 public:
   /// Each `swap` on the first stack calls `run` on the second one, or returns from a `swap` within `run`.
-  explicit contexts(std::function<void()> run) {
+  explicit contexts(const std::function<void()>& run) {
     boost::context::protected_fixedsize_stack allocator{stack_bytes};
     auto stack = allocator.allocate();
     bottom_ = static_cast<char*>(stack.sp) - stack.size;
     bytes_ = stack.size;
-    other_ = {std::allocator_arg, {stack.sp, stack.size, stack}, std::move(allocator), [this, run](fiber&& first) {
+    other_ = {std::allocator_arg, {stack.sp, stack.size, stack}, decltype(allocator){allocator}, [this, run](fiber&& first) {
                 other_ = std::move(first);
                 for (after_switch(nullptr); !is_ending_; swap())
                   run();

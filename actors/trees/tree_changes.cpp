@@ -38,7 +38,7 @@ leaf& own_leaf(node* at, size_t more_bytes, tree_garbage& garbage) {
     return old;
   mark_rare<"tree: copies a shared leaf">(old.references > 1);
   auto spare_bytes =
-    std::min<size_t>(old.used / 128 * 16, leaf::max_bytes - std::min<size_t>(leaf::max_bytes, old.used + more_bytes));
+    std::min<size_t>(size_t{old.used} / 128 * 16, leaf::max_bytes - std::min<size_t>(leaf::max_bytes, old.used + more_bytes));
   auto* made = copy_of(old, 0, old.count, more_bytes + spare_bytes);
   garbage.add(at);
   return *made;

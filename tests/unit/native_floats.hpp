@@ -10,7 +10,7 @@
 
 namespace synod::test {
 
-constexpr size_t float_bytes = 5 * 1024; // Enough for the largest long double and its decimals.
+constexpr size_t float_bytes = 5u << 10; // Enough for the largest long double and its decimals.
 
 inline std::optional<long double> parse_float(std::string_view text) {
   if (text.empty() || text.size() >= float_bytes || std::isspace(static_cast<unsigned char>(text[0])))

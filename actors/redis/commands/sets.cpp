@@ -27,6 +27,7 @@ void write_members(const machine& m, const tree& set, reply result) {
 void write_sample(const machine& m, const tree& set, const std::vector<size_t>& ranks, std::optional<shape> as_array,
                   reply result) {
   std::vector<std::string_view> members;
+  members.reserve(ranks.size());
   for (auto rank : ranks)
     members.push_back(member_in(set[rank].key));
   if (as_array)

@@ -140,7 +140,7 @@ void xinfo_consumers(const machine& m, arguments args, reply result) {
   group_of_subcommand(source, args);
   array_writer list{result, source.consumers(args[3]).size()};
   for_each_consumer(m, source, args[3], [&](auto name, auto seen) {
-    array_writer out{list.next(), 2 * 3, shape::MAP};
+    array_writer out{list.next(), size_t{2} * 3, shape::MAP};
     out.field("name").bulk(name);
     write_count(source.with_prefix(stream::owned_prefix(args[3], name)).size(), out.field("pending"));
     out.field("idle").integer(m.now() - seen);
@@ -158,7 +158,7 @@ void write_full_groups(const machine& m, stream source, size_t count, reply resu
     write_list(group, stream::pending_prefix(group), true, out);
     array_writer list{out.field("consumers"), source.consumers(group).size()};
     for_each_consumer(m, source, group, [&](auto name, auto seen) {
-      array_writer consumer{list.next(), 2 * 4, shape::MAP};
+      array_writer consumer{list.next(), size_t{2} * 4, shape::MAP};
       consumer.field("name").bulk(name);
       consumer.field("seen-time").integer(seen);
       write_list(group, stream::owned_prefix(group, name), false, consumer);

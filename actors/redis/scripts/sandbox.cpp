@@ -125,7 +125,7 @@ void check_format(lua_State* lua) {
       continue;
     auto number = luaL_checknumber(lua, argument);
     if (conversion == 'c' || conversion == 'd' || conversion == 'i') {
-      replace_argument(lua, argument, conversion == 'c' ? to_integer(number) & 0xff : static_cast<double>(to_integer(number)));
+      replace_argument(lua, argument, static_cast<double>(conversion == 'c' ? to_integer(number) & 0xff : to_integer(number)));
     } else if (!(number >= 0 && number < 0x1p64)) {
       constexpr size_t max_form_bytes = 6; // such as "%#016x"; longer forms lose their width, which could be huge
       char form[max_form_bytes + 2] = {}, text[128];

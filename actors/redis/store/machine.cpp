@@ -181,7 +181,7 @@ std::optional<std::string> machine::end_transaction() {
 }
 
 void machine::apply(arguments args, reply result) {
-  constexpr uint64_t cheap_work = 64 * 1024, work_per_allocation = 128;
+  constexpr uint64_t cheap_work = 64u << 10, work_per_allocation = 128;
   random_ = ++decided_seed_ ^ slot_ << 32;
   reply_or_refuse(result, budget_, [&] {
     auto& found = resolve(args);

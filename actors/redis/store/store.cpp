@@ -119,8 +119,10 @@ int64_t store::mean_time_left() const {
   auto first = deadlines_.count_until(now_), count = deadlines_.size() - first;
   auto samples = std::min(count, max_samples);
   double sum = 0;
-  for (size_t i = 0; i < samples; ++i)
-    sum += static_cast<double>(deadlines_[first + (2 * i + 1) * count / (2 * samples)].deadline_ms - now_);
+  for (size_t i = 0; i < samples; ++i) {
+    auto rank = first + (2 * i + 1) * count / (2 * samples);
+    sum += static_cast<double>(deadlines_[rank].deadline_ms - now_);
+  }
   return samples == 0 ? 0 : static_cast<int64_t>(std::min(sum / static_cast<double>(samples), 9e18));
 }
 

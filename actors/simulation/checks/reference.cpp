@@ -47,8 +47,8 @@ uint64_t digest(const session_table& sessions) {
   return sum;
 }
 
-reference::reference(std::unique_ptr<state_machine> machine, std::chrono::milliseconds session_lifetime, configurations members,
-                     uint64_t window)
+reference::reference(std::unique_ptr<state_machine> machine, std::chrono::milliseconds session_lifetime,
+                     const configurations& members, uint64_t window)
   : machine_{std::move(machine)},
     session_lifetime_ms_{session_lifetime.count()},
     members_{{1, members.latest()}},

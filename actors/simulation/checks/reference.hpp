@@ -126,7 +126,7 @@ class reference final : private notification_sink {
 public:
   static constexpr slot_number digest_every = 64; ///< slots
 
-  reference(std::unique_ptr<state_machine> machine, std::chrono::milliseconds session_lifetime, configurations members,
+  reference(std::unique_ptr<state_machine> machine, std::chrono::milliseconds session_lifetime, const configurations& members,
             uint64_t window);
 
   /// Performs the value chosen for `slot_out()`.

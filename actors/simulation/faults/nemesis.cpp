@@ -319,7 +319,7 @@ void nemesis::terminate(uint32_t node, duration length) {
 }
 
 /// Continues after the faults have stopped, because a process whose leader has retired must not keep running.
-void nemesis::await_handover(uint32_t node, uint32_t start, std::shared_ptr<const bool> is_done, duration deadline,
+void nemesis::await_handover(uint32_t node, uint32_t start, const std::shared_ptr<const bool>& is_done, duration deadline,
                              duration length) {
   auto& host = *hosts_[node];
   if (!host.alive() || host.starts() != start)

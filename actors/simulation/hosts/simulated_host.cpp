@@ -34,7 +34,8 @@ private:
 
 void send_request(timeline& time, strand& process, const caf::actor& to, caf::message request,
                   std::function<void(const caf::message&)> on_reply) {
-  auto asker = make_client_endpoint(time, [on_reply](uint64_t, const caf::message& reply) { on_reply(reply); });
+  auto asker =
+    make_client_endpoint(time, [on_reply = std::move(on_reply)](uint64_t, const caf::message& reply) { on_reply(reply); });
   time.as(process, [&] {
     to->enqueue(caf::actor_cast<caf::strong_actor_ptr>(asker), caf::make_message_id(), std::move(request), nullptr);
   });

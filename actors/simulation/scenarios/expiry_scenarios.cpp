@@ -25,7 +25,7 @@ void set_clock_ahead(scripted_cluster& cluster, scripted_cluster::node at, std::
 /// Sends a read to all nodes at once.
 void expect_at_all(scripted_cluster& cluster, const std::string& read, const std::string& expected, duration limit) {
   for (auto sent : {cluster.send(0, read), cluster.send(1, read), cluster.send(2, read)})
-    cluster.check(cluster.reply_to(sent, limit) == expected, read + " returns " + expected);
+    cluster.check(cluster.reply_to(sent, limit) == expected, fmt::format("{} returns {}", read, expected));
 }
 
 void key_expires_during_outage(scripted_cluster& cluster) {

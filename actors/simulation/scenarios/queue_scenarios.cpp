@@ -20,9 +20,9 @@ std::string push(const std::string& key, int first, int end) {
 
 /// Starts waiters one after the other.
 std::vector<request> block(scripted_cluster& cluster, node at, const std::string& command, int count) {
-  std::vector<request> all;
-  for (int i = 0; i < count; ++i)
-    all.push_back(cluster.send(at, command));
+  std::vector<request> all(count);
+  for (auto& sent : all)
+    sent = cluster.send(at, command);
   cluster.wait(100ms);
   return all;
 }

@@ -225,9 +225,9 @@ void reads_of_clients_share_query(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "MSET" + numbered(" key{0} {0}", 4), "OK");
   cluster.slow_down({"GET", 1ms, state_machine::work_per_turn});
-  std::vector<scripted_cluster::request> clients;
-  for (int i = 0; i < 4; ++i)
-    clients.push_back(cluster.send(passive, "PING"));
+  std::vector<scripted_cluster::request> clients(4);
+  for (auto& client : clients)
+    client = cluster.send(passive, "PING");
   cluster.wait(10ms);
   cluster.freeze(passive);
   for (int i = 0; i < 4; ++i)
@@ -313,9 +313,9 @@ void unsubscribe_follows_messages(scripted_cluster& cluster) {
 
 void delivery_takes_several_turns(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
-  std::vector<scripted_cluster::request> subscribers;
-  for (int i = 0; i < 30; ++i)
-    subscribers.push_back(cluster.send(passive, i < 25 ? "SUBSCRIBE news" : "PSUBSCRIBE n*"));
+  std::vector<scripted_cluster::request> subscribers(30);
+  for (size_t i = 0; i < subscribers.size(); ++i)
+    subscribers[i] = cluster.send(passive, i < 25 ? "SUBSCRIBE news" : "PSUBSCRIBE n*");
   cluster.wait(100ms);
   cluster.expect(leader, R"x(EVAL "return redis.call('publish', 'news', ('x'):rep(2e5))" 0)x", "30");
   cluster.expect(leader, "PUBLISH news last", "30");

@@ -28,8 +28,10 @@ TEST_CASE("an event names the nodes of the cluster file, and prints the ids of o
 TEST_CASE_FIXTURE(actor_world, "events are reported only at the log level debug") {
   struct logging_environment : test_environment {
     using test_environment::test_environment;
+    // NOLINTBEGIN(bugprone-parent-virtual-call): the test is about the default behaviour.
     bool wants_events() override { return environment::wants_events(); }
     void report(const event& reported) override { environment::report(reported); }
+    // NOLINTEND(bugprone-parent-virtual-call)
   } host{system};
   CHECK(!event_reporter{host, "leader"}.enabled());
   host.log().set_level(spdlog::level::debug);

@@ -207,7 +207,7 @@ TEST_CASE_FIXTURE(releasing_fixture, "released segments are reused, and the prom
     fourth = fill(x);
     auto kept = x.log->kept_bytes();
     release(x, fourth);
-    CHECK(x.log->kept_bytes() == kept - 3 * (64 << 10));
+    CHECK(x.log->kept_bytes() == kept - 3 * (size_t{64} << 10));
     before = segments();
     fill(x), fill(x), fill(x);
     CHECK(segments() == before); // No segment was created.
@@ -351,7 +351,7 @@ TEST_CASE("the log survives a power failure while a start removes two unused seg
     REQUIRE(!segments.prepare(*files, 3, segments.segment_bytes()));
     files = device.plug();
     device.unplug_after(seed % max_operations);
-    opened_log{*files, options};
+    std::ignore = opened_log{*files, options};
     device.cut_power();
     files = device.plug();
     INFO("seed: ", seed);

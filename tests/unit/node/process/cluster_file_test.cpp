@@ -244,7 +244,7 @@ TEST_CASE("an empty cluster file is reported as empty") {
   CHECK_ERROR("\n \t\r\n", "file.conf: is empty");
   test::temporary_directory scratch;
   auto path = scratch.path() / "cluster.conf";
-  std::ofstream{path};
+  std::ofstream{path}.close();
   auto found = read_cluster(path, test::with_redis());
   REQUIRE(!found);
   CHECK(text_of(found.error()) == path.string() + ": is empty: expected cluster = \"NAME\" and [[node]] tables");

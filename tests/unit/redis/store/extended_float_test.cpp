@@ -35,7 +35,7 @@ TEST_CASE("random sums equal those of the processor" * doctest::skip(std::numeri
     auto digits = std::to_string(random() >> random() % 64) + (random() % 4 == 0 ? std::to_string(random()) : "");
     digits.insert(random() % (digits.size() + 1), ".");
     auto range = random() % 50 == 0 ? 4960 : 25;
-    auto exponent = std::to_string(static_cast<int>(random() % (2 * range)) - range);
+    auto exponent = std::to_string(static_cast<int>(random() % (uint64_t{2} * range)) - range);
     auto roll = random() % 4;
     return (random() % 3 == 0 ? "-" : "")
            + (roll == 0   ? "0x" + digits + "p" + exponent

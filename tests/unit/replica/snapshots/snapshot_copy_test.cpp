@@ -239,7 +239,7 @@ TEST_CASE_FIXTURE(fixture, "a source treats a deleted snapshot like a damaged on
 TEST_CASE_FIXTURE(fixture, "a damaged snapshot is discarded, and the next replica is asked") {
   subject.want(7);
   take(answer(*to_ask())); // The source has now validated the large record.
-  there.damage(available.path_of(*available.latest()), 8 * 5000, simulation::simulated_disk::harm::flipped_bit);
+  there.damage(available.path_of(*available.latest()), 40'000, simulation::simulated_disk::harm::flipped_bit);
   CHECK(fetch() == snapshot_copy::outcome::complete);
   CHECK(restore() == snapshot_copy::outcome::failed);
   CHECK(subject.problem().find("damaged") != std::string::npos);
