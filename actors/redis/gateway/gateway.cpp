@@ -96,7 +96,7 @@ gateway::behavior_type gateway::make_behavior() {
 /// Requests an `on_turn_end`, which sends the replies that the messages produced. Clears the context, because socket events
 /// arrive between calls of `resume`, outside of any execution unit.
 caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t max_messages) {
-  auto result = redis_gateway_actor::base::resume(unit, max_messages);
+  auto result = observed::resume(unit, max_messages);
   sockets_->end_turn_soon();
   context(nullptr);
   return result;
