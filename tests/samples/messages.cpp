@@ -201,7 +201,7 @@ void read_messages(sample_folder& from) {
   }
   using namespace schema;
   describe_layouts<Promise, Truncation, SegmentStart, LogExtent, Identity, KnownNodes, KnownConfigurations, Incarnation,
-                   SnapshotHead, SnapshotSessions, SnapshotNotifications, SnapshotState, SnapshotEnd>(kinds.layouts);
+                   LastBackup, SnapshotHead, SnapshotSessions, SnapshotNotifications, SnapshotState, SnapshotEnd>(kinds.layouts);
   from.results.insert(from.results.end(), kinds.layouts.begin(), kinds.layouts.end());
 }
 
