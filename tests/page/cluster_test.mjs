@@ -26,6 +26,8 @@ test("synod-dev opens on its first election, and follows commands to their repli
   await sendCommand(page, "c", "GET greeting");
   await awaitHeadline(page, /sends GET greeting/);
   await playUntil(page, /GET greeting returns <i>hello<\/i>/);
+  await page.goto(new URL("/", page.url()).href); // After a write, the page opens on the present.
+  await awaitText(page, "#slots", /greeting = <i>hello/);
 }));
 
 test("a replica shows the values of the latest keys, short and printable", () => withDev("dev-values", async (page, port) => {

@@ -29,7 +29,7 @@ function card(node, selected, isControlled) {
   const label = status === "up" ? { active: "leads", candidate: "candidate" }[mode] ?? (table("slow disks").has(node) && "slow disk") : source.kind === "node" ? "no answer" : status ?? (isCompact ? "off" : "not started");
   const style = status !== "up" ? status && "fault" : label && `${hue(leader.get("ballot_num"))} ${mode === "active" ? "leads" : ""}`;
   const slotOut = table(`replica ${node}`).get("slot_out"), promised = table(`acceptor ${node}`).get("ballot_num");
-  const values = { replica: slotOut && `${slotOut < 1e3 ? "slot " : ""}${slotOut}`, leader: mode === "passive" ? mode : mode && chip(leader.get("ballot_num")), acceptor: promised && chip(promised) };
+  const values = { replica: slotOut && `${slotOut < 1e3 ? "next " : ""}${slotOut}`, leader: mode === "passive" ? mode : mode && chip(leader.get("ballot_num")), acceptor: promised && chip(promised) };
   const action = isControlled && !isCompact && switchOf(node);
   const roles = [...Object.keys(values), ...usersRoles].filter((role) => nodesWith(role).includes(node)).slice(0, 3); // The card has three rows.
   const row = (role) => html`<button data-select="${role} ${node}" title="${role} ${node}"

@@ -135,7 +135,8 @@ function seek({ clientX, buttons }) {
 /** Returns a step that is worth seeing: the failure, the viewer's latest action, the start of a scenario, or the first election. */
 function opening() {
   const marker = frames.findLast(({ kind }) => kind === "branch");
-  if (view.tab === "health") return visible.at(-1);
+  const hasWrites = source.kind === "dev" && visible.some(({ kind, layer }) => kind === "chosen" && !layer);
+  if (view.tab === "health" || hasWrites) return visible.at(-1);
   if (failure) return failure;
   if (marker || view.run.scenario === "sandbox") return visible.find(({ index }) => index > marker?.index) ?? visible.at(-1);
   return recording.script ?? (moments.find(({ label }) => label.endsWith("leads")) ?? moments.at(-1))?.frame ?? visible.at(-1);

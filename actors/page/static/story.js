@@ -46,7 +46,7 @@ function change(frame) {
     return [html`${capital(to)} wins the election: a majority has promised ${chip(ballot)}.`,
       frame.slots ? html`The scout found a vote for ${slotsText(frame.slots)}. Such a value may be chosen already, so the leader must propose it again. ${rule("C2")}`
         : recording.mutant === "ignores-adopted" ? "Because of its bug, the leader knows of no votes, and believes that it may propose any value."
-        : "No acceptor reported a vote for an open slot, so the leader may propose any value."];
+        : html`Ballot ${chip(ballot)} is node ${owner(ballot)}'s attempt to lead in round ${parseInt(ballot)}. No acceptor reported a vote for an open slot, so the leader may propose any value.`];
   if (mode?.was && mode.is === "passive")
     return [frame.kind === "preempted" ? html`${capital(to)} is preempted by ballot ${chip(frame.ballot)}.` : `${capital(to)} becomes passive.`,
       `The reason: ${eventOf(frame, "passive")?.reason ?? "unknown"}. A passive leader watches the active one, instead of competing with a higher ballot.`];

@@ -20,7 +20,7 @@ function go(wantedStep, wantedScene) {
   const { sentences: [what, why], past, event } = scenes[step][scene], last = scenes[step].length - 1, { scenario } = runs[step];
   show(element("steps"), steps.map(({ title, lesson }, i) => html`<a href="#${i + 1}" aria-current="${i === step ? "step" : "false"}">
     <i>${i + 1}</i><div><b>${title}</b>${i === step && lesson.map((text) => html`<p>${text}</p>`)}</div></a>`));
-  show(element("origin"), scenario ? html`Recorded from Synod's real roles. For every message, run <code>apps/run synod-sim --view</code> <code>--scenario=${scenario} --seed=1</code>`
+  show(element("origin"), scenario ? html`Recorded from Synod's real roles. To see all messages, run <code>apps/run synod-sim --view</code> <code>--scenario=${scenario} --seed=1</code>`
     : "Recorded from two real Synod stores that are not connected. A script has delivered the commands in this order.");
   show(element("story"), html`<h1>${withColours(what)}</h1><p>${why}</p>`);
   show(element("picture"), picture(runs[step], past, event));

@@ -17,12 +17,12 @@ export const steps = [{
   title: "Two clients, with slots",
   lesson: ["The order is a table of numbered slots. A replica proposes a command for a free slot, and waits.",
     "Different replicas may propose different commands for one slot. Paxos chooses one of them: that is consensus.", "Replicas perform only chosen commands, slot by slot."],
-  start: ["The same two clients write again, and now Paxos decides the order.", "Three nodes run Paxos. The leader asks all three to vote for a command, and two votes choose it."],
+  start: ["The same two clients write again, and now Paxos decides the order.", "Nodes c, d and e run Paxos. One of them, the leader, asks all three to vote for a command, and two votes choose it."],
   end: ["Both replicas have the same order, and the same state.", "Either order would have been correct. Paxos ensures that all replicas use the same one."],
 }, {
   title: "The leader fails",
   lesson: ["One server could fill the slots alone, but its crash would stop everything. So Paxos runs on several nodes.",
-    "To survive f failures, Paxos needs 2f + 1 nodes. Three survive one.", "Any two majorities share a node. A new leader therefore cannot miss a chosen command."],
+    "To survive f failures, Paxos needs 2f\u00a0+\u00a01 nodes. Three survive one.", "Any two majorities share a node. A new leader therefore cannot miss a chosen command."],
   start: ["The nodes that decide the order can fail too.", "First, one write succeeds as before. Then the leader crashes."],
   end: ["The leader has failed, and no command is lost.", "Two of three nodes are still a majority. The client has noticed only a delay."],
 }, {
@@ -49,10 +49,10 @@ const stories = {
   performs: ({ replica, command, slot, state }) => [`Replica ${replica} ${slot ? `performs slot ${slot}:` : "receives and performs"} ${command}.`, `Its state is now ${state}.`],
   replies: ({ client, reply }) => [`Client ${client} gets the reply ${reply}.`, "Its command has a slot, and is on the disks of a majority."],
   stops: ({ node }, earlier) => [`Node ${node} crashes.`, earlier.some(({ kind }) => kind === "stops") ? "One of three nodes is left, which is no majority." : "The other nodes cannot know whether it is dead, slow or unreachable."],
-  campaigns: ({ node }) => [`Node ${node} suspects the silent leader, and starts an election.`, "The leader might only be slow. So a majority must promise to refuse it from now on, and report its earlier votes."],
+  campaigns: ({ node }) => [`Node ${node} suspects the silent leader, and starts an election.`, "The leader might only be slow. So this node picks a higher number, a ballot. A majority promises to refuse lower ballots, and reports its votes."],
   leads: ({ node }) => [`Node ${node} is the new leader.`, "A majority has promised. All chosen commands keep their slots."],
   waits: ({ slot, us }, earlier) => [`After ${duration(us)}, slot ${slot} still has only ${earlier.filter((x) => x.kind === "votes" && x.slot === slot).length} vote. The cluster waits.`,
-    "A decision needs 2 votes. No replica performs the command. If the wait is long, the request fails, but never returns a false OK."],
+    "A decision needs 2 votes. After a long wait, the client learns only that the outcome is unknown: the command may still be chosen."],
   restarts: ({ node }) => [`Node ${node} restarts.`, "The node finds its earlier votes on its disk. A majority can vote again."],
 };
 
