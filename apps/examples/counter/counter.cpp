@@ -13,7 +13,7 @@ int main(int argc, char** argv) {
   auto machine = synod::machine<counter>("counter").command<add>("add").command<value>("value");
   synod::node node{machine, synod::node_options::parse(argc, argv)};
   auto client = node.client();
-  std::cout << "value " << client.call(value{}).get() << std::endl;
+  std::cout << "value " << client.call(value{}, synod::no_timeout).get() << std::endl;
   for (int64_t amount; std::cin >> amount;)
     std::cout << client.call(add{amount}).get() << std::endl;
   node.wait();
