@@ -100,7 +100,7 @@ address = "127.0.0.1:${port + 2 + i}"\nroles = ${JSON.stringify(own.split(" "))}
   const dev = await start("synod-dev", ["--config-file=roles.conf"], /at work: (\S+)[^]*Ctrl-C/);
   assert.equal(redis(port + 1, "SET", "key", "value"), "OK");
   await withPage("roles", `${dev.match[1]}/`, async (page) => {
-    await awaitHeadline(page, /has promised \d+\/[12]-/);
+    await pressUntil(page, "ArrowLeft", /a majority has promised \d+\/[12]-/);
     await pressUntil(page, "ArrowRight", /performs/);
     await page.screenshot({ path: "roles-protocol.png" });
     await page.click("[data-tab=health]");
