@@ -119,15 +119,16 @@ void smove(machine& m, arguments args, reply result) {
 void spop(machine& m, arguments args, reply result) {
   if (args.size() > 3)
     refuse(errors::syntax);
-  auto count = args.size() == 3 ? std::optional{count_in(args[2])} : std::nullopt;
+  bool has_count = args.size() == 3;
+  auto count = has_count ? count_in(args[2]) : 1;
   collection set{m, args[1], set_type};
-  if (count >= set->size()) {
+  if (has_count && count >= set->size()) {
     write_members(m, *set, result);
     set.erase(0, set->size());
   } else {
-    auto ranks = random_ranks(m, set->size(), static_cast<int64_t>(count.value_or(1)));
+    auto ranks = random_ranks(m, set->size(), static_cast<int64_t>(count));
     m.budget().spend(ranks.size(), cost::search);
-    write_sample(m, *set, ranks, count ? std::optional{shape::SET} : std::nullopt, result);
+    write_sample(m, *set, ranks, has_count ? std::optional{shape::SET} : std::nullopt, result);
     std::sort(ranks.begin(), ranks.end(), std::greater{}); // Erasing from the end keeps the other ranks valid.
     for (auto rank : ranks)
       set.erase(rank, rank + 1);
