@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/workloads/data_type_clients.hpp"
 
 #include "synod/actors/redis/protocol/store_contract.hpp"
+#include "synod/actors/simulation/checks/history.hpp"
 #include "synod/actors/simulation/workloads/data_type_commands.hpp"
 
 #include <spdlog/fmt/ranges.h>
