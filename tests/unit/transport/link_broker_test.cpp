@@ -23,7 +23,11 @@ struct bare_peer {
     ::fcntl(socket, F_SETFL, ::fcntl(socket, F_GETFL) & ~O_NONBLOCK);
     remote_link::connect(process.system, {sockets.first}, [x = connected](auto& other) { x->set_value(other); });
   }
-  ~bare_peer() { ::close(socket); }
+  ~bare_peer() {
+    ::shutdown(socket, SHUT_RDWR);
+    sender = {}; // Joins the thread before its descriptor can be reused.
+    ::close(socket);
+  }
 
   /// Appends a frame with those values.
   template <class... Ts>
