@@ -14,11 +14,20 @@ public:
 
   static constexpr std::chrono::seconds min_wait{1}, lifetime{5};
 
-  void note(slot_number slot, time_point now) {
+  enum class task { election, recovery };
+
+  void note(slot_number slot, task waiting, time_point now) {
     if (now - noted_ >= lifetime) // Another slot continues the wait, because each p1b of a repeated recovery may change it.
       since_ = now;
     slot_ = slot;
+    waiting_ = waiting;
     noted_ = now;
+  }
+
+  /// An election skips decided slots, so it says nothing about a recovery. A blocked recovery even causes repeated elections.
+  void on_adopted(task finished) {
+    if (finished == task::recovery || waiting_ == task::election)
+      *this = {};
   }
 
   /// Returns the slot, or 0 if there is no problem.
@@ -26,6 +35,7 @@ public:
 
 private:
   slot_number slot_ = 0;
+  task waiting_ = task::election;
   time_point since_{};
   time_point noted_{};
 };

@@ -60,7 +60,7 @@ leader::behavior_type leader::make_behavior() {
       if (auto* election = std::get_if<candidate>(&state_); election && report.slot < elections_.decided_below())
         send(election->adoption.scout, skip_below{elections_.decided_below()});
       else if (report.scout == scouts_)
-        blocked_.note(report.slot, clock().now());
+        blocked_.note(report.slot, leads() ? blocked_slot::task::recovery : blocked_slot::task::election, clock().now());
     },
     [this](const decided& decision) { on_decided(decision); },
     [this](const send_blocked& blockage) { on_send_blocked(blockage); },
@@ -115,7 +115,7 @@ void leader::on_propose(const message<schema::Pvalue>& proposal) {
 
 // adopted: a quorum has promised the ballot. Become active, and propose every value that may have been chosen (pmax; A5, C2).
 void leader::on_adopted(adopted& result) {
-  blocked_ = {};
+  blocked_.on_adopted(leads() ? blocked_slot::task::recovery : blocked_slot::task::election);
   if (auto* leading = std::get_if<active>(&state_))
     return on_recovered(*leading, result);
   auto* election = std::get_if<candidate>(&state_);

@@ -82,10 +82,22 @@ TEST_CASE_FIXTURE(leader_fixture, "a candidate names a slot in doubt, and skips 
 TEST_CASE("a blocked slot is no problem when scouts have stopped reporting it") {
   blocked_slot subject;
   blocked_slot::time_point now{1h};
-  subject.note(7, now);
-  subject.note(7, now + 1s);
+  subject.note(7, blocked_slot::task::recovery, now);
+  subject.note(7, blocked_slot::task::recovery, now + 1s);
   CHECK(subject.get(now + 5s) == 7);
   CHECK(subject.get(now + 6s) == 0);
+}
+
+TEST_CASE("a slot that blocks a recovery stays a problem across elections") {
+  using enum blocked_slot::task;
+  blocked_slot subject;
+  blocked_slot::time_point now{1h};
+  subject.note(7, recovery, now);
+  subject.on_adopted(election);
+  subject.note(7, recovery, now + 1s);
+  CHECK(subject.get(now + 1s) == 7);
+  subject.on_adopted(recovery);
+  CHECK(subject.get(now + 1s) == 0);
 }
 
 } // namespace synod::doubted_votes_test
