@@ -1,5 +1,6 @@
 """Clients with TLS and passwords; users that change while the node runs; limits for clients without a login."""
 
+import asyncio
 import hashlib
 import json
 import os
@@ -129,19 +130,24 @@ def test_a_changed_users_file_applies_to_open_connections(cluster):
 def test_a_storm_of_honest_clients_is_no_flood():
     """More clients than the listener holds connect at once, and log in only when all of them are connected.
 
-    A handshake that waits for 5 s in a full queue counts as a flood. So they run one after the other, and the queue is short."""
-    def log_in(cluster, context):
+    A handshake that waits for 5 s in a full queue counts as a flood. So the handshakes overlap, and the queue is short."""
+    async def log_in(cluster, context):
         connections = [socket.create_connection(("127.0.0.1", cluster.port), 60) for _ in range(80)]
-        streams = [context.wrap_socket(each, server_hostname="127.0.0.1") for each in connections]
-        for stream in streams:
-            stream.sendall(b"AUTH %s\r\n" % PASSWORD["password"].encode())
-        return {stream.recv(100) for stream in streams}
+        handshakes = (asyncio.open_connection(sock=each, ssl=context, server_hostname="127.0.0.1") for each in connections)
+        streams = await asyncio.gather(*handshakes)
+        for _, writer in streams:
+            writer.write(b"AUTH %s\r\n" % PASSWORD["password"].encode())
+        replies = {await asyncio.wait_for(reader.readline(), 60) for reader, _ in streams}
+        for _, writer in streams:
+            writer.transport.abort()
+        return replies
     cluster = SecureCluster()
     write_private(cluster.path("limited"), '#!/bin/sh\nulimit -n 256\nexec %s "$@"' % cluster.program)  # The listener then holds 16.
     cluster.program = cluster.path("limited")
     os.chmod(cluster.program, 0o700)
     with cluster:
-        assert log_in(cluster, ssl.create_default_context(cadata=cluster.certificate)) == {b"+OK\r\n"}, "honest clients fail"
+        replies = asyncio.run(log_in(cluster, ssl.create_default_context(cadata=cluster.certificate)))
+        assert replies == {b"+OK\r\n"}, "honest clients fail"
 
 
 def test_strangers_use_bounded_memory_and_lock_out_no_user():
