@@ -46,6 +46,8 @@ public:
   /// Returns whether the client's host has acknowledged all output, and has not reset the connection. A host resets it when the
   /// client closes with unread bytes. May cost a system call.
   virtual bool has_delivered(uint64_t id) const { return unsent_bytes(id) == 0; }
+  /// Returns whether connections still wait for `on_connect`, for example in the kernel. May cost a system call.
+  virtual bool has_backlog() const { return false; }
   /// Resumes or pauses reading from this client.
   virtual void read(uint64_t id, bool on) = 0;
   virtual void close(uint64_t id) = 0;

@@ -81,7 +81,7 @@ void listener::run() {
   auto charged = thread_time();
   for (auto has_callers = false; poll_sockets(has_callers);) {
     read_outcomes();
-    auto has_work = has_callers || queue_.has_ready();
+    has_work_ = has_callers || queue_.has_ready();
     auto has_served = serve_some();
     // A round replaces only a part of the handshakes, so that each can make progress.
     auto has_accepted = has_callers && accept_some(std::clamp<size_t>(options_.max_pending / 8, 1, accepts_per_round));
@@ -89,12 +89,18 @@ void listener::run() {
       refuse(pending_.begin()->first, "it did not complete the handshake in time");
     warnings_.flush(clock::now());
     budget_.charge(thread_time() - charged, clock::now());
-    if (has_work && !has_served && !has_accepted && !sleep(blocked_pause))
+    if (has_work_ && !has_served && !has_accepted && !sleep(blocked_pause))
       return;
     if (!wait_for_budget())
       return;
+    has_work_ = queue_.has_ready();
     charged = thread_time();
   }
+}
+
+bool listener::has_backlog() const {
+  pollfd callers{socket_, POLLIN, 0};
+  return ::poll(&callers, 1, 0) == 1 || has_work_; // In the order in which connections move, so that none is missed.
 }
 
 /// Returns false if the thread must stop.

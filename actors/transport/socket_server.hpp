@@ -82,6 +82,7 @@ public:
   void send(uint64_t id, std::string& bytes) override;
   size_t unsent_bytes(uint64_t id) const override;
   bool has_delivered(uint64_t id) const override;
+  bool has_backlog() const override { return listener_.has_backlog() || in_transit_ > 0; }
   void read(uint64_t id, bool on) override;
   void close(uint64_t id) override;
   void finish(uint64_t id) override;

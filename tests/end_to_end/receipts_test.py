@@ -5,6 +5,7 @@ import re
 import select
 import signal
 import socket
+import time
 
 import pytest
 
@@ -77,7 +78,8 @@ def test_one_push_serves_many_waiters_in_few_slots(cluster):
     assert figure(client, "replica_slot_out") - before <= 20
 
 
-def test_commands_for_a_frozen_node_never_take_effect(serving):
+@pytest.mark.parametrize("overloaded_seconds", [0, 6])
+def test_commands_for_a_frozen_node_never_take_effect(serving, overloaded_seconds):
     cluster = serving(Cluster())
     other = cluster.leader()
     victim = next(name for name in "abc" if name != other)
@@ -91,6 +93,11 @@ def test_commands_for_a_frozen_node_never_take_effect(serving):
         late.close()
     wait_until(lambda: b"synod_replica_sessions:2" in client("INFO", "synod"), "the session is closed", 60)
     client("RPUSH", "jobs", "job")
+    overloaded_until = time.monotonic() + overloaded_seconds
+    while time.monotonic() < overloaded_until:  # The node gets little processor time, but no pause counts as a freeze.
+        for number, seconds in (signal.SIGCONT, 0.001), (signal.SIGSTOP, 0.15):
+            cluster.signal(victim, number)
+            time.sleep(seconds)
     cluster.signal(victim, signal.SIGCONT)
     wait_until(lambda: b"synod_replica_sessions:3" in client("INFO", "synod"), "the node opens a session", 60)
     cluster.wait_for_service()

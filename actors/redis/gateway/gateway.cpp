@@ -105,7 +105,7 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
 void gateway::on_tick() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   auto now = shared_.now = clock().now();
-  shared_.node.on_tick(now);
+  shared_.node.on_tick(now, sockets_->has_backlog());
   session_.on_tick(now, *this);
   rate_.measure(session_.submitted(), now);
   shared_.logged_read_bytes -= std::min(shared_.logged_read_bytes, gateway_state::logged_read_bytes_per_tick);

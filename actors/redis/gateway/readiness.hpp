@@ -21,6 +21,7 @@ public:
 
   static constexpr std::chrono::milliseconds startup_time{1300};
   static constexpr std::chrono::milliseconds min_freeze{800}, max_resume_time{3000};
+  static constexpr std::chrono::seconds max_backlog_time{30};
   static constexpr unsigned resume_ticks = 2; // Ticks count instead of time, because the loop reads its sockets between them.
 
   static constexpr uint64_t reports_until_refusal = 4;
@@ -33,9 +34,13 @@ public:
   master_choice masters;
 
   void start(time_point now) { started_ = ticked_ = now; }
-  void on_tick(time_point now) {
-    if (now - std::exchange(ticked_, now) >= min_freeze) {
+  /// After a freeze, the gateway resumes until its backlog of connections has been empty once, or for `max_backlog_time`.
+  void on_tick(time_point now, bool has_backlog) {
+    auto was_frozen = now - std::exchange(ticked_, now) >= min_freeze;
+    if (was_frozen)
       resumed_ = now;
+    if (was_frozen || has_old_backlog_) {
+      has_old_backlog_ = has_backlog && now - resumed_ < max_backlog_time;
       remaining_ticks_ = resume_ticks;
     } else if (remaining_ticks_ > 0) {
       --remaining_ticks_;
@@ -72,6 +77,7 @@ private:
   time_point ticked_{};
   time_point resumed_{};
   unsigned remaining_ticks_ = 0; // of resuming
+  bool has_old_backlog_ = false; // connections from the time of a freeze may still wait
   bool was_ready_ = false;
   uint64_t cut_off_reports_ = 0; // consecutive ones
   bool is_shutting_down_ = false;

@@ -25,9 +25,23 @@ TEST_CASE("after a freeze, a gateway waits while closed connections arrive, but 
     readiness subject{{1, {}}};
     const readiness::time_point resumed{1h};
     auto now = resumed;
-    for (subject.on_tick(now); subject.is_resuming(now); subject.on_tick(now += 100ms))
+    for (subject.on_tick(now, false); subject.is_resuming(now); subject.on_tick(now += 100ms, false))
       if (now - resumed < arrivals)
         subject.on_end_of_input();
+    CHECK(now - resumed == expected);
+  }
+}
+
+TEST_CASE("after a freeze, a gateway waits until its backlog has been empty once, but not for ever") {
+  using namespace std::chrono_literals;
+  for (auto [empty_at, expected] : {std::pair{0s, 200ms}, {9s, 9200ms}, {60s, 30200ms}}) {
+    readiness subject{{1, {}}};
+    const readiness::time_point resumed{1h};
+    auto now = resumed - 100ms;
+    while (subject.is_resuming(now)) {
+      now += 100ms;
+      subject.on_tick(now, now - resumed != empty_at);
+    }
     CHECK(now - resumed == expected);
   }
 }
