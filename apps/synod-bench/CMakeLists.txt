@@ -11,12 +11,10 @@ target_precompile_headers(synod_bench REUSE_FROM synod_messages)
 
 add_executable(synod-bench)
 synod_sources(synod-bench
-  client_connection.cpp
+  connection.cpp
   load.cpp
   main.cpp
-  own_cluster.cpp
   report.cpp
-  resp_connection.cpp
 )
-target_link_libraries(synod-bench PRIVATE synod_bench synod_store synod::hiredis synod::uv CLI11::CLI11 nlohmann_json::nlohmann_json)
+target_link_libraries(synod-bench PRIVATE synod_bench synod::hiredis synod::uv CLI11::CLI11 nlohmann_json::nlohmann_json)
 target_precompile_headers(synod-bench REUSE_FROM synod_messages)

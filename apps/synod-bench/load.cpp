@@ -1,7 +1,5 @@
 #include "load.hpp"
 
-#include "resp_connection.hpp"
-
 #include "synod/actors/role/error_text.hpp"
 
 #include <netdb.h>
@@ -50,20 +48,9 @@ std::string kind_of(std::string_view error) {
 
 // -- setup and phases -------------------------------------------------------------
 
-load::load(const options& opts, progress on_progress) : load{opts, std::move(on_progress), {}} {}
-
-load::load(const options& opts, progress on_progress, transport through)
-  : options_{opts}, on_progress_{std::move(on_progress)}, transport_{std::move(through)}, commands_{opts}, buffer_(read_bytes) {
+load::load(const options& opts, progress on_progress)
+  : options_{opts}, on_progress_{std::move(on_progress)}, commands_{opts}, buffer_(read_bytes) {
   uv_loop_init(&loop_);
-  if (!transport_.make)
-    transport_.make = to_targets();
-}
-
-load::maker load::to_targets() {
-  return [this](connection::owner& of, uv_loop_t& loop, uint32_t number) {
-    auto which = number % addresses_.size();
-    return std::make_unique<resp_connection>(of, loop, buffer_, options_, options_.targets[which], addresses_[which]);
-  };
 }
 
 load::~load() {
@@ -113,12 +100,14 @@ caf::error load::run() {
   });
   phase_start_ = last_tick_ = last_progress_ = clock::now();
   for (uint32_t i = 0; i < options_.clients; ++i) {
-    connections_.push_back(transport_.make(*this, loop_, i));
+    auto target = i % addresses_.size();
+    connection::owner& self = *this;
+    connections_.push_back(
+      std::make_unique<connection>(self, loop_, buffer_, options_, options_.targets[target], addresses_[target]));
     connections_.back()->connect();
   }
   uv_run(&loop_, UV_RUN_DEFAULT);
   end_measurement();
-  transport_.on_finished();
   for (auto& connection : connections_) {
     for (auto [read, due] : connection->unanswered())
       note_lost(read, due, "(not answered)");

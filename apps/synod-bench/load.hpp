@@ -34,14 +34,7 @@ public:
   /// Called five times per second, with the completed share of the phase (0 to 1) and the current replies per second.
   using progress = std::function<void(const char* phase, double share, double rate)>;
 
-  using maker = std::function<std::unique_ptr<connection>(connection::owner& of, uv_loop_t& loop, uint32_t number)>;
-  struct transport {
-    maker make{};                              ///< empty: RESP connections to the targets
-    std::function<void()> on_finished = [] {}; ///< closes the transport's own libuv handles after the run
-  };
-
   load(const options& opts, progress on_progress);
-  load(const options& opts, progress on_progress, transport through);
   ~load();
 
   /// Runs all phases. A failed run may still have results.
@@ -67,7 +60,6 @@ private:
   void on_unreachable(const std::string& why) override;
   void fail(const std::string& why) override;
 
-  maker to_targets();
   bool is_measured(clock::time_point due) const;
   void note_lost(bool read, clock::time_point due, const char* how);
   void note_not_sent();
@@ -84,7 +76,6 @@ private:
 
   const options& options_;
   progress on_progress_;
-  transport transport_;
   command_source commands_;
   std::vector<char> buffer_; // the receive buffer of all connections
   results results_;

@@ -1,7 +1,5 @@
 // synod-bench: measures the throughput and latency of servers that speak the Redis protocol.
-#include "client_connection.hpp"
 #include "load.hpp"
-#include "own_cluster.hpp"
 #include "report.hpp"
 
 #include "synod/actors/node/process/command_line.hpp"
@@ -85,8 +83,7 @@ struct credential_files {
 void add_credential_options(CLI::App& app, options& settings, credential_files& files) {
   app.add_option("--user", settings.user, "Logs in as this user, if there is a password")->capture_default_str();
   app.add_option("--password-file", files.password, "File with the password in its first line (default: $SYNOD_PASSWORD)");
-  auto* tls =
-    app.add_flag("--tls", files.tls, "Connects with TLS and verifies the server's certificate")->excludes("--in-process");
+  auto* tls = app.add_flag("--tls", files.tls, "Connects with TLS and verifies the server's certificate");
   app.add_option("--tls-authorities", files.authorities, "PEM file with the trusted authorities (default: the system's)")
     ->needs(tls);
   auto* certificate = app.add_option("--tls-certificate", files.certificate, "PEM file with a client certificate")->needs(tls);
@@ -137,8 +134,6 @@ struct output {
   bool quiet;
 };
 
-volatile std::sig_atomic_t interrupted = 0;
-
 int print_results(const options& settings, const output& how, const caf::error& problem, const synod::bench::results& outcome) {
   if (problem)
     std::cerr << "error: " << synod::text_of(problem) << std::endl;
@@ -172,64 +167,18 @@ int run(const options& settings, const output& how) {
   return print_results(settings, how, problem, load.measured());
 }
 
-/// Runs the load against a cluster in this process, and exits.
-int run_own(options settings, const output& how) {
-  for (auto number : {SIGINT, SIGTERM}) // The default action would leave the temporary directory on disk.
-    std::signal(number, [](int) { interrupted = 1; });
-  auto by_clients = settings.through == options::own::client;
-  auto& cluster = *new synod::bench::own_cluster{{settings.nodes, settings.data_directory, by_clients ? settings.clients : 0}};
-  auto status = synod::exit_status::clean;
-  if (auto failure = cluster.start()) {
-    status = synod::report_error(failure);
-  } else if (interrupted) {
-    status = synod::failure("interrupted before the load started");
-    cluster.end();
-  } else {
-    auto at = cluster.gateway_at();
-    settings.targets = {{at.host, std::to_string(at.port)}};
-    std::unique_ptr<synod::bench::actor_bridge> bridge;
-    synod::bench::load::transport through;
-    if (by_clients) {
-      through.make = [&](synod::bench::connection::owner& of, uv_loop_t& loop, uint32_t number) {
-        if (!bridge)
-          bridge = std::make_unique<synod::bench::actor_bridge>(loop, cluster.system());
-        return std::make_unique<synod::bench::client_connection>(of, *bridge, cluster.clients()[number]);
-      };
-      through.on_finished = [&] { bridge->close(); };
-    }
-    synod::terminal_progress progress;
-    synod::bench::load load{settings, progress_printer(progress, how.quiet), through};
-    auto problem = load.run();
-    progress.clear();
-    for (auto number : {SIGINT, SIGTERM})
-      std::signal(number, SIG_IGN);
-    status = print_results(settings, how, problem, load.measured());
-    cluster.end();
-  }
-  std::_Exit(status); // CAF's shutdown would wait for memory that messages in flight still hold.
-}
-
 } // namespace
 
 int main(int argc, char** argv) {
   options settings;
   std::vector<std::string> targets;
-  std::string distribution = "uniform", value_bytes = "64", histogram, in_process;
+  std::string distribution = "uniform", value_bytes = "64", histogram;
   double seconds = 10, warm_up = 1;
   bool json = false, quiet = false;
   constexpr double max_seconds = 86'400;
-  constexpr uint32_t max_client_actors = 1000;
-  constexpr uint64_t max_replica_bytes = 12u << 20;
   CLI::App app{"Measures the throughput and latency of servers that speak the Redis protocol.", "synod-bench"};
   app.add_option("--target", targets,
                  "HOST:PORT of a server; repeat it to spread the connections evenly (default: synod-dev at 127.0.0.1:7101)");
-  app
-    .add_option("--in-process", in_process,
-                "Starts a cluster in this process, and sends the load through client actors or through its gateway")
-    ->check(CLI::IsMember({"client", "gateway"}));
-  app.add_option("--nodes", settings.nodes, "With --in-process: number of nodes")->check(CLI::Range(1, 9))->capture_default_str();
-  app.add_option("--data-dir", settings.data_directory,
-                 "With --in-process: directory for the nodes' data (default: a temporary directory, deleted at the end)");
   app.add_option("--clients", settings.clients, "Number of connections")
     ->check(CLI::Range(1u, options::max_clients))
     ->capture_default_str();
@@ -258,10 +207,8 @@ int main(int argc, char** argv) {
   app.add_option("--distribution", distribution, "Key distribution: uniform, zipfian or zipfian:THETA with 0 < THETA < 1")
     ->capture_default_str();
   app.add_option("--value-bytes", value_bytes, "Size of each value, or a range MIN-MAX")->capture_default_str();
-  app
-    .add_flag("--wait", settings.waits,
-              "For Redis with replicas: sends WAIT 1 0 with each write or pipeline, and counts its time")
-    ->excludes("--in-process");
+  app.add_flag("--wait", settings.waits,
+               "For Redis with replicas: sends WAIT 1 0 with each write or pipeline, and counts its time");
   app.add_flag("--fill", settings.fill, "Writes each key once before anything is measured");
   app.add_option("--seed", settings.seed, "Random seed; the same seed gives the same commands")->capture_default_str();
   app.add_option("--histogram", histogram, "Writes FILE.writes.hgrm and FILE.reads.hgrm, for HdrHistogram's plotters")
@@ -275,14 +222,7 @@ int main(int argc, char** argv) {
     return synod::report_error(problem);
   if (auto problem = load_credentials(credentials, settings))
     return synod::bad_arguments(synod::text_of(problem));
-  if (!in_process.empty() && !targets.empty())
-    return synod::bad_arguments("--in-process cannot be combined with --target");
-  if (in_process.empty() && (!settings.data_directory.empty() || app.count("--nodes") > 0))
-    return synod::bad_arguments("--nodes and --data-dir need --in-process");
-  settings.through = in_process.empty()       ? options::own::none
-                     : in_process == "client" ? options::own::client
-                                              : options::own::gateway;
-  if (targets.empty() && in_process.empty())
+  if (targets.empty())
     targets.push_back("127.0.0.1:7101");
   for (auto& target : targets)
     if (!parse_target(target, settings.targets.emplace_back()))
@@ -297,12 +237,6 @@ int main(int argc, char** argv) {
   settings.warm_up = std::chrono::duration<double>{warm_up};
   if (!std::isfinite(seconds) || !std::isfinite(warm_up) || !std::isfinite(settings.rate))
     return synod::bad_arguments("--seconds, --warm-up and --rate must be finite numbers");
-  if (in_process == "client" && settings.clients > max_client_actors)
-    return synod::bad_arguments(fmt::format("--in-process=client: a replica serves {} clients at most", max_client_actors));
-  if (in_process == "client"
-      && uint64_t{settings.clients} * settings.pipeline * (settings.max_value_bytes + 64) > max_replica_bytes)
-    return synod::bad_arguments(fmt::format(
-      "a replica accepts at most {} bytes in flight; lower --clients, --pipeline or --value-bytes", max_replica_bytes));
   if (uint64_t{settings.clients} * settings.pipeline * settings.max_value_bytes > options::max_bytes)
     return synod::bad_arguments(
       fmt::format("at most {} bytes may be in flight; lower --clients, --pipeline or --value-bytes", options::max_bytes));
@@ -312,5 +246,5 @@ int main(int argc, char** argv) {
   raise_descriptor_limit();
   std::signal(SIGPIPE, SIG_IGN); // A write to a lost connection then returns an error.
 
-  return in_process.empty() ? run(settings, {histogram, json, quiet}) : run_own(settings, {histogram, json, quiet});
+  return run(settings, {histogram, json, quiet});
 }

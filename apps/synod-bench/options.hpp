@@ -21,16 +21,11 @@ struct options {
   std::vector<endpoint> targets; ///< connections are spread evenly over them
   tls_context tls;               ///< null: plain text
   std::string user = "default";
-  std::string password; ///< empty: connections do not log in
-  /// How the load reaches a cluster in this process. With `none`, the load goes to `targets` instead.
-  enum class own { none, client, gateway };
-  own through = own::none;
-  size_t nodes = 3;           ///< size of the in-process cluster
-  std::string data_directory; ///< for the in-process cluster; empty: a temporary directory
-  uint32_t clients = 50;      ///< connections
-  uint32_t pipeline = 1;      ///< maximum commands in flight on each connection
-  bool waits = false;         ///< WAIT 1 follows each write or pipeline
-  double rate = 0;            ///< total commands per second; 0: unlimited
+  std::string password;  ///< empty: connections do not log in
+  uint32_t clients = 50; ///< connections
+  uint32_t pipeline = 1; ///< maximum commands in flight on each connection
+  bool waits = false;    ///< WAIT 1 follows each write or pipeline
+  double rate = 0;       ///< total commands per second; 0: unlimited
   std::optional<uint64_t> requests;
   std::chrono::duration<double> duration{10}; ///< applies if `requests` is not set
   std::chrono::duration<double> warm_up{1};   ///< not measured

@@ -40,9 +40,6 @@ double rate(uint64_t count, const results& outcome) {
 
 std::string targets(const options& settings) {
   std::string all;
-  if (settings.through != options::own::none)
-    return fmt::format("{} nodes in this process, through {}", settings.nodes,
-                       settings.through == options::own::client ? "client actors" : "a gateway");
   for (auto& target : settings.targets)
     all += (all.empty() ? "" : ", ") + target.name();
   return all;

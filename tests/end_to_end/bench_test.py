@@ -178,32 +178,5 @@ def test_bad_options_and_servers_are_reported():
         fails_with("is not HOST:PORT", "--target=" + target)
     fails_with("must be finite numbers", "--rate=nan")
     fails_with("may be in flight", "--clients=100", "--pipeline=100", "--value-bytes=8000000")
-    fails_with("cannot be combined with --target", "--in-process=client", "--target=127.0.0.1:1")
-    fails_with("need --in-process", "--nodes=1")
-    fails_with("--in-process", "--in-process=both")
-    fails_with("1000 clients", "--in-process=client", "--clients=1001")
-    fails_with("a replica accepts at most", "--in-process=client", "--clients=100", "--value-bytes=1000000")
     fails_with("is not a directory", "--histogram=/nowhere/file")
     fails_with("not the Redis protocol", "--target=127.0.0.1:%d" % Server(lambda n: b"HTTP/1.1 400 Bad Request\r\n").port, "--requests=5", status=1)
-
-
-def test_an_in_process_cluster_is_measured_and_leaves_no_files():
-    existing = set(os.listdir(tempfile.gettempdir()))
-    for through in ("client", "gateway"):
-        result = measured("--in-process=" + through, "--requests=2000", "--warm-up=0", "--clients=5", "--pipeline=3",
-                         "--reads=30", "--keys=100", "--fill", "--value-bytes=10-2000")
-        assert result["answered"] == 2000 and result["errors"] == {}, result
-        assert result["reads"]["count"] + result["writes"]["count"] == 2000, result
-    alone = measured("--in-process=client", "--nodes=1", "--requests=250", "--warm-up=0", "--rate=500", "--clients=2")
-    assert alone["answered"] == 250 and alone["seconds"] > 0.49, alone  # A busy machine is only slower.
-    with tempfile.TemporaryDirectory() as directory:
-        measured("--in-process=client", "--requests=10", "--warm-up=0", "--data-dir=" + os.path.join(directory, "kept"))
-        assert sorted(os.listdir(os.path.join(directory, "kept"))) == ["a", "b", "c"], "the data must stay in --data-dir"
-    busy = subprocess.Popen([os.path.join(BIN, "synod-bench"), "--in-process=client", "--seconds=60", "--quiet"],
-                            stdout=subprocess.PIPE)
-    fresh = lambda: [each for each in set(os.listdir(tempfile.gettempdir())) - existing if each.startswith("synod-bench")]
-    wait_until(fresh, "synod-bench creates its temporary directory")
-
-    busy.terminate()
-    wait_until(lambda: busy.poll() is not None, "synod-bench exits after SIGTERM during startup")
-    assert fresh() == [], "temporary files are left: %s" % fresh()

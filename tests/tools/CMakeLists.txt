@@ -1,8 +1,3 @@
-# Benchmarks are built with the tests and run by hand.
-add_executable(log-benchmark log_benchmark.cpp)
-target_include_directories(log-benchmark PRIVATE ../unit)
-target_link_libraries(log-benchmark PRIVATE synod)
-target_precompile_headers(log-benchmark REUSE_FROM synod_messages)
 add_executable(calls-benchmark calls_benchmark.cpp)
 target_link_libraries(calls-benchmark PRIVATE synod)
 target_precompile_headers(calls-benchmark REUSE_FROM synod_messages)

@@ -1,4 +1,4 @@
-#include "resp_connection.hpp"
+#include "connection.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -46,27 +46,27 @@ void append_text(std::string& out, std::string_view text) {
 
 } // namespace
 
-resp_connection::resp_connection(owner& of, uv_loop_t& loop, std::vector<char>& buffer, const options& settings,
-                                 const options::endpoint& target, const sockaddr_storage& to)
+connection::connection(owner& of, uv_loop_t& loop, std::vector<char>& buffer, const options& settings,
+                       const options::endpoint& target, const sockaddr_storage& to)
   : owner_{of}, loop_{loop}, buffer_{buffer}, settings_{settings}, target_{target}, name_{target.name()}, to_{to} {}
 
-resp_connection::~resp_connection() {
+connection::~connection() {
   redisReaderFree(reader_);
 }
 
-void resp_connection::connect() {
+void connection::connect() {
   tls_.reset();
   uv_tcp_init(&loop_, &socket_);
   socket_.data = connecting_.data = write_.data = this;
   uv_tcp_nodelay(&socket_, 1);
   auto failure = uv_tcp_connect(&connecting_, &socket_, reinterpret_cast<sockaddr*>(&to_), [](uv_connect_t* request, int status) {
-    static_cast<resp_connection*>(request->data)->on_connected(status);
+    static_cast<connection*>(request->data)->on_connected(status);
   });
   if (failure != 0)
     lose(uv_strerror(failure));
 }
 
-void resp_connection::on_connected(int status) {
+void connection::on_connected(int status) {
   if (closed_ || status == UV_ECANCELED)
     return;
   if (status != 0)
@@ -77,11 +77,11 @@ void resp_connection::on_connected(int status) {
   uv_read_start(
     stream(),
     [](uv_handle_t* handle, size_t, uv_buf_t* buffer) {
-      auto& bytes = static_cast<resp_connection*>(handle->data)->buffer_;
+      auto& bytes = static_cast<connection*>(handle->data)->buffer_;
       *buffer = uv_buf_init(bytes.data(), static_cast<unsigned>(bytes.size()));
     },
     [](uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer) {
-      auto* self = static_cast<resp_connection*>(stream->data);
+      auto* self = static_cast<connection*>(stream->data);
       if (size < 0)
         self->lose(size == UV_EOF ? "closed by the server" : uv_strerror(static_cast<int>(size)));
       else if (self->tls_)
@@ -95,7 +95,7 @@ void resp_connection::on_connected(int status) {
   decrypt({}); // Starts the handshake.
 }
 
-void resp_connection::decrypt(std::string_view bytes) {
+void connection::decrypt(std::string_view bytes) {
   tls_->receive(bytes);
   if (!tls_->is_established() && tls_->shake_hands())
     log_in();
@@ -106,7 +106,7 @@ void resp_connection::decrypt(std::string_view bytes) {
   flush();
 }
 
-void resp_connection::log_in() {
+void connection::log_in() {
   logs_in_ = !settings_.password.empty();
   if (!logs_in_)
     return become_ready();
@@ -116,12 +116,12 @@ void resp_connection::log_in() {
   flush();
 }
 
-void resp_connection::become_ready() {
+void connection::become_ready() {
   connected_ = true;
   owner_.on_connected(*this);
 }
 
-void resp_connection::append(const command& command, clock::time_point due) {
+void connection::append(const command& command, clock::time_point due) {
   next_out_ += command.read ? "*2\r\n$3\r\nGET\r\n" : "*3\r\n$3\r\nSET\r\n";
   append_text(next_out_, command.key);
   if (!command.read)
@@ -130,7 +130,7 @@ void resp_connection::append(const command& command, clock::time_point due) {
   ungrouped_ += settings_.waits;
 }
 
-void resp_connection::flush() {
+void connection::flush() {
   if (ungrouped_ > 0) {
     next_out_ += "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n";
     group_sizes_.push_back(std::exchange(ungrouped_, 0));
@@ -156,14 +156,14 @@ void resp_connection::flush() {
   buffer = uv_buf_init(out_.data(), static_cast<unsigned>(out_.size()));
   writing_ = true;
   uv_write(&write_, stream(), &buffer, 1, [](uv_write_t* request, int status) {
-    auto* self = static_cast<resp_connection*>(request->data);
+    auto* self = static_cast<connection*>(request->data);
     self->writing_ = false;
     if (status == 0)
       self->flush();
   });
 }
 
-void resp_connection::on_bytes(const char* bytes, size_t size) {
+void connection::on_bytes(const char* bytes, size_t size) {
   redisReaderFeed(reader_, bytes, size);
   void* reply = nullptr;
   while (connected_ || logs_in_) { // Handling a reply may close the connection.
@@ -182,7 +182,7 @@ void resp_connection::on_bytes(const char* bytes, size_t size) {
     owner_.on_capacity(*this);
 }
 
-void resp_connection::on_reply() {
+void connection::on_reply() {
   auto complete = [this](const std::optional<std::string>& error) {
     auto [read, due] = in_flight_.front();
     in_flight_.pop_front();
@@ -199,7 +199,7 @@ void resp_connection::on_reply() {
 }
 
 /// Closes, and connects again after a pause.
-void resp_connection::lose(const std::string& why) {
+void connection::lose(const std::string& why) {
   if (closed_ || uv_is_closing(handle()))
     return;
   auto is_lost = std::exchange(connected_, false);
@@ -209,7 +209,7 @@ void resp_connection::lose(const std::string& why) {
   group_errors_.clear();
   next_out_.clear();
   uv_close(handle(), [](uv_handle_t* handle) {
-    auto* self = static_cast<resp_connection*>(handle->data);
+    auto* self = static_cast<connection*>(handle->data);
     if (!self->closed_)
       self->connect_later();
   });
@@ -217,14 +217,14 @@ void resp_connection::lose(const std::string& why) {
   is_lost ? owner_.on_lost(what, lost) : owner_.on_unreachable(what);
 }
 
-void resp_connection::connect_later() {
+void connection::connect_later() {
   uv_timer_init(&loop_, &reconnect_timer_);
   reconnect_timer_.data = this;
   uv_timer_start(
     &reconnect_timer_,
     [](uv_timer_t* timer) {
       uv_close(reinterpret_cast<uv_handle_t*>(timer), [](uv_handle_t* ended) {
-        auto* self = static_cast<resp_connection*>(ended->data);
+        auto* self = static_cast<connection*>(ended->data);
         self->reconnect_timer_ = {};
         if (!self->closed_)
           self->connect();
@@ -233,7 +233,7 @@ void resp_connection::connect_later() {
     reconnect_pause.count(), 0);
 }
 
-void resp_connection::close() {
+void connection::close() {
   closed_ = true;
   if (socket_.loop && !uv_is_closing(handle()))
     uv_close(handle(), nullptr);
