@@ -2,7 +2,6 @@
 
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/role/error_text.hpp"
-#include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/view/requested_run.hpp"
 #include "synod/messages/versions.hpp"
 
@@ -16,7 +15,7 @@
 namespace synod::simulation {
 
 caf::error parse_options(program_options& parsed, int argc, char** argv) {
-  auto& [options, runs, jobs, trace_file, stories, export_file, views, http_port, prints_marks] = parsed;
+  auto& [options, known_stories, runs, jobs, trace_file, stories, export_file, views, http_port, prints_marks] = parsed;
   std::string faults = "all", story_name;
   unsigned nodes = 0, clients = 0, seconds = 60;
   jobs = std::max(1u, std::thread::hardware_concurrency());
@@ -63,7 +62,7 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
     footer += fmt::format("  {:12} {}\n", description.name, description.help);
   if (!options.user_workload) {
     footer += "\nScenarios:\n";
-    for (auto& story : scenarios())
+    for (auto& story : known_stories)
       footer += fmt::format("  {:24} {}\n", story.name, story.claim);
   }
   footer += "\nExit status: 0 all runs passed, 1 a run failed (a minimized command to repeat it is printed), 2 invalid options.";
@@ -73,7 +72,7 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   options.draws_faults = faults.starts_with("all") || faults.starts_with('-');
   if (auto problem = parse_faults(faults, options.faults))
     return invalid_input(*problem + "\nSee " + options.program + " --help.");
-  for (auto& story : scenarios())
+  for (auto& story : known_stories)
     if (story_name == "all" || story_name == story.name)
       stories.push_back(options.story = &story);
   if (!story_name.empty() && stories.empty())

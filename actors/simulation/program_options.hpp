@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/simulation/plan/plan.hpp"
+#include "synod/actors/simulation/scenarios/scenario.hpp"
 
 #include <caf/error.hpp>
 
@@ -12,7 +13,8 @@
 namespace synod::simulation {
 
 struct program_options {
-  run_options first_run; ///< each further run uses the next seed
+  run_options first_run;                        ///< each further run uses the next seed
+  std::span<const scenario> known_stories = {}; ///< for --scenario and the page
   uint64_t runs = 1;
   unsigned jobs = 1;                         ///< number of parallel runs
   std::string trace_file = {};               ///< empty: no trace
@@ -25,5 +27,8 @@ struct program_options {
 
 /// Reads the command line into `parsed`. Returns errors as `parse_command_line` does.
 caf::error parse_options(program_options& parsed, int argc, char** argv);
+
+/// Like `run_simulator`, with other defaults. The command line completes `given`.
+int simulate(const registry& known, program_options given, int argc, char** argv);
 
 } // namespace synod::simulation

@@ -155,12 +155,13 @@ int run_scenarios(const program_options& given, const registry& known) {
   return std::fflush(stdout) == 0 ? status : exit_status::failed;
 }
 
-int simulate(const registry& known, const run_options& defaults, int argc, char** argv) {
-  program_options given{defaults};
+} // namespace
+
+int simulate(const registry& known, program_options given, int argc, char** argv) {
   if (auto problem = parse_options(given, argc, argv))
     return report_error(problem);
   if (given.views)
-    return serve_view(given.first_run, known, given.http_port);
+    return serve_view(given.first_run, known, given.known_stories, given.http_port);
   if (!given.trace_file.empty())
     return trace_one(given.first_run, known, given.trace_file);
   if (!given.export_file.empty())
@@ -176,12 +177,10 @@ int simulate(const registry& known, const run_options& defaults, int argc, char*
   return std::fflush(stdout) == 0 ? exit_status::clean : exit_status::failed;
 }
 
-} // namespace
-
 int run_simulator(const registry& known, int argc, char** argv) {
   if (!known.machine(cluster{}.state_machine) || !known.role("gateway"))
     return bad_arguments("without a workload, the registry needs synod::with_store and synod::with_gateway");
-  return simulate(known, {}, argc, argv);
+  return simulate(known, {{}, paper_scenarios()}, argc, argv);
 }
 
 int run_simulator(const registry& known, const workload& user_workload, int argc, char** argv) {
@@ -198,7 +197,7 @@ int run_simulator(const registry& known, const workload& user_workload, int argc
   auto& machine = *known.machine(user_workload.machine);
   if (auto made = machine.make(option_values{machine.options}, 0); auto problem = check_commands(made->commands()))
     return bad_arguments(*problem);
-  return simulate(known, options, argc, argv);
+  return simulate(known, {options}, argc, argv);
 }
 
 int run_simulator(const basic_machine& machine, const workload& user_workload, int argc, char** argv) {

@@ -1,5 +1,5 @@
 """The wall clock of the leader's node jumps forward and back. Keys do not expire early, their TTL does not follow the jump,
-and sessions survive. The scenario clock-jumps of synod-sim checks that keys do not expire late."""
+and sessions survive. The scenario clock-jumps of regression-sim checks that keys do not expire late."""
 
 import glob
 import os

@@ -3,7 +3,7 @@
 No acknowledged write is lost, no increment is performed twice, pipelined appends happen once and in order, and transfers keep the
 total. A suspended node costs the others a bounded amount of memory.
 
-Service must return after each fault. The scenarios of synod-sim check how soon."""
+Service must return after each fault. The scenarios of regression-sim check how soon."""
 
 import contextlib
 import random

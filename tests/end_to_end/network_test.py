@@ -3,7 +3,7 @@
 Slow links stay open. When the active leader is cut off from one or both other hosts, the majority makes progress, and the
 isolated host catches up afterwards. A reset connection causes no election.
 
-The scenarios of synod-sim check how soon service returns, and that leaders do not duel."""
+The scenarios of regression-sim check how soon service returns, and that leaders do not duel."""
 
 import os
 import random

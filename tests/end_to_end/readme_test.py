@@ -51,6 +51,7 @@ covered = {
     (EXAMPLE, "The reference"),  # tests/end_to_end/installed
     (EXAMPLE, "Installing from source"),  # tests/end_to_end/installed
     ("tests/README.md", "Unit tests"),  # tests/end_to_end/installed
+    ("tests/README.md", "Regression scenarios"),  # tests/end_to_end/installed
     ("tests/README.md", "Real processes"),  # tests/soak, for one minute
 }
 
@@ -257,7 +258,7 @@ def test_a_page_has_no_untested_command_and_no_broken_link(page):
 
 @pytest.mark.main_use
 def test_each_guarantee_names_scenarios_mutants_or_tests_that_exist():
-    scenarios = "".join(file.read_text() for file in ROOT.glob("actors/simulation/scenarios/*scenarios.cpp"))
+    scenarios = "".join(file.read_text() for file in ROOT.glob("*/simulation/scenarios/*scenarios.cpp"))
     known = {"Scenarios": re.findall(r'^ +\{"([a-z-]+)",', scenarios, re.M),
              "Mutants": re.findall(r"^\| `(.*?)`", (ROOT / "tests/simulation/mutants.md").read_text(), re.M),
              "Tests": [file.name for file in ROOT.glob("tests/**/*_test.*")]}

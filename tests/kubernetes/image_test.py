@@ -78,7 +78,7 @@ def test_all_programs_run_without_root_on_a_read_only_file_system():
     run = "docker run --rm --read-only --read-only-tmpfs=false --cap-drop ALL --network none localhost/synod "
     assert shell(run + "id -u") == "999"
     assert len({shell(run + folder.name + " --version") for folder in ROOT.glob("apps/synod-*")}) == 1
-    shell(run + "synod-sim --scenario=leader-is-killed --seed=1 --trace=killed.trace")
+    shell(run + "synod-sim --scenario=first-write --seed=1 --trace=write.trace")
 
 
 @pytest.mark.parametrize("program, options, started", [

@@ -1,5 +1,19 @@
+add_library(scenarios STATIC)
+add_subdirectory(scenarios)
+target_include_directories(scenarios PUBLIC ..)
+target_link_libraries(scenarios PUBLIC synod_simulation synod_store)
+target_precompile_headers(scenarios REUSE_FROM synod_messages)
+if(SYNOD_MIMALLOC AND SYNOD_STORE)
+  synod_import(synod::mimalloc mimalloc mimalloc.h)
+  target_link_libraries(scenarios PUBLIC synod::mimalloc)
+endif()
+
+add_executable(regression-sim regression_sim.cpp)
+target_link_libraries(regression-sim PRIVATE scenarios)
+target_precompile_headers(regression-sim REUSE_FROM synod_messages)
+
 add_test(NAME short-series COMMAND synod-sim --seed=1 --runs=30)
-add_test(NAME scenarios COMMAND synod-sim --scenario=all --seed=1 --runs=2)
+add_test(NAME scenarios COMMAND regression-sim --scenario=all --seed=1 --runs=2)
 if(NOT SYNOD_STORE) # The recorded seeds give other runs without scripts.
   return()
 endif()
@@ -10,16 +24,11 @@ synod_sources(find-mutants
   mutants.cpp
 )
 add_subdirectory(mutants)
-target_include_directories(find-mutants PRIVATE ..)
-target_link_libraries(find-mutants PRIVATE example_jobs synod_store)
+target_link_libraries(find-mutants PRIVATE example_jobs scenarios)
 target_precompile_headers(find-mutants REUSE_FROM synod_messages)
-if(SYNOD_MIMALLOC)
-  synod_import(synod::mimalloc mimalloc mimalloc.h)
-  target_link_libraries(find-mutants PRIVATE synod::mimalloc)
-endif()
 
 add_test(NAME regression-seeds COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-seeds $<TARGET_FILE:synod-sim>)
-add_test(NAME marks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-marks $<TARGET_FILE:synod-sim>)
+add_test(NAME marks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-marks $<TARGET_FILE:regression-sim>)
 add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/mutants.md)
 set_tests_properties(marks mutants PROPERTIES LABELS extended TIMEOUT 3000)
 if(SYNOD_FUZZERS) # That build has the sanitizers, and runs ten times slower.

@@ -4,9 +4,10 @@
 //        find-mutants --run NAME [OPTION ...]   runs synod-sim with that mutant
 #include "scheduler/workload.hpp"
 #include "simulation/mutants.hpp"
+#include "simulation/scenarios/scenarios.hpp"
 
+#include "synod/actors/simulation/program_options.hpp"
 #include "synod/actors/simulation/runs/processes.hpp"
-#include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/simulator.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -65,7 +66,7 @@ uint64_t find(const mutant& variant, uint64_t first_seed) {
   options.tamper_with_waiting = variant.tamper_with_waiting;
   options.tamper_with_restore = variant.tamper_with_restore;
   options.tamper_with_healing = variant.tamper_with_healing;
-  for (auto& story : simulation::scenarios())
+  for (auto& story : simulation::all_scenarios())
     if (variant.scenario && std::string_view{story.name} == variant.scenario)
       options.story = &story;
   if (variant.faults) {
@@ -131,7 +132,8 @@ int main(int argc, char** argv) {
     }
     if (variant && variant->runs_scheduler)
       return simulation::run_simulator(registry_with(*variant), jobs::workload(), argc - 2, argv + 2);
-    return variant ? simulation::run_simulator(registry_with(*variant), argc - 2, argv + 2) : unknown(names[1]);
+    return variant ? simulation::simulate(registry_with(*variant), {{}, simulation::all_scenarios()}, argc - 2, argv + 2)
+                   : unknown(names[1]);
   }
   std::string table; // A recorded seed usually finds its mutant again, which saves hundreds of runs.
   auto updates = names.size() == 2 && names[0] == "--update";

@@ -83,15 +83,15 @@ struct run_options {
   const workload* user_workload = nullptr; ///< null: the built-in key-value workload
   const scenario* story = nullptr;         ///< replaces the random cluster, clients and faults; may be null
   uint64_t seed = 1;
-  std::optional<unsigned> nodes; ///< number of acceptors; by default 3, 5 or 7
-  std::optional<unsigned> clients;
+  std::optional<unsigned> nodes{}; ///< number of acceptors; by default 3, 5 or 7
+  std::optional<unsigned> clients{};
   bool always_has_data_types = false; ///< otherwise half of the runs have `data_type_clients`
   fault_set faults = fault_set{}.set();
   bool draws_faults = true; ///< true: a run has about half of `faults`; false: all of them
   /// For tests only: makes `fault::drift` exceed the configured bound. The active leader's lease clock is slower by this factor,
   /// and all others are faster by it. With 0, clocks stay within the bound.
   unsigned drift_beyond = 0;
-  std::function<void(caf::message&)> tamper;                ///< for tests only: changes the messages between node actors
+  std::function<void(caf::message&)> tamper{};              ///< for tests only: changes the messages between node actors
   void (*tamper_with_restore)(survivor_options&) = nullptr; ///< for tests only
   void (*tamper_with_waiting)(waiting_options&) = nullptr;  ///< for tests only
   void (*tamper_with_healing)(successor_facts&) = nullptr;  ///< for tests only

@@ -1,25 +1,8 @@
 synod_sources(synod_simulation
-  cut_scenarios.cpp
-  damage_scenarios.cpp
-  expiry_scenarios.cpp
-  founding_scenarios.cpp
-  health_scenarios.cpp
-  library_client.cpp
-  limit_scenarios.cpp
-  member_scenarios.cpp
-  overload_scenarios.cpp
   paper_scenarios.cpp
-  queue_scenarios.cpp
-  rare_scenarios.cpp
-  replacement_scenarios.cpp
-  restore_scenarios.cpp
   scenario.cpp
-  scenarios.cpp
-  script_scenarios.cpp
   scripted_client.cpp
   scripted_cluster.cpp
   scripted_interventions.cpp
   scripted_operator.cpp
-  sentinel_scenarios.cpp
-  upgrade_scenarios.cpp
 )

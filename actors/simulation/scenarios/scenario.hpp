@@ -36,25 +36,8 @@ struct scenario {
   scenario_cluster cluster{};
 };
 
-std::span<const scenario> scenarios();
-
-/// The parts of `scenarios` that have a file of their own.
-std::span<const scenario> cut_scenarios();
-std::span<const scenario> damage_scenarios();
-std::span<const scenario> expiry_scenarios();
-std::span<const scenario> founding_scenarios();
-std::span<const scenario> health_scenarios();
-std::span<const scenario> limit_scenarios();
-std::span<const scenario> member_scenarios();
-std::span<const scenario> overload_scenarios();
+/// Returns the scenarios of the paper and of the tour. Those that guard against regressions are in tests/simulation/scenarios/.
 std::span<const scenario> paper_scenarios();
-std::span<const scenario> queue_scenarios();
-std::span<const scenario> rare_scenarios();
-std::span<const scenario> replacement_scenarios();
-std::span<const scenario> restore_scenarios();
-std::span<const scenario> script_scenarios();
-std::span<const scenario> sentinel_scenarios();
-std::span<const scenario> upgrade_scenarios();
 
 /// Runs `options.story` with `options.seed`. A false claim is reported as a violation of "scenario".
 run_result run_scenario(const run_options& options, const registry& known, tracing traced);

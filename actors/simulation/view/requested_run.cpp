@@ -63,7 +63,8 @@ const scenario& sandbox(unsigned nodes) {
   return all.at(nodes - 1);
 }
 
-caf::expected<requested_run> parse_run(const std::map<std::string, std::string>& parameters, const run_options& given) {
+caf::expected<requested_run> parse_run(const std::map<std::string, std::string>& parameters, const run_options& given,
+                                       std::span<const scenario> stories) {
   auto text = [&](const std::string& name, const char* otherwise) {
     return parameters.contains(name) ? parameters.at(name) : otherwise;
   };
@@ -75,7 +76,7 @@ caf::expected<requested_run> parse_run(const std::map<std::string, std::string>&
   requested_run wanted{{}, row_named(mutant_roles(), text("mutant", ""))};
   wanted.options.seed = *seed;
   auto name = text("scenario", "");
-  wanted.options.story = name == sandbox_name ? &sandbox(static_cast<unsigned>(*nodes)) : row_named(scenarios(), name);
+  wanted.options.story = name == sandbox_name ? &sandbox(static_cast<unsigned>(*nodes)) : row_named(stories, name);
   if (!wanted.options.story || given.user_workload)
     return invalid_input("there is no scenario '" + name + "'");
   if (!wanted.mutant && parameters.contains("mutant"))

@@ -24,7 +24,8 @@ const scenario& sandbox(unsigned nodes);
 
 /// Reads the parameters scenario, seed, nodes, mutant, and do1, do2, ... (actors/page/README.md). Without a scenario, returns
 /// `given`. Returns an `invalid_input` error for a wrong parameter.
-caf::expected<requested_run> parse_run(const std::map<std::string, std::string>& parameters, const run_options& given);
+caf::expected<requested_run> parse_run(const std::map<std::string, std::string>& parameters, const run_options& given,
+                                       std::span<const scenario> stories);
 
 /// Runs it, and returns the result of `recorder::to_json`.
 std::string record_run(const requested_run& wanted, registry known);

@@ -30,11 +30,12 @@ class simulation_page : public static_page {
 public:
   static constexpr size_t max_runs = 4;
 
-  simulation_page(run_options first, const registry& known) : first_{std::move(first)}, known_{known} {}
+  simulation_page(run_options first, const registry& known, std::span<const scenario> stories)
+    : first_{std::move(first)}, known_{known}, stories_{stories} {}
 
   std::string about() const override {
     std::string stories, mutants;
-    for (auto& story : first_.user_workload ? std::span<const scenario>{} : scenarios())
+    for (auto& story : stories_)
       stories += fmt::format("{}[{},{}]", stories.empty() ? "" : ",", quoted_json(story.name), quoted_json(story.claim));
     for (auto& mutant : mutant_roles())
       mutants += fmt::format(R"({}["{}","{}","{}"])", mutants.empty() ? "" : ",", mutant.name, mutant.bug, mutant.scenario);
@@ -47,7 +48,7 @@ public:
   void serve(const context&, const http::request& received, const responder& respond) override {
     if (received.path != "/data/run" || received.method != "POST")
       return respond(http::plain_response(404, "not found"));
-    auto wanted = parse_run(received.parameters, first_);
+    auto wanted = parse_run(received.parameters, first_, stories_);
     if (!wanted)
       return respond(http::plain_response(400, text_of(wanted.error())));
     std::unique_lock guard{mutex_};
@@ -89,6 +90,7 @@ private:
 
   const run_options first_;
   const registry& known_;
+  const std::span<const scenario> stories_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::list<known_run> runs_;
@@ -96,7 +98,7 @@ private:
 
 } // namespace
 
-int serve_view(const run_options& first, const registry& known, uint16_t port) {
+int serve_view(const run_options& first, const registry& known, std::span<const scenario> stories, uint16_t port) {
   constexpr uint64_t open_files = 512;
   constexpr size_t max_viewers = 16; // connections; each may hold a copy of a recording
   ::signal(SIGPIPE, SIG_IGN);
@@ -108,7 +110,7 @@ int serve_view(const run_options& first, const registry& known, uint16_t port) {
   auto clients = socket_server::make(system, log, {}, open_files, max_viewers, socket_server::port_kind::http);
   if (auto problem = clients->listen("127.0.0.1", port))
     return synod::failure(text_of(problem) + "; choose another port with --http-port");
-  auto page = std::make_shared<simulation_page>(first, known);
+  auto page = std::make_shared<simulation_page>(first, known, stories);
   auto monitor = system.spawn<http::monitor_actor>(
     clients, http::monitor_actor::options{.cluster = first.program,
                                           .nodes = {},

@@ -1,12 +1,12 @@
 // synod-sim --view.
 #pragma once
 
-#include "synod/actors/simulation/plan/plan.hpp"
+#include "synod/actors/simulation/scenarios/scenario.hpp"
 
 namespace synod::simulation {
 
-/// Serves the page on loopback until SIGINT or SIGTERM. The page opens on `first`. Returns an exit status only if the port cannot
-/// be used.
-int serve_view(const run_options& first, const registry& known, uint16_t port);
+/// Serves the page on loopback until SIGINT or SIGTERM. The page opens on `first`, and offers `stories`. Returns an exit status
+/// only if the port cannot be used.
+int serve_view(const run_options& first, const registry& known, std::span<const scenario> stories, uint16_t port);
 
 } // namespace synod::simulation

@@ -2,6 +2,7 @@
 #include "synod/actors/simulation/faults/mutants.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 #include "synod/actors/simulation/runs/shrink.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 #include "synod/actors/simulation/view/requested_run.hpp"
 #include "with_redis.hpp"
 
@@ -96,7 +97,7 @@ TEST_CASE("tracing does not change a run" * long_runs) {
 
 TEST_CASE("an address with a wrong run is refused") {
   auto is_valid = [](const char* name, const char* value) {
-    return parse_run({{name, value}, {"scenario", "sandbox"}}, {}).engaged();
+    return parse_run({{name, value}, {"scenario", "sandbox"}}, {}, {}).engaged();
   };
   for (auto* action : {"5:send:a:SET a:b c", "5:cut:a:b", "0:drop::7", "5:wait", "5:kill:f"})
     CHECK(is_valid("do1", action));
@@ -109,7 +110,7 @@ TEST_CASE("an address with a wrong run is refused") {
 
 TEST_CASE("a branch has the frames of its origin up to the viewer's action") {
   auto frames_of = [](const char* action) {
-    auto wanted = parse_run({{"scenario", "first-write"}, {*action ? "do1" : "unused", action}}, {});
+    auto wanted = parse_run({{"scenario", "first-write"}, {*action ? "do1" : "unused", action}}, {}, paper_scenarios());
     return record_run(wanted.value(), test::with_redis());
   };
   auto origin = frames_of(""), branch = frames_of("300:kill:b");
@@ -120,7 +121,11 @@ TEST_CASE("a branch has the frames of its origin up to the viewer's action") {
 }
 
 TEST_CASE("a viewer may stop the node that a scenario has cloned") {
-  auto wanted = parse_run({{"scenario", "clone-of-running-node"}, {"do1", "3000:kill:a"}}, {});
+  const scenario story{"clone", "", [](scripted_cluster& cluster) {
+                         cluster.clone(0, clone_file::same);
+                         cluster.wait(std::chrono::seconds{10});
+                       }};
+  auto wanted = parse_run({{"scenario", "clone"}, {"do1", "3000:kill:a"}}, {}, {&story, 1});
   auto recording = record_run(wanted.value(), test::with_redis());
   CHECK(recording.find("IS A CLONE") < recording.find(R"("kind":"branch")"));
   CHECK(recording.find(R"("kind":"broken")") == std::string::npos);

@@ -1,5 +1,5 @@
 // Scenarios about readiness, rolling restarts and the limit of the store.
-#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "simulation/scenarios/scenarios.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

@@ -1,4 +1,4 @@
-#include "synod/actors/simulation/scenarios/library_client.hpp"
+#include "simulation/scenarios/library_client.hpp"
 
 #include "synod/actors/client/client.hpp"
 #include "synod/actors/simulation/checks/history.hpp"

@@ -1,6 +1,6 @@
 // Scenarios about nodes that start with empty or unusable data directories. The check "founding" fails if a second cluster
 // starts.
-#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "simulation/scenarios/scenarios.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

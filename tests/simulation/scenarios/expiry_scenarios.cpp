@@ -1,5 +1,5 @@
 // Reads while log time lags: they return no expired key, and wait no longer than necessary.
-#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "simulation/scenarios/scenarios.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

@@ -1,5 +1,5 @@
-// All scenarios. Messages take 0.2 ms, and the cluster has the default options.
-#include "synod/actors/simulation/scenarios/scenario.hpp"
+// Scenarios about the failure of one node, link or clock.
+#include "simulation/scenarios/scenarios.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {
@@ -112,7 +112,7 @@ void key_expires_on_time(scripted_cluster& cluster) {
   cluster.expect(other, "GET key", "(nil)", 10ms);
 }
 
-constexpr scenario all_scenarios[] = {
+constexpr scenario all_failover_scenarios[] = {
   {"leaders-lose-their-link", "two leaders without a link between them cause only one election", leaders_lose_their_link},
   {"minority-decides-nothing", "an isolated leader answers no read, and the majority continues within a second",
    minority_decides_nothing},
@@ -129,17 +129,8 @@ constexpr scenario all_scenarios[] = {
 
 } // namespace
 
-std::span<const scenario> scenarios() {
-  static const auto all = [] {
-    std::vector<scenario> found;
-    for (auto part : {paper_scenarios(), std::span<const scenario>{all_scenarios}, expiry_scenarios(), limit_scenarios(),
-                      member_scenarios(), restore_scenarios(), upgrade_scenarios(), health_scenarios(), sentinel_scenarios(),
-                      cut_scenarios(), queue_scenarios(), script_scenarios(), overload_scenarios(), rare_scenarios(),
-                      founding_scenarios(), replacement_scenarios(), damage_scenarios()})
-      found.insert(found.end(), part.begin(), part.end());
-    return found;
-  }();
-  return all;
+std::span<const scenario> failover_scenarios() {
+  return all_failover_scenarios;
 }
 
 } // namespace synod::simulation

@@ -1,7 +1,7 @@
 // Scenarios about the time that service needs to return, and about the work that a fault may cause.
+#include "simulation/scenarios/scenarios.hpp"
 #include "synod/actors/leader/pvalues.hpp"
 #include "synod/actors/node/health/node_report.hpp"
-#include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

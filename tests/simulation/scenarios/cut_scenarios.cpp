@@ -1,6 +1,6 @@
 // Scenarios about nodes that are cut off, and about slow nodes that must not be mistaken for them.
-#include "synod/actors/simulation/scenarios/library_client.hpp"
-#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "simulation/scenarios/library_client.hpp"
+#include "simulation/scenarios/scenarios.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

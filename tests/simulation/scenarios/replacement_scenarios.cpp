@@ -1,5 +1,5 @@
 // Scenarios in which members lose their disks, and the cluster replaces them without an operator.
-#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "simulation/scenarios/scenarios.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

@@ -1,5 +1,5 @@
 // Scenarios about how clients find a node, and how a gateway finds a replica.
-#include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "simulation/scenarios/scenarios.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

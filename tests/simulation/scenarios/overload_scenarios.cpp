@@ -1,7 +1,7 @@
 // Scenarios about a user's state machine with slow or failing functions, and about the library's clients.
+#include "simulation/scenarios/scenarios.hpp"
 #include "synod/actors/library/call_queue.hpp"
 #include "synod/actors/library/typed_client.hpp"
-#include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 #include "synod/messages/reserved_commands.hpp"
 

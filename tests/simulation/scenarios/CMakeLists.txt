@@ -1,0 +1,20 @@
+synod_sources(scenarios
+  cut_scenarios.cpp
+  damage_scenarios.cpp
+  expiry_scenarios.cpp
+  failover_scenarios.cpp
+  founding_scenarios.cpp
+  health_scenarios.cpp
+  library_client.cpp
+  limit_scenarios.cpp
+  member_scenarios.cpp
+  overload_scenarios.cpp
+  queue_scenarios.cpp
+  rare_scenarios.cpp
+  replacement_scenarios.cpp
+  restore_scenarios.cpp
+  scenarios.cpp
+  script_scenarios.cpp
+  sentinel_scenarios.cpp
+  upgrade_scenarios.cpp
+)

@@ -1,0 +1,29 @@
+// The scenarios that guard against regressions. Unless a scenario says otherwise, messages take 0.2 ms and options have their
+// defaults.
+#pragma once
+
+#include "synod/actors/simulation/scenarios/scenario.hpp"
+
+namespace synod::simulation {
+
+/// Returns the scenarios of this folder, after the `paper_scenarios`.
+std::span<const scenario> all_scenarios();
+
+std::span<const scenario> cut_scenarios();
+std::span<const scenario> damage_scenarios();
+std::span<const scenario> expiry_scenarios();
+std::span<const scenario> failover_scenarios();
+std::span<const scenario> founding_scenarios();
+std::span<const scenario> health_scenarios();
+std::span<const scenario> limit_scenarios();
+std::span<const scenario> member_scenarios();
+std::span<const scenario> overload_scenarios();
+std::span<const scenario> queue_scenarios();
+std::span<const scenario> rare_scenarios();
+std::span<const scenario> replacement_scenarios();
+std::span<const scenario> restore_scenarios();
+std::span<const scenario> script_scenarios();
+std::span<const scenario> sentinel_scenarios();
+std::span<const scenario> upgrade_scenarios();
+
+} // namespace synod::simulation
