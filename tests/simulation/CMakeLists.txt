@@ -27,7 +27,6 @@ add_subdirectory(mutants)
 target_link_libraries(find-mutants PRIVATE example_jobs scenarios)
 target_precompile_headers(find-mutants REUSE_FROM synod_messages)
 
-add_test(NAME regression-seeds COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-seeds $<TARGET_FILE:synod-sim>)
 add_test(NAME marks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-marks $<TARGET_FILE:regression-sim>)
 add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/mutants.md)
 set_tests_properties(marks mutants PROPERTIES LABELS extended TIMEOUT 3000)

@@ -69,14 +69,12 @@ void simulated_host::assign_successor_of(const simulated_host& old, bool takes_a
   if (takes_address)
     own.address = old.description().address;
   std::erase_if(file.nodes, [&](auto& node) { return node.name == own.name || node.name == name_; });
-  // The file may be outdated, but it must list a member. That takes an update if only successors are left.
-  auto is_member = [&](auto* host) { return host != &old && context_.checks->expected().latest().find(host->id()); };
-  if (std::ranges::none_of(context_.hosts, [&](auto* host) { return is_member(host) && host->node_name() == host->name(); }))
-    for (auto* host : context_.hosts)
-      if (is_member(host) && host->node_name() != own.name) {
-        std::erase_if(file.nodes, [&](auto& node) { return node.name == host->node_name() || node.name == host->name(); });
-        file.nodes.push_back(host->description());
-      }
+  // The file must list a member, and earlier successors may be the only ones left. The hosts for clones come last.
+  for (auto* host : std::span{context_.hosts}.first(context_.drawn.config->nodes.size()))
+    if (host->node_name() != own.name && context_.checks->expected().latest().find(host->id())) {
+      std::erase_if(file.nodes, [&](auto& node) { return node.name == host->node_name() || node.name == host->name(); });
+      file.nodes.push_back(host->description());
+    }
   file.nodes.push_back(own);
   context_.tracer.record(context_.time.now(), "{} TAKES THE NAME {}", name(), own.name);
   assign(std::make_shared<const cluster>(std::move(file)), own.name);

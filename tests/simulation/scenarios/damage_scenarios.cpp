@@ -26,13 +26,13 @@ void damage(scripted_cluster& cluster, node at, std::string_view text, const cha
   cluster.check(false, fmt::format("a file contains '{}'", text));
 }
 
-/// Requires a stopped node.
-void damage_last_promise(scripted_cluster& cluster, node at) {
+/// Damages the last record for whose kind and content `matches` holds. Requires a stopped node.
+void damage_last_record(scripted_cluster& cluster, node at, auto matches) {
   auto& host = cluster.host(at);
   log_segments segments{{std::filesystem::path{simulated_host::directory} / "acceptor", host.file()->name, host.node_name()}};
   record_position last;
-  auto visit = [&](record_kind kind, auto&, auto& where) { last = kind == record_kind::promise ? where : last; };
-  cluster.check(scan_log(*host.disk().plug(), segments, visit) && last.bytes > 0, "the log has a promise");
+  auto visit = [&](record_kind kind, auto& content, auto& where) { last = matches(kind, content) ? where : last; };
+  cluster.check(scan_log(*host.disk().plug(), segments, visit) && last.bytes > 0, "the log has the record");
   damage_file(cluster.context, host, segments.path_of(last.segment), 8 * last.offset);
 }
 
@@ -81,10 +81,10 @@ slot_number write_without_c(scripted_cluster& cluster) {
   return slot;
 }
 
-void expect_to_wait(scripted_cluster& cluster, slot_number slot) {
+void expect_to_wait(scripted_cluster& cluster, slot_number slot, node asked = b) {
   cluster.wait(8s);
   cluster.check(blocked(cluster) == slot, "a leader names the slot");
-  auto reply = cluster.reply_to(cluster.send(b, "GET key"), 20s);
+  auto reply = cluster.reply_to(cluster.send(asked, "GET key"), 20s);
   cluster.check(reply.starts_with("TRYAGAIN") || reply.starts_with("TIMEOUT"), "a read fails (it has returned '" + reply + "')");
 }
 
@@ -100,6 +100,52 @@ void last_vote_is_damaged(scripted_cluster& cluster) {
   expect_repair(cluster);
   cluster.wait(5s);
   cluster.check(blocked(cluster) == 0, "no leader names a slot");
+}
+
+// A pvalue for the slot does not end a doubt (D2). Here the only readable pvalue has an older ballot, and was never chosen.
+void only_older_value_survives(scripted_cluster& cluster) {
+  auto [deposed, damaged, intact] = cluster.nodes();
+  auto slot = cluster.context.checks->chosen() + 1;
+  cluster.cut(deposed, damaged);
+  cluster.cut(deposed, intact);
+  cluster.send(deposed, "SET key older");
+  kill_after_mark(cluster, {deposed});
+  cluster.expect(damaged, "SET key precious", "OK");
+  kill_after_mark(cluster, {damaged, intact});
+  damage_last_record(cluster, damaged, [&](record_kind kind, auto& content) {
+    return kind == record_kind::pvalue && message<schema::Pvalue>(content)->getSlot() == slot;
+  });
+  cluster.repair(deposed, damaged);
+  cluster.repair(deposed, intact);
+  start(cluster, {deposed, damaged});
+  cluster.check(cluster.host(deposed).inspect().find<acceptor>()->accepted().highest() >= slot, "the older value survives");
+  expect_to_wait(cluster, slot, damaged);
+  cluster.start(intact);
+  cluster.wait(3s);
+  for (auto at : {a, b, c})
+    cluster.expect(at, "GET key", "precious");
+  expect_repair(cluster);
+}
+
+// The later writes prove that the slot is decided. Elections therefore succeed, and only the recovery of the slot is blocked.
+void decided_slot_is_blocked(scripted_cluster& cluster) {
+  cluster.kill(c);
+  cluster.wait(3s);
+  cluster.expect(a, "SET key precious", "OK");
+  auto slot = cluster.context.checks->chosen();
+  for (int i = 1; i <= 3; ++i)
+    cluster.expect(a, "INCR n", std::to_string(i));
+  kill_after_mark(cluster, {a, b});
+  damage(cluster, b, "precious");
+  start(cluster, {b, c});
+  expect_to_wait(cluster, slot);
+  for (int i = 0; i < 4; ++i) {
+    auto earlier = cluster.elections();
+    auto command = cluster.start_ctl("move-leader", cluster.host(b).inspect().leads() ? c : b);
+    for (int j = 0; j < 20; ++j, cluster.wait(100ms))
+      cluster.check(blocked(cluster) == slot, "a leader still names the slot");
+    cluster.check(cluster.elections() > earlier, "there is an election");
+  }
 }
 
 void all_votes_are_damaged(scripted_cluster& cluster) {
@@ -128,7 +174,7 @@ void promise_is_damaged(scripted_cluster& cluster) {
   move_leader(cluster);
   kill_after_mark(cluster, {a, b, c});
   for (auto at : {a, b, c})
-    damage_last_promise(cluster, at);
+    damage_last_record(cluster, at, [](record_kind kind, auto&) { return kind == record_kind::promise; });
   start(cluster, {a, b, c});
   cluster.wait(4s);
   cluster.expect(b, "INCR n", "1");
@@ -204,6 +250,9 @@ void snapshots_are_damaged(scripted_cluster& cluster) {
 constexpr scenario all[] = {
   {"last-vote-is-damaged", "the cluster waits for the only intact copy of an acknowledged write, and then returns it",
    last_vote_is_damaged},
+  {"only-older-value-survives", "the cluster waits for a chosen value, although an intact log has an older one for its slot",
+   only_older_value_survives},
+  {"decided-slot-is-blocked", "a leader names a slot without a readable value, also across elections", decided_slot_is_blocked},
   {"all-votes-are-damaged", "without any copy of an acknowledged write, a leader names the slot, and a restore reports the gap",
    all_votes_are_damaged},
   {"damaged-vote-has-a-copy", "two of three nodes serve, and repair a vote that one of them has lost", damaged_vote_has_a_copy},
