@@ -1,3 +1,26 @@
+# Optimizing the tests takes much longer than it saves. Because of -O0, they need their own precompiled header.
+file(CONFIGURE OUTPUT test_header.cpp CONTENT "")
+add_library(test_header OBJECT ${CMAKE_CURRENT_BINARY_DIR}/test_header.cpp)
+target_link_libraries(test_header PUBLIC synod)
+target_compile_options(test_header PUBLIC -O0)
+target_precompile_headers(test_header PRIVATE <synod/messages/precompiled.hpp>)
+
+# synod_unoptimized(TARGET ...)
+function(synod_unoptimized)
+  foreach(target IN LISTS ARGN)
+    target_link_libraries(${target} PRIVATE test_header)
+    target_precompile_headers(${target} REUSE_FROM test_header)
+  endforeach()
+endfunction()
+
+# synod_link_first(PROGRAM LIBRARY ...)
+# The linker keeps the first copy of each inline function. A program that simulates must get the libraries' optimized copies.
+function(synod_link_first program)
+  list(TRANSFORM ARGN REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE files)
+  target_link_options(${program} PRIVATE LINKER:--whole-archive ${files} LINKER:--no-whole-archive)
+endfunction()
+set(simulator_libraries synod_messages synod_gateway synod synod_simulation)
+
 if(NOT SYNOD_STORE)
   add_subdirectory(without_lua)
 endif()

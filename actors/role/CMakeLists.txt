@@ -1,6 +1,5 @@
 synod_sources(synod
   check_invariant.cpp
-  cluster.cpp
   command_table.cpp
   digest.cpp
   disk.cpp
@@ -9,11 +8,14 @@ synod_sources(synod
   events.cpp
   log_throttle.cpp
   lost_messages.cpp
-  options.cpp
   progress.cpp
   second_stack.cpp
   state_machine.cpp
   step_observer.cpp
+)
+synod_cold_sources(setup synod
+  cluster.cpp
+  options.cpp
   user_table.cpp
 )
 synod_headers(synod

@@ -2,7 +2,7 @@
 synod_library(simulation)
 target_link_libraries(synod_simulation PUBLIC synod_gateway synod_page PRIVATE synod::xxhash $<BUILD_INTERFACE:CLI11::CLI11>)
 
-synod_sources(synod_simulation
+synod_cold_sources(program synod_simulation
   program_options.cpp
   simulator.cpp
 )
@@ -13,6 +13,5 @@ add_subdirectory(faults)
 add_subdirectory(plan)
 add_subdirectory(runs)
 add_subdirectory(workloads)
-synod_folders(scenarios scenarios)
-synod_folders(view COLD view)
+synod_folders(program COLD scenarios view)
 synod_folders(world world checks hosts)

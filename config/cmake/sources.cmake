@@ -10,12 +10,19 @@ set(SYNOD_GROUP_IS_COLD OFF)
 
 # synod_folders(GROUP [COLD] FOLDER ...)
 # Adds subdirectories whose sources form one group. COLD marks a group that has no notable share in the time of a command, such as
-# option parsing. An optimized build gives that group only -O1, which compiles about 20 % faster.
+# option parsing. An optimized build gives that group only -Og, which compiles faster and shares the precompiled header.
 function(synod_folders SYNOD_GROUP)
   cmake_parse_arguments(PARSE_ARGV 1 SYNOD_GROUP_IS COLD "" "")
   foreach(folder IN LISTS SYNOD_GROUP_IS_UNPARSED_ARGUMENTS)
     add_subdirectory(${folder})
   endforeach()
+endfunction()
+
+# Runs after all folders have added their sources. With file(GENERATE), Ninja would print an empty line for each unit, and start
+# the units in alphabetical order.
+function(synod_write_unit unit target lines)
+  get_target_property(content ${target} ${lines})
+  file(CONFIGURE OUTPUT ${unit} CONTENT "@content@" @ONLY)
 endfunction()
 
 # synod_sources(TARGET SOURCE ...)
@@ -30,13 +37,11 @@ function(synod_sources target)
   set(lines SYNOD_LINES_${SYNOD_GROUP}) # A property of the target, to which each folder of the group appends.
   get_property(exists TARGET ${target} PROPERTY ${lines} SET)
   if(NOT exists)
-    file(GENERATE OUTPUT ${unit} CONTENT "$<TARGET_PROPERTY:${target},${lines}>")
+    cmake_language(EVAL CODE "cmake_language(DEFER DIRECTORY [[${PROJECT_SOURCE_DIR}]] CALL synod_write_unit [[${unit}]] ${target} ${lines})")
     target_sources(${target} PRIVATE ${unit})
     string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
     if(SYNOD_GROUP_IS_COLD AND CMAKE_CXX_FLAGS_${build_type} MATCHES "-O[23]")
-      # A precompiled header is valid for one optimization level only. The unit reads it as text, for its `extern template` lines.
-      set_source_files_properties(${unit} TARGET_DIRECTORY ${target} PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -O1)
-      set_property(TARGET ${target} PROPERTY ${lines} "#include \"synod/messages/precompiled.hpp\"\n")
+      set_source_files_properties(${unit} TARGET_DIRECTORY ${target} PROPERTIES COMPILE_OPTIONS -Og)
     endif()
   endif()
   file(REAL_PATH ${directory} directory) # Relative paths start from here, even if build/ is a link.
@@ -50,6 +55,13 @@ function(synod_sources target)
     file(RELATIVE_PATH path ${directory} ${path})
     set_property(TARGET ${target} APPEND_STRING PROPERTY ${lines} "#include \"${path}\"\n")
   endforeach()
+endfunction()
+
+# synod_cold_sources(GROUP TARGET SOURCE ...)
+# Like synod_sources, but adds the sources to a COLD group instead of the folder's group.
+function(synod_cold_sources SYNOD_GROUP)
+  set(SYNOD_GROUP_IS_COLD ON)
+  synod_sources(${ARGN})
 endfunction()
 
 # synod_headers(TARGET HEADER ...)

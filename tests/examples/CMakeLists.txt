@@ -16,9 +16,8 @@ target_link_libraries(global-nodes PRIVATE synod)
 foreach(program scheduler scheduler-sim submit)
   target_link_libraries(${program} PRIVATE example_jobs)
 endforeach()
-foreach(target example_jobs counter global-nodes scheduler scheduler-sim submit)
-  target_precompile_headers(${target} REUSE_FROM synod_messages)
-endforeach()
+synod_unoptimized(example_jobs counter global-nodes scheduler scheduler-sim submit)
+synod_link_first(scheduler-sim ${simulator_libraries})
 
 add_test(NAME global-nodes COMMAND global-nodes)
 add_test(NAME mistakes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mistakes ${CMAKE_CXX_COMPILER}

@@ -6,6 +6,6 @@ synod_sources(samples
   messages.cpp
 )
 target_link_libraries(samples PRIVATE synod_store)
-target_compile_options(samples PRIVATE -O0) # Optimizing takes much longer than it saves.
+synod_unoptimized(samples)
 add_test(NAME samples COMMAND samples check ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(samples PROPERTIES TIMEOUT 900)

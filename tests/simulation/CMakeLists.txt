@@ -2,7 +2,7 @@ add_library(scenarios STATIC)
 add_subdirectory(scenarios)
 target_include_directories(scenarios PUBLIC ..)
 target_link_libraries(scenarios PUBLIC synod_simulation synod_store)
-target_precompile_headers(scenarios REUSE_FROM synod_messages)
+synod_unoptimized(scenarios)
 if(SYNOD_MIMALLOC AND SYNOD_STORE)
   synod_import(synod::mimalloc mimalloc mimalloc.h)
   target_link_libraries(scenarios PUBLIC synod::mimalloc)
@@ -10,11 +10,12 @@ endif()
 
 add_executable(regression-sim regression_sim.cpp)
 target_link_libraries(regression-sim PRIVATE scenarios)
-target_precompile_headers(regression-sim REUSE_FROM synod_messages)
+synod_unoptimized(regression-sim)
+synod_link_first(regression-sim synod_store ${simulator_libraries})
 
 add_test(NAME short-series COMMAND synod-sim --seed=1 --runs=30)
 add_test(NAME scenarios COMMAND regression-sim --scenario=all --seed=1 --runs=2)
-if(NOT SYNOD_STORE) # The recorded seeds give other runs without scripts.
+if(NOT SYNOD_STORE) # Some marks and mutants need scripts.
   return()
 endif()
 
@@ -25,11 +26,13 @@ synod_sources(find-mutants
 )
 add_subdirectory(mutants)
 target_link_libraries(find-mutants PRIVATE example_jobs scenarios)
-target_precompile_headers(find-mutants REUSE_FROM synod_messages)
+synod_unoptimized(find-mutants)
+synod_link_first(find-mutants synod_store ${simulator_libraries})
 
 add_test(NAME marks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-marks $<TARGET_FILE:regression-sim>)
 add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/mutants.md)
-set_tests_properties(marks mutants PROPERTIES LABELS extended TIMEOUT 3000)
+set_tests_properties(marks PROPERTIES LABELS marks TIMEOUT 3000)
+set_tests_properties(mutants PROPERTIES LABELS extended TIMEOUT 3000)
 if(SYNOD_FUZZERS) # That build has the sanitizers, and runs ten times slower.
   add_test(NAME sanitized-series COMMAND synod-sim --seed=1 --runs=30 --virtual-seconds=20)
 endif()

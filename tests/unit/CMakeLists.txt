@@ -16,10 +16,9 @@ set_source_files_properties(main.cpp PROPERTIES COMPILE_DEFINITIONS SYNOD_CONFIG
   SKIP_PRECOMPILE_HEADERS ON)
 target_include_directories(unit-tests PRIVATE . .. ${PROJECT_SOURCE_DIR}/apps)
 target_link_libraries(unit-tests PRIVATE synod_simulation synod_control nlohmann_json::nlohmann_json synod_store doctest::doctest)
-# Optimizing the tests takes much longer than it saves. Because of -O0, they need their own precompiled header.
-target_compile_options(unit-tests PRIVATE -O0)
-target_precompile_headers(unit-tests PRIVATE <synod/messages/precompiled.hpp> <doctest/doctest.h>)
 target_compile_definitions(unit-tests PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS) # An exception in an assertion ends its test case.
+synod_unoptimized(unit-tests)
+synod_link_first(unit-tests synod_store ${simulator_libraries})
 set(timeout 900)
 if(CMAKE_CROSSCOMPILING_EMULATOR) # QEMU is slow, and does not pass on the counters of TCP_INFO.
   set(timeout 3600)

@@ -1,7 +1,9 @@
 synod_sources(synod
-  data_directory.cpp
   local_disk.cpp
   local_file.cpp
+)
+synod_cold_sources(setup synod
+  data_directory.cpp
   membership.cpp
   peer_identities.cpp
   shared_settings.cpp

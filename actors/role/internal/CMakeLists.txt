@@ -1,9 +1,11 @@
 synod_sources(synod
   durable_message.cpp
-  layout.cpp
   message_description.cpp
-  message_types.cpp
   record.cpp
   record_window.cpp
+)
+synod_cold_sources(setup synod
+  layout.cpp
+  message_types.cpp
   slot_description.cpp
 )
