@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from cluster import BIN, free_ports, wait_until
+from cluster import BIN, free_ports
 
 
 def bench(*options, expect=0):

@@ -106,7 +106,7 @@ export const stepTime = (page, options) => page.evaluate(async (more) => {
 /** Fails if axe-core finds a violation of its usual rules, or a name that differs from the visible label. */
 export async function assertAccessible(page) {
   await page.evaluate(installed("axe-core").source);
-  const { violations } = await page.evaluate(() => axe.run({ resultTypes: ["violations"], rules: { "label-content-name-mismatch": { enabled: true } } }));
+  const { violations } = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"], rules: { "label-content-name-mismatch": { enabled: true } } }));
   assert.deepEqual(violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`)), []);
 }
 

@@ -1,0 +1,9 @@
+const js = require("@eslint/js");
+const globals = require("globals");
+
+module.exports = [
+  js.configs.recommended,
+  { rules: { "no-unused-vars": ["error", { ignoreRestSiblings: true }] } },
+  { files: ["actors/page/**", "tests/page/**"], languageOptions: { globals: globals.browser } },
+  { files: ["apps/**", "tests/**"], languageOptions: { globals: globals.node } },
+];
