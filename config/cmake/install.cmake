@@ -43,7 +43,7 @@ if(SYNOD_APPS)
   set(synod-sim_is "simulate Synod clusters under faults")
   install(TARGETS ${programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
   # The pages keep their folders, so that the links between them work.
-  foreach(page README.md actors/README.md actors/page/README.md actors/page/page.png actors/page/steps/README.md actors/redis/README.md actors/redis/scripts/README.md
+  foreach(page README.md .github/CONTRIBUTING.md .github/SECURITY.md actors/README.md actors/page/README.md actors/page/page.png actors/page/steps/README.md actors/redis/README.md actors/redis/scripts/README.md
       actors/redis/applications.md apps/compare/README.md apps/compare/compare.svg
       apps/examples/README.md apps/examples/roles.md config/README.md config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf
       config/gateway-only.conf config/guarantees.md config/debian/changelog messages/protocol.md tests/README.md tests/simulation/mutants.md)
