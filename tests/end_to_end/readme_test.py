@@ -24,7 +24,7 @@ KUBERNETES = "config/operations/kubernetes.md"
 CONTAINERS = "config/container/README.md"
 PAGES = ["README.md", OPERATIONS, CONTAINERS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "actors/README.md", "actors/page/README.md",
          "actors/page/steps/README.md", "actors/redis/applications.md", "apps/compare/README.md", "tests/README.md",
-         GUARANTEES, "actors/redis/scripts/README.md", "messages/protocol.md",
+         GUARANTEES, "actors/redis/scripts/README.md", "messages/protocol.md", ".github/CONTRIBUTING.md", ".github/SECURITY.md",
          *(str(page.relative_to(ROOT)) for page in sorted(ROOT.glob("config/operations/*.md")))]
 
 # The sections whose commands are tested. commands() adds those that run here; other tests run the ones listed below.
@@ -144,6 +144,15 @@ def test_the_first_session_works_as_printed(folder):
     with synod_dev(folder):
         output = run(folder, *FIRST_SESSION)
         assert output.split() == ["OK", "hello", "1"], "the first session: %r" % output
+
+
+@pytest.mark.main_use
+@pytest.mark.parametrize("option", ["", "--log-level=info"])
+def test_synod_dev_starts_with_its_banner_and_logs_only_on_request(folder, option):
+    output = run(folder, "ulimit -n 1024; synod-dev %s >log 2>&1 &" % option, wait_for(7103),
+                 "until grep -q Ctrl-C log; do sleep 0.1; done", STOP_NODES, "cat log")
+    assert output.startswith("Synod ") or option, output
+    assert ("open files" in output) == ("started Synod" in output) == bool(option), output
 
 
 def test_without_apt_get_apps_run_names_what_is_missing_and_prints_the_commands_for_a_container(scratch):

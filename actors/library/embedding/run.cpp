@@ -150,10 +150,11 @@ sigset_t block_signals(on_hangup hangup) {
 
 /// Raises the limit on open files to the hard limit, and lowers max-clients to fit it. Exits with an error if the limit is too
 /// low to start, because a library might otherwise abort without a message. The counts are those in this process.
-void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways, size_t http_ports) {
+/// Returns a text for the log if it has lowered max-clients, or else `nullopt`.
+std::optional<std::string> raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways, size_t http_ports) {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
-    return;
+    return std::nullopt;
   if (auto raised = rlimit{limit.rlim_max, limit.rlim_max}; ::setrlimit(RLIMIT_NOFILE, &raised) == 0)
     limit = raised;
   constexpr rlim_t min_clients = 2;
@@ -170,15 +171,15 @@ void raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways, size
                                        error_prefix, limit.rlim_cur, min_open_files)));
   auto found = config.role_options.find("gateway");
   if (limit.rlim_cur == RLIM_INFINITY || gateways == 0 || found == config.role_options.end())
-    return;
+    return std::nullopt;
   auto reserved = std::max<rlim_t>(reserved_of(limit.rlim_cur), std::min<rlim_t>(256, limit.rlim_cur / 4));
   auto for_clients = std::max(min_clients, (limit.rlim_cur - std::min(limit.rlim_cur, reserved)) / gateways);
   auto wanted = found->second.number("max-clients");
   if (for_clients >= static_cast<rlim_t>(wanted))
-    return;
-  print_warning(fmt::format("this process is limited to {} open files (ulimit -n): max-clients is {}, not {}", limit.rlim_cur,
-                            for_clients, wanted));
+    return std::nullopt;
   found->second.set("max-clients", static_cast<int64_t>(for_clients));
+  return fmt::format("this process is limited to {} open files (ulimit -n): max-clients is {}, not {}", limit.rlim_cur,
+                     for_clients, wanted);
 }
 
 /// Waits for SIGTERM, SIGINT or SIGHUP on its own thread, for the life of the process.
@@ -249,7 +250,7 @@ void print_dev_banner(const registry& known, const process& running, const clust
   if (first)
     std::cout << "Try: redis-cli -h " << first->host << " -p " << first->port
               << (config.state_machine == "key-value" ? " set greeting hello\n" : " command list\n");
-  std::cout << "Ctrl-C stops the cluster." << std::endl;
+  std::cout << "Ctrl-C stops the cluster. The option --log-level=info shows what the nodes do." << std::endl;
 }
 
 /// Lowers the default limits of the store to the memory of this process. Each replica would otherwise warn on most laptops.
@@ -345,7 +346,8 @@ int run_node(const registry& known, int argc, char** argv) try {
   hooks.adjust = [&](cluster& config) {
     auto& self = *config.find(name);
     drain_time = config.drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0});
-    raise_descriptor_limit(config, 1, self.has("gateway"), self.http.has_value());
+    if (auto lowered = raise_descriptor_limit(config, 1, self.has("gateway"), self.http.has_value()))
+      print_warning(*lowered);
   };
   hooks.before_start = [&](process& created, const cluster&) { running = &created; };
   basic_node node{&known, nullptr, {{}, options.config_file, name, options.data_directory, options.secret_file}, &hooks};
@@ -389,8 +391,8 @@ int run_dev(const registry& known, int argc, char** argv) try {
     listen_on_every_address(*config);
   auto waited_for = block_signals(on_hangup::stop); // The terminal was closed.
   auto http_ports = std::count_if(config->nodes.begin(), config->nodes.end(), [](auto& node) { return node.http.has_value(); });
-  raise_descriptor_limit(*config, config->nodes.size(), config->nodes_with("gateway").size(),
-                         1 + static_cast<size_t>(http_ports));
+  auto lowered = raise_descriptor_limit(*config, config->nodes.size(), config->nodes_with("gateway").size(),
+                                        1 + static_cast<size_t>(http_ports));
   if (options.data_directory.empty())
     options.data_directory = temporary_directory = make_temporary_directory("synod-dev");
   auto& signal = *new signal_waiter{waited_for, on_hangup::stop}; // Never freed, because its thread never ends.
@@ -406,6 +408,9 @@ int run_dev(const registry& known, int argc, char** argv) try {
   signal.mark_started(*running, {}); // All nodes stop together, so clients have nowhere else to go.
   print_dev_banner(known, *running, *config, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"),
                    http);
+  if (lowered) // Without a cluster file, nobody has asked for that many clients. A gateway warns when it refuses one.
+    make_logger(config->name, options.log_level, options.log_json)
+      ->log(options.config_file.empty() ? spdlog::level::info : spdlog::level::warn, *lowered);
   signal.wait();
   nodes.shut_down();
   flush_and_exit(exit_status::clean);

@@ -15,7 +15,8 @@ void add_log_options(CLI::App& app, common_program_options& options) {
   app
     .add_option(
       "--log-level", options.log_level,
-      "Minimum level of the log on standard error. debug adds each message that a role ignores, refuses or "
+      "Minimum level of the log on standard error. info shows starts, stops and elections; debug adds each message that a role "
+      "ignores, refuses or "
       "delays, with the reason, and each change of a role's state; in synod-dev, trace adds the steps that the page shows")
     ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error", "off"}))
     ->capture_default_str();
@@ -81,6 +82,7 @@ caf::error parse_options(dev_program_options& options, int argc, char** argv) {
   app.add_flag("--in-container", options.in_container,
                "The Redis ports and the page listen on every address, and the page needs no login. Publish these ports only on "
                "the host's loopback, with the same numbers");
+  options.log_level = "warn"; // A healthy start shows only the banner.
   add_common(app, options);
   return parse_command_line(app, argc, argv);
 }
