@@ -29,11 +29,10 @@ public:
     bool needs_batch; ///< even an empty one
   };
 
-  /// `state` and `schedule` must outlive this object. This release supports the versions up to `newest`.
-  batch_stamps(const replicated_state& state, comparison_schedule& schedule, cluster_version newest, event_reporter events = {})
-    : state_{state}, schedule_{schedule}, events_{events}, newest_{newest} {}
-
-  log_clock& clock() { return clock_; }
+  /// `state`, `clock` and `schedule` must outlive this object. This release supports the versions up to `newest`.
+  batch_stamps(const replicated_state& state, log_clock& clock, comparison_schedule& schedule, cluster_version newest,
+               event_reporter events = {})
+    : state_{state}, schedule_{schedule}, events_{events}, clock_{clock}, newest_{newest} {}
 
   /// Stores the newest version that the replica of `node` supports. A version that is not set removes the entry.
   void on_peer(node_id node, cluster_version newest) {
@@ -96,7 +95,7 @@ private:
   const replicated_state& state_;
   comparison_schedule& schedule_;
   event_reporter events_;
-  log_clock clock_;
+  log_clock& clock_;
   cluster_version newest_;
   cluster_version raise_;
   std::map<node_id, cluster_version> newest_of_peers_;

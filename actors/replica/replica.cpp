@@ -22,15 +22,12 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
     environment_{std::move(environment)},
     options_{std::move(opts)},
     execution_{std::move(before.performed)},
-    comparison_{*environment_,
-                *execution_,
-                options_.node,
-                options_.snapshots.directory,
-                comparison_schedule(options_.compare_interval, clock().now()),
-                std::move(before.comparison)},
-    snapshots_(*environment_, *execution_, comparison_.digests(),
-               {options_.node, options_.snapshots, options_.snapshot_bytes_per_second, options_.snapshot_chunk_bytes},
-               std::move(before.snapshots)) {}
+    comparison_{*environment_,        *execution_,
+                options_.node,        options_.snapshots.directory,
+                comparison_schedule_, std::move(before.comparison)},
+    snapshots_{environment_->files(), options_.snapshots, std::move(before.snapshots), environment_->random()},
+    snapshot_service_(*environment_, snapshots_, *execution_, comparison_.digests(),
+                      {options_.node, options_.snapshots, options_.snapshot_bytes_per_second, options_.snapshot_chunk_bytes}) {}
 
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
@@ -38,7 +35,7 @@ replica::behavior_type replica::make_behavior() {
   execution_->on_failed = [this](const std::string& text) { failure_log_.log({}, text, clock().now()); };
   set_down_handler([this](const caf::down_msg& down) {
     outbox_.forget(down.source);
-    reads_.rounds().forget(down.source);
+    read_rounds_.forget(down.source);
   });
   delayed_send(this, tick_interval, tick_atom_v);
   return {
@@ -53,14 +50,14 @@ replica::behavior_type replica::make_behavior() {
     [this](const message<schema::Query>& query) { on_query(query); },
     [this](const message<schema::Alive>& alive) {
       if (replicas_.has(current_sender()))
-        return requests_.on_alive(*alive, nullptr);
+        return request_service_.on_alive(*alive, nullptr);
       for (auto& to : replicas_)
         send(to.handle, alive);
-      requests_.on_alive(*alive, current_sender());
+      request_service_.on_alive(*alive, current_sender());
       send_replies();
     },
     [this](const message<schema::Health>& health) {
-      requests_.close_silent_sessions(health->getRound(), proposes(), clock().now());
+      request_service_.close_silent_sessions(health->getRound(), proposes(), clock().now());
       propose();
     },
     [this](const message<schema::Subscribe>& request) { on_subscribe(request); },
@@ -117,10 +114,11 @@ void replica::on_exit() {
   replicas_.clear();
   execution_->abandon();
   requests_.clear();
-  reads_.rounds().clear();
+  request_service_.clear();
+  read_rounds_.clear();
   outbox_.clear();
   subscribers_.clear();
-  snapshots_.clear();
+  snapshot_service_.clear();
   acks_.take();
   node_ = nullptr;
 }
@@ -133,13 +131,13 @@ void replica::on_request(const request& request) {
   if (request->isConfiguration())
     return on_configuration(request);
   auto now = clock().now();
-  auto added = requests_.add(request, current_sender(), {is_catching_up(now), proposer_.next_cids_known(gap())}, now);
+  auto added = request_service_.add(request, current_sender(), {is_catching_up(now), proposer_.next_cids_known(gap())}, now);
   if (added == admission::finished) // refused, or a repetition
     return send_replies();
   send_requests(); // Calls propose(), or forwards to the replica that proposes.
   if (events_.enabled())
     if (auto reason = added == admission::early ? "an earlier request of its session is missing" : cannot_send_requests_now())
-      requests_.report(event_kind::delayed, request, *reason);
+      request_service_.report(event_kind::delayed, request, *reason);
 }
 
 // propose(): while slot_in < slot_out + WINDOW, move a batch from `requests` to `proposals` and send it to the leader.
@@ -188,7 +186,7 @@ void replica::perform_decided() {
 // perform(): apply the commands that were not performed before, send their responses, and increment slot_out.
 // `execution` applies and increments. A long batch takes several calls, so that other actors run in between.
 void replica::perform(const message<schema::Pvalue>& decided, time_point now) {
-  requests_.perform(decided, clock());
+  request_service_.perform(decided, clock());
   send_replies();
   note_performed(decided, now);
 }
@@ -207,16 +205,15 @@ void replica::send_requests() {
   send_replies(); // for the requests that `requeue` has found to be performed
   if (proposes())
     return propose();
-  requests_.table().hold_writes(false);
-  for (auto* next = requests_.table().next(); next && forward(*next); next = requests_.table().next())
-    requests_.table().take(0, clock().now());
+  requests_.hold_writes(false);
+  for (auto* next = requests_.next(); next && forward(*next); next = requests_.next())
+    requests_.take(0, clock().now());
 }
 
 /// Moves a batch from `requests` to `proposals`, and increments slot_in. Returns the proposal, or null if none is due.
 message<schema::Pvalue> replica::next_proposal(time_point now) {
-  requests_.table().hold_writes(snapshots_.update_hold(proposer_.in_flight() > 0, now));
-  auto snapshot_is_near =
-    snapshots_.local().is_near(requests_.table().bytes()) && !replicas_.empty() && !comparison_.is_quarantined();
+  requests_.hold_writes(snapshot_service_.update_hold(proposer_.in_flight() > 0, now));
+  auto snapshot_is_near = snapshots_.is_near(requests_.bytes()) && !replicas_.empty() && !comparison_.is_quarantined();
   auto stamp = stamps_.next(proposer_.in_flight(), snapshot_is_near, now);
   if (!stamp)
     return {};
@@ -226,7 +223,7 @@ message<schema::Pvalue> replica::next_proposal(time_point now) {
   if (proposal)
     stamps_.on_proposed(*stamp, now);
   if (proposal && stamp->comparison != comparison_schedule::mark::NONE)
-    snapshots_.hold().on_comparison_proposed(proposal->getSlot());
+    snapshot_service_.on_comparison_proposed(proposal->getSlot());
   return proposal;
 }
 
@@ -257,7 +254,9 @@ bool replica::forward(const request& request) {
 
 // A request that another replica has forwarded. That replica sends it again until it is performed, so it may be dropped here.
 void replica::on_forward(const request& request) {
-  auto ignore = [&](std::string_view reason) { requests_.report(event_kind::ignored, request, reason, "forwarded request"); };
+  auto ignore = [&](std::string_view reason) {
+    request_service_.report(event_kind::ignored, request, reason, "forwarded request");
+  };
   if (!proposes())
     return ignore("this replica does not propose");
   if (request_service::is_too_large(request))
@@ -266,25 +265,26 @@ void replica::on_forward(const request& request) {
     return ignore("it was already performed");
   if (request->isConfiguration() && leader_.refuses_writes(clock().now())) { // Blocked proposals may occupy the whole window.
     proposer_.restart(slot_out());
-    requests_.requeue(proposer_.next_cids_known(gap()));
+    request_service_.requeue(proposer_.next_cids_known(gap()));
     send_replies();
   }
-  if (auto added = requests_.table().add(request, nullptr, true, proposer_.next_cids_known(gap()));
+  if (auto added = requests_.add(request, nullptr, true, proposer_.next_cids_known(gap()));
       added != request_table::outcome::taken)
-    ignore(added == request_table::outcome::repeated ? "it is already in progress" : requests_.table().refusal_reason());
+    ignore(added == request_table::outcome::repeated ? "it is already in progress" : requests_.refusal_reason());
   propose();
 }
 
 // The local node actor requests a reconfiguration. It repeats the request until it is decided, so it may be dropped here.
 void replica::on_configuration(const request& request) {
   if (execution_->members().empty())
-    return requests_.report(event_kind::ignored, request, "a joining replica needs a snapshot first");
+    return request_service_.report(event_kind::ignored, request, "a joining replica needs a snapshot first");
   if (execution_->is_performed(*request))
-    return requests_.report(event_kind::ignored, request, "the configuration was already decided");
+    return request_service_.report(event_kind::ignored, request, "the configuration was already decided");
   if (proposes())
     on_forward(request);
   else if (!forward(request))
-    requests_.report(event_kind::ignored, request, "the proposing replica is unknown, disconnected or blocked by flow control");
+    request_service_.report(event_kind::ignored, request,
+                            "the proposing replica is unknown, disconnected or blocked by flow control");
 }
 
 // Raise or Compare, which the next batch carries. The operator's side repeats the request, so it may be dropped.
@@ -303,9 +303,9 @@ void replica::on_operator_request(const char* subject, const message<Schema>& co
 /// Returns why `send_requests` has left requests in the queue, or `nullopt` if there are none or they only wait for the next
 /// batch.
 std::optional<std::string_view> replica::cannot_send_requests_now() {
-  if (proposes() && snapshots_.hold().is_active())
+  if (proposes() && snapshot_service_.holds_writes())
     return "writes wait for a snapshot";
-  if (requests_.table().queued() == 0)
+  if (requests_.queued() == 0)
     return std::nullopt;
   if (!leader_.adopted())
     return "no active leader is known";
@@ -316,7 +316,7 @@ std::optional<std::string_view> replica::cannot_send_requests_now() {
     return "no leader is connected";
   if (execution_->is_paused())
     return "a long command is being performed";
-  if (!stamps_.clock().has_cluster_time())
+  if (!log_clock_.has_cluster_time())
     return "the leader has not reported cluster time";
   if (proposer_.slot_in() >= slot_out() + options_.window)
     return "the window is full";
@@ -347,9 +347,9 @@ std::optional<std::string_view> replica::cannot_perform_now(time_point now) cons
     return "an earlier decision is missing";
   if (execution_->members().empty())
     return "a joining replica needs a snapshot first";
-  if (execution_->is_paused() && snapshots_.hold().is_active() && snapshots_.local().delays_writes())
+  if (execution_->is_paused() && snapshot_service_.holds_writes() && snapshots_.delays_writes())
     return "writes wait for a snapshot";
-  if (outbox_.flow().should_pause(now))
+  if (clients_.should_pause(now))
     return "a client must acknowledge earlier replies first";
   if (!execution_->can_perform())
     return "other actors run first";
@@ -365,10 +365,10 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
   decisions_.next(decided->getSlot());
   history_.performed(decided, environment_->wall_clock_ms());
   announce_configuration();
-  snapshots_.local().performed(decided.size_bytes(), execution_->last_batch_work());
+  snapshots_.performed(decided.size_bytes(), execution_->last_batch_work());
   auto mark = decided->getValue().getComparison();
-  if (mark != comparison_schedule::mark::NONE && comparison_.start(mark, snapshots_.local().slot_in_progress(), now)) {
-    snapshots_.local().restart_at(slot_out(), now);
+  if (mark != comparison_schedule::mark::NONE && comparison_.start(mark, snapshots_.slot_in_progress(), now)) {
+    snapshots_.restart_at(slot_out(), now);
     take_snapshot();
   }
   outbox_.add_for_followers(decided, now);
@@ -377,7 +377,7 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
 
 /// Resumes everything that waits for slot_out to advance.
 void replica::after_performing() {
-  stamps_.clock().on_log_time(execution_->state().log_time, clock().now());
+  log_clock_.on_log_time(execution_->state().log_time, clock().now());
   send_requests();
   serve_reads();
   serve_subscribers();
@@ -395,11 +395,11 @@ void replica::announce_configuration() {
   if (!progress_.take_configuration())
     return;
   auto& members = execution_->members();
-  reads_.rounds().reconfigure(members);
+  read_rounds_.reconfigure(members);
   catch_up_.reconfigure(members);
-  snapshots_.local().want(members.latest_from()); // Removed nodes may leave once this snapshot is durable.
+  snapshots_.want(members.latest_from()); // Removed nodes may leave once this snapshot is durable.
   report_performed();
-  snapshots_.repeat_report();
+  snapshot_service_.repeat_report();
   report_durable();
 }
 
@@ -419,7 +419,7 @@ void replica::on_leading(const message<schema::Leading>& leading) {
   leader_.on_heartbeat(*leading, clock().now());
   catch_up_.note_decided_below(leading->getDecidedBelow());
   if (auto time = leading->getClusterTime(); time.getAtLeast() > 0)
-    stamps_.clock().on_cluster_time(time.getAtLeast(), time.getAtMost(), clock().now());
+    log_clock_.on_cluster_time(time.getAtLeast(), time.getAtMost(), clock().now());
   on_ballot(announced, leading->getFreeSlot());
 }
 
@@ -433,7 +433,7 @@ void replica::on_ballot(ballot active, slot_number free_slot) {
   proposer_.restart(std::max(slot_out(), free_slot));
   events_.changed(proposes() ? "proposing" : "forwarding", "a new leader is active",
                   {{"leader", node_ref{active.leader}}, {"ballot", active}, {"slot_in", proposer_.slot_in()}});
-  requests_.requeue(proposer_.next_cids_known(gap()));
+  request_service_.requeue(proposer_.next_cids_known(gap()));
   send_requests();
 }
 

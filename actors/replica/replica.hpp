@@ -30,7 +30,8 @@ namespace synod {
 ///
 /// The actor sends and receives. Its state is in parts, which return the messages and disk jobs that they need:
 ///
-///     request_service   `requests`, and the replies to them; closes silent sessions: Alive, Health
+///     request_table     `requests`
+///     request_service   admits and answers requests; closes silent sessions: Alive, Health
 ///     proposer          `slot_in`, `proposals`, batching; `batch_stamps` adds log time and version
 ///     decisions         `decisions` that are not performed
 ///     state/            `state`, `slot_out`; performs each command once and in order
@@ -144,7 +145,7 @@ private:
 
   // -- catching up
 
-  slot_gap gap() const { return {slot_out(), catch_up_.target(decisions_.all(), reads_.rounds().waits_for())}; }
+  slot_gap gap() const { return {slot_out(), catch_up_.target(decisions_.all(), read_rounds_.waits_for())}; }
   bool is_catching_up(time_point now) const;
   void ask(const catch_up::plan& plan);
   void perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before);
@@ -193,18 +194,24 @@ private:
   node_actor node_;
   pending_acks acks_; // to be sent
   active_leader leader_{options_.node, options_.leader_silence_limit, events_};
-  client_outbox outbox_{clock(), options_.peer_limit_bytes, events_};
+  clients clients_{options_.peer_limit_bytes};
+  client_outbox outbox_{clock(), clients_, events_};
 
   // A part refers only to parts that precede it.
   std::unique_ptr<execution> execution_;
+  comparison_schedule comparison_schedule_{options_.compare_interval, clock().now()};
   comparison_service comparison_;
-  request_service requests_{*execution_, leader_, comparison_.digests(), outbox_, options_.waiting_limit_bytes, events_};
-  proposer proposer_{options_, requests_.table()};
+  request_table requests_{*execution_, options_.waiting_limit_bytes};
+  request_service request_service_{requests_, *execution_, leader_, comparison_.digests(), outbox_, events_};
+  proposer proposer_{options_, requests_};
   decisions decisions_{options_.decision_limits()};
-  batch_stamps stamps_{execution_->state(), comparison_.schedule(), execution_->state().newest_version(), events_};
-  read_service reads_{*environment_, *execution_, comparison_.digests(), outbox_, options_.node, options_.waiting_limit_bytes};
+  log_clock log_clock_;
+  batch_stamps stamps_{execution_->state(), log_clock_, comparison_schedule_, execution_->state().newest_version(), events_};
+  read_rounds read_rounds_{execution_->members(), options_.node, options_.waiting_limit_bytes};
+  read_service reads_{*environment_, read_rounds_, *execution_, comparison_.digests(), outbox_};
   catch_up catch_up_{execution_->members(), options_.window, options_.node, events_};
-  snapshot_service snapshots_;
+  snapshots snapshots_;
+  snapshot_service snapshot_service_;
   subscribers subscribers_;
   progress_reports progress_{*environment_, execution_->state(), options_.window, options_.file_options};
 

@@ -18,7 +18,7 @@ bool waits_for_turn(const execution& performed, const decisions& stored) {
 
 /// Empties the outbox. If reads have used up their turn, the remaining answers follow in the next one.
 void replica::send_replies() {
-  for (auto& entry : outbox_.entries()) {
+  outbox_.drain([this](client_outbox::entry&& entry) {
     if (entry.needs_monitor)
       monitor(entry.to);
     auto send_content = [&]<class Content>(Content& content) {
@@ -29,8 +29,7 @@ void replica::send_replies() {
         send(caf::actor_cast<client_actor>(std::move(entry.to)), std::move(content));
     };
     std::visit(send_content, entry.content);
-  }
-  outbox_.entries().clear();
+  });
   if (!execution_->can_read() && !execution_->is_in_batch())
     yield();
 }
@@ -41,7 +40,7 @@ void replica::on_query(const message<schema::Query>& query) {
   if (!client)
     return events_.ignored("Query", "it has no sender", {{"number", query->getNumber()}});
   if (query->getIsCheck()) {
-    auto is_working = waits_for_turn(*execution_, decisions_) || snapshots_.hold().is_active();
+    auto is_working = waits_for_turn(*execution_, decisions_) || snapshot_service_.holds_writes();
     reads_.on_check(*query, client, is_working && !is_catching_up(clock().now()));
     return send_replies();
   }
@@ -62,11 +61,11 @@ void replica::serve_reads() {
         send(to->handle, ask_highest);
   };
   start_round();
-  if (reads_.rounds().has_ready(slot_out())) // Full disks stop log time, and must not stop reads too.
-    reads_.answer_ready(leader_.refuses_writes(now) ? execution_->state().log_time : stamps_.clock().read_lower_bound(now), now);
+  if (read_rounds_.has_ready(slot_out())) // Full disks stop log time, and must not stop reads too.
+    reads_.answer_ready(leader_.refuses_writes(now) ? execution_->state().log_time : log_clock_.read_lower_bound(now), now);
   send_replies();
   start_round(); // After a reconfiguration, queries may need another round.
-  for (auto next : {reads_.rounds().next_round_time(), reads_.rounds().retry_time()})
+  for (auto next : {read_rounds_.next_round_time(), read_rounds_.retry_time()})
     if (next)
       wake_at(*next);
 }
@@ -97,7 +96,8 @@ subscribers::source replica::notification_source() const {
 
 /// Returns whether new sessions should use another replica.
 bool replica::is_catching_up(time_point now) const {
-  return !replicas_.empty() && (snapshots_.copy().wanted() || snapshots_.copy().catching_up() || catch_up_.is_lagging(now));
+  return !replicas_.empty()
+         && (snapshot_service_.copy().wanted() || snapshot_service_.copy().catching_up() || catch_up_.is_lagging(now));
 }
 
 void replica::ask(const catch_up::plan& plan) {
@@ -146,15 +146,14 @@ void replica::submit(disk_work work, std::function<void(const caf::error&)> then
 /// Starts a snapshot if one is due, and submits the next disk job.
 void replica::take_snapshot() {
   auto start = clock().now();
-  auto was_holding = snapshots_.hold().is_active();
+  auto was_holding = snapshot_service_.holds_writes();
   // The snapshot of a comparison must start at its slot.
-  auto awaits_proposals =
-    proposer_.in_flight() > 0 && (snapshots_.local().taking() || comparison_.schedule().marked() != slot_out());
-  snapshots_.update_hold(awaits_proposals, start);
-  if (auto work = snapshots_.next_write(start))
+  auto awaits_proposals = proposer_.in_flight() > 0 && (snapshots_.taking() || comparison_schedule_.marked() != slot_out());
+  snapshot_service_.update_hold(awaits_proposals, start);
+  if (auto work = snapshot_service_.next_write(start))
     submit(std::move(*work), [this](auto& failure) {
-      if (auto digest = snapshots_.on_written(failure, clock().now());
-          digest && digest->slot_out == comparison_.schedule().marked()) {
+      if (auto digest = snapshot_service_.on_written(failure, clock().now());
+          digest && digest->slot_out == comparison_schedule_.marked()) {
         comparison_.set_digest(*digest);
         judge_state();
         report_digest();
@@ -162,15 +161,15 @@ void replica::take_snapshot() {
       report_durable();
       take_snapshot();
     });
-  snapshots_.note_stall(clock().now() - start);
-  if (!snapshots_.update_hold(awaits_proposals, start) && was_holding)
+  snapshot_service_.note_stall(clock().now() - start);
+  if (!snapshot_service_.update_hold(awaits_proposals, start) && was_holding)
     yield(); // The next turn proposes and performs the writes.
-  else if (snapshots_.local().delays_writes())
+  else if (snapshots_.delays_writes())
     step_in_background();
 }
 
 void replica::report_durable() {
-  auto report = snapshots_.take_report(gap(), clock().now());
+  auto report = snapshot_service_.take_report(gap(), clock().now());
   if (!report)
     return;
   for (auto& to : acceptors_)
@@ -183,59 +182,59 @@ void replica::on_ask_snapshot(const message<schema::AskSnapshot>& request) {
   auto& from = current_sender();
   if (!from)
     return events_.ignored("AskSnapshot", "it has no sender");
-  auto [read, refusal] = snapshots_.on_ask(request, from, clock().now());
+  auto [read, refusal] = snapshot_service_.on_ask(request, from, clock().now());
   if (read)
     submit(std::move(*read),
-           [this, from](auto& failure) { send(caf::actor_cast<replica_actor>(from), snapshots_.on_read(from, failure)); });
+           [this, from](auto& failure) { send(caf::actor_cast<replica_actor>(from), snapshot_service_.on_read(from, failure)); });
   else if (refusal)
     send(caf::actor_cast<replica_actor>(from), refusal);
 }
 
 /// Requests the next snapshot chunk, if the replica can catch up only with a snapshot.
 void replica::fetch_snapshot() {
-  if (auto [source, ask_snapshot] = snapshots_.next_request(catch_up_, replicas_.nodes(), leader_.node(), clock().now());
+  if (auto [source, ask_snapshot] = snapshot_service_.next_request(catch_up_, replicas_.nodes(), leader_.node(), clock().now());
       ask_snapshot)
     send(replicas_.handle_of(source), ask_snapshot);
 }
 
 void replica::on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk) {
-  auto fresh = !snapshots_.copy().in_progress();
-  if (auto work = snapshots_.on_chunk(chunk))
+  auto fresh = !snapshot_service_.copy().in_progress();
+  if (auto work = snapshot_service_.on_chunk(chunk))
     submit(std::move(*work), [this](auto& failure) { on_copied(failure); });
-  if (fresh && snapshots_.copy().in_progress())
+  if (fresh && snapshot_service_.copy().in_progress())
     report_durable(); // The acceptors must keep the slots after this snapshot.
 }
 
 void replica::on_copied(const caf::error& failure) {
   using outcome = snapshot_copy::outcome;
-  switch (snapshots_.copy().done(failure, clock().now())) {
+  switch (snapshot_service_.copy().done(failure, clock().now())) {
     case outcome::needs_more:
       return fetch_snapshot();
     case outcome::complete:
-      return submit(snapshots_.copy().restore(options_.fresh_state()), [this](auto& why) { on_copied(why); });
+      return submit(snapshot_service_.copy().restore(options_.fresh_state()), [this](auto& why) { on_copied(why); });
     case outcome::restored:
       return install_snapshot();
     case outcome::failed:
       environment_->log().warn("replica: cannot use the fetched snapshot: {}; trying the next replica after a pause",
-                               snapshots_.copy().problem());
+                               snapshot_service_.copy().problem());
   }
 }
 
 /// Continues from the fetched snapshot, as if its slots had been performed here.
 void replica::install_snapshot() {
   auto now = clock().now();
-  if (!snapshots_.install(now))
+  if (!snapshot_service_.install(now))
     return;
-  if (comparison_.digests().own().slot_out != 0) {
+  if (comparison_.has_digest()) {
     comparison_.set_digest({});
     report_digest();
   }
   progress_.on_installed();
   decisions_.skip_to(slot_out());
   proposer_.jump_to(slot_out());
-  stamps_.clock().on_log_time(execution_->state().log_time, now);
+  log_clock_.on_log_time(execution_->state().log_time, now);
   announce_configuration();
-  requests_.requeue(proposer_.next_cids_known(gap()));
+  request_service_.requeue(proposer_.next_cids_known(gap()));
   send_requests();
   perform_decided();
   serve_reads();
@@ -249,7 +248,7 @@ void replica::install_snapshot() {
 void replica::judge_state() {
   if (!comparison_.judge())
     return;
-  snapshots_.local().give_up(clock().now()); // The replica has just entered the quarantine.
+  snapshots_.give_up(clock().now()); // The replica has just entered the quarantine.
   report_durable();
   report_digest();
 }
@@ -285,17 +284,17 @@ void replica::on_peer(const peer& change) {
   } else if (change.role == "acceptor") {
     acceptors_.renew(change);
     connected_acceptors_ = acceptors_.nodes();
-    snapshots_.repeat_report();
+    snapshot_service_.repeat_report();
     report_durable();
     ask(catch_up_.on_acceptor(change.node, slot_out(), connected_acceptors_));
-    reads_.rounds().on_acceptor();
+    read_rounds_.on_acceptor();
     serve_reads();
   } else if (change.role == "replica" && change.node != options_.node) {
     replicas_.renew(change);
     comparison_.on_peer(change.node);
     report_digest();
     if (change.handle && change.node == leader_.node()) { // Requests on the old connection may be lost.
-      requests_.requeue(proposer_.next_cids_known(gap()));
+      request_service_.requeue(proposer_.next_cids_known(gap()));
       send_requests();
     }
   }
@@ -322,7 +321,7 @@ void replica::on_received(const message<schema::Received>& received) {
     if (replicas_.received(node, ack_offset))
       send_requests();
   } else {
-    if (!outbox_.flow().received(from, ack_offset, clock().now()))
+    if (!clients_.received(from, ack_offset, clock().now()))
       report_stale();
     perform_decided();
     reads_.answer_held(from);
@@ -361,7 +360,7 @@ message<schema::Performed> replica::progress_report() const {
   performed->setMissing(gap().missing());
   performed->setIsCatchingUp(is_catching_up(now));
   auto is_working = execution_->is_timed() ? execution_->is_in_batch() : execution_->is_paused();
-  performed->setIsPaused(is_working || snapshots_.local().delays_writes());
+  performed->setIsPaused(is_working || snapshots_.delays_writes());
   performed->setIsBehind(catch_up_.is_behind(gap(), now));
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());
@@ -379,7 +378,7 @@ void replica::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
   auto now = clock().now();
   failure_log_.flush(now);
-  comparison_.schedule().set_snapshot_bytes(snapshots_.local().latest_bytes());
+  comparison_schedule_.set_snapshot_bytes(snapshots_.latest_bytes());
   send_acks(*this, acks_, options_.node);
   if (!resumes_at_)
     execution_->begin_turn(); // Light work never needs to yield.
@@ -388,12 +387,12 @@ void replica::on_tick() {
   reads_.answer_all_held();
   send_replies();
   serve_subscribers();
-  requests_.table().send_again(proposes(), proposer_.next_cids_known(gap()), now);
+  requests_.send_again(proposes(), proposer_.next_cids_known(gap()), now);
   if (proposes())
     send_proposals(proposer_.due(now));
   send_requests();
   schedule_expiry();
-  requests_.table().forget_unknown();
+  requests_.forget_unknown();
   for (auto& idle : outbox_.forget_idle())
     demonitor(idle->address());
   if (execution_->is_in_batch()) {
@@ -425,7 +424,7 @@ void replica::schedule_expiry() {
   if (!deadline || !proposes())
     return;
   auto now = clock().now();
-  auto log_time = stamps_.clock().read(now);
+  auto log_time = log_clock_.read(now);
   if (log_time && *deadline > *log_time && *deadline - *log_time <= tick_interval.count())
     wake_at(now + std::chrono::milliseconds{*deadline - *log_time});
 }
@@ -464,7 +463,7 @@ void replica::resume_work() {
 }
 
 void replica::step_in_background() {
-  auto is_in_command = execution_->is_paused() && !snapshots_.local().delays_writes();
+  auto is_in_command = execution_->is_paused() && !snapshots_.delays_writes();
   if (!resumes_at_ && !is_in_command && execution_->state().machine->background_step())
     yield();
 }

@@ -68,30 +68,28 @@ message<schema::RoleStatus> replica::status() const {
     .gauge("subscribers limit", subscribers::max_waiting, "Limit for waiting subscribers")
     .gauge("kept notification bytes", in_bytes(execution_->state().notifications.kept_bytes()),
            "Notifications in the replicated state")
-    .gauge("requests waiting", requests_.table().queued(), "Requests that wait to be proposed or forwarded")
-    .gauge("outstanding bytes", in_bytes(requests_.table().client_bytes()),
-           "Requests of this replica's clients that are not performed")
-    .gauge("waiting read bytes", in_bytes(reads_.rounds().bytes()), "Reads without an answer")
+    .gauge("requests waiting", requests_.queued(), "Requests that wait to be proposed or forwarded")
+    .gauge("outstanding bytes", in_bytes(requests_.client_bytes()), "Requests of this replica's clients that are not performed")
+    .gauge("waiting read bytes", in_bytes(read_rounds_.bytes()), "Reads without an answer")
     .gauge("waiting limit bytes", in_bytes(options_.waiting_limit_bytes),
            "Limit for each of outstanding requests, waiting reads and waiting decisions (waiting-limit)")
     .gauge("max unacknowledged peer bytes", in_bytes(parts().max_unacknowledged_peer_bytes),
            "Most bytes in flight to one replica or leader")
-    .gauge("max unacknowledged client bytes", in_bytes(outbox_.flow().max_unacknowledged_bytes()),
-           "Most bytes in flight to one client")
+    .gauge("max unacknowledged client bytes", in_bytes(clients_.max_unacknowledged_bytes()), "Most bytes in flight to one client")
     .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one peer");
   reads_.describe(all);
-  snapshots_.describe(all);
+  snapshot_service_.describe(all);
   builder<schema::RoleStatus> built{2 * status_bytes};
   auto facts = built->initReplica();
   facts.setSlotOut(slot_out());
-  facts.setDurableBelow(snapshots_.local().durable_below());
-  facts.setSnapshotBytes(snapshots_.local().bytes());
+  facts.setDurableBelow(snapshots_.durable_below());
+  facts.setSnapshotBytes(snapshots_.bytes());
   facts.setCommandsPerformed(performed);
   facts.setSessions(execution_->sessions().size());
   in_use.write(facts.initVersion());
   newest.write(facts.initNewestVersion());
-  comparison_.describe(all, facts.getComparison(), snapshots_.local().slot_in_progress());
-  progress_.memory().describe(state.machine->memory(), snapshots_.local().latest_bytes(), all, facts);
+  comparison_.describe(all, facts.getComparison(), snapshots_.slot_in_progress());
+  progress_.memory().describe(state.machine->memory(), snapshots_.latest_bytes(), all, facts);
   all.write("replica", *built);
   entries_of(*execution_->state().machine).write("state machine", built->initMachine());
   return built.finish();
@@ -99,8 +97,7 @@ message<schema::RoleStatus> replica::status() const {
 
 replica::parts_view replica::parts() const {
   auto peer_bytes = std::max(replicas_.max_unacknowledged_bytes(), leaders_.max_unacknowledged_bytes());
-  return {options_,           requests_.table(), proposer_,      decisions_, reads_.rounds(),
-          snapshots_.local(), comparison_,       outbox_.flow(), peer_bytes};
+  return {options_, requests_, proposer_, decisions_, read_rounds_, snapshots_, comparison_, clients_, peer_bytes};
 }
 
 } // namespace synod

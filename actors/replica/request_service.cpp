@@ -59,7 +59,7 @@ std::optional<std::string_view> request_service::cannot_accept_now(const request
     return "the disks of too many acceptors are full";
   if (is_too_large(request))
     return "it is too large";
-  if (!outbox_.flow().can_send_command_replies(client))
+  if (!outbox_.can_answer_commands(client))
     return "the client has too many unacknowledged bytes";
   return std::nullopt;
 }
@@ -110,7 +110,7 @@ void request_service::on_alive(schema::Alive::Reader alive, const caf::strong_ac
   if (!silent_.on_alive(alive))
     events_.ignored("Alive", "too many gateways have sent one", {{"gateway", node_ref{alive.getNode()}}});
   auto session = alive.getSession();
-  if (gateway && session != 0 && table_.has_ended(session) && outbox_.flow().can_send_refusals(gateway))
+  if (gateway && session != 0 && table_.has_ended(session) && outbox_.can_refuse(gateway))
     send_session_ended(session, gateway);
 }
 
@@ -141,7 +141,7 @@ bool request_service::answer_if_performed(const request& request, const caf::str
     outbox_.add(client, opened_reply(number, *sessions.opened_by(number)));
     return true;
   }
-  if (!outbox_.flow().can_send_refusals(client)) {
+  if (!outbox_.can_refuse(client)) {
     report(event_kind::ignored, request, "it was already performed, and flow control allows no reply to this client");
     return is_whole;
   }
@@ -174,7 +174,7 @@ void request_service::redirect(const request& request, const caf::strong_actor_p
 
 void request_service::refuse(const request& request, const caf::strong_actor_ptr& client, std::string_view reason,
                              time_point now) {
-  if (!outbox_.flow().can_send_refusals(client))
+  if (!outbox_.can_refuse(client))
     return report(event_kind::ignored, request, "flow control allows no reply to this client");
   report(event_kind::refused, request, reason);
   std::string why;

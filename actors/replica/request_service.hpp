@@ -29,13 +29,10 @@ public:
     finished, ///< answered, refused or ignored
   };
 
-  /// The four parts must outlive this object.
-  request_service(execution& state, const active_leader& leader, const state_comparison& comparison, client_outbox& outbox,
-                  size_t limit_bytes, event_reporter events = {})
-    : execution_{state}, leader_{leader}, comparison_{comparison}, outbox_{outbox}, events_{events}, table_{state, limit_bytes} {}
-
-  request_table& table() { return table_; }
-  const request_table& table() const { return table_; }
+  /// The five parts must outlive this object.
+  request_service(request_table& table, execution& state, const active_leader& leader, const state_comparison& comparison,
+                  client_outbox& outbox, event_reporter events = {})
+    : table_{table}, execution_{state}, leader_{leader}, comparison_{comparison}, outbox_{outbox}, events_{events} {}
 
   admission add(const request& request, const caf::strong_actor_ptr& client, conditions replica, time_point now);
   /// Performs the batch of slot_out, or as much of it as the turn allows, and answers its commands.
@@ -43,11 +40,8 @@ public:
   void perform(const message<schema::Pvalue>& decided, const caf::actor_clock& clock);
   /// Queues all requests of this replica's clients again, and answers those that a snapshot has shown to be performed.
   void requeue(bool next_cids_known);
-  /// Drops all handles. Call it in `on_exit`.
-  void clear() {
-    table_.clear();
-    sink_.client = nullptr;
-  }
+  /// Drops the client of a paused command. Call it in `on_exit`.
+  void clear() { sink_.client = nullptr; }
 
   /// Notes that a gateway uses its session. Notifies `gateway` if that session has ended; null means that it uses another
   /// replica.
@@ -66,7 +60,7 @@ private:
     explicit command_sink(request_service& owner) : service{owner} {}
 
     bool wanted(uint64_t session) override { return (client = service.table_.client_of(session)) != nullptr; }
-    bool can_send() override { return service.outbox_.flow().can_send_command_replies(client); }
+    bool can_send() override { return service.outbox_.can_answer_commands(client); }
     void send(builder<schema::CommandReplies>& part) override {
       if (!service.comparison_.is_quarantined())
         service.outbox_.add(client, part);
@@ -83,12 +77,12 @@ private:
   void refuse(const request& request, const caf::strong_actor_ptr& client, std::string_view reason, time_point now);
   void send_session_ended(uint64_t session, const caf::strong_actor_ptr& client);
 
+  request_table& table_;
   execution& execution_;
   const active_leader& leader_;
   const state_comparison& comparison_;
   client_outbox& outbox_;
   event_reporter events_;
-  request_table table_;
   silent_sessions silent_;
   command_sink sink_{*this}; // A paused command still refers to it.
 };

@@ -36,14 +36,23 @@ public:
   };
 
   /// A reply may follow a long command. The client's time to acknowledge it starts only then, so `add` reads `clock` itself.
-  client_outbox(const caf::actor_clock& clock, uint64_t limit_bytes, event_reporter events = {})
-    : clock_{clock}, flow_{limit_bytes}, events_{events} {}
+  /// `clock` and `flow` must outlive this object.
+  client_outbox(const caf::actor_clock& clock, clients& flow, event_reporter events = {})
+    : clock_{clock}, flow_{flow}, events_{events} {}
 
-  clients& flow() { return flow_; }
-  const clients& flow() const { return flow_; }
+  const std::vector<entry>& entries() const { return entries_; }
+
+  // Flow control; see `clients`.
+  bool can_answer_commands(const client& to) const { return flow_.can_send_command_replies(to); }
   bool can_answer_queries(const client& to) const { return flow_.can_send_query_replies(to, clock_.now()); }
-  /// Returns the messages to send. The caller clears the vector, which keeps its memory.
-  std::vector<entry>& entries() { return entries_; }
+  bool can_refuse(const client& to) const { return flow_.can_send_refusals(to); }
+
+  /// Passes each entry to `send`, in order, and empties the outbox. `send` must not add entries.
+  void drain(auto send) {
+    for (auto& next : entries_)
+      send(std::move(next));
+    entries_.clear();
+  }
 
   void add(const client& to, message<schema::Opened> reply) { entries_.push_back({to, std::move(reply)}); }
   template <class Schema>
@@ -105,7 +114,7 @@ private:
   }
 
   const caf::actor_clock& clock_;
-  clients flow_;
+  clients& flow_;
   std::vector<follower> followers_;
   event_reporter events_;
   std::vector<entry> entries_;

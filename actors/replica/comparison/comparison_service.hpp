@@ -21,9 +21,9 @@ public:
     std::optional<disk_work> store{};     ///< if this job fails, call `on_store_failed`
   };
 
-  /// `host` and `state` must outlive this object. `directory` holds the replica's snapshots.
+  /// `host`, `state` and `schedule` must outlive this object. `directory` holds the replica's snapshots.
   comparison_service(environment& host, const execution& state, node_id here, const std::filesystem::path& directory,
-                     comparison_schedule schedule, state_comparison stored)
+                     comparison_schedule& schedule, state_comparison stored)
     : host_{host},
       execution_{state},
       here_{here},
@@ -31,8 +31,8 @@ public:
       schedule_{schedule},
       digests_{std::move(stored)} {}
 
-  comparison_schedule& schedule() { return schedule_; }
   const state_comparison& digests() const { return digests_; }
+  bool has_digest() const { return digests_.own().slot_out != 0; }
   bool is_quarantined() const { return digests_.is_quarantined(); }
   state_comparison::verdict verdict() const;
 
@@ -63,7 +63,7 @@ private:
   const execution& execution_;
   node_id here_;
   std::filesystem::path path_;
-  comparison_schedule schedule_;
+  comparison_schedule& schedule_;
   state_comparison digests_;
   time_point next_report_{};
   bool is_stored_ = true;

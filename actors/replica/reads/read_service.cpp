@@ -42,7 +42,7 @@ void read_service::on_check(schema::Query::Reader check, const caf::strong_actor
   using busy = schema::QueryReplies::Busy;
   rounds_.drop_before(client, check.getNumber(), check.getFirst());
   auto is_reading = !execution_.can_read() && rounds_.holds(client);
-  if (!(is_performing || is_reading) || comparison_.is_quarantined() || !outbox_.flow().can_send_refusals(client))
+  if (!(is_performing || is_reading) || comparison_.is_quarantined() || !outbox_.can_refuse(client))
     return;
   builder<schema::QueryReplies> reply;
   reply->setBusy(is_performing ? busy::PERFORMING : busy::READING);
@@ -50,7 +50,7 @@ void read_service::on_check(schema::Query::Reader check, const caf::strong_actor
 }
 
 void read_service::refuse(uint64_t number, const caf::strong_actor_ptr& client, std::string_view reason) {
-  if (!outbox_.flow().can_send_refusals(client))
+  if (!outbox_.can_refuse(client))
     return events_.ignored("Query", "flow control allows no reply to this client", {{"number", number}});
   events_.refused("Query", reason, {{"number", number}, {"waiting_bytes", rounds_.bytes()}});
   builder<schema::QueryReplies> reply;

@@ -24,13 +24,10 @@ public:
   /// A query may miss a deadline that is this recent. Otherwise each deadline would delay reads for the time of a write.
   static constexpr std::chrono::milliseconds deadline_tolerance{100};
 
-  /// The environment and the three parts must outlive this object.
-  read_service(environment& host, execution& state, const state_comparison& comparison, client_outbox& outbox, node_id here,
-               size_t limit_bytes)
-    : host_{host}, execution_{state}, comparison_{comparison}, outbox_{outbox}, rounds_{state.members(), here, limit_bytes} {}
-
-  read_rounds& rounds() { return rounds_; }
-  const read_rounds& rounds() const { return rounds_; }
+  /// The environment and the four parts must outlive this object.
+  read_service(environment& host, read_rounds& rounds, execution& state, const state_comparison& comparison,
+               client_outbox& outbox)
+    : host_{host}, execution_{state}, comparison_{comparison}, outbox_{outbox}, rounds_{rounds} {}
 
   /// Returns true if the query waits for a round, or false if it is refused or ignored.
   bool on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client);
@@ -63,7 +60,7 @@ private:
   execution& execution_;
   const state_comparison& comparison_;
   client_outbox& outbox_;
-  read_rounds rounds_;
+  read_rounds& rounds_;
   std::chrono::nanoseconds lease_until_{0}; // for events only; 0 without a lease
 };
 

@@ -14,14 +14,14 @@ constexpr uint32_t max_repeated_installs = 3;
 
 } // namespace
 
-snapshot_service::snapshot_service(environment& host, execution& state, const state_comparison& comparison,
-                                   const options& settings, snapshots::inventory existing)
+snapshot_service::snapshot_service(environment& host, snapshots& local, execution& state, const state_comparison& comparison,
+                                   const options& settings)
   : host_{host},
     execution_{state},
     comparison_{comparison},
     here_{settings.node},
     origin_{settings.local.origin},
-    local_{host.files(), settings.local, std::move(existing), host.random()},
+    local_{local},
     copy_{host.files(), {settings.local.directory, origin_, settings.fetched_bytes_per_second}},
     serving_{host.files(), here_, settings.chunk_bytes} {
   if (auto& members = state.members(); !members.empty() && members.latest().number() > 0)

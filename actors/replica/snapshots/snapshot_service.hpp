@@ -27,19 +27,19 @@ public:
     size_t chunk_bytes;
   };
 
-  /// The environment and the two parts must outlive this object.
-  snapshot_service(environment& host, execution& state, const state_comparison& comparison, const options& settings,
-                   snapshots::inventory existing);
+  /// The environment and the three parts must outlive this object.
+  snapshot_service(environment& host, snapshots& local, execution& state, const state_comparison& comparison,
+                   const options& settings);
 
-  snapshots& local() { return local_; }
-  const snapshots& local() const { return local_; }
   snapshot_copy& copy() { return copy_; }
   const snapshot_copy& copy() const { return copy_; }
-  write_hold& hold() { return hold_; }
-  const write_hold& hold() const { return hold_; }
 
-  /// Updates `hold`, and returns whether it is active. `has_proposals`: this replica has proposals in flight.
+  /// Updates the `write_hold`, and returns `holds_writes()`. `has_proposals`: this replica has proposals in flight.
   bool update_hold(bool has_proposals, time_point now);
+  /// Returns whether writes wait for a snapshot.
+  bool holds_writes() const { return hold_.is_active(); }
+  /// All replicas will start a snapshot directly after this slot.
+  void on_comparison_proposed(slot_number slot) { hold_.on_comparison_proposed(slot); }
   /// Starts a snapshot if one is due. Returns the next disk job, or `nullopt` if there is none.
   std::optional<disk_work> next_write(time_point now);
   /// Records for how long `next_write` has blocked the replica.
@@ -81,7 +81,7 @@ private:
   const state_comparison& comparison_;
   node_id here_;
   snapshot_origin origin_;
-  snapshots local_;
+  snapshots& local_;
   bool may_delay_writes_ = execution_.state().machine->snapshots_may_delay_writes();
   write_hold hold_;
   snapshot_copy copy_;

@@ -17,7 +17,7 @@ constexpr cluster_version none{}, first{1, 1}, second{1, 2}, third{2, 3};
 struct fixture : actor_world {
   batch_stamps::stamp stamp_under(cluster_version in_use) {
     state.version = in_use;
-    subject.clock().on_cluster_time(5000, 5000, start);
+    time_source.on_cluster_time(5000, 5000, start);
     return subject.next(0, false, start).value();
   }
   bool raise_to(cluster_version version) {
@@ -30,7 +30,8 @@ struct fixture : actor_world {
   caf::actor_clock::time_point start{1h};
   replicated_state state = fresh();
   comparison_schedule schedule{0ms, start};
-  batch_stamps subject{state, schedule, third};
+  log_clock time_source;
+  batch_stamps subject{state, time_source, schedule, third};
 };
 
 } // namespace
@@ -38,7 +39,7 @@ struct fixture : actor_world {
 TEST_CASE_FIXTURE(fixture, "a requested comparison needs one batch, which waits for cluster time") {
   CHECK(subject.on_request(schema::Compare::Reader{}));
   CHECK_FALSE(subject.next(0, false, start).has_value());
-  subject.clock().on_cluster_time(5000, 5000, start);
+  time_source.on_cluster_time(5000, 5000, start);
   auto stamp = subject.next(0, false, start).value();
   CHECK(stamp.time == 5000);
   CHECK(stamp.needs_batch);

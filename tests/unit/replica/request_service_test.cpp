@@ -17,9 +17,11 @@ struct fixture : actor_world {
   execution state{fresh()};
   state_comparison comparison;
   probe client{*this};
-  client_outbox outbox{system.clock(), 1 << 20};
+  clients flow{1 << 20};
+  client_outbox outbox{system.clock(), flow};
   active_leader leader{0, 2s};
-  request_service subject{state, leader, comparison, outbox, 1 << 20};
+  request_table table{state, 1 << 20};
+  request_service subject{table, state, leader, comparison, outbox};
 };
 
 } // namespace

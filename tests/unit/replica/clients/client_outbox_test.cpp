@@ -13,7 +13,8 @@ namespace {
 
 struct fixture : actor_world {
   probe client{*this};
-  client_outbox subject{system.clock(), 1 << 20};
+  clients flow{1 << 20};
+  client_outbox subject{system.clock(), flow};
 };
 
 } // namespace

@@ -16,11 +16,12 @@ struct fixture : actor_world {
     uint64_t count = 0;
     for (; decisions > 0; --decisions)
       subject.add_for_followers(decided, now);
-    for (auto& entry : std::exchange(subject.entries(), {}))
+    subject.drain([&](const client_outbox::entry& entry) {
       if (entry.to == to.ptr()) {
         ++count;
         last_ack_offset = std::get<client_outbox::decision>(entry.content).ack_offset;
       }
+    });
     return count;
   }
 
@@ -28,8 +29,8 @@ struct fixture : actor_world {
 
   message<schema::Pvalue> decided = builder<schema::Pvalue>{}.finish();
   uint64_t unit = decided.size_bytes();
-  client_outbox subject{system.clock(), 20 * unit};
-  clients& counted = subject.flow();
+  clients counted{20 * unit};
+  client_outbox subject{system.clock(), counted};
   client_outbox::time_point now{std::chrono::hours{1}};
   uint64_t last_ack_offset = 0;
 };

@@ -19,7 +19,8 @@ struct fixture : actor_world {
   waiting_disk disk;
   test_environment host{system, &disk.files()};
   execution state{fresh()};
-  comparison_service subject{host, state, 0, "/data", {0ms, start}, {}};
+  comparison_schedule schedule{0ms, start};
+  comparison_service subject{host, state, 0, "/data", schedule, {}};
 };
 
 } // namespace

@@ -19,8 +19,10 @@ struct fixture : actor_world {
   execution state{fresh()};
   state_comparison comparison;
   probe client{*this};
-  client_outbox outbox{system.clock(), 1 << 20};
-  read_service subject{host, state, comparison, outbox, 0, 1 << 20};
+  clients flow{1 << 20};
+  client_outbox outbox{system.clock(), flow};
+  read_rounds rounds{state.members(), 0, 1 << 20};
+  read_service subject{host, rounds, state, comparison, outbox};
 };
 
 } // namespace

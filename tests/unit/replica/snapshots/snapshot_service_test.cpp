@@ -20,14 +20,15 @@ struct fixture : actor_world {
   test_environment host{system, &disk.files()};
   execution state{fresh()};
   state_comparison comparison;
-  snapshot_service subject{host, state, comparison, {0, {"/data", {}, 4096}, 1 << 20, 1024}, {}};
+  snapshots local{disk.files(), {"/data", {}, 4096}, {}, 1};
+  snapshot_service subject{host, local, state, comparison, {0, {"/data", {}, 4096}, 1 << 20, 1024}};
 };
 
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "the older snapshot counts as durable until the replica is quarantined") {
-  subject.local().add({10, 1, 100});
-  subject.local().add({20, 2, 100});
+  local.add({10, 1, 100});
+  local.add({20, 2, 100});
   CHECK(subject.take_report({20, 20}, start)->getBelow() == 10);
   CHECK_FALSE(subject.take_report({20, 20}, start));
   comparison.quarantine();
