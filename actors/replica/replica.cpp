@@ -25,9 +25,7 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
     comparison_{*environment_,        *execution_,
                 options_.node,        options_.snapshots.directory,
                 comparison_schedule_, std::move(before.comparison)},
-    snapshots_{environment_->files(), options_.snapshots, std::move(before.snapshots), environment_->random()},
-    snapshot_service_(*environment_, snapshots_, *execution_, comparison_.digests(),
-                      {options_.node, options_.snapshots, options_.snapshot_bytes_per_second, options_.snapshot_chunk_bytes}) {}
+    snapshots_{environment_->files(), options_.snapshots, std::move(before.snapshots), environment_->random()} {}
 
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);

@@ -211,7 +211,12 @@ private:
   read_service reads_{*environment_, read_rounds_, *execution_, comparison_.digests(), outbox_};
   catch_up catch_up_{execution_->members(), options_.window, options_.node, events_};
   snapshots snapshots_;
-  snapshot_service snapshot_service_;
+  snapshot_service snapshot_service_{
+    *environment_, snapshots_, *execution_, comparison_.digests(),
+    snapshot_service::options{options_.node, options_.snapshots.origin, options_.snapshot_chunk_bytes}};
+  snapshot_fetcher fetcher_{
+    *environment_, snapshots_, *execution_, comparison_.digests(),
+    snapshot_copy::options{options_.snapshots.directory, options_.snapshots.origin, options_.snapshot_bytes_per_second}};
   subscribers subscribers_;
   progress_reports progress_{*environment_, execution_->state(), options_.window, options_.file_options};
 

@@ -96,8 +96,7 @@ subscribers::source replica::notification_source() const {
 
 /// Returns whether new sessions should use another replica.
 bool replica::is_catching_up(time_point now) const {
-  return !replicas_.empty()
-         && (snapshot_service_.copy().wanted() || snapshot_service_.copy().catching_up() || catch_up_.is_lagging(now));
+  return !replicas_.empty() && (fetcher_.is_catching_up() || catch_up_.is_lagging(now));
 }
 
 void replica::ask(const catch_up::plan& plan) {
@@ -169,7 +168,7 @@ void replica::take_snapshot() {
 }
 
 void replica::report_durable() {
-  auto report = snapshot_service_.take_report(gap(), clock().now());
+  auto report = snapshot_service_.take_report(fetcher_.on_progress(gap()), clock().now());
   if (!report)
     return;
   for (auto& to : acceptors_)
@@ -192,38 +191,37 @@ void replica::on_ask_snapshot(const message<schema::AskSnapshot>& request) {
 
 /// Requests the next snapshot chunk, if the replica can catch up only with a snapshot.
 void replica::fetch_snapshot() {
-  if (auto [source, ask_snapshot] = snapshot_service_.next_request(catch_up_, replicas_.nodes(), leader_.node(), clock().now());
+  if (auto [source, ask_snapshot] = fetcher_.next_request(catch_up_, replicas_.nodes(), leader_.node(), clock().now());
       ask_snapshot)
     send(replicas_.handle_of(source), ask_snapshot);
 }
 
 void replica::on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk) {
-  auto fresh = !snapshot_service_.copy().in_progress();
-  if (auto work = snapshot_service_.on_chunk(chunk))
+  auto fresh = !fetcher_.is_downloading();
+  if (auto work = fetcher_.on_chunk(chunk))
     submit(std::move(*work), [this](auto& failure) { on_copied(failure); });
-  if (fresh && snapshot_service_.copy().in_progress())
+  if (fresh && fetcher_.is_downloading())
     report_durable(); // The acceptors must keep the slots after this snapshot.
 }
 
 void replica::on_copied(const caf::error& failure) {
   using outcome = snapshot_copy::outcome;
-  switch (snapshot_service_.copy().done(failure, clock().now())) {
+  switch (fetcher_.on_job_done(failure, clock().now())) {
     case outcome::needs_more:
       return fetch_snapshot();
     case outcome::complete:
-      return submit(snapshot_service_.copy().restore(options_.fresh_state()), [this](auto& why) { on_copied(why); });
+      return submit(fetcher_.restore(options_.fresh_state()), [this](auto& why) { on_copied(why); });
     case outcome::restored:
       return install_snapshot();
     case outcome::failed:
-      environment_->log().warn("replica: cannot use the fetched snapshot: {}; trying the next replica after a pause",
-                               snapshot_service_.copy().problem());
+      return; // A later tick asks the next replica.
   }
 }
 
 /// Continues from the fetched snapshot, as if its slots had been performed here.
 void replica::install_snapshot() {
   auto now = clock().now();
-  if (!snapshot_service_.install(now))
+  if (!fetcher_.install(now))
     return;
   if (comparison_.has_digest()) {
     comparison_.set_digest({});

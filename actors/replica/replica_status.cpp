@@ -79,6 +79,7 @@ message<schema::RoleStatus> replica::status() const {
     .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one peer");
   reads_.describe(all);
   snapshot_service_.describe(all);
+  fetcher_.describe(all);
   builder<schema::RoleStatus> built{2 * status_bytes};
   auto facts = built->initReplica();
   facts.setSlotOut(slot_out());

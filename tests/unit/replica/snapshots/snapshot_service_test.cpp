@@ -21,7 +21,7 @@ struct fixture : actor_world {
   execution state{fresh()};
   state_comparison comparison;
   snapshots local{disk.files(), {"/data", {}, 4096}, {}, 1};
-  snapshot_service subject{host, local, state, comparison, {0, {"/data", {}, 4096}, 1 << 20, 1024}};
+  snapshot_service subject{host, local, state, comparison, {0, {}, 1024}};
 };
 
 } // namespace
@@ -29,10 +29,10 @@ struct fixture : actor_world {
 TEST_CASE_FIXTURE(fixture, "the older snapshot counts as durable until the replica is quarantined") {
   local.add({10, 1, 100});
   local.add({20, 2, 100});
-  CHECK(subject.take_report({20, 20}, start)->getBelow() == 10);
-  CHECK_FALSE(subject.take_report({20, 20}, start));
+  CHECK(subject.take_report({}, start)->getBelow() == 10);
+  CHECK_FALSE(subject.take_report({}, start));
   comparison.quarantine();
-  CHECK(subject.take_report({20, 20}, start)->getBelow() == 1);
+  CHECK(subject.take_report({}, start)->getBelow() == 1);
 }
 
 } // namespace synod::snapshot_service_test

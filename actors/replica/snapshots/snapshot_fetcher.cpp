@@ -1,0 +1,118 @@
+#include "synod/actors/replica/snapshots/snapshot_fetcher.hpp"
+
+#include <spdlog/spdlog.h>
+
+namespace synod {
+
+std::pair<node_id, message<schema::AskSnapshot>> snapshot_fetcher::next_request(const catch_up& learning,
+                                                                                const node_set& replicas,
+                                                                                std::optional<node_id> leading, time_point now) {
+  auto was_wanted = copy_.wanted();
+  if (!was_wanted && execution_.is_paused())
+    return {}; // The client of the long command would lose its result.
+  if (learning.needs_snapshot(execution_.slot_out()) && !comparison_.is_quarantined())
+    copy_.want(execution_.slot_out());
+  else if (copy_.wanted())
+    copy_.give_up();
+  auto* cause = execution_.members().empty() ? "it is joining and has no state"
+                : learning.is_stranded()     ? "the connected acceptors cannot provide the missing slots"
+                                             : "the missing slots were truncated";
+  if (copy_.wanted() && !was_wanted)
+    events_.changed("looking for a snapshot", cause, {{"slot_out", execution_.slot_out()}});
+  else if (!copy_.wanted() && was_wanted)
+    events_.changed("continuing without a snapshot", "the log may provide the missing slots",
+                    {{"slot_out", execution_.slot_out()}});
+  if (auto work = copy_.discard())
+    host_.files().submit(work->lane, std::move(work->run), {});
+  if (copy_.should_report_no_source(now))
+    host_.log().error("replica: cannot catch up from slot {}: {}, and no other replica offers a snapshot; check that the "
+                      "other nodes are running and reachable",
+                      execution_.slot_out(), cause);
+  auto next_chunk = copy_.to_ask(replicas, leading, now);
+  if (!next_chunk)
+    return {};
+  builder<schema::AskSnapshot> ask;
+  ask->setAbove(next_chunk->above);
+  ask->setToken(next_chunk->token);
+  ask->setOffset(next_chunk->offset);
+  return {next_chunk->replica, ask.finish()};
+}
+
+std::optional<disk_work> snapshot_fetcher::on_chunk(const message<schema::SnapshotChunk>& chunk) {
+  auto fresh = !copy_.in_progress();
+  auto work = copy_.on_chunk(*chunk);
+  if (!work)
+    events_.ignored("SnapshotChunk", copy_.ignore_reason(),
+                    {{"replica", node_ref{chunk->getNode()}}, {"offset", chunk->getOffset()}});
+  if (fresh && copy_.in_progress()) {
+    host_.log().info("replica: fetching a snapshot from node {}: bytes={} slot_out={}", execution_.name_of(chunk->getNode()),
+                     copy_.bytes(), copy_.slot_out());
+    events_.changed("fetching a snapshot", "the first chunk arrived",
+                    {{"replica", node_ref{chunk->getNode()}}, {"slot_out", copy_.slot_out()}});
+  }
+  return work;
+}
+
+snapshot_copy::outcome snapshot_fetcher::on_job_done(const caf::error& failure, time_point now) {
+  auto next = copy_.done(failure, now);
+  if (next == snapshot_copy::outcome::failed)
+    host_.log().warn("replica: cannot use the fetched snapshot: {}; trying the next replica after a pause", copy_.problem());
+  return next;
+}
+
+bool snapshot_fetcher::install(time_point now) {
+  auto fetched = copy_.take();
+  if (comparison_.is_quarantined()) { // The fetch has started before the quarantine.
+    dispose(std::move(fetched.state));
+    return false;
+  }
+  local_.add(fetched.info);
+  if (fetched.state.slot_out <= execution_.slot_out()) {
+    mark_rare<"replica: has passed the snapshot that it has fetched">();
+    events_.ignored("fetched snapshot", "its slots were already performed",
+                    {{"snapshot", fetched.state.slot_out}, {"slot_out", execution_.slot_out()}});
+    dispose(std::move(fetched.state));
+    return false;
+  }
+  events_.changed("continuing from a snapshot", "the fetched file is intact", {{"slot_out", fetched.state.slot_out}});
+  host_.log().info("replica: installed a snapshot of slot {}, skipping {} slots", fetched.state.slot_out,
+                   fetched.state.slot_out - execution_.slot_out());
+  mark_rare<"replica: installs a snapshot">();
+  local_.give_up(now); // A snapshot in progress refers to the old state.
+  copy_.installed();
+  dispose(execution_.install(std::move(fetched.state)));
+  return true;
+}
+
+/// Destroys a state in a disk job, because freeing a large state would block the replica.
+void snapshot_fetcher::dispose(replicated_state obsolete) {
+  auto moved = std::make_shared<std::optional<replicated_state>>(std::move(obsolete));
+  auto destroy = [moved] {
+    moved->reset();
+    return caf::error{};
+  };
+  host_.files().submit(disk::lane::bulk, destroy, {});
+}
+
+// Acceptors keep the slots after a fetched snapshot until the replica has caught up, or it would need another snapshot.
+snapshot_fetcher::needed_log snapshot_fetcher::on_progress(slot_gap gap) {
+  copy_.note_progress(gap.slot_out, gap.target);
+  if (auto fetched = copy_.slot_out(); fetched != 0)
+    return {.snapshot = fetched, .keep_from = fetched};
+  return {.keep_from = copy_.catching_up() ? gap.slot_out : 0};
+}
+
+void snapshot_fetcher::describe(status_entries& to) const {
+  to.gauge("snapshot bytes fetched", in_bytes(copy_.fetched_bytes()), "Received part of the snapshot that is being fetched")
+    .gauge("snapshot bytes to fetch", in_bytes(copy_.bytes()), "Size of the snapshot that is being fetched")
+    .gauge("repeated snapshot installs", copy_.repeated_installs(), "Snapshots that were fetched without catching up")
+    .problem("no-space-for-snapshot", copy_.lacks_space(),
+             "the disk of this node has no space for the snapshot that its replica needs; enlarge the disk, or move the folder "
+             "'previous' out of the data directory if it exists")
+    .problem("snapshots-in-vain", copy_.repeated_installs() >= max_repeated_installs,
+             fmt::format("the replica of this node has fetched {} snapshots without catching up; raise snapshot-rate of "
+                         "[replica], or spare-limit of [acceptor]",
+                         copy_.repeated_installs()));
+}
+
+} // namespace synod

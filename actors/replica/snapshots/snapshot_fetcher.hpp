@@ -1,0 +1,65 @@
+// Brings a lagging replica forward with the snapshot of another one.
+#pragma once
+
+#include "synod/actors/replica/catch_up/catch_up.hpp"
+#include "synod/actors/replica/snapshots/snapshot_copy.hpp"
+#include "synod/actors/role/environment.hpp"
+
+namespace synod {
+
+/// Decides when the replica needs a snapshot, builds AskSnapshot, and installs the state that `snapshot_copy` has downloaded.
+/// The caller submits the returned disk jobs, and reports their results. A quarantined replica installs no snapshot.
+///
+/// Bounds: those of `snapshot_copy`.
+class snapshot_fetcher {
+public:
+  using time_point = backoff::time_point;
+
+  /// The slots that acceptors must keep for this replica.
+  struct needed_log {
+    slot_number snapshot = 0;  ///< slot_out of the snapshot that is being fetched; 0: none
+    slot_number keep_from = 0; ///< 0: none
+  };
+
+  /// The environment and the three parts must outlive this object.
+  snapshot_fetcher(environment& host, snapshots& local, execution& state, const state_comparison& comparison,
+                   snapshot_copy::options settings)
+    : host_{host}, local_{local}, execution_{state}, comparison_{comparison}, copy_{host.files(), std::move(settings)} {}
+
+  /// Returns a replica and the request for its next chunk. The request is null if none is due, or if the log suffices to catch
+  /// up.
+  std::pair<node_id, message<schema::AskSnapshot>> next_request(const catch_up& learning, const node_set& replicas,
+                                                                std::optional<node_id> leading, time_point now);
+  /// Returns the disk job that writes the chunk, or `nullopt` if the chunk is ignored.
+  std::optional<disk_work> on_chunk(const message<schema::SnapshotChunk>& chunk);
+  /// Returns the disk job that loads the complete file into `fresh`.
+  disk_work restore(replicated_state fresh) { return copy_.restore(std::move(fresh)); }
+  /// Call after a job of `on_chunk` or `restore`. Returns the next step, and logs a failure.
+  snapshot_copy::outcome on_job_done(const caf::error& failure, time_point now);
+  /// Replaces the state by the fetched one, unless the replica has passed that state in the meantime (R4). Returns true if it
+  /// did.
+  bool install(time_point now);
+
+  /// Notes whether the replica has caught up after a snapshot. Returns the slots that it still needs.
+  needed_log on_progress(slot_gap gap);
+  /// Returns true from the first chunk until the download is installed or cancelled.
+  bool is_downloading() const { return copy_.in_progress(); }
+  /// Returns whether the replica needs a snapshot, or has installed one and has not caught up since.
+  bool is_catching_up() const { return copy_.wanted() || copy_.catching_up(); }
+
+  void describe(status_entries& to) const;
+
+private:
+  static constexpr uint32_t max_repeated_installs = 3;
+
+  void dispose(replicated_state obsolete);
+
+  environment& host_;
+  event_reporter events_{host_, "replica"};
+  snapshots& local_;
+  execution& execution_;
+  const state_comparison& comparison_;
+  snapshot_copy copy_;
+};
+
+} // namespace synod
