@@ -6,15 +6,6 @@
 
 namespace synod {
 
-namespace {
-
-template <class Handle>
-bool is_peer_on(node_id node, const peers<Handle>& connected, const caf::strong_actor_ptr& sender) {
-  return sender && caf::actor_cast<caf::strong_actor_ptr>(connected.handle_of(node)) == sender;
-}
-
-} // namespace
-
 // -- setup --------------------------------------------------------------------
 
 replica::replica(caf::actor_config& config, environment_ptr environment, recovered before, options opts)
@@ -31,76 +22,32 @@ replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
   execution_->use_clock(clock());
   execution_->on_failed = [this](const std::string& text) { failure_log_.log({}, text, clock().now()); };
-  set_down_handler([this](const caf::down_msg& down) {
-    outbox_.forget(down.source);
-    read_rounds_.forget(down.source);
-  });
+  set_down_handler([this](const caf::down_msg& down) { on_client_down(down.source); });
   delayed_send(this, tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
     [this](explain_atom, uint64_t slot) { return history_.explain(slot, slot_out()); },
     [this](const request& request) { on_request(request); },
-    [this](forward_atom, const request& request, uint64_t ack_offset) {
-      note_ack_offset(ack_offset);
-      on_forward(request);
-    },
+    [this](forward_atom, const request& request, uint64_t ack_offset) { on_forward(request, ack_offset); },
     [this](const message<schema::Query>& query) { on_query(query); },
-    [this](const message<schema::Alive>& alive) {
-      if (replicas_.has(current_sender()))
-        return request_service_.on_alive(*alive, nullptr);
-      for (auto& to : replicas_)
-        send(to.handle, alive);
-      request_service_.on_alive(*alive, current_sender());
-      send_replies();
-    },
-    [this](const message<schema::Health>& health) {
-      request_service_.close_silent_sessions(health->getRound(), proposes(), clock().now());
-      propose();
-    },
+    [this](const message<schema::Alive>& alive) { on_alive(alive); },
+    [this](const message<schema::Health>& health) { on_health(health); },
     [this](const message<schema::Subscribe>& request) { on_subscribe(request); },
-    [this](decision_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) {
-      note_ack_offset(ack_offset);
-      on_decision(pvalue);
-    },
+    [this](decision_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) { on_decision(pvalue, ack_offset); },
     [this](const message<schema::Leading>& leading) { on_leading(leading); },
     [this](const message<schema::Received>& received) { on_received(received); },
-    [this](const message<schema::Highest>& highest) {
-      reads_.on_highest(highest, clock().now());
-      serve_reads();
-    },
-    [this](const message<schema::Leased>& lease) {
-      if (!is_peer_on(options_.node, leaders_, current_sender()))
-        return events_.ignored("Leased", "the sender is not the local leader");
-      reads_.on_leased(lease);
-    },
-    [this](const message<schema::Learned>& learned) {
-      catch_up_.report_if_late(*learned, slot_out());
-      perform_learned(catch_up_.on_learned(learned), slot_out());
-    },
+    [this](const message<schema::Highest>& highest) { on_highest(highest); },
+    [this](const message<schema::Leased>& lease) { on_leased(lease); },
+    [this](const message<schema::Learned>& learned) { on_learned(learned); },
     [this](const message<schema::AskSnapshot>& request) { on_ask_snapshot(request); },
     [this](const message<schema::SnapshotChunk>& chunk) { on_snapshot_chunk(chunk); },
     [this](const message<schema::Raise>& raise) { on_operator_request("Raise", raise); },
     [this](const message<schema::Compare>& request) { on_operator_request("Compare", request); },
-    [this](const message<schema::StateDigest>& report) {
-      if (!is_peer_on(report->getNode(), replicas_, current_sender()))
-        return events_.ignored("StateDigest", "the sender is not a connected replica",
-                               {{"replica", node_ref{report->getNode()}}});
-      comparison_.on_report(*report);
-      judge_state();
-    },
+    [this](const message<schema::StateDigest>& report) { on_state_digest(report); },
     [](const io_completed& completion) { completion.then(completion.failure); },
-    [this](wake_atom) {
-      if (resumes_at_ && clock().now() >= *resumes_at_)
-        resume_work();
-      propose();
-      serve_reads();
-      schedule_expiry();
-    },
-    [this](follow_atom, uint64_t window_bytes) {
-      if (outbox_.follow(current_sender(), window_bytes))
-        monitor(current_sender());
-    },
+    [this](wake_atom) { on_wake(); },
+    [this](follow_atom, uint64_t window_bytes) { on_follow(window_bytes); },
     [this](tick_atom) { on_tick(); },
   };
 }
@@ -129,7 +76,7 @@ void replica::on_request(const request& request) {
   if (request->isConfiguration())
     return on_configuration(request);
   auto now = clock().now();
-  auto added = request_service_.add(request, current_sender(), {is_catching_up(now), proposer_.next_cids_known(gap())}, now);
+  auto added = request_service_.add(request, current_sender(), {is_catching_up(now), next_cids_known()}, now);
   if (added == admission::finished) // refused, or a repetition
     return send_replies();
   send_requests(); // Calls propose(), or forwards to the replica that proposes.
@@ -152,7 +99,8 @@ void replica::propose() {
 }
 
 // decision: add it to `decisions`, then perform all slots that are ready. A decision is valid under any ballot.
-void replica::on_decision(const message<schema::Pvalue>& pvalue) {
+void replica::on_decision(const message<schema::Pvalue>& pvalue, uint64_t ack_offset) {
+  note_ack_offset(ack_offset);
   on_ballot(ballot_of(pvalue->getBallot()), 0); // A decision may arrive before the first heartbeat of a new leader.
   if (pvalue->getSlot() >= slot_out())
     history_.received(pvalue->getSlot(), environment_->wall_clock_ms());
@@ -211,18 +159,33 @@ void replica::send_requests() {
 /// Moves a batch from `requests` to `proposals`, and increments slot_in. Returns the proposal, or null if none is due.
 message<schema::Pvalue> replica::next_proposal(time_point now) {
   requests_.hold_writes(snapshot_service_.update_hold(proposer_.in_flight() > 0, now));
-  auto snapshot_is_near = snapshots_.is_near(requests_.bytes()) && !replicas_.empty() && !comparison_.is_quarantined();
-  auto stamp = stamps_.next(proposer_.in_flight(), snapshot_is_near, now);
+  auto stamp = stamps_.next(proposer_.in_flight(), can_compare_next_snapshot(), now);
   if (!stamp)
     return {};
-  auto proposal = proposer_.propose({*leader_.adopted(), catch_up_.decided_below(), decisions_.all(), *execution_, stamp->time,
-                                     now, options_.node, stamp->version, stamp->comparison},
-                                    stamp->needs_batch);
-  if (proposal)
-    stamps_.on_proposed(*stamp, now);
-  if (proposal && stamp->comparison != comparison_schedule::mark::NONE)
+  auto proposal = proposer_.propose(view_for_proposer(*stamp, now), stamp->needs_batch);
+  if (!proposal)
+    return {};
+  stamps_.on_proposed(*stamp, now);
+  if (stamp->comparison != comparison_schedule::mark::NONE)
     snapshot_service_.on_comparison_proposed(proposal->getSlot());
   return proposal;
+}
+
+/// Returns whether a snapshot is due soon, and could also serve for a comparison with other replicas.
+bool replica::can_compare_next_snapshot() const {
+  return snapshots_.is_near(requests_.bytes()) && !replicas_.empty() && !comparison_.is_quarantined();
+}
+
+proposer::replica_view replica::view_for_proposer(const batch_stamps::stamp& stamp, time_point now) const {
+  return {.active = *leader_.adopted(),
+          .decided_below = catch_up_.decided_below(),
+          .decisions = decisions_.all(),
+          .performed = *execution_,
+          .time = stamp.time,
+          .now = now,
+          .self = options_.node,
+          .version = stamp.version,
+          .comparison = stamp.comparison};
 }
 
 /// Sends proposals in slot order while flow control allows. `on_received` and `on_tick` send the rest.
@@ -251,7 +214,12 @@ bool replica::forward(const request& request) {
 }
 
 // A request that another replica has forwarded. That replica sends it again until it is performed, so it may be dropped here.
-void replica::on_forward(const request& request) {
+void replica::on_forward(const request& request, uint64_t ack_offset) {
+  note_ack_offset(ack_offset);
+  propose_forwarded(request);
+}
+
+void replica::propose_forwarded(const request& request) {
   auto ignore = [&](std::string_view reason) {
     request_service_.report(event_kind::ignored, request, reason, "forwarded request");
   };
@@ -263,11 +231,10 @@ void replica::on_forward(const request& request) {
     return ignore("it was already performed");
   if (request->isConfiguration() && leader_.refuses_writes(clock().now())) { // Blocked proposals may occupy the whole window.
     proposer_.restart(slot_out());
-    request_service_.requeue(proposer_.next_cids_known(gap()));
+    request_service_.requeue(next_cids_known());
     send_replies();
   }
-  if (auto added = requests_.add(request, nullptr, true, proposer_.next_cids_known(gap()));
-      added != request_table::outcome::taken)
+  if (auto added = requests_.add(request, nullptr, true, next_cids_known()); added != request_table::outcome::taken)
     ignore(added == request_table::outcome::repeated ? "it is already in progress" : requests_.refusal_reason());
   propose();
 }
@@ -279,7 +246,7 @@ void replica::on_configuration(const request& request) {
   if (execution_->is_performed(*request))
     return request_service_.report(event_kind::ignored, request, "the configuration was already decided");
   if (proposes())
-    on_forward(request);
+    propose_forwarded(request);
   else if (!forward(request))
     request_service_.report(event_kind::ignored, request,
                             "the proposing replica is unknown, disconnected or blocked by flow control");
@@ -431,7 +398,7 @@ void replica::on_ballot(ballot active, slot_number free_slot) {
   proposer_.restart(std::max(slot_out(), free_slot));
   events_.changed(proposes() ? "proposing" : "forwarding", "a new leader is active",
                   {{"leader", node_ref{active.leader}}, {"ballot", active}, {"slot_in", proposer_.slot_in()}});
-  request_service_.requeue(proposer_.next_cids_known(gap()));
+  request_service_.requeue(next_cids_known());
   send_requests();
 }
 

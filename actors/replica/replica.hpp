@@ -104,18 +104,22 @@ private:
 
   void on_request(const request& request);
   void propose();
-  void on_decision(const message<schema::Pvalue>& pvalue);
+  void on_decision(const message<schema::Pvalue>& pvalue, uint64_t ack_offset);
   void perform_decided();
   void perform(const message<schema::Pvalue>& decided, time_point now);
 
   // -- proposing and forwarding
 
   bool proposes() const;
+  bool next_cids_known() const { return proposer_.next_cids_known(gap()); }
   void send_requests();
   message<schema::Pvalue> next_proposal(time_point now);
+  bool can_compare_next_snapshot() const;
+  proposer::replica_view view_for_proposer(const batch_stamps::stamp& stamp, time_point now) const;
   void send_proposals(const std::vector<message<schema::Pvalue>>& pvalues);
   bool forward(const request& request);
-  void on_forward(const request& request);
+  void on_forward(const request& request, uint64_t ack_offset);
+  void propose_forwarded(const request& request);
   void on_configuration(const request& request);
   template <class Schema>
   void on_operator_request(const char* subject, const message<Schema>& content);
@@ -125,6 +129,8 @@ private:
 
   void store_decision(const message<schema::Pvalue>& pvalue);
   std::optional<std::string_view> cannot_perform_now(time_point now) const;
+  /// Returns whether the next slot is decided, but other actors run first.
+  bool waits_for_turn() const { return !execution_->can_perform() && decisions_.has(slot_out()); }
   void note_performed(const message<schema::Pvalue>& decided, time_point now);
   void after_performing();
   void announce_configuration();
@@ -137,8 +143,14 @@ private:
   // -- clients
 
   void send_replies();
+  void on_client_down(const caf::actor_addr& client);
+  void on_alive(const message<schema::Alive>& alive);
+  void on_health(const message<schema::Health>& health);
   void on_query(const message<schema::Query>& query);
+  void on_highest(const message<schema::Highest>& highest);
+  void on_leased(const message<schema::Leased>& lease);
   void serve_reads();
+  void on_follow(uint64_t window_bytes);
   void on_subscribe(const message<schema::Subscribe>& request);
   void serve_subscribers();
   subscribers::source notification_source() const;
@@ -148,12 +160,14 @@ private:
   slot_gap gap() const { return {slot_out(), catch_up_.target(decisions_.all(), read_rounds_.waits_for())}; }
   bool is_catching_up(time_point now) const;
   void ask(const catch_up::plan& plan);
+  void on_learned(const message<schema::Learned>& learned);
   void perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before);
 
   // -- snapshots
 
   void submit(disk_work work, std::function<void(const caf::error&)> then);
   void take_snapshot();
+  void on_snapshot_written(const caf::error& failure);
   void report_durable();
   void on_ask_snapshot(const message<schema::AskSnapshot>& request);
   void fetch_snapshot();
@@ -163,6 +177,7 @@ private:
 
   // -- comparing states
 
+  void on_state_digest(const message<schema::StateDigest>& report);
   void judge_state();
   void report_digest();
 
@@ -177,6 +192,7 @@ private:
   // -- timers and turns
 
   void on_tick();
+  void on_wake();
   void wake_at(time_point when);
   void schedule_expiry();
   void yield(std::chrono::nanoseconds pause = std::chrono::microseconds{1});

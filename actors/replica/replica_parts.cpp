@@ -8,8 +8,9 @@ namespace synod {
 
 namespace {
 
-bool waits_for_turn(const execution& performed, const decisions& stored) {
-  return !performed.can_perform() && stored.has(performed.slot_out());
+template <class Handle>
+bool is_peer_on(node_id node, const peers<Handle>& connected, const caf::strong_actor_ptr& sender) {
+  return sender && caf::actor_cast<caf::strong_actor_ptr>(connected.handle_of(node)) == sender;
 }
 
 } // namespace
@@ -34,13 +35,34 @@ void replica::send_replies() {
     yield();
 }
 
+void replica::on_client_down(const caf::actor_addr& client) {
+  outbox_.forget(client);
+  read_rounds_.forget(client);
+}
+
+// Alive: a gateway uses its session. The gateway's replica passes the message on to all other replicas.
+void replica::on_alive(const message<schema::Alive>& alive) {
+  if (replicas_.has(current_sender()))
+    return request_service_.on_alive(*alive, nullptr);
+  for (auto& to : replicas_)
+    send(to.handle, alive);
+  request_service_.on_alive(*alive, current_sender());
+  send_replies();
+}
+
+// Health: the local node has completed a round of probes. The silence of sessions is measured in these rounds.
+void replica::on_health(const message<schema::Health>& health) {
+  request_service_.close_silent_sessions(health->getRound(), proposes(), clock().now());
+  propose();
+}
+
 // Query: a read, which takes no slot (section 4.5).
 void replica::on_query(const message<schema::Query>& query) {
   auto client = current_sender();
   if (!client)
     return events_.ignored("Query", "it has no sender", {{"number", query->getNumber()}});
   if (query->getIsCheck()) {
-    auto is_working = waits_for_turn(*execution_, decisions_) || snapshot_service_.holds_writes();
+    auto is_working = waits_for_turn() || snapshot_service_.holds_writes();
     reads_.on_check(*query, client, is_working && !is_catching_up(clock().now()));
     return send_replies();
   }
@@ -49,6 +71,17 @@ void replica::on_query(const message<schema::Query>& query) {
   if (!reads_.on_query(query, client))
     return send_replies();
   serve_reads();
+}
+
+void replica::on_highest(const message<schema::Highest>& highest) {
+  reads_.on_highest(highest, clock().now());
+  serve_reads();
+}
+
+void replica::on_leased(const message<schema::Leased>& lease) {
+  if (!is_peer_on(options_.node, leaders_, current_sender()))
+    return events_.ignored("Leased", "the sender is not the local leader");
+  reads_.on_leased(lease);
 }
 
 /// Starts or retries a read round if one is due, and answers the queries that are ready.
@@ -68,6 +101,11 @@ void replica::serve_reads() {
   for (auto next : {read_rounds_.next_round_time(), read_rounds_.retry_time()})
     if (next)
       wake_at(*next);
+}
+
+void replica::on_follow(uint64_t window_bytes) {
+  if (outbox_.follow(current_sender(), window_bytes))
+    monitor(current_sender());
 }
 
 // Subscribe: send the next notifications, now or when there are some.
@@ -109,6 +147,11 @@ void replica::ask(const catch_up::plan& plan) {
       send(to->handle, catch_up_.learn(learn, gap()));
 }
 
+void replica::on_learned(const message<schema::Learned>& learned) {
+  catch_up_.report_if_late(*learned, slot_out());
+  perform_learned(catch_up_.on_learned(learned), slot_out());
+}
+
 /// A reply may contain more values than `decisions_` can store, so they are performed in between. `before` is slot_out at the
 /// time of the reply.
 void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before) {
@@ -128,7 +171,7 @@ void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_
     events_.changed("caught up", "it has learned all missing slots", {{"slot_out", slot_out()}});
   if (catch_up_.needs_snapshot(slot_out()))
     return fetch_snapshot();
-  if (has_values && waits_for_turn(*execution_, decisions_))
+  if (has_values && waits_for_turn())
     learned_at_ = learned_at_.value_or(before);
   if (!learned_at_)
     ask(slot_out() > before ? catch_up_.on_progress(slot_out(), gap().target, connected_acceptors_, clock().now())
@@ -150,21 +193,23 @@ void replica::take_snapshot() {
   auto awaits_proposals = proposer_.in_flight() > 0 && (snapshots_.taking() || comparison_schedule_.marked() != slot_out());
   snapshot_service_.update_hold(awaits_proposals, start);
   if (auto work = snapshot_service_.next_write(start))
-    submit(std::move(*work), [this](auto& failure) {
-      if (auto digest = snapshot_service_.on_written(failure, clock().now());
-          digest && digest->slot_out == comparison_schedule_.marked()) {
-        comparison_.set_digest(*digest);
-        judge_state();
-        report_digest();
-      }
-      report_durable();
-      take_snapshot();
-    });
+    submit(std::move(*work), [this](auto& failure) { on_snapshot_written(failure); });
   snapshot_service_.note_stall(clock().now() - start);
   if (!snapshot_service_.update_hold(awaits_proposals, start) && was_holding)
     yield(); // The next turn proposes and performs the writes.
   else if (snapshots_.delays_writes())
     step_in_background();
+}
+
+void replica::on_snapshot_written(const caf::error& failure) {
+  auto digest = snapshot_service_.on_written(failure, clock().now());
+  if (digest && digest->slot_out == comparison_schedule_.marked()) {
+    comparison_.set_digest(*digest);
+    judge_state();
+    report_digest();
+  }
+  report_durable();
+  take_snapshot();
 }
 
 void replica::report_durable() {
@@ -232,7 +277,7 @@ void replica::install_snapshot() {
   proposer_.jump_to(slot_out());
   log_clock_.on_log_time(execution_->state().log_time, now);
   announce_configuration();
-  request_service_.requeue(proposer_.next_cids_known(gap()));
+  request_service_.requeue(next_cids_known());
   send_requests();
   perform_decided();
   serve_reads();
@@ -242,6 +287,13 @@ void replica::install_snapshot() {
 }
 
 // -- comparing states ---------------------------------------------------------
+
+void replica::on_state_digest(const message<schema::StateDigest>& report) {
+  if (!is_peer_on(report->getNode(), replicas_, current_sender()))
+    return events_.ignored("StateDigest", "the sender is not a connected replica", {{"replica", node_ref{report->getNode()}}});
+  comparison_.on_report(*report);
+  judge_state();
+}
 
 void replica::judge_state() {
   if (!comparison_.judge())
@@ -292,7 +344,7 @@ void replica::on_peer(const peer& change) {
     comparison_.on_peer(change.node);
     report_digest();
     if (change.handle && change.node == leader_.node()) { // Requests on the old connection may be lost.
-      request_service_.requeue(proposer_.next_cids_known(gap()));
+      request_service_.requeue(next_cids_known());
       send_requests();
     }
   }
@@ -385,7 +437,7 @@ void replica::on_tick() {
   reads_.answer_all_held();
   send_replies();
   serve_subscribers();
-  requests_.send_again(proposes(), proposer_.next_cids_known(gap()), now);
+  requests_.send_again(proposes(), next_cids_known(), now);
   if (proposes())
     send_proposals(proposer_.due(now));
   send_requests();
@@ -404,6 +456,14 @@ void replica::on_tick() {
   report_durable();
   report_digest();
   leader_.report_full_disks(now);
+}
+
+void replica::on_wake() {
+  if (resumes_at_ && clock().now() >= *resumes_at_)
+    resume_work();
+  propose();
+  serve_reads();
+  schedule_expiry();
 }
 
 /// Schedules a check of proposals, reads and deadlines. Ignores a time in the past.
@@ -452,8 +512,7 @@ void replica::resume_work() {
   serve_subscribers();
   take_snapshot();
   perform_decided();
-  if (learned_at_
-      && !waits_for_turn(*execution_, decisions_)) { // Otherwise each yield would stop the learning until a retry is due.
+  if (learned_at_ && !waits_for_turn()) { // Otherwise each yield would stop the learning until a retry is due.
     mark_rare<"replica: resumes learning after a turn">();
     perform_learned(catch_up_.next_chosen(slot_out()), *std::exchange(learned_at_, std::nullopt));
   }
