@@ -6,14 +6,9 @@
 
 namespace synod {
 
-elections::elections(environment& host, ballot first, const configurations& members, failure_detector::limits timing,
-                     uint64_t window)
-  : host_{host},
-    members_{members},
-    min_timeout_{timing.min_timeout},
-    detector_{first.leader, timing, host.random()},
-    transfer_{window, timing.ping_interval},
-    latest_{first} {}
+elections::elections(environment& host, failure_detector& detector, leader_transfer& transfer, ballot first,
+                     const configurations& members, std::chrono::milliseconds min_timeout)
+  : host_{host}, members_{members}, min_timeout_{min_timeout}, detector_{detector}, transfer_{transfer}, latest_{first} {}
 
 void elections::reconfigure(const configurations& members) {
   members_ = members;

@@ -27,12 +27,9 @@ public:
     std::string text; ///< for the log
   };
 
-  /// `first` is the ballot <0, leader> of the paper. `host` must outlive this object.
-  elections(environment& host, ballot first, const configurations& members, failure_detector::limits timing, uint64_t window);
-
-  failure_detector& detector() { return detector_; }
-  const failure_detector& detector() const { return detector_; }
-  leader_transfer& transfer() { return transfer_; }
+  /// `first` is the ballot <0, leader> of the paper. `host` and the two parts must outlive this object.
+  elections(environment& host, failure_detector& detector, leader_transfer& transfer, ballot first, const configurations& members,
+            std::chrono::milliseconds min_timeout);
 
   /// Returns the first slot for the next scout. An active leader knows more decided slots.
   slot_number decided_below() const { return decided_below_; }
@@ -89,8 +86,8 @@ private:
   configuration initial_members_ = members_.latest();
   slot_number decided_below_ = members_.first_slot();
   std::chrono::milliseconds min_timeout_;
-  failure_detector detector_;
-  leader_transfer transfer_;
+  failure_detector& detector_;
+  leader_transfer& transfer_;
   backoff full_disks_retry_{std::chrono::seconds{2}, std::chrono::seconds{60}};
   size_t transfer_requests_ = 0;
   bool is_retiring_ = false;

@@ -31,7 +31,9 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options s
     ballot_{0, options_.node, options_.incarnation},
     peers_{empty_peer_view(options_)},
     leaders_{options_.peer_limit_bytes},
-    elections_{*environment_, ballot_, options_.members, options_.leading, options_.window},
+    detector_{options_.node, options_.leading, environment_->random()},
+    transfer_{options_.window, options_.leading.ping_interval},
+    elections_{*environment_, detector_, transfer_, ballot_, options_.members, options_.leading.min_timeout},
     clock_{options_.node, options_.members.latest(), options_.clock_limit} {
   // The next configuration is decided at `latest_from` at the earliest, and applies WINDOW slots later.
   configured_below_ = options_.members.latest_from() + options_.window;
@@ -39,7 +41,7 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options s
 
 leader::behavior_type leader::make_behavior() {
   install_error_handlers(*this, environment_);
-  elections_.detector().start(options_.first, clock().now());
+  detector_.start(options_.first, clock().now());
   delayed_send(this, tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
@@ -105,7 +107,7 @@ void leader::on_propose(const message<schema::Pvalue>& proposal) {
     return events_.ignored("propose", "the slot is already decided or in flight", {{"slot", slot}});
   if (auto reason = cannot_propose_now(*leading, proposal))
     return events_.ignored("propose", *reason, {{"slot", slot}, {"decided_below", leading->decided.below()}});
-  elections_.transfer().on_proposal(clock().now());
+  transfer_.on_proposal(clock().now());
   // With full disks, the reserve is only for changes of members. The replica proposes the displaced requests again later.
   auto is_displaced = !leading->blocking.empty() && has_client_requests(proposal->getValue());
   mark_rare<"leader: displaces requests while disks are full">(is_displaced);
@@ -140,7 +142,7 @@ void leader::on_adopted(adopted& result) {
   }
   environment_->log().info("leader is active under ballot {}: node {} won the election; first_slot={}",
                            elections_.name_of(ballot_), elections_.node_name(options_.node), leading.first_slot);
-  elections_.transfer().on_proposal(clock().now());
+  transfer_.on_proposal(clock().now());
   update_full_acceptors(leading); // Before the heartbeat, or replicas would accept writes that cannot be decided.
   send_heartbeat(leading);
   for (auto& other : leaders_) // An idle predecessor would otherwise learn of this ballot only from the next periodic ping.
@@ -157,7 +159,7 @@ void leader::on_preempted(ballot by) {
   if (by.round > max_round)
     return events_.ignored("preempted", "the round is out of range", {{"by", by}});
   if (std::holds_alternative<passive>(state_))
-    return elections_.detector().on_higher_ballot(by, clock().now()); // The timeout grows only once for each lost ballot.
+    return detector_.on_higher_ballot(by, clock().now()); // The timeout grows only once for each lost ballot.
   elections_.on_preempted(by, clock().now());
   step_down();
 }
@@ -192,8 +194,8 @@ leader::active& leader::become_active(const adopted& result) {
   }
   events_.changed("active", "a quorum promised the ballot", {{"ballot", ballot_}, {"pvalues", result.pvalues.size()}});
   return state_.emplace<active>(std::max(elections_.decided_below(), result.decided_below), result.configuration,
-                                lease_service{*environment_, options_.leasing, ballot_, result.configuration},
-                                elections_.detector(), clock().now());
+                                lease_service{*environment_, options_.leasing, ballot_, result.configuration}, detector_,
+                                clock().now());
 }
 
 void leader::step_down() {
@@ -284,7 +286,7 @@ void leader::on_decided(const decided& decision) {
   commander_times_.add(took);
   history_.decided(decision.slot, environment_->wall_clock_ms());
   if (leading->decided.insert(decision.slot)) { // A repeated decision does not count as progress.
-    elections_.detector().on_decisions(1);
+    detector_.on_decisions(1);
     leading->thrifty.decided(took);
   }
 }
@@ -348,7 +350,7 @@ void leader::on_recovered(active& leading, adopted& result) {
 void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
   if (report->getNode() == options_.node)
-    elections_.transfer().set_local_progress(below, report->getIsPaused());
+    transfer_.set_local_progress(below, report->getIsPaused());
   auto list = report->getConfigurations().getList();
   if (list.size() == 0)
     return events_.ignored("Performed", "it contains no configuration", {{"replica", node_ref{report->getNode()}}});
@@ -411,7 +413,7 @@ void leader::forward_proposal(const message<schema::Pvalue>& proposal) {
 
 // A message is forwarded only once. Otherwise two leaders that consider each other active would pass it back and forth forever.
 const peers<leader_actor>::entry* leader::forwarding_target() {
-  auto& watched = elections_.detector().watched();
+  auto& watched = detector_.watched();
   return watched && !leaders_.has(current_sender()) ? leaders_.find(watched->leader) : nullptr;
 }
 

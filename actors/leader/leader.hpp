@@ -232,6 +232,8 @@ private:
   peer_view_ptr peers_;
   slot_number configured_below_ = 1; // the configurations of all lower slots are known
   peers<leader_actor> leaders_;      // without this leader
+  failure_detector detector_;
+  leader_transfer transfer_;
   elections elections_;
   cluster_clock clock_;
   full_acceptors full_;

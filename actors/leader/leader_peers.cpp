@@ -54,8 +54,8 @@ void leader::finish_handover() {
 // -- pings --------------------------------------------------------------------
 
 void leader::send_pings(ping_targets targets) {
-  elections_.detector().pinged(clock().now());
-  auto& watched = elections_.detector().watched();
+  detector_.pinged(clock().now());
+  auto& watched = detector_.watched();
   for (auto& to : leaders_)
     if (targets == ping_targets::all || (watched && to.node == watched->leader))
       send(to.handle, make_ping(ping_purpose::probe));
@@ -66,7 +66,7 @@ message<schema::Ping> leader::make_ping(ping_purpose purpose) {
   ping->setNode(options_.node);
   ping->setWallClock(environment_->wall_clock_ms());
   ping->setRequestsElection(purpose == ping_purpose::request_election);
-  write(leads() ? ballot_ : elections_.detector().watched().value_or(ballot{}), ping->initBallot());
+  write(leads() ? ballot_ : detector_.watched().value_or(ballot{}), ping->initBallot());
   ping->setWasPlanned(leads() && elections_.was_planned());
   if (leads())
     write(cluster_time(), ping->initClusterTime());
@@ -83,12 +83,12 @@ void leader::on_ping(const message<schema::Ping>& ping) {
   if (reported > ballot_ && reported.leader == ping->getNode() && reported.round <= max_round) {
     // The sender has won an election. A leader that still watched the previous ballot would start another one.
     if (std::holds_alternative<passive>(state_))
-      elections_.detector().on_higher_ballot(reported, clock().now());
+      detector_.on_higher_ballot(reported, clock().now());
     finish_handover();
   }
   if (ping->getWasPlanned())
-    elections_.detector().on_planned(reported);
-  auto leader_alive = elections_.detector().watched_is_alive(clock().now());
+    detector_.on_planned(reported);
+  auto leader_alive = detector_.watched_is_alive(clock().now());
   if (ping->getRequestsElection()) {
     if (!std::holds_alternative<passive>(state_))
       events_.ignored("request to lead", "this leader is already a candidate or active");
@@ -102,24 +102,24 @@ void leader::on_ping(const message<schema::Ping>& ping) {
   auto own = std::holds_alternative<passive>(state_) ? ballot{} : ballot_;
   builder<schema::Pong> pong;
   pong->setNode(options_.node);
-  write(std::max(elections_.detector().watched().value_or(ballot{}), own), pong->initBallot());
+  write(std::max(detector_.watched().value_or(ballot{}), own), pong->initBallot());
   pong->setActive(leading && !leading->is_stalled(clock().now()));
   pong->setHasLeaderContact(!leading && leader_alive);
   pong->setWallClock(environment_->wall_clock_ms());
   pong->setDecidedBelow(leading ? leading->decided.below() : elections_.decided_below());
-  pong->setPerformedBelow(elections_.transfer().local_progress());
+  pong->setPerformedBelow(transfer_.local_progress());
   if (leading)
     write(cluster_time(), pong->initClusterTime());
   send(caf::actor_cast<leader_actor>(current_sender()), pong.finish());
   // The sender has probably noticed the same loss a moment later than this leader, and so may others. Ask again now.
-  if (std::holds_alternative<passive>(state_) && elections_.detector().take_doubted_relay(ping->getNode()))
+  if (std::holds_alternative<passive>(state_) && detector_.take_doubted_relay(ping->getNode()))
     send_pings(ping_targets::all);
 }
 
 void leader::on_pong(const message<schema::Pong>& pong) {
   clock_.note(pong->getNode(), pong->getWallClock(), clock().now());
   if (leaders_.find(pong->getNode()))
-    elections_.transfer().set_remote_progress(pong->getNode(), pong->getPerformedBelow(), clock().now());
+    transfer_.set_remote_progress(pong->getNode(), pong->getPerformedBelow(), clock().now());
   if (leads())
     return;
   clock_.on_report(pong->getClusterTime(), clock().now());
@@ -131,7 +131,7 @@ void leader::on_pong(const message<schema::Pong>& pong) {
       step_down();
   }
   skip_decided(pong->getDecidedBelow());
-  if (std::holds_alternative<passive>(state_) && elections_.detector().is_leader_lost(clock().now()))
+  if (std::holds_alternative<passive>(state_) && detector_.is_leader_lost(clock().now()))
     start_election_if_due(clock().now()); // The pong may have confirmed the loss, so do not wait for the tick.
 }
 
@@ -149,15 +149,15 @@ void leader::on_tick() {
   auto now = clock().now();
   auto late = last_tick_ == time_point{} ? time_point::duration{0} : now - last_tick_ - tick_interval;
   if (late > tick_interval)
-    elections_.detector().on_local_pause(std::chrono::duration_cast<std::chrono::milliseconds>(late), now);
+    detector_.on_local_pause(std::chrono::duration_cast<std::chrono::milliseconds>(late), now);
   auto* blocker = loop_activity::current ? loop_activity::current->blocker.exchange(nullptr) : nullptr;
   if (late > options_.leading.min_timeout)
     environment_->log().warn(
       "this process was paused or overloaded for {} ms, which can cause elections; check the host's load and slow commands{}{}",
       late / std::chrono::milliseconds{1}, blocker ? "; running_role=" : "", blocker ? blocker : "");
   last_tick_ = now;
-  if (leads() || elections_.detector().watched_is_alive(now))
-    elections_.detector().on_quiet_time(tick_interval);
+  if (leads() || detector_.watched_is_alive(now))
+    detector_.on_quiet_time(tick_interval);
   // Check on the tick, because clock readings arrive with every p2b.
   if (auto wrong = clock_.check_local_clock(environment_->wall_clock_ms(), now); wrong && *wrong)
     environment_->log().warn("this node's wall clock is far from the others'; log time is not affected; check the time "
@@ -183,8 +183,8 @@ void leader::on_tick() {
     return;
   }
   // Without contact to an active leader, ping all leaders to find one.
-  if (elections_.detector().ping_due(now))
-    send_pings(elections_.detector().watched_is_alive(now) ? ping_targets::watched : ping_targets::all);
+  if (detector_.ping_due(now))
+    send_pings(detector_.watched_is_alive(now) ? ping_targets::watched : ping_targets::all);
   auto* election = std::get_if<candidate>(&state_);
   if (!election)
     start_election_if_due(now);
@@ -213,12 +213,12 @@ void leader::on_peer(const peer& change) {
     if (change.node == options_.node)
       return;
     leaders_.renew(change);
-    elections_.transfer().forget(change.node);
+    transfer_.forget(change.node);
     if (change.handle) {
-      elections_.detector().on_connected(change.node, clock().now());
+      detector_.on_connected(change.node, clock().now());
       if (!leads())
         send(leaders_.handle_of(change.node), make_ping(ping_purpose::probe));
-    } else if (elections_.detector().on_disconnected(change.node) && !leads()) {
+    } else if (detector_.on_disconnected(change.node) && !leads()) {
       send_pings(ping_targets::all);
     }
     if (leaders_.empty())

@@ -10,7 +10,7 @@ namespace synod {
 
 message<schema::RoleStatus> leader::status() const {
   auto* leading = std::get_if<active>(&state_);
-  auto& watched = elections_.detector().watched();
+  auto& watched = detector_.watched();
   auto has_lease = leading && leading->lease.is_held({peers_->members, leading->decided.below()});
   auto lacks_majority = leading && !has_majority(*leading);
   builder<schema::RoleStatus> built{status_bytes};

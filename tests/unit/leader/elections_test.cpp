@@ -15,7 +15,9 @@ namespace {
 struct fixture : actor_world {
   caf::actor_clock::time_point start{1h};
   test_environment host{system};
-  elections subject{host, {0, 0, 1}, three_members(), {100ms, 500ms, 5s}, 256};
+  failure_detector detector{0, {100ms, 500ms, 5s}, host.random()};
+  leader_transfer transfer{256, 100ms};
+  elections subject{host, detector, transfer, {0, 0, 1}, three_members(), 500ms};
 };
 
 } // namespace
