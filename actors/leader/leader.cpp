@@ -47,23 +47,12 @@ leader::behavior_type leader::make_behavior() {
     [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
     [this](explain_atom, uint64_t slot) { return history_.explain(slot); },
-    [this](propose_atom, const message<schema::Pvalue>& proposal, uint64_t ack_offset) {
-      if (ack_offset != 0 && current_sender())
-        acks_.note(current_sender(), ack_offset);
-      if (acks_.urgent())
-        send_acks(*this, acks_, options_.node);
-      on_propose(proposal);
-    },
+    [this](propose_atom, const message<schema::Pvalue>& proposal, uint64_t ack_offset) { on_propose(proposal, ack_offset); },
     [this](const message<schema::P1b>& p1b) { on_p1b(p1b); },
     [this](const message<schema::P2b>& p2b) { on_p2b(p2b); },
     [this](adopted& result) { on_adopted(result); },
     [this](const preempted& preemption) { on_preempted(preemption.by); },
-    [this](const slot_in_doubt& report) {
-      if (auto* election = std::get_if<candidate>(&state_); election && report.slot < elections_.decided_below())
-        send(election->adoption.scout, skip_below{elections_.decided_below()});
-      else if (report.scout == scouts_)
-        blocked_.note(report.slot, leads() ? blocked_slot::task::recovery : blocked_slot::task::election, clock().now());
-    },
+    [this](const slot_in_doubt& report) { on_slot_in_doubt(report); },
     [this](const decided& decision) { on_decided(decision); },
     [this](const send_blocked& blockage) { on_send_blocked(blockage); },
     [this](const message<schema::Lease>& lease) { on_lease(lease); },
@@ -74,10 +63,7 @@ leader::behavior_type leader::make_behavior() {
     [this](const message<schema::Ping>& ping) { on_ping(ping); },
     [this](const message<schema::Pong>& pong) { on_pong(pong); },
     [this](caf::close_atom) { return on_retire(); },
-    [this](later_atom) {
-      deferred_timer_set_ = false;
-      send_deferred();
-    },
+    [this](later_atom) { on_deferral_timer(); },
     [this](tick_atom) { on_tick(); },
   };
 }
@@ -94,7 +80,8 @@ void leader::on_exit() {
 // -- the paper's handlers (figure 7) ------------------------------------------
 
 // propose: start a commander, unless the slot already has a proposal (C1).
-void leader::on_propose(const message<schema::Pvalue>& proposal) {
+void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset) {
+  note_ack_offset(ack_offset);
   auto* leading = std::get_if<active>(&state_);
   if (!leading)
     return forward_proposal(proposal);
@@ -242,6 +229,14 @@ void leader::on_p1b(const message<schema::P1b>& p1b) {
   if (leading)
     leading->recovery.answered(clock().now());
   send(running->scout, p1b);
+}
+
+// A scout waits for a slot whose vote a damaged log may have lost. An election may skip the slot if it is decided.
+void leader::on_slot_in_doubt(const slot_in_doubt& report) {
+  if (auto* election = std::get_if<candidate>(&state_); election && report.slot < elections_.decided_below())
+    send(election->adoption.scout, skip_below{elections_.decided_below()});
+  else if (report.scout == scouts_)
+    blocked_.note(report.slot, leads() ? blocked_slot::task::recovery : blocked_slot::task::election, clock().now());
 }
 
 void leader::on_p2b(const message<schema::P2b>& p2b) {
@@ -415,6 +410,13 @@ void leader::forward_proposal(const message<schema::Pvalue>& proposal) {
 const peers<leader_actor>::entry* leader::forwarding_target() {
   auto& watched = detector_.watched();
   return watched && !leaders_.has(current_sender()) ? leaders_.find(watched->leader) : nullptr;
+}
+
+void leader::note_ack_offset(uint64_t ack_offset) {
+  if (ack_offset != 0 && current_sender())
+    acks_.note(current_sender(), ack_offset);
+  if (acks_.urgent())
+    send_acks(*this, acks_, options_.node);
 }
 
 // Received: a replica acknowledges decisions, or a leader acknowledges forwarded proposals.

@@ -139,7 +139,7 @@ private:
 
   // -- the paper's handlers (figure 7) ----------------------------------------
 
-  void on_propose(const message<schema::Pvalue>& proposal);
+  void on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset);
   void on_adopted(adopted& result);
   void on_preempted(ballot by);
   /// Returns why no commander can start for the proposal now, or `nullopt` if one can. The reasons are full disks, a
@@ -154,6 +154,7 @@ private:
   running_scout start_scout(ballot under, slot_number first, slot_number end);
   void start_commander(active& leading, slot_number slot, const message<schema::Pvalue>& proposal);
   void on_p1b(const message<schema::P1b>& p1b);
+  void on_slot_in_doubt(const slot_in_doubt& report);
   void on_p2b(const message<schema::P2b>& p2b);
   void on_decided(const decided& decision);
   void stop_scouts_and_commanders();
@@ -175,6 +176,7 @@ private:
   /// Returns the leader to which the current message should be forwarded, or null if no active leader is connected or the message
   /// was already forwarded once.
   const peers<leader_actor>::entry* forwarding_target();
+  void note_ack_offset(uint64_t ack_offset);
   void on_received(const message<schema::Received>& received);
   void on_send_blocked(const send_blocked& blocked);
   void send_waiting(active& leading, node_id acceptor);
@@ -201,6 +203,7 @@ private:
   void transfer_if_disks_full(active& leading);
   void update_thrifty_quorum(active& leading);
   void defer_p2a(active& leading, const message<schema::Pvalue>& pvalue);
+  void on_deferral_timer();
   void send_deferred();
 
   // -- lease (leader_peers.cpp) -------------------------------------------
@@ -218,9 +221,14 @@ private:
   // -- peers and timer (leader_peers.cpp) -------------------------------------
 
   void on_tick();
+  void check_for_pause(time_point now);
+  void check_wall_clock(time_point now);
+  void tick_while_active(active& leading, time_point now);
+  void tick_while_inactive(time_point now);
   /// Sends `Leading` to all replicas.
   void send_heartbeat(active& leading);
   void on_peer(const peer& change);
+  void on_leader_peer(const peer& change);
   /// Passes a new view to all scouts and commanders.
   void update_peers(peer_view_ptr view, open_requests unanswered);
 

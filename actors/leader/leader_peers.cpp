@@ -147,6 +147,17 @@ void leader::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
   send_acks(*this, acks_, options_.node);
   auto now = clock().now();
+  check_for_pause(now);
+  if (leads() || detector_.watched_is_alive(now))
+    detector_.on_quiet_time(tick_interval);
+  check_wall_clock(now);
+  if (auto* leading = std::get_if<active>(&state_))
+    tick_while_active(*leading, now);
+  else
+    tick_while_inactive(now);
+}
+
+void leader::check_for_pause(time_point now) {
   auto late = last_tick_ == time_point{} ? time_point::duration{0} : now - last_tick_ - tick_interval;
   if (late > tick_interval)
     detector_.on_local_pause(std::chrono::duration_cast<std::chrono::milliseconds>(late), now);
@@ -156,32 +167,36 @@ void leader::on_tick() {
       "this process was paused or overloaded for {} ms, which can cause elections; check the host's load and slow commands{}{}",
       late / std::chrono::milliseconds{1}, blocker ? "; running_role=" : "", blocker ? blocker : "");
   last_tick_ = now;
-  if (leads() || detector_.watched_is_alive(now))
-    detector_.on_quiet_time(tick_interval);
-  // Check on the tick, because clock readings arrive with every p2b.
+}
+
+// Runs on the tick, because clock readings arrive with every p2b.
+void leader::check_wall_clock(time_point now) {
   if (auto wrong = clock_.check_local_clock(environment_->wall_clock_ms(), now); wrong && *wrong)
     environment_->log().warn("this node's wall clock is far from the others'; log time is not affected; check the time "
                              "synchronization of this host; clock_limit_ms={}",
                              options_.clock_limit.count());
   else if (wrong)
     environment_->log().info("this node's wall clock agrees with the others' again");
-  if (auto* leading = std::get_if<active>(&state_)) {
-    leading->proposals.retransmit(now, [this](auto& entry) { send(entry.commander, tick_atom_v); });
-    if (leading->recovery_scout.take_retry(now))
-      send(leading->recovery_scout.scout, tick_atom_v);
-    log_majority_change(*leading);
-    update_full_acceptors(*leading);
-    update_thrifty_quorum(*leading);
-    transfer_if_disks_full(*leading);
-    send_ask_lease(leading->lease.renew(peers_->members));
-    publish_lease(*leading);
-    if (now - leading->last_heartbeat >= options_.leading.ping_interval) {
-      send_heartbeat(*leading);
-      send_pings(ping_targets::all);
-      ask_to_lead(elections_.successor(leading->decided.below(), leaders_.nodes(), now));
-    }
-    return;
+}
+
+void leader::tick_while_active(active& leading, time_point now) {
+  leading.proposals.retransmit(now, [this](auto& entry) { send(entry.commander, tick_atom_v); });
+  if (leading.recovery_scout.take_retry(now))
+    send(leading.recovery_scout.scout, tick_atom_v);
+  log_majority_change(leading);
+  update_full_acceptors(leading);
+  update_thrifty_quorum(leading);
+  transfer_if_disks_full(leading);
+  send_ask_lease(leading.lease.renew(peers_->members));
+  publish_lease(leading);
+  if (now - leading.last_heartbeat >= options_.leading.ping_interval) {
+    send_heartbeat(leading);
+    send_pings(ping_targets::all);
+    ask_to_lead(elections_.successor(leading.decided.below(), leaders_.nodes(), now));
   }
+}
+
+void leader::tick_while_inactive(time_point now) {
   // Without contact to an active leader, ping all leaders to find one.
   if (detector_.ping_due(now))
     send_pings(detector_.watched_is_alive(now) ? ping_targets::watched : ping_targets::all);
@@ -209,22 +224,8 @@ void leader::send_heartbeat(active& leading) {
 }
 
 void leader::on_peer(const peer& change) {
-  if (change.role == "leader") {
-    if (change.node == options_.node)
-      return;
-    leaders_.renew(change);
-    transfer_.forget(change.node);
-    if (change.handle) {
-      detector_.on_connected(change.node, clock().now());
-      if (!leads())
-        send(leaders_.handle_of(change.node), make_ping(ping_purpose::probe));
-    } else if (detector_.on_disconnected(change.node) && !leads()) {
-      send_pings(ping_targets::all);
-    }
-    if (leaders_.empty())
-      finish_handover();
-    return;
-  }
+  if (change.role == "leader")
+    return on_leader_peer(change);
   auto view = std::make_shared<peer_view>(*peers_);
   if (change.role == "acceptor")
     view->acceptors.renew(change);
@@ -242,6 +243,22 @@ void leader::on_peer(const peer& change) {
     update_full_acceptors(*leading);
     update_thrifty_quorum(*leading);
   }
+}
+
+void leader::on_leader_peer(const peer& change) {
+  if (change.node == options_.node)
+    return;
+  leaders_.renew(change);
+  transfer_.forget(change.node);
+  if (change.handle) {
+    detector_.on_connected(change.node, clock().now());
+    if (!leads())
+      send(leaders_.handle_of(change.node), make_ping(ping_purpose::probe));
+  } else if (detector_.on_disconnected(change.node) && !leads()) {
+    send_pings(ping_targets::all);
+  }
+  if (leaders_.empty())
+    finish_handover();
 }
 
 void leader::update_peers(peer_view_ptr view, open_requests unanswered) {
@@ -365,6 +382,11 @@ void leader::defer_p2a(active& leading, const message<schema::Pvalue>& pvalue) {
   leading.deferred_bytes += pvalue.size_bytes();
   if (leading.deferred_bytes >= thrifty_quorum::max_deferred_bytes)
     send_deferred();
+}
+
+void leader::on_deferral_timer() {
+  deferred_timer_set_ = false;
+  send_deferred();
 }
 
 // A p2a that flow control blocks waits for credit. If its slot is decided first, the p2a is dropped: a quorum has the pvalue.
