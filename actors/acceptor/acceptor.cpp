@@ -39,10 +39,7 @@ acceptor::behavior_type acceptor::make_behavior() {
     [this](const message<schema::Durable>& report) { on_durable(report); },
     [this](sync_atom) { on_sync(); },
     [this](wake_atom) { store_mark(); },
-    [this](lease_atom) {
-      lease_timer_pending_ = false;
-      retry_blocked_ballot();
-    },
+    [this](lease_atom) { on_lease_timer(); },
     [this](tick_atom) { on_tick(); },
     [](const io_completed& done) { done.then(done.failure); },
   };

@@ -139,6 +139,7 @@ private:
   bool lease_forbids(ballot requested) const;
   /// Returns false if a higher ballot is already waiting.
   bool wait_for_lease(blocked_ballot candidate);
+  void on_lease_timer();
   void retry_blocked_ballot();
 
   // -- reads and catch-up (acceptor_replicas.cpp)
@@ -165,6 +166,7 @@ private:
   void submit(disk_work work, std::function<void()> then, std::function<void()> when_full = {});
   void on_disk_progress();
   void submit_log_work();
+  void fail(const caf::error& why);
   void store_mark();
 
   // -- disk space (acceptor_disk.cpp)

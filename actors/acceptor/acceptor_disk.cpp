@@ -29,10 +29,8 @@ void acceptor::on_sync() {
 disk::completion acceptor::when_done(std::function<void()> then, std::function<void()> when_full) {
   return {caf::actor_cast<caf::actor>(this), [this, then = std::move(then), when_full = std::move(when_full)](auto& failure) {
             auto is_full = when_full && is_disk_full(failure);
-            if (failure && !is_full) {
-              environment_->fatal("acceptor: " + text_of(failure));
-              return quit(failure);
-            }
+            if (failure && !is_full)
+              return fail(failure);
             is_full ? when_full() : then();
             on_disk_progress();
           }};
@@ -79,6 +77,11 @@ void acceptor::submit_log_work() {
 std::chrono::milliseconds acceptor::pending_write_time() const {
   return std::chrono::duration_cast<std::chrono::milliseconds>(writes_since_ ? clock().now() - *writes_since_
                                                                              : std::chrono::nanoseconds{0});
+}
+
+void acceptor::fail(const caf::error& why) {
+  environment_->fatal("acceptor: " + text_of(why));
+  quit(why);
 }
 
 void acceptor::store_mark() {

@@ -159,6 +159,11 @@ bool acceptor::wait_for_lease(blocked_ballot candidate) {
   return true;
 }
 
+void acceptor::on_lease_timer() {
+  lease_timer_pending_ = false;
+  retry_blocked_ballot();
+}
+
 /// Handles the waiting p1a if the lease has ended or the acceptor's ballot has overtaken it. Otherwise sets a timer.
 void acceptor::retry_blocked_ballot() {
   if (!blocked_)
