@@ -11,5 +11,6 @@ synod_headers(synod
   operation_buffer.hpp
   replica_latencies.hpp
   replica_selector.hpp
+  reply_stopwatch.hpp
   write_window.hpp
 )

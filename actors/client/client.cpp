@@ -146,24 +146,20 @@ std::optional<uint64_t> client::submit(std::span<const std::string> words, bool 
   return is_queued ? std::optional{origin.connection} : std::nullopt;
 }
 
-/// The wait of withdrawn operations counts too. A caller with short timeouts would otherwise never leave a silent replica.
 void client::start_timeout(bool is_query, caf::actor_clock::time_point now) {
-  auto resume = [now](time_point& answered, time_point& withdrawn) {
-    answered = now - (std::max(std::exchange(withdrawn, {}), answered) - answered);
-  };
   if (is_query && !session_.has_pending_reads())
-    resume(query_answered_, query_withdrawn_);
+    query_wait_.resume(now);
   if (!is_query && session_.waiting() == 0)
-    resume(request_answered_, request_withdrawn_);
+    request_wait_.resume(now);
 }
 
 std::vector<uint64_t> client::withdraw(const std::vector<uint64_t>& numbers) {
   if (numbers.empty())
     return {};
   if (session_.has_pending_reads())
-    query_withdrawn_ = clock().now();
+    query_wait_.pause(clock().now());
   if (session_.waiting() > 0)
-    request_withdrawn_ = clock().now();
+    request_wait_.pause(clock().now());
   return session_.withdraw(numbers);
 }
 
@@ -248,9 +244,9 @@ void client::fail(ticket origin, session_failure failure, std::string_view why) 
 void client::on_opened(const message<schema::Opened>& opened) {
   auto now = clock().now();
   if (opened->isLagging()) // The replica is lagging, so shorten the time until the next one is tried.
-    request_answered_ = std::min(request_answered_, now - options_.session.replica_timeout);
+    request_wait_.advance_to(options_.session.replica_timeout, now);
   else
-    request_answered_ = now;
+    request_wait_.restart(now);
   session_.on_opened(opened, now, *this);
   flush();
 }
@@ -258,7 +254,7 @@ void client::on_opened(const message<schema::Opened>& opened) {
 void client::on_command_replies(const message<schema::CommandReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
   if (replies->getReplyCount() > 0 || replies->getSessionEnded())
-    note_reply(request_answered_);
+    note_reply(request_wait_);
   if (!session_.on_command_replies(replies, clock().now(), *this))
     events_.changed("without a session", "the replicas ended it", {{"session", replies->getSession()}});
   flush();
@@ -273,14 +269,14 @@ void client::on_query_replies(const message<schema::QueryReplies>& replies) {
     return events_.delayed("operations", "the replica is busy");
   }
   if (replies->getReplyCount() > 0)
-    note_reply(query_answered_);
+    note_reply(query_wait_);
   session_.on_query_replies(replies, clock().now(), *this);
   if (session_.needs_check())
     flush();
 }
 
-void client::note_reply(caf::actor_clock::time_point& last) {
-  last = clock().now();
+void client::note_reply(reply_stopwatch& wait) {
+  wait.restart(clock().now());
   replica_timeout_ = options_.session.replica_timeout;
 }
 
@@ -346,7 +342,9 @@ void client::use_chosen_replica(const char* reason) {
   if (!replicas_.current())
     return events_.delayed("operations", "no replica is connected");
   events_.changed("using a replica", reason, {{"replica", node_ref{replicas_.node()}}});
-  request_answered_ = query_answered_ = clock().now();
+  auto now = clock().now();
+  request_wait_.restart(now);
+  query_wait_.restart(now);
   session_.begin();
   for (auto& [number, pending] : subscriptions_)
     send_subscription(pending);
@@ -397,8 +395,8 @@ bool client::has_waited(time_point::duration length) const {
   auto is_late = [&, now = clock().now()](time_point since, time_point busy) {
     return now - std::clamp(busy, since, since + options_.session.max_busy_time) >= length;
   };
-  return (session_.waiting() > 0 && is_late(request_answered_, performing_at_))
-         || (session_.has_pending_reads() && is_late(query_answered_, busy_at_))
+  return (session_.waiting() > 0 && is_late(request_wait_.started(), performing_at_))
+         || (session_.has_pending_reads() && is_late(query_wait_.started(), busy_at_))
          || std::ranges::any_of(
            subscriptions_, [&](auto& entry) { return is_late(entry.second.sent_at + subscription_heartbeat, performing_at_); });
 }

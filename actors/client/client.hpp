@@ -3,6 +3,7 @@
 
 #include "synod/actors/client/client_session.hpp"
 #include "synod/actors/client/replica_selector.hpp"
+#include "synod/actors/client/reply_stopwatch.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
@@ -131,7 +132,7 @@ private:
   caf::typed_response_promise<message<schema::Notifications>> on_subscribe(schema::Subscribe::Reader wanted);
   void send_subscription(pending_subscription& pending);
   void on_notifications(const message<schema::Notifications>& reply);
-  void note_reply(caf::actor_clock::time_point& last);
+  void note_reply(reply_stopwatch& wait);
   void on_tick();
   void leave_replica();
   void use_chosen_replica(const char* reason);
@@ -152,13 +153,9 @@ private:
   std::map<uint64_t, pending_request> pending_;
   std::map<uint64_t, pending_subscription> subscriptions_;
   uint64_t last_request_ = 0;
-  // The time of the last reply, or the start of the wait. Kept twice, because a replica may answer only requests or only
-  // queries.
-  caf::actor_clock::time_point request_answered_{};
-  caf::actor_clock::time_point query_answered_{};
-  // When waiting operations were last withdrawn.
-  time_point request_withdrawn_{};
-  time_point query_withdrawn_{};
+  // There are two stopwatches, because a replica may answer only requests or only queries.
+  reply_stopwatch request_wait_;
+  reply_stopwatch query_wait_;
   time_point busy_at_{};       // the replica's last report that it is reading or performing
   time_point performing_at_{}; // the same, only for performing
   time_point checked_at_{};

@@ -4,5 +4,6 @@ synod_sources(unit-tests
   operation_buffer_test.cpp
   replica_latencies_test.cpp
   replica_selector_test.cpp
+  reply_stopwatch_test.cpp
   write_window_test.cpp
 )
