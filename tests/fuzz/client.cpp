@@ -21,7 +21,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     } while (x.subject.resume());
   }
   for (auto& item : x.services_.all)
-    if (x.services_.state.users && item.what.starts_with("decide set "))
+    if (x.services_.access.users() && item.what.starts_with("decide set "))
       std::abort(); // The only user has no right to write.
   return 0;
 }

@@ -192,7 +192,7 @@ void client_kill(local_context& caller, arguments args, resp::writer out) {
     return kill(caller, {.address = args[2]}) > 0 ? out.status("OK") : out.error("ERR No such client");
   client_filter filter{.skips_caller = true};
   for (size_t i = 2; i < args.size(); i += 2) {
-    auto problem = i + 1 < args.size() ? read_option(filter, args[i], args[i + 1], caller.shared.users.get()) : errors::syntax;
+    auto problem = i + 1 < args.size() ? read_option(filter, args[i], args[i + 1], caller.shared.access.users()) : errors::syntax;
     if (problem)
       return out.error(*problem);
   }

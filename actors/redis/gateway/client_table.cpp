@@ -29,7 +29,7 @@ void client_table::add(connection accepted) {
   auto id = accepted.client().id;
   ++counted_.connections;
   clients_.emplace(id, std::move(accepted));
-  if (shared_.users)
+  if (shared_.access.users())
     sockets_.set_stranger(id, true);
   else
     admit(id);
@@ -61,13 +61,13 @@ void client_table::remove(uint64_t id) {
   clients_.erase(found);
   shared_.node_status.forget(id);
   shared_.receipts.remove(id);
-  shared_.listening.waiting.remove(id);
-  shared_.listening.subscribed.remove_all(id);
+  shared_.waiting.remove(id);
+  shared_.subscribed.remove_all(id);
 }
 
 void client_table::renew_logins() {
   for (auto& [id, client] : clients_)
-    if (!client.state.renew_login(*shared_.users)) {
+    if (!client.state.renew_login(*shared_.access.users())) {
       shared_.warn("disconnected a client because its user or password was deleted, or may no longer read",
                    client.state.client().remote_address);
       disconnect(id);
@@ -165,7 +165,7 @@ void client_table::touch_listeners() {
 }
 
 bool client_table::collect_ready() {
-  for (auto id : shared_.listening.waiting.take_ready())
+  for (auto id : shared_.waiting.take_ready())
     touch(id);
   while (auto confirmed = shared_.listening.take_confirmed(shared_.now))
     if (auto* client = touch(confirmed->connection))
@@ -347,14 +347,14 @@ bool client_table::deliver_messages() {
     while (auto id = listening.take_drained())
       if (auto* client = touch(*id))
         client->apply_subscription_changes();
-  } while (listening.deliver_first(work_left, [&](auto& to) { push_to(to, listening.feed.front()->message); }));
-  return listening.feed.front() != nullptr;
+  } while (listening.deliver_first(work_left, [&](auto& to) { push_to(to, *listening.first_message()); }));
+  return listening.first_message() != nullptr;
 }
 
 void client_table::publish(std::string_view channel, std::string_view text, int64_t& work_left) {
   const redis::published_message message{redis::channel_kind::plain, channel, text};
   subscriptions::cursor first;
-  shared_.listening.subscribed.deliver(message, {.slot = UINT64_MAX}, first, work_left, [&](auto& to) { push_to(to, message); });
+  shared_.subscribed.deliver(message, {.slot = UINT64_MAX}, first, work_left, [&](auto& to) { push_to(to, message); });
 }
 
 void client_table::push_to(const subscriptions::recipient& to, const redis::published_message& message) {
@@ -372,7 +372,7 @@ void client_table::push_to(const subscriptions::recipient& to, const redis::publ
 }
 
 void client_table::disconnect_subscribers() {
-  for (auto id : shared_.listening.subscribed.clients()) {
+  for (auto id : shared_.subscribed.clients()) {
     shared_.warn("disconnected a subscriber because the gateway has missed messages",
                  clients_.at(id).state.client().remote_address);
     disconnect(id);

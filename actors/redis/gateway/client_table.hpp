@@ -49,7 +49,7 @@ public:
   static constexpr size_t max_unread_message_bytes = 32u << 20;
 
   /// The owner must call `remove` whenever a socket closes.
-  client_table(sockets& ports, gateway_state& shared, limits bounds) : sockets_{ports}, shared_{shared}, limits_{bounds} {}
+  client_table(sockets& ports, const shared_parts& shared, limits bounds) : sockets_{ports}, shared_{shared}, limits_{bounds} {}
 
   /// Returns whether another client is allowed. Counts and logs the refusal otherwise.
   bool has_space_for(const std::string& address);
@@ -126,7 +126,7 @@ private:
   void push_to(const subscriptions::recipient& to, const redis::published_message& message);
 
   sockets& sockets_;
-  gateway_state& shared_;
+  const shared_parts& shared_;
   limits limits_;
   std::unordered_map<uint64_t, client_entry> clients_;
   std::vector<uint64_t> dirty_;

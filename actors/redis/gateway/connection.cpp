@@ -75,9 +75,11 @@ message<schema::Reply> failure_reply(std::string_view text) {
 
 } // namespace
 
-connection::connection(uint64_t id, address where, resp::limits limits, time_point now, gateway_services& services)
+connection::connection(uint64_t id, address where, resp::limits limits, time_point now, gateway_services& services,
+                       const shared_parts& shared)
   : client_{id, std::move(where.remote), std::move(where.local), now, now},
     services_{services},
+    shared_{shared},
     parser_{limits},
     transaction_{limits.command_bytes} {}
 
@@ -175,7 +177,7 @@ bool connection::end_command() {
   if (is<blocking_command>()) {
     client_.is_blocked = false;
     client_.used = shared_.now;
-    shared_.listening.waiting.remove(client_.id);
+    shared_.waiting.remove(client_.id);
     shared_.receipts.end_command(client_.id);
   }
   if (has_waiting_command())
@@ -191,7 +193,7 @@ void connection::give_up(const char* error) {
   arguments args{parser_.arguments()};
   if (transaction_.open())
     transaction_.discard(); // The command was EXEC, which ends the transaction even if it fails.
-  else if (shared_.commands.find(args[0])->how == gateway_command::kind::watch)
+  else if (shared_.profile.commands.find(args[0])->how == gateway_command::kind::watch)
     transaction_.watch_failed(args.subspan(1));
   reply_error(error);
   end_command();
@@ -227,8 +229,8 @@ bool connection::dispatch(arguments args) {
   }
   if (transaction_.waits())
     return defer();
-  auto found = shared_.commands.look_up(args);
-  if (!found.error && shared_.users)
+  auto found = shared_.profile.commands.look_up(args);
+  if (!found.error && shared_.access.users())
     found.error = denial_of(*found.command);
   if (!changes_.empty() && (found.error || found.command->how != gateway_command::kind::subscribe))
     return defer(); // The reply must follow the confirmations.
@@ -252,15 +254,15 @@ bool connection::dispatch(arguments args) {
   if (command.how == gateway_command::kind::watch) { // From here on, the arguments of WATCH are the names of its keys.
     std::vector<std::string> names;
     for (auto key : args.subspan(1))
-      names.push_back(shared_.commands.has_data_types() ? redis::for_gateways::versioned_name(client_.database, key)
-                                                        : std::string{key});
+      names.push_back(shared_.profile.commands.has_data_types() ? redis::for_gateways::versioned_name(client_.database, key)
+                                                                : std::string{key});
     return follow_plan(command, std::vector<std::string_view>{names.begin(), names.end()});
   }
   auto* replicated = command.replicated_form ? command.replicated_form(args) : nullptr;
   if (!replicated)
     return follow_plan(command, args);
   // A command that waits for the session has already passed this check.
-  if (replicated->spec.access == command_spec::write && shared_.has_replica && is_memory_setting(args[2])
+  if (replicated->spec.access == command_spec::write && shared_.profile.has_replica && is_memory_setting(args[2])
       && !is<awaiting_session>()) {
     if (!replies_.empty() || !services_.await_status(client_.id)) // An earlier command may change the same setting.
       return defer();
@@ -296,7 +298,7 @@ bool connection::follow_plan(const gateway_command& command, arguments args) {
       reply_with([&](resp::writer out) { write_settings(shared_, args.subspan(1), *failure_reply(no_majority), out); });
       break;
     case action::unsubscribe:
-      reply_when_counted(subscription_changes::apply(args, std::nullopt, client_, shared_.listening.subscribed));
+      reply_when_counted(subscription_changes::apply(args, std::nullopt, client_, shared_.subscribed));
       break;
     case action::submit:
       if (!services_.can_submit(next.way)) {
@@ -318,12 +320,12 @@ bool connection::continue_blocking(blocking_command& blocked) {
     return false;
   if (blocked.is(blocking_command::phase::answered))
     return end_command();
-  if (auto error = shared_.users ? denial_of(command) : std::nullopt) { // The rights have changed during the wait.
+  if (auto error = shared_.access.users() ? denial_of(command) : std::nullopt) { // The rights have changed during the wait.
     reject(&command, *error);
     return end_command();
   }
   if (command.answer == report_copies) {
-    auto is_due = has_wanted_copies(parser_.arguments(), shared_.accept_quorum) || blocked.is_overdue(shared_.now);
+    auto is_due = has_wanted_copies(parser_.arguments(), shared_.node.accept_quorum()) || blocked.is_overdue(shared_.now);
     if (!replies_.empty() || (!is_due && input_ == input::open && wants_input()))
       return false;
     answer_locally(command, parser_.arguments());
@@ -344,7 +346,7 @@ bool connection::continue_blocking(blocking_command& blocked) {
                                             .can_submit = can_submit,
                                             .has_earlier_replies = !replies_.empty(),
                                             .has_too_much_input = !wants_input()};
-  switch (blocked.next_step(present, shared_.listening.waiting)) {
+  switch (blocked.next_step(present, shared_.waiting)) {
     case step::wait:
       return false;
     case step::wait_for_session:
@@ -410,12 +412,7 @@ bool connection::renew_login(const user_table& users) {
 
 /// Counts the bytes that a user without the right to write puts into the log. Returns false if the command must wait instead.
 bool connection::may_log(size_t bytes) {
-  if (client_.may_write())
-    return true;
-  if (shared_.logged_read_bytes >= gateway_state::logged_read_bytes_per_tick)
-    return false;
-  shared_.logged_read_bytes += bytes;
-  return true;
+  return client_.may_write() || shared_.access.admit_logged_read(bytes);
 }
 
 // -- plans: these functions write no reply and submit nothing ---------------------
@@ -467,7 +464,7 @@ connection::plan connection::plan_submission(const gateway_command& command, arg
     return command.how == gateway_command::kind::settings ? plan{action::answer_settings} : plan::without_majority();
   auto is_read = command.spec.access == command_spec::read;
   if (is_read && !replies_.has_in_flight(route::logged)) {
-    auto yields = turns_to_await_ > 0 && shared_.listening.waiting.watch_turns(client_.id);
+    auto yields = turns_to_await_ > 0 && shared_.waiting.watch_turns(client_.id);
     turns_to_await_ = yields ? turns_to_await_ - 1 : 0;
     return {yields ? action::defer : action::submit, route::read};
   }
@@ -483,7 +480,7 @@ connection::plan connection::plan_submission(const gateway_command& command, arg
 connection::plan connection::plan_watch(arguments keys) {
   if (transaction_.open())
     return plan::refusal("a transaction is open", "ERR WATCH inside MULTI is not allowed");
-  if (!shared_.can_watch)
+  if (!shared_.profile.can_watch)
     return plan::refusal("the state machine does not support WATCH",
                          "ERR WATCH is not supported: the state machine has no key versions");
   if (!services_.has_majority())
@@ -544,8 +541,8 @@ connection::plan connection::plan_subscription(arguments args) const {
 void connection::reject(const gateway_command* command, std::string_view error) {
   auto is_denied = command && !error.starts_with("ERR ");
   if (is_denied)
-    shared_.report_denied(client_.login ? denial::no_permission : denial::no_login, client_.login ? client_.user() : "",
-                          client_.remote_address);
+    shared_.access.report_denied(client_.login ? denial::no_permission : denial::no_login, client_.login ? client_.user() : "",
+                                 client_.remote_address, shared_.now);
   report_refused(is_denied ? "the client lacks a login or a permission"
                  : command ? "wrong number of arguments"
                            : "unknown command");
@@ -572,7 +569,8 @@ void connection::refuse(const gateway_command& command, arguments args, const pl
 
 void connection::queue(const gateway_command& command, arguments args) {
   ++shared_.statistics.by_command[&command].calls;
-  if (command.spec.name == std::string_view{"select"} && !redis::check_database_index(args[1], shared_.commands.databases()))
+  if (command.spec.name == std::string_view{"select"}
+      && !redis::check_database_index(args[1], shared_.profile.commands.databases()))
     transaction_.select(static_cast<size_t>(*redis::parse_integer(args[1])));
   if (transaction_.queue(for_replicas(command, args, transaction_.database().value_or(client_.database)), command))
     return reply_with([](resp::writer out) { out.status("QUEUED"); });
@@ -612,7 +610,7 @@ void connection::submit(const gateway_command& command, arguments args, route wa
     services_.submit(origin, for_replicas(command, args, client_.database), way);
     expect(kind::simple);
   }
-  auto& waiting = shared_.listening.waiting;
+  auto& waiting = shared_.waiting;
   auto feeds_waiter = [&](size_t i) {
     return command.spec.access == command_spec::write && i < args.size() && waiting.has_key(client_.database, args[i]);
   };
@@ -660,7 +658,7 @@ void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
   client_.has_unknown_outcome &= awaited->way == route::read;
   if (awaited->what == kind::attempt) {
     reply = shared_.receipts.on_reply(client_.id, reply, shared_.now);
-    if (!std::get<blocking_command>(mode_).on_reply(reply, shared_.listening.waiting))
+    if (!std::get<blocking_command>(mode_).on_reply(reply, shared_.waiting))
       return replies_.complete(*awaited, {});
   }
   if ((awaited->what == kind::simple || awaited->what == kind::attempt) && replies_.is_first(*awaited) && !awaited->is_muted) {
@@ -680,7 +678,7 @@ void connection::deliver_error(uint64_t ticket, std::string_view text) {
   auto* awaited = replies_.find_incomplete(ticket);
   if (!awaited)
     return;
-  if (awaited->what == kind::attempt && !std::get<blocking_command>(mode_).on_error(text, shared_.now, shared_.listening.waiting))
+  if (awaited->what == kind::attempt && !std::get<blocking_command>(mode_).on_error(text, shared_.now, shared_.waiting))
     return replies_.complete(*awaited, {});
   client_.has_unknown_outcome |= text.starts_with("UNKNOWN");
   shared_.statistics.error_replies += awaited->what != kind::barrier; // The error of a SUBSCRIBE counts when it is sent.
@@ -766,7 +764,7 @@ void connection::reply_error(std::string_view text) {
 
 bool connection::apply_subscription_changes() {
   auto has_applied = false;
-  while (auto reply = changes_.apply_first(client_, shared_.listening, shared_.now)) {
+  while (auto reply = changes_.apply_first(client_, shared_.subscribed, shared_.listening, shared_.now)) {
     has_applied = true;
     if (auto* error = std::get_if<subscription_changes::error>(&*reply))
       reply_error(error->text);

@@ -40,7 +40,9 @@ public:
     std::string local;
   };
 
-  connection(uint64_t id, address where, resp::limits limits, time_point now, gateway_services& services);
+  /// `services` and `shared` must outlive the connection.
+  connection(uint64_t id, address where, resp::limits limits, time_point now, gateway_services& services,
+             const shared_parts& shared);
 
   /// Parses bytes from the client and starts the commands that need not wait.
   void receive(std::string_view bytes, time_point now);
@@ -66,7 +68,7 @@ public:
   void push(const redis::published_message& message, std::optional<std::string_view> pattern);
 
   /// Returns whether the cluster has users and this client has not logged in.
-  bool awaits_login() const { return !client_.login && shared_.users; }
+  bool awaits_login() const { return !client_.login && shared_.access.users(); }
   /// Returns whether the client has been without a login for longer than `limit`.
   bool is_late_to_log_in(time_point now, std::chrono::seconds limit) const {
     return awaits_login() && now - client_.without_login_since > limit;
@@ -168,7 +170,7 @@ private:
 
   client_state client_;
   gateway_services& services_;
-  gateway_state& shared_ = services_.shared();
+  const shared_parts& shared_;
   mode mode_;
   input input_ = input::open;
   bool paused_ = false;

@@ -51,32 +51,28 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
               .outstanding_limit_bytes = options_.outstanding_limit_bytes,
               .seed = environment_->random()},
              events_},
-    shared_{.commands{local_commands(), options_.machine->commands()},
-            .settings = options_.settings,
-            .master_names = options_.master_names,
-            .has_replica = options_.has_replica,
-            .can_watch = options_.machine->version({}) != state_machine::no_versions,
-            .users = environment_->users(),
-            .events = events_,
-            .warnings = log_throttle{[host = environment_](const std::string& line) { host->log().warn("gateway {}", line); }},
-            .receipts =
-              receipt_tracker{hash_for_digest(options_.node_name, static_cast<uint64_t>(environment_->wall_clock_us()))},
-            .listening = listeners{static_cast<uint64_t>(environment_->wall_clock_us())},
-            .node = readiness{{options_.node, options_.address}}},
+    profile_{.commands{local_commands(), options_.machine->commands()},
+             .settings = options_.settings,
+             .master_names = options_.master_names,
+             .has_replica = options_.has_replica,
+             .can_watch = options_.machine->version({}) != state_machine::no_versions},
+    warnings_{[host = environment_](const std::string& line) { host->log().warn("gateway {}", line); }},
+    receipts_{hash_for_digest(options_.node_name, static_cast<uint64_t>(environment_->wall_clock_us()))},
+    subscribed_{static_cast<uint64_t>(environment_->wall_clock_us())},
     clients_{*sockets_,
              shared_,
              {options_.max_clients, options_.unread_limit_bytes, options_.unread_timeout, options_.idle_timeout,
               options_.request_timeout}},
     lagging_backoff_{gateway_tick_interval, options_.request_timeout} {
-  shared_.statistics.slow.threshold = options_.slowlog_threshold;
+  statistics_.slow.threshold = options_.slowlog_threshold;
   sockets_->events(this);
 }
 
 gateway::behavior_type gateway::make_behavior() {
   install_error_handlers(*this, environment_);
   set_exit_handler([this](caf::exit_msg& exit_message) { on_exit_message(exit_message); });
-  shared_.now = rate_.since = clock().now();
-  shared_.node.start(shared_.now);
+  now_ = rate_.since = clock().now();
+  readiness_.start(now_);
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
@@ -104,16 +100,16 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
 
 void gateway::on_tick() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
-  auto now = shared_.now = clock().now();
-  shared_.node.on_tick(now, sockets_->has_backlog());
+  auto now = now_ = clock().now();
+  readiness_.on_tick(now, sockets_->has_backlog());
   session_.on_tick(now, *this);
   rate_.measure(session_.submitted(), now);
-  shared_.logged_read_bytes -= std::min(shared_.logged_read_bytes, gateway_state::logged_read_bytes_per_tick);
-  shared_.listening.on_tick(now);
+  access_.on_tick();
+  listening_.on_tick(now);
   clients_.on_tick();
-  if (auto before = std::exchange(shared_.users, environment_->users()); before != shared_.users)
+  if (access_.replace_users(environment_->users()))
     clients_.renew_logins();
-  shared_.warnings.flush(now);
+  warnings_.flush(now);
   replicas_.send_acks(*this);
   flush();
   exit_if_drained();
@@ -130,17 +126,17 @@ bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std
     refusal = "-ERR max number of clients reached\r\n";
     return false;
   }
-  clients_.add({id, {std::move(remote), std::move(local)}, {options_.command_limit_bytes}, clock().now(), *this});
+  clients_.add({id, {std::move(remote), std::move(local)}, {options_.command_limit_bytes}, clock().now(), *this, shared_});
   return true;
 }
 
 void gateway::on_bytes(uint64_t id, std::string_view bytes) {
-  shared_.now = clock().now();
+  now_ = clock().now();
   clients_.receive(id, bytes);
 }
 
 void gateway::on_end(uint64_t id) {
-  shared_.node.on_end_of_input();
+  readiness_.on_end_of_input();
   if (auto* client = clients_.touch(id))
     return client->end_input();
   events_.ignored("end of input", "the client is disconnected", {{"client", id}});
@@ -153,7 +149,7 @@ void gateway::on_sent(uint64_t id) {
 
 void gateway::on_turn_end() {
   if (clients_.collect_ready())
-    shared_.now = clock().now();
+    now_ = clock().now();
   clients_.serve_all();
   flush();
 }
@@ -161,19 +157,19 @@ void gateway::on_turn_end() {
 // -- commands -------------------------------------------------------------------
 
 bool gateway::has_majority() const {
-  return !shared_.node.refuses_commands() && !(shutdown_ && shutdown_->is_out_of_time);
+  return !readiness_.refuses_commands() && !(shutdown_ && shutdown_->is_out_of_time);
 }
 
 void gateway::submit(ticket origin, arguments command, route way) {
   auto pack = [&](auto& to) { to.command(command); };
-  way == route::read ? session_.read(origin, shared_.now, pack) : session_.submit(origin, shared_.now, pack);
+  way == route::read ? session_.read(origin, now_, pack) : session_.submit(origin, now_, pack);
   if (session_.full())
     flush();
 }
 
 void gateway::submit_versions(ticket origin, arguments keys, route way) {
   auto pack = [&](auto& to) { to.versions(keys); };
-  way == route::read ? session_.read_alone(origin, shared_.now, pack) : session_.submit(origin, shared_.now, pack);
+  way == route::read ? session_.read_alone(origin, now_, pack) : session_.submit(origin, now_, pack);
   if (session_.full())
     flush();
 }
@@ -183,7 +179,7 @@ void gateway::submit_transaction(ticket origin, const transaction& whole) {
   for (auto& command : whole.commands())
     if (!command.local())
       commands.push_back(command.args);
-  session_.submit(origin, shared_.now, [&](auto& to) { to.transaction(whole.watched(), commands); });
+  session_.submit(origin, now_, [&](auto& to) { to.transaction(whole.watched(), commands); });
   if (session_.full())
     flush();
 }
@@ -206,8 +202,8 @@ void gateway::flush() {
 void gateway::on_opened(const message<schema::Opened>& opened) {
   if (opened->isLagging())
     return on_replica_lagging();
-  shared_.now = clock().now();
-  session_.on_opened(opened, shared_.now, *this);
+  now_ = clock().now();
+  session_.on_opened(opened, now_, *this);
   if (opened->isSession() && replicas_.current()) {
     send(replicas_.current(), session_.alive(options_.node)); // Large commands may delay the next one.
     lagging_backoff_.reset();
@@ -219,8 +215,8 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
 void gateway::on_command_replies(const message<schema::CommandReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
   if (replies->getReplyCount() > 0)
-    answered_ = shared_.now = clock().now();
-  if (replies->getSessionEnded() && shared_.node.is_resuming(clock().now())) // The next Alive gets the same reply.
+    answered_ = now_ = clock().now();
+  if (replies->getSessionEnded() && readiness_.is_resuming(clock().now())) // The next Alive gets the same reply.
     return events_.delayed("opening a session", "the commands from the time of a freeze must go to the closed session");
   if (replies->getSessionEnded() && replies->getSession() == session_.session())
     abandon_session(client_table::selection::writers);
@@ -240,7 +236,7 @@ void gateway::on_query_replies(const message<schema::QueryReplies>& replies) {
   if (replies->getNumber() == replica_selector::latency_probe_number)
     return replicas_.on_latency_probe(current_sender(), *replies, clock().now());
   if (replies->getReplyCount() > 0)
-    answered_ = shared_.now = clock().now();
+    answered_ = now_ = clock().now();
   session_.on_query_replies(replies, clock().now(), *this);
 }
 
@@ -253,10 +249,10 @@ void gateway::deliver(ticket origin, schema::Reply::Reader reply) {
 }
 
 void gateway::fail(ticket origin, session_failure failure, std::string_view why) {
-  shared_.now = clock().now();
+  now_ = clock().now();
   if (origin.connection == own_connection)
     return on_own_reply(origin.number, std::nullopt);
-  shared_.receipts.on_fault(shared_.now);
+  receipts_.on_fault(now_);
   auto* client = clients_.touch(origin.connection);
   if (!client)
     return events_.ignored("failure of a command", "no client waits for it", {{"client", origin.connection}});
@@ -268,25 +264,24 @@ void gateway::fail(ticket origin, session_failure failure, std::string_view why)
 // -- waiters and subscribers ------------------------------------------------------
 
 void gateway::request_notifications() {
-  if (!replicas_.current() || (!shared_.listening.feed.is_running() && shared_.listening.waiting.empty()))
+  if (!replicas_.current() || (!feed_.is_running() && waiting_.empty()))
     return;
   auto now = clock().now();
-  if (auto request = shared_.listening.feed.next_request(now))
+  if (auto request = feed_.next_request(now))
     send(replicas_.current(), request);
-  if (session_.can_read() && shared_.listening.start_position_read(now))
+  if (session_.can_read() && listening_.start_position_read(now))
     session_.read({own_connection, position_read}, now, [](auto& to) { to.command({reserved::at}); });
 }
 
 void gateway::on_notifications(const message<schema::Notifications>& page) {
-  auto progress = shared_.listening.on_page(page);
+  auto progress = listening_.on_page(page);
   if (progress == notification_feed::progress::new_page) {
     request_notifications();
     if (!is_delivering_)
       deliver_messages();
   } else if (progress == notification_feed::progress::gap) {
     mark_rare<"gateway: has missed notifications">();
-    events_.changed("restarting its notifications", "some were missed",
-                    {{"subscribers", shared_.listening.subscribed.client_count()}});
+    events_.changed("restarting its notifications", "some were missed", {{"subscribers", subscribed_.client_count()}});
     clients_.disconnect_subscribers();
   }
 }
@@ -299,34 +294,33 @@ void gateway::deliver_messages() {
 }
 
 void gateway::report_subscribers() {
-  auto now = shared_.now;
-  auto words = shared_.listening.subscribed.next_report(now);
+  auto now = now_;
+  auto words = subscribed_.next_report(now);
   if (!words)
     return;
   words->insert(words->begin(), {redis::for_gateways::subscribers, std::to_string(options_.node)});
   if (!has_majority() || !session_.submit({own_connection, subscriber_report}, now, [&](auto& to) { to.command(*words); }))
-    shared_.listening.subscribed.on_reported(std::nullopt, now);
+    subscribed_.on_reported(std::nullopt, now);
 }
 
 void gateway::settle_receipts() {
-  while (shared_.receipts.has_unsent() && sends_at_once() && session_.can_submit()) {
-    auto next = shared_.receipts.next_command(session_.outstanding_bytes() > session_.bytes_at_replica(), shared_.now);
+  while (receipts_.has_unsent() && sends_at_once() && session_.can_submit()) {
+    auto next = receipts_.next_command(session_.outstanding_bytes() > session_.bytes_at_replica(), now_);
     if (!next)
       return;
-    session_.submit({own_connection, first_settlement + next->id}, shared_.now, [&](auto& to) { to.command(next->words); });
+    session_.submit({own_connection, first_settlement + next->id}, now_, [&](auto& to) { to.command(next->words); });
   }
 }
 
 /// `reply` is `nullopt` if the operation has failed.
 void gateway::on_own_reply(uint64_t operation, std::optional<schema::Reply::Reader> reply) {
   if (operation >= first_settlement)
-    return shared_.receipts.on_outcome(operation - first_settlement, reply.has_value(), shared_.now);
+    return receipts_.on_outcome(operation - first_settlement, reply.has_value(), now_);
   if (operation == subscriber_report) {
     auto is_counted = reply && reply->isInteger();
-    return shared_.listening.subscribed.on_reported(
-      is_counted ? std::optional{static_cast<uint64_t>(reply->getInteger())} : std::nullopt, shared_.now);
+    return subscribed_.on_reported(is_counted ? std::optional{static_cast<uint64_t>(reply->getInteger())} : std::nullopt, now_);
   }
-  shared_.listening.on_position(reply ? notification_feed::position_in(*reply) : std::nullopt, shared_.now);
+  listening_.on_position(reply ? notification_feed::position_in(*reply) : std::nullopt, now_);
 }
 
 // -- the replica ------------------------------------------------------------------
@@ -356,7 +350,7 @@ void gateway::choose_replica(bool skips_local) {
   events_.changed("using a replica", why, {{"replica", node_ref{replicas_.node()}}});
   chosen_ = answered_ = clock().now();
   session_.begin();
-  shared_.listening.feed.repeat_request();
+  feed_.repeat_request();
 }
 
 void gateway::lose_replica(const char* why) {
@@ -384,7 +378,7 @@ void gateway::leave_replica(const char* why) {
 
 /// Unsent writes are dropped too, or the next session would perform them long after their clients have gone.
 void gateway::abandon_session(client_table::selection closed) {
-  if (shared_.node.is_in_service()) // During the start and the shutdown, each command gets an error instead.
+  if (readiness_.is_in_service()) // During the start and the shutdown, each command gets an error instead.
     dropped_connections_ += clients_.close_now(closed);
   session_.abandon(*this);
 }
@@ -408,14 +402,14 @@ void gateway::on_replica_lagging() {
 // -- the node's health, and Sentinel's master ---------------------------------------
 
 void gateway::on_health(const message<schema::Health>& health) {
-  auto now = shared_.now = clock().now();
-  follow_readiness(shared_.node.on_health(*health));
+  auto now = now_ = clock().now();
+  masters_.on_health(*health);
+  follow_readiness(readiness_.on_health(*health));
   for (auto& [node, other] : gateways_)
     send(other, status_atom_v);
   announce_master();
   session_.extend_timeouts(std::chrono::milliseconds{health->getRound().getPausedMs()}); // Celery exits at an error reply.
   replicas_.on_health(health, now - answered_ < max_reply_pause);
-  shared_.accept_quorum = health->getAcceptQuorum();
   for (auto& replica : replicas_.start_latency_probes(now))
     send(replica, replica_selector::make_probe(replica_selector::latency_probe_number));
   if (replicas_.must_leave())
@@ -432,7 +426,7 @@ void gateway::follow_readiness(readiness::action next) {
   if (next == readiness::action::disconnect_writers)
     return abandon_session(client_table::selection::writers);
   if (next == readiness::action::disconnect_refused) { // Sentinel libraries look for another master only when they reconnect.
-    dropped_connections_ += shared_.node.is_in_service() ? clients_.close_now(client_table::selection::refused) : 0;
+    dropped_connections_ += readiness_.is_in_service() ? clients_.close_now(client_table::selection::refused) : 0;
     return;
   }
   if (next == readiness::action::resume) {
@@ -441,7 +435,7 @@ void gateway::follow_readiness(readiness::action next) {
   }
   mark_rare<"gateway: gives up commands because its node is cut off">(session_.in_flight() > 0);
   events_.changed("without a majority", "the node is cut off", {{"clients", clients_.size()}});
-  if (shared_.node.is_in_service() && clients_.size() > 0)
+  if (readiness_.is_in_service() && clients_.size() > 0)
     environment_->log().warn("gateway disconnects its clients, so that they use another node: this node is cut off from the "
                              "majority; clients={}",
                              clients_.size());
@@ -453,7 +447,7 @@ void gateway::follow_readiness(readiness::action next) {
 
 void gateway::on_other_gateway(const peer& change) {
   gateways_.erase(change.node);
-  shared_.node.masters.remove(change.node);
+  masters_.remove(change.node);
   if (change.handle)
     send(gateways_[change.node] = caf::actor_cast<role_actor>(change.handle), status_atom_v);
   announce_master();
@@ -468,18 +462,18 @@ void gateway::on_gateway_status(const message<schema::RoleStatus>& status) {
   endpoint address{other.getHost().cStr(), other.getPort()};
   auto is_reachable = !address.host.empty() && address.port != 0 && !(is_loopback(address.host) && options_.spans_hosts);
   if (is_reachable && other.getCanBeMaster())
-    shared_.node.masters.add({sender->first, address}, other.getIsMaster());
+    masters_.add({sender->first, address}, other.getIsMaster());
   else
-    shared_.node.masters.remove(sender->first);
+    masters_.remove(sender->first);
   announce_master();
 }
 
 /// The message goes only to this gateway's subscribers, because each gateway announces its own choice.
 void gateway::announce_master() {
-  auto change = shared_.node.masters.take_change();
+  auto change = masters_.take_change();
   if (!change)
     return;
-  shared_.receipts.on_fault(shared_.now);
+  receipts_.on_fault(now_);
   auto& [from, to] = *change;
   events_.changed("naming another master", "the leader or the ready gateways have changed", {{"address", to_string(to)}});
   auto work_left = static_cast<int64_t>(8 * state_machine::work_per_turn); // Patterns come last, and may miss the message.
@@ -499,8 +493,8 @@ void gateway::on_exit_message(const caf::exit_msg& exit_message) {
   events_.changed("shutting down", "an orderly exit was requested", {{"clients", clients_.size()}});
   if (!shutdown_)
     shutdown_ = shutdown{clock().now() + shutdown_timeout, clock().now() + max_drain_time};
-  shared_.node.shut_down();
-  shared_.receipts.drain();
+  readiness_.shut_down();
+  receipts_.drain();
   exit_if_drained();
 }
 
@@ -510,7 +504,7 @@ void gateway::exit_if_drained() {
   auto now = clock().now();
   auto& [deadline, drains_until, is_out_of_time, lingers_until] = *shutdown_;
   if (drains_until) {
-    if (shared_.receipts.is_drained(now))
+    if (receipts_.is_drained(now))
       clients_.confirm_delivered();
     else if (now < *drains_until)
       return;
@@ -525,7 +519,7 @@ void gateway::exit_if_drained() {
   }
   if (!lingers_until && (is_out_of_time || clients_.unfinished().empty()))
     lingers_until = now + linger_time;
-  if (!shared_.receipts.is_settled() && has_majority())
+  if (!receipts_.is_settled() && has_majority())
     return;
   if (clients_.size() == 0 || (lingers_until && now >= *lingers_until))
     quit(caf::exit_reason::user_shutdown);
@@ -535,7 +529,7 @@ void gateway::on_exit() {
   if (shutdown_ && shutdown_->is_out_of_time)
     for (auto& remote : clients_.unfinished())
       shared_.warn("the node stops before a client has read all its replies", remote);
-  shared_.warnings.flush(clock().now() + log_throttle::interval);
+  warnings_.flush(clock().now() + log_throttle::interval);
   clients_.stop();
   replicas_.clear();
   gateways_.clear();

@@ -98,7 +98,6 @@ private:
   void on_turn_end() override;
 
   // gateway_services
-  gateway_state& shared() override { return shared_; }
   bool has_majority() const override;
   bool can_submit(route way) const override { return way == route::read ? session_.can_read() : session_.can_submit(); }
   bool sends_at_once() const override { return session_.session() != 0 && replicas_.current() && !waits_to_leave_; }
@@ -154,7 +153,22 @@ private:
   std::shared_ptr<sockets> sockets_;
   options options_;
   client_session session_;
-  gateway_state shared_;
+
+  time_point now_{}; // see `shared_parts::now`
+  const gateway_profile profile_;
+  log_throttle warnings_;
+  access_control access_{environment_->users(), warnings_};
+  receipt_tracker receipts_;
+  waiters waiting_;
+  subscriptions subscribed_;
+  notification_feed feed_;
+  listeners listening_{feed_, waiting_, subscribed_};
+  readiness readiness_;
+  master_choice masters_{options_.node, options_.address};
+  status_requests node_status_;
+  command_statistics statistics_;
+  const shared_parts shared_{profile_,  readiness_,   masters_, now_,        waiting_,  subscribed_, listening_,
+                             receipts_, node_status_, access_,  statistics_, warnings_, events_};
   client_table clients_;
 
   replica_selector replicas_{options_.node};

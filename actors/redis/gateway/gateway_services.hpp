@@ -1,8 +1,8 @@
 // The interface through which connections use their gateway.
 #pragma once
 
-#include "synod/actors/redis/gateway/gateway_state.hpp"
 #include "synod/actors/redis/gateway/reply_queue.hpp"
+#include "synod/actors/redis/gateway/shared_parts.hpp"
 #include "synod/actors/redis/gateway/transaction.hpp"
 
 namespace synod {
@@ -12,8 +12,6 @@ namespace synod {
 class gateway_services {
 public:
   virtual ~gateway_services() = default;
-
-  virtual gateway_state& shared() = 0;
 
   /// Returns false if the node is cut off. Connections then refuse commands that need a majority.
   virtual bool has_majority() const = 0;

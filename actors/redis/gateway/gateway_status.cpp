@@ -87,31 +87,31 @@ std::string seconds_text(std::chrono::microseconds time) {
 
 bool gateway::await_status(uint64_t client_id) {
   // During a shutdown, a slow role must not delay the commands after INFO beyond the deadline.
-  if (shutdown_ || !node_ || shared_.node_status.await(client_id))
+  if (shutdown_ || !node_ || node_status_.await(client_id))
     return true;
   request_status();
   return false;
 }
 
 void gateway::request_status() {
-  if (auto delay = shared_.node_status.next_request(clock().now()))
+  if (auto delay = node_status_.next_request(clock().now()))
     delay->count() > 0 ? delayed_send(node_, *delay, status_atom_v) : send(node_, status_atom_v);
 }
 
 void gateway::on_node_status(const message<schema::NodeStatus>& status) {
-  if (!shared_.node_status.is_in_flight())
+  if (!node_status_.is_in_flight())
     return events_.ignored("NodeStatus", "it was not requested");
-  for (auto id : shared_.node_status.on_status(status))
+  for (auto id : node_status_.on_status(status))
     clients_.touch(id);
   request_status();
 }
 
 std::string gateway::info(arguments sections) const {
   info_text text{sections};
-  auto node = shared_.node_status.latest();
+  auto node = node_status_.latest();
   auto usage = environment_->usage();
   if (text.begin("Server")) {
-    auto uptime = clock().now() - shared_.node.started();
+    auto uptime = clock().now() - readiness_.started();
     text.line("redis_version", "7.0.15");
     text.line("synod_version", release_version);
     text.line("redis_mode", "standalone");
@@ -127,14 +127,13 @@ std::string gateway::info(arguments sections) const {
     text.line("connected_clients", clients_.size());
     text.line("maxclients", options_.max_clients);
     text.line("unread_reply_bytes", unread_bytes());
-    text.line("blocked_clients", shared_.listening.waiting.blocked());
-    text.line("pubsub_clients", shared_.listening.subscribed.client_count());
+    text.line("blocked_clients", waiting_.blocked());
+    text.line("pubsub_clients", subscribed_.client_count());
   }
   if (text.begin("Persistence")) // Tools wait while one of these is set. Synod's snapshots need no waiting.
     for (auto* name : {"loading", "rdb_bgsave_in_progress", "aof_rewrite_in_progress"})
       text.line(name, 0);
   if (text.begin("Stats")) {
-    auto denied = [this](denial why) { return shared_.denials[static_cast<size_t>(why)]; };
     auto& counted = clients_.counted();
     text.line("total_connections_received", counted.connections);
     text.line("rejected_connections", counted.refused);
@@ -143,9 +142,9 @@ std::string gateway::info(arguments sections) const {
     text.line("total_net_input_bytes", counted.input_bytes);
     text.line("total_net_output_bytes", counted.output_bytes);
     text.line("commands_timed_out", session_.timed_out());
-    text.line("acl_access_denied_auth", denied(denial::wrong_password));
-    text.line("acl_access_denied_cmd", denied(denial::no_permission));
-    text.line("synod_denied_without_login", denied(denial::no_login));
+    text.line("acl_access_denied_auth", access_.denials(denial::wrong_password));
+    text.line("acl_access_denied_cmd", access_.denials(denial::no_permission));
+    text.line("synod_denied_without_login", access_.denials(denial::no_login));
     text.line("evicted_keys", 0); // A full store evicts nothing.
     add_machine_counters(text, node);
   }
@@ -158,7 +157,7 @@ std::string gateway::info(arguments sections) const {
   if (text.begin("Cluster")) // Redis Cluster
     text.line("cluster_enabled", 0);
   if (text.begin("Commandstats", redis::wants_extra_section))
-    add_command_statistics(text, shared_.statistics);
+    add_command_statistics(text, statistics_);
   if (text.begin("Synod", redis::wants_extra_section))
     add_all_entries(text, node);
   if (text.begin("Memory")) { // The last section, because the state machine has more lines for it.
@@ -172,8 +171,7 @@ std::string gateway::info(arguments sections) const {
 // -- status ---------------------------------------------------------------------
 
 message<schema::RoleStatus> gateway::status() const {
-  auto denied = [this](denial why) { return shared_.denials[static_cast<size_t>(why)]; };
-  auto* master = shared_.node.masters.master();
+  auto* master = masters_.master();
   auto& counted = clients_.counted();
   builder<schema::RoleStatus> built{status_bytes};
   auto facts = built->initGateway();
@@ -186,16 +184,16 @@ message<schema::RoleStatus> gateway::status() const {
   facts.setCommands(session_.submitted());
   facts.setCommandsTimedOut(session_.timed_out());
   facts.setCommandsWaiting(session_.waiting());
-  shared_.statistics.writes.write(facts.initWriteDurations());
+  statistics_.writes.write(facts.initWriteDurations());
   status_entries all;
   all.gauge("port", sockets_->port(), "The port for Redis clients")
     .text("address", to_string(options_.address), "The address for Redis clients")
     .text("sentinel master", master ? to_string(master->address) : "-", "The node that SENTINEL names")
     .gauge("clients", clients_.size(), "Connected clients")
     .gauge("clients limit", options_.max_clients, "Limit for clients that have logged in (max-clients)")
-    .gauge("blocked clients", shared_.listening.waiting.blocked(), "Clients that wait in a blocking command")
-    .gauge("subscribed clients", shared_.listening.subscribed.client_count(), "Clients with subscriptions")
-    .gauge("subscription bytes", in_bytes(shared_.listening.subscribed.bytes()), "Size of all subscriptions, with their overhead")
+    .gauge("blocked clients", waiting_.blocked(), "Clients that wait in a blocking command")
+    .gauge("subscribed clients", subscribed_.client_count(), "Clients with subscriptions")
+    .gauge("subscription bytes", in_bytes(subscribed_.bytes()), "Size of all subscriptions, with their overhead")
     .counter("connections", counted.connections, "Accepted connections")
     .counter("refused connections", counted.refused, "Connections that were refused because of max-clients")
     .counter("dropped connections", dropped_connections_,
@@ -203,20 +201,21 @@ message<schema::RoleStatus> gateway::status() const {
     .counter("commands", session_.submitted(), "Commands and transactions that were passed to a replica")
     .counter("commands timed out", session_.timed_out(), "Commands without a reply within request-timeout")
     .gauge("commands waiting", session_.waiting(), "Commands that wait for a decision")
-    .histogram("read duration", shared_.statistics.reads, "Time from the start of a read to its reply")
-    .histogram("write duration", shared_.statistics.writes, "Time from the start of a write or transaction to its reply")
+    .histogram("read duration", statistics_.reads, "Time from the start of a read to its reply")
+    .histogram("write duration", statistics_.writes, "Time from the start of a write or transaction to its reply")
     .gauge("bytes in flight", in_bytes(session_.bytes_at_replica()), "Writes that were sent and have no reply")
     .gauge("outstanding bytes", in_bytes(std::max(outstanding_bytes(), read_bytes())),
            "Writes or reads without a reply, whichever are more")
     .gauge("outstanding limit bytes", in_bytes(options_.outstanding_limit_bytes), "Above it, commands wait (outstanding-limit)")
     .gauge("unread reply bytes", in_bytes(unread_bytes()), "Replies that clients have not read")
     .gauge("unread reply limit bytes", in_bytes(options_.unread_limit_bytes), "Above it, clients are disconnected (unread-limit)")
-    .counter("error replies", shared_.statistics.error_replies, "Commands that were refused or have failed, for example with OOM")
+    .counter("error replies", statistics_.error_replies, "Commands that were refused or have failed, for example with OOM")
     .counter("received bytes", in_bytes(counted.input_bytes), "Input from clients")
     .counter("sent bytes", in_bytes(counted.output_bytes), "Output to clients")
-    .counter("failed logins", denied(denial::wrong_password), "Logins with a wrong user name or password")
-    .counter("commands without login", denied(denial::no_login), "Commands that were refused before a login")
-    .counter("commands without permission", denied(denial::no_permission), "Commands that were refused for lack of a right")
+    .counter("failed logins", access_.denials(denial::wrong_password), "Logins with a wrong user name or password")
+    .counter("commands without login", access_.denials(denial::no_login), "Commands that were refused before a login")
+    .counter("commands without permission", access_.denials(denial::no_permission),
+             "Commands that were refused for lack of a right")
     .gauge("session", session_.session(), "Id of the open session, or 0");
   all.write("gateway", *built);
   return built.finish();

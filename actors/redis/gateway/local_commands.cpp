@@ -37,14 +37,15 @@ constexpr const char* wrong_password = "WRONGPASS invalid username-password pair
 /// Returns the error, or `nullopt` on success. As in Redis, an earlier login of the connection stays valid after an error.
 std::optional<std::string> log_in(local_context& caller, std::string_view user, std::string_view password) {
   auto& client = caller.client;
-  auto& users = caller.shared.users;
+  auto* users = caller.shared.access.users();
   if (!users)
     return user == client_state::default_user ? std::nullopt : std::optional{wrong_password};
   // A transaction may contain further attempts after the last allowed one.
   auto may_try = client.failed_logins < client_state::max_failed_logins;
   auto accepted = may_try ? users->authenticate(user, user_table::hash(password)) : std::nullopt;
   if (!accepted) {
-    caller.shared.report_denied(denial::wrong_password, users->find(user).value_or(""), client.remote_address);
+    caller.shared.access.report_denied(denial::wrong_password, users->find(user).value_or(""), client.remote_address,
+                                       caller.shared.now);
     caller.closes = ++client.failed_logins >= client_state::max_failed_logins;
     return wrong_password;
   }
@@ -94,7 +95,7 @@ void hello(local_context& caller, arguments args, resp::writer out) {
   }
   if (!apply_hello_options(caller, args.subspan(std::min<size_t>(args.size(), 2)), out))
     return;
-  if (caller.shared.users && !client.login)
+  if (caller.shared.access.users() && !client.login)
     return out.error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> "
                      "option can be used to authenticate the client and select the RESP protocol version at the same time");
   client.version = version;
@@ -120,7 +121,7 @@ void hello(local_context& caller, arguments args, resp::writer out) {
 void auth(local_context& caller, arguments args, resp::writer out) {
   if (args.size() > 3)
     out.error(errors::syntax);
-  else if (args.size() == 2 && !caller.shared.users)
+  else if (args.size() == 2 && !caller.shared.access.users())
     out.error("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration "
               "is correct?");
   else if (auto problem = log_in(caller, args.size() == 2 ? client_state::default_user : args[1], args.back()))
@@ -142,7 +143,7 @@ std::span<const gateway_command> acl_subcommands() {
 }
 
 void select(local_context& caller, arguments args, resp::writer out) {
-  if (auto problem = redis::check_database_index(args[1], caller.shared.commands.databases()))
+  if (auto problem = redis::check_database_index(args[1], caller.shared.profile.commands.databases()))
     return out.error(*problem);
   caller.client.database = static_cast<size_t>(*redis::parse_integer(args[1]));
   out.status("OK");
@@ -156,7 +157,7 @@ void quit(local_context& caller, arguments, resp::writer out) {
 void reset(local_context& caller, arguments, resp::writer out) {
   caller.queue.discard();
   caller.client.version = 2;
-  caller.shared.listening.subscribed.remove_all(caller.client.id);
+  caller.shared.subscribed.remove_all(caller.client.id);
   caller.client.database = caller.client.channels = caller.client.patterns = caller.client.shard_channels = 0;
   caller.client.replies_are_off = false;
   caller.client.name.clear();
@@ -193,8 +194,8 @@ void write_command(const gateway_command& command, resp::writer out) {
 }
 
 void all_commands(local_context& caller, arguments, resp::writer out) {
-  out.array(caller.shared.commands.size());
-  for (auto& command : caller.shared.commands)
+  out.array(caller.shared.profile.commands.size());
+  for (auto& command : caller.shared.profile.commands)
     write_command(command, out);
 }
 
@@ -206,14 +207,14 @@ void command_info(local_context& caller, arguments args, resp::writer out) {
     return out.error("ERR COMMAND INFO takes at most " + std::to_string(max_names) + " names");
   out.array(args.size() - 2);
   for (auto name : args.subspan(2))
-    if (auto* command = caller.shared.commands.find(name))
+    if (auto* command = caller.shared.profile.commands.find(name))
       write_command(*command, out);
     else
       out.nil();
 }
 
 void command_count(local_context& caller, arguments, resp::writer out) {
-  out.integer(static_cast<int64_t>(caller.shared.commands.size()));
+  out.integer(static_cast<int64_t>(caller.shared.profile.commands.size()));
 }
 
 std::span<const gateway_command> command_subcommands() {
@@ -289,7 +290,7 @@ void info_command(local_context& caller, arguments args, resp::writer out) {
 }
 
 void subcommand_help(local_context& caller, arguments args, resp::writer out) {
-  auto subcommands = caller.shared.commands.find(args[0])->subcommands();
+  auto subcommands = caller.shared.profile.commands.find(args[0])->subcommands();
   out.array(subcommands.size());
   for (auto& subcommand : subcommands) {
     std::string_view name = subcommand.spec.name; // "client|id"

@@ -13,7 +13,7 @@ struct local_context {
   client_state& client;
   transaction& queue;
   gateway_services& services;
-  gateway_state& shared;
+  const shared_parts& shared;
   bool closes = false; ///< set by a command to close the connection after its reply
 };
 
@@ -27,7 +27,7 @@ std::span<const gateway_command> sentinel_subcommands();
 
 /// Writes the reply to CONFIG GET: the gateway's settings that match a pattern, and the names and values in `of_machine` if that
 /// reply is an array. Writes the error in `of_machine` if nothing else matches.
-void write_settings(const gateway_state& shared, arguments patterns, schema::Reply::Reader of_machine, resp::writer out);
+void write_settings(const shared_parts& shared, arguments patterns, schema::Reply::Reader of_machine, resp::writer out);
 
 /// Returns whether this replicated setting of CONFIG limits the memory of replicas.
 bool is_memory_setting(std::string_view name);

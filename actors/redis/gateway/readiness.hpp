@@ -1,9 +1,9 @@
-// Whether a gateway's node is ready, and which node its clients should use.
+// Whether a gateway's node is ready.
 #pragma once
 
-#include "synod/actors/redis/gateway/master_choice.hpp"
 #include "synod/messages/status.hpp"
 
+#include <chrono>
 #include <utility>
 
 namespace synod {
@@ -13,8 +13,6 @@ namespace synod {
 /// A gateway that is cut off disconnects its clients twice, because the other sentinels may send them back for two more rounds.
 /// Commands are refused only after the second time. A library that gets an error would stay connected, or exit.
 /// A client that arrives even later gets errors for `max_refusal_time`, and is then disconnected too.
-///
-/// Bound: that of `master_choice`.
 class readiness {
 public:
   using time_point = std::chrono::steady_clock::time_point;
@@ -28,10 +26,6 @@ public:
   static constexpr std::chrono::seconds max_refusal_time{2};
 
   enum class action { none, disconnect_all, disconnect_writers, disconnect_refused, resume };
-
-  explicit readiness(master_choice choice) : masters{std::move(choice)} {}
-
-  master_choice masters;
 
   void start(time_point now) { started_ = ticked_ = now; }
   /// After a freeze, the gateway resumes until its backlog of connections has been empty once, or for `max_backlog_time`.
@@ -55,7 +49,7 @@ public:
   bool is_resuming(time_point now) const { return now - ticked_ >= min_freeze || remaining_ticks_ > 0; }
   void shut_down() { is_shutting_down_ = true; }
   action on_health(schema::Health::Reader health) {
-    masters.on_health(health);
+    accept_quorum_ = health.getAcceptQuorum();
     was_ready_ |= health.getNoReads().size() == 0;
     if (!health.getIsCutOff())
       return std::exchange(cut_off_reports_, 0) > 0 ? action::resume : action::none;
@@ -70,6 +64,8 @@ public:
   bool is_in_service() const { return was_ready_ && !is_shutting_down_; }
   bool is_cut_off() const { return cut_off_reports_ > 0; }
   bool refuses_commands() const { return cut_off_reports_ >= reports_until_refusal; }
+  /// Returns the number of acceptors that store each acknowledged write.
+  int accept_quorum() const { return accept_quorum_; }
   time_point started() const { return started_; }
 
 private:
@@ -78,6 +74,7 @@ private:
   time_point resumed_{};
   unsigned remaining_ticks_ = 0; // of resuming
   bool has_old_backlog_ = false; // connections from the time of a freeze may still wait
+  int accept_quorum_ = 1;
   bool was_ready_ = false;
   uint64_t cut_off_reports_ = 0; // consecutive ones
   bool is_shutting_down_ = false;

@@ -30,7 +30,7 @@ void write_master(const master_choice& choice, std::string_view name, resp::writ
 }
 
 void sentinel_master_address(local_context& caller, arguments, resp::writer out) {
-  auto* master = caller.shared.node.masters.master();
+  auto* master = caller.shared.masters.master();
   if (!master)
     return out.no_array();
   out.array(2);
@@ -39,17 +39,17 @@ void sentinel_master_address(local_context& caller, arguments, resp::writer out)
 }
 
 void sentinel_master(local_context& caller, arguments args, resp::writer out) {
-  if (!caller.shared.node.masters.master())
+  if (!caller.shared.masters.master())
     return out.error("ERR No such master with that name");
-  write_master(caller.shared.node.masters, args[2], out);
+  write_master(caller.shared.masters, args[2], out);
 }
 
 void sentinel_masters(local_context& caller, arguments, resp::writer out) {
-  if (!caller.shared.node.masters.master())
+  if (!caller.shared.masters.master())
     return out.array(0);
-  out.array(caller.shared.master_names.size());
-  for (auto& name : caller.shared.master_names)
-    write_master(caller.shared.node.masters, name, out);
+  out.array(caller.shared.profile.master_names.size());
+  for (auto& name : caller.shared.profile.master_names)
+    write_master(caller.shared.masters, name, out);
 }
 
 /// Clients would refuse any node as a replica, because every ready node reports itself as a master.
@@ -58,20 +58,20 @@ void sentinel_replicas(local_context&, arguments, resp::writer out) {
 }
 
 void sentinel_sentinels(local_context& caller, arguments, resp::writer out) {
-  auto others = caller.shared.node.masters.others();
+  auto others = caller.shared.masters.others();
   out.array(others.size());
   for (auto& other : others)
     write_instance(other, run_id_of(other.node), "sentinel", 0, out);
 }
 
 void sentinel_id(local_context& caller, arguments, resp::writer out) {
-  out.bulk(run_id_of(caller.shared.node.masters.self().node));
+  out.bulk(run_id_of(caller.shared.masters.self().node));
 }
 
 void sentinel_check_quorum(local_context& caller, arguments, resp::writer out) {
-  if (!caller.shared.node.masters.master())
+  if (!caller.shared.masters.master())
     return out.error("NOQUORUM this node is not ready");
-  out.status(fmt::format("OK {} usable Sentinels", caller.shared.node.masters.others().size() + 1));
+  out.status(fmt::format("OK {} usable Sentinels", caller.shared.masters.others().size() + 1));
 }
 
 } // namespace

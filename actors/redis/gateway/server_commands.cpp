@@ -21,8 +21,8 @@ bool is_decided_setting(std::string_view name) {
   return std::ranges::any_of(redis::decided_setting_names, [&](auto decided) { return equals_ignoring_case(name, decided); });
 }
 
-std::vector<setting> all_settings(const gateway_state& shared) {
-  auto all = shared.settings;
+std::vector<setting> all_settings(const shared_parts& shared) {
+  auto all = shared.profile.settings;
   auto& slow = shared.statistics.slow;
   all.push_back({std::string{threshold_setting}, std::to_string(slow.threshold.count())});
   all.push_back({std::string{length_setting}, std::to_string(slow.max_entries())});
@@ -127,7 +127,7 @@ void latency_latest(local_context&, arguments, resp::writer out) {
 
 } // namespace
 
-void write_settings(const gateway_state& shared, arguments patterns, schema::Reply::Reader of_machine, resp::writer out) {
+void write_settings(const shared_parts& shared, arguments patterns, schema::Reply::Reader of_machine, resp::writer out) {
   auto bytes_left = redis::setting_pattern_bytes;
   auto all = all_settings(shared);
   std::vector<std::string_view> matching;

@@ -26,12 +26,12 @@ void subscription_changes::on_barrier(uint64_t number, schema::Reply::Reader ans
     answered.barrier = error{answer.isError() ? answer.getError().cStr() : "ERR the replica has reported no position"};
 }
 
-std::optional<subscription_changes::reply> subscription_changes::apply_first(client_state& client, listeners& all,
-                                                                             time_point now) {
+std::optional<subscription_changes::reply> subscription_changes::apply_first(client_state& client, subscriptions& subscribed,
+                                                                             listeners& all, time_point now) {
   if (queue_.empty())
     return std::nullopt;
   auto* first = std::get_if<change>(&queue_.front());
-  auto result = first ? try_to_apply(*first, client, all, now) : reply{std::get<error>(queue_.front())};
+  auto result = first ? try_to_apply(*first, client, subscribed, all, now) : reply{std::get<error>(queue_.front())};
   if (result) {
     bytes_ -= first ? first->bytes : 0;
     queue_.pop_front();
@@ -40,7 +40,8 @@ std::optional<subscription_changes::reply> subscription_changes::apply_first(cli
 }
 
 std::optional<subscription_changes::reply> subscription_changes::try_to_apply(const change& next, client_state& client,
-                                                                              listeners& all, time_point now) {
+                                                                              subscriptions& subscribed, listeners& all,
+                                                                              time_point now) {
   if (std::holds_alternative<std::monostate>(next.barrier))
     return std::nullopt;
   const std::vector<std::string_view> args{next.args.begin(), next.args.end()};
@@ -48,14 +49,14 @@ std::optional<subscription_changes::reply> subscription_changes::try_to_apply(co
   if (is_unsubscribe(args[0])) {
     if (barrier && now < next.drain_deadline && !all.await_messages(client.id, *barrier))
       return std::nullopt;
-    return apply(args, std::nullopt, client, all.subscribed);
+    return apply(args, std::nullopt, client, subscribed);
   }
   if (!barrier)
     return std::get<error>(next.barrier);
-  if (!all.subscribed.has_space_for(arguments{args}.subspan(1)))
+  if (!subscribed.has_space_for(arguments{args}.subspan(1)))
     return error{"ERR this node has too many subscriptions"};
   all.start_feed(*barrier, now);
-  return apply(args, *barrier, client, all.subscribed);
+  return apply(args, *barrier, client, subscribed);
 }
 
 std::string subscription_changes::apply(arguments args, std::optional<position> from, client_state& client, subscriptions& all) {

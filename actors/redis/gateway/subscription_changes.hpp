@@ -34,7 +34,7 @@ public:
   void add_error(std::string text) { queue_.emplace_back(error{std::move(text)}); }
   void on_barrier(uint64_t number, schema::Reply::Reader answer, time_point now);
   /// Lets the first command take effect. Returns its reply, or `nullopt` if it waits for its barrier or for earlier messages.
-  std::optional<reply> apply_first(client_state& client, listeners& all, time_point now);
+  std::optional<reply> apply_first(client_state& client, subscriptions& subscribed, listeners& all, time_point now);
 
   bool empty() const { return queue_.empty(); }
   size_t bytes() const { return bytes_; }
@@ -48,7 +48,8 @@ private:
     time_point drain_deadline{}; // UNSUBSCRIBE waits until then for the messages before its barrier
   };
 
-  static std::optional<reply> try_to_apply(const change& next, client_state& client, listeners& all, time_point now);
+  static std::optional<reply> try_to_apply(const change& next, client_state& client, subscriptions& subscribed, listeners& all,
+                                           time_point now);
 
   std::list<std::variant<change, error>> queue_;
   size_t bytes_ = 0;

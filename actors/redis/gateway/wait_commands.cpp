@@ -40,7 +40,7 @@ bool has_wanted_copies(arguments args, int accept_quorum) {
 }
 
 void report_copies(local_context& caller, arguments args, resp::writer out) try {
-  auto copies = caller.client.has_unknown_outcome ? 0 : caller.shared.accept_quorum;
+  auto copies = caller.client.has_unknown_outcome ? 0 : caller.shared.node.accept_quorum();
   auto local = std::min(copies, 1);
   if (parse_wanted_copies(args).is_waitaof) {
     out.array(2);

@@ -18,12 +18,9 @@ public:
 
   static constexpr std::chrono::milliseconds max_confirmation_delay{500};
 
-  /// `start` must differ between the runs of a gateway.
-  explicit listeners(uint64_t start) : subscribed{start} {}
-
-  waiters waiting;
-  subscriptions subscribed;
-  notification_feed feed;
+  /// The three parts must outlive this object.
+  listeners(notification_feed& feed, waiters& waiting, subscriptions& subscribed)
+    : feed_{feed}, waiting_{waiting}, subscribed_{subscribed} {}
 
   /// Starts the feed unless it runs. `present` is a position that was just read.
   void start_feed(const position& present, time_point now);
@@ -33,6 +30,11 @@ public:
   void on_position(std::optional<position> present, time_point now);
   /// Wakes the waiters for a page of notifications, and queues its messages.
   notification_feed::progress on_page(const message<schema::Notifications>& page);
+  /// Returns the first queued message, or null if there is none.
+  const redis::published_message* first_message() {
+    auto* first = feed_.front();
+    return first ? &first->message : nullptr;
+  }
   /// Continues to deliver the first queued message, like `subscriptions::deliver`. Returns whether that message is finished.
   bool deliver_first(int64_t& work_left, const std::function<void(const subscriptions::recipient&)>& use);
   void on_tick(time_point now);
@@ -47,10 +49,13 @@ public:
 private:
   struct confirmation {
     ticket origin;
-    uint64_t change; // of `subscribed`
+    uint64_t change; // of `subscribed_`
     time_point deadline;
   };
 
+  notification_feed& feed_;
+  waiters& waiting_;
+  subscriptions& subscribed_;
   std::deque<confirmation> confirmations_;
   std::set<std::pair<position, uint64_t>> draining_; // clients in `await_messages`
   subscriptions::cursor next_recipient_;             // of the first message

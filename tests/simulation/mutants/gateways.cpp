@@ -13,6 +13,14 @@ namespace synod::test {
 using simulation::part;
 using simulation::rewriting;
 
+// An explicit instantiation may name a private member, so the gateway needs no accessor for its mutants.
+receipt_tracker& receipts_of(gateway& self);
+template <auto Member>
+struct exposes_receipts {
+  friend receipt_tracker& receipts_of(gateway& self) { return self.*Member; }
+};
+template struct exposes_receipts<&gateway::receipts_>;
+
 namespace {
 
 /// A gateway whose messages a filter alters.
@@ -111,7 +119,7 @@ struct confirms_when_sent {
   std::optional<caf::message> operator()(gateway& self, const caf::message& content, const caf::strong_actor_ptr&) {
     auto& services = (gateway_services&) self; // Only this kind of cast reaches a private base.
     for (auto& client : services.clients())
-      services.shared().receipts.confirm(client.state.id, {});
+      receipts_of(self).confirm(client.state.id, {});
     return content;
   }
 };

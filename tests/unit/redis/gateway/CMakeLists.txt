@@ -1,4 +1,5 @@
 synod_sources(unit-tests
+  access_control_test.cpp
   blocking_command_test.cpp
   connection_listening_test.cpp
   connection_login_test.cpp

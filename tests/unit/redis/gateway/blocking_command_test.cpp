@@ -15,7 +15,7 @@ TEST_CASE("a blocking command makes one attempt at first, and one for each wake-
   test::test_services services;
   waiters all;
   const std::vector<std::string_view> args{"BRPOP", "jobs", "2"};
-  auto subject = blocking_command::parse(*services.state.commands.find("brpop"), args, client_state{}, start).value();
+  auto subject = blocking_command::parse(*services.profile.commands.find("brpop"), args, client_state{}, start).value();
   CHECK(subject.next_step({.now = start, .has_earlier_replies = true}, all) == step::wait);
   CHECK(subject.next_step({.now = start, .can_submit = false}, all) == step::wait_for_session);
   for (auto now : {start, start + 1s}) {

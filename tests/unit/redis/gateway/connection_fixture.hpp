@@ -20,7 +20,14 @@ struct test_services : gateway_services {
     ticket origin;
   };
 
-  void set_users(const std::string& text) { state.users = std::make_shared<user_table>(*user_table::parse(text, "users")); }
+  void set_users(const std::string& text) {
+    access.replace_users(std::make_shared<user_table>(*user_table::parse(text, "users")));
+  }
+  void set_accept_quorum(uint8_t size) {
+    builder<schema::Health> health;
+    health->setAcceptQuorum(size);
+    node.on_health(health->asReader());
+  }
   void take(const char* how, ticket origin, arguments args) {
     std::string text = how;
     for (auto word : args)
@@ -28,7 +35,6 @@ struct test_services : gateway_services {
     all.push_back({text, origin});
   }
 
-  gateway_state& shared() override { return state; }
   bool has_majority() const override { return majority; }
   bool can_submit(route) const override { return !full; }
   void submit(ticket origin, arguments args, route way) override { take(way == route::read ? "read" : "decide", origin, args); }
@@ -57,12 +63,24 @@ struct test_services : gateway_services {
   void disconnect_client(uint64_t id) override { ended.push_back(id); }
 
   redis::machine machine{{}, 1};
-  gateway_state state{.commands{local_commands(), machine.commands()},
-                      .settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}},
-                      .warnings = log_throttle{[this](const std::string& line) { warned += line + "\n"; }},
-                      .listening = listeners{1},
-                      .node = readiness{{1, {}}},
-                      .now = client_state::time_point{std::chrono::seconds{70}}};
+  gateway_profile profile{.commands{local_commands(), machine.commands()},
+                          .settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}}};
+  readiness node;
+  master_choice masters{1, {}};
+  client_state::time_point now{std::chrono::seconds{70}};
+  notification_feed feed;
+  waiters waiting;
+  subscriptions subscribed{1};
+  listeners listening{feed, waiting, subscribed};
+  receipt_tracker receipts{0};
+  status_requests node_status;
+  log_throttle warnings{[this](const std::string& line) { warned += line + "\n"; }};
+  access_control access{nullptr, warnings};
+  command_statistics statistics;
+  event_reporter events{};
+  shared_parts shared{profile,  node,        masters, now,        waiting,  subscribed, listening,
+                      receipts, node_status, access,  statistics, warnings, events};
+
   std::vector<const connection*> connections;
   std::vector<uint64_t> ended;
   std::vector<submitted> all;
@@ -107,7 +125,7 @@ struct connection_fixture {
   std::string submitted(size_t index) const { return index < services_.all.size() ? services_.all[index].what : "nothing"; }
 
   test_services services_;
-  connection subject{9, {"127.0.0.1:1", "127.0.0.1:2"}, {1000}, {}, services_};
+  connection subject{9, {"127.0.0.1:1", "127.0.0.1:2"}, {1000}, {}, services_, services_.shared};
 };
 
 } // namespace synod::test

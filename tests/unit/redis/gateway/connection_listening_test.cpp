@@ -15,7 +15,7 @@ struct fixture : test::connection_fixture {
     subject.resume();
   }
   void wake() {
-    services_.state.listening.waiting.wake_all();
+    services_.waiting.wake_all();
     subject.resume();
   }
   void fail(size_t index, const char* error) {
@@ -23,12 +23,12 @@ struct fixture : test::connection_fixture {
     subject.resume();
   }
   void pass(std::chrono::milliseconds time) {
-    services_.state.now += time;
+    services_.now += time;
     subject.resume();
   }
   /// Returns all confirmations that the connection has asked for.
   const std::vector<ticket>& confirmations() {
-    while (auto next = services_.state.listening.take_confirmed(connection::time_point::max()))
+    while (auto next = services_.listening.take_confirmed(connection::time_point::max()))
       confirmed.push_back(*next);
     return confirmed;
   }
@@ -37,7 +37,7 @@ struct fixture : test::connection_fixture {
     builder<schema::Notifications> page;
     page->setOutcome(schema::Notifications::Outcome::DELIVERED);
     after_messages.write(page->initNext());
-    services_.state.listening.on_page(page.finish());
+    services_.listening.on_page(page.finish());
   }
   /// Leaves the second attempt of a BLPOP in flight.
   void retry_pop() {
@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(fixture, "a waiter has one attempt in flight, and does not tim
     find_nothing(1);
     CHECK(out() == "*-1\r\n+PONG\r\n");
   }
-  CHECK(services_.state.listening.waiting.empty());
+  CHECK(services_.waiting.empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "after an unknown outcome, a waiter gets the error and never pops again") {
@@ -102,7 +102,7 @@ TEST_CASE_FIXTURE(fixture, "a pop whose result was lost recovers it, even after 
   SUBCASE("a refused recovery does not hide the earlier attempt") {
     fail(2, "DISKFULL the command was not performed");
     CHECK(out().starts_with("-ERR the command was performed"));
-    CHECK(services_.state.receipts.has_unsent());
+    CHECK(services_.receipts.has_unsent());
   }
 }
 
@@ -168,7 +168,7 @@ TEST_CASE_FIXTURE(fixture, "a SELECT in a transaction applies to the commands af
 TEST_CASE_FIXTURE(fixture, "a subscription starts and ends with a read, and messages wait for its confirmation") {
   say("SUBSCRIBE news\r\nGET k");
   CHECK(submitted(0) == "read synod.at");
-  CHECK(services_.state.listening.subscribed.client_count() == 0);
+  CHECK(services_.subscribed.client_count() == 0);
   give(0, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(position{9}))); });
   subject.push({redis::channel_kind::plain, "news", "x"}, std::nullopt);
   subject.resume();
@@ -179,10 +179,10 @@ TEST_CASE_FIXTURE(fixture, "a subscription starts and ends with a read, and mess
   say("UNSUBSCRIBE");
   give(1, [](auto reply) { reply.initArray(2)[0].setBulk(as_data(to_string(after_messages))); });
   subject.resume();
-  CHECK(services_.state.listening.subscribed.client_count() == 1);
+  CHECK(services_.subscribed.client_count() == 1);
   deliver_all_messages();
   subject.resume();
-  CHECK(services_.state.listening.subscribed.client_count() == 0);
+  CHECK(services_.subscribed.client_count() == 0);
 }
 
 TEST_CASE_FIXTURE(fixture, "the read of a SUBSCRIBE does not wait for earlier changes of subscriptions") {
@@ -220,7 +220,7 @@ TEST_CASE_FIXTURE(fixture, "CLIENT REPLY silences the replies of one command, or
 }
 
 TEST_CASE_FIXTURE(fixture, "WAIT reports the copies of a quorum, unless the outcome of the last write is unknown") {
-  services_.state.accept_quorum = 3;
+  services_.set_accept_quorum(3);
   CHECK(say("SET k 1\r\nWAIT 1 0\r\nWAITAOF 1 1 0").empty());
   fail(0, "UNKNOWN");
   CHECK(out() == "-UNKNOWN\r\n:0\r\n*2\r\n:0\r\n:0\r\n");
@@ -232,7 +232,7 @@ TEST_CASE_FIXTURE(fixture, "WAIT reports the copies of a quorum, unless the outc
 }
 
 TEST_CASE_FIXTURE(fixture, "WAIT for more copies than a quorum has") {
-  services_.state.accept_quorum = 2;
+  services_.set_accept_quorum(2);
   SUBCASE("lasts until its timeout") {
     CHECK(say("WAIT 2 500\r\nPING").empty());
     pass(499ms);

@@ -16,14 +16,14 @@ struct fixture : test::connection_fixture {
   /// Returns whether the connection may stay open.
   bool set_user(const std::string& rights, const char* password = "right") {
     services_.set_users("app " + rights + " " + user_table::hash(password));
-    return subject.renew_login(*services_.state.users);
+    return subject.renew_login(*services_.access.users());
   }
 };
 
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "before a login, every command except AUTH, HELLO, RESET and QUIT is refused") {
-  for (auto& each : services_.state.commands) {
+  for (auto& each : services_.profile.commands) {
     std::string line = each.spec.name;
     if (line == "auth" || line == "hello" || line == "reset" || line == "quit")
       continue;
@@ -46,7 +46,7 @@ TEST_CASE_FIXTURE(fixture, "a connection closes after too many commands without 
 TEST_CASE_FIXTURE(fixture, "a connection closes after five wrong passwords, even with successful logins between them") {
   for (auto* attempt : {"AUTH app wrong", "HELLO 2 AUTH app wrong", "AUTH my-password app", "AUTH wrong"}) {
     CHECK(say(attempt + std::string{"\r\nAUTH app right"}).ends_with("disabled.\r\n+OK\r\n"));
-    services_.state.now += log_throttle::interval;
+    services_.now += log_throttle::interval;
   }
   const std::string known = "refused a login with a wrong password; user=app address=127.0.0.1:1\n";
   const std::string unknown = "refused a login with an unknown user name; address=127.0.0.1:1\n";
@@ -69,7 +69,7 @@ TEST_CASE_FIXTURE(fixture, "a login above max-clients is refused") {
 }
 
 TEST_CASE_FIXTURE(fixture, "a user without the right to write cannot put much into the log") {
-  connection large{9, {}, {8u << 20}, {}, services_};
+  connection large{9, {}, {8u << 20}, {}, services_, services_.shared};
   auto send = [&](const std::string& bytes) {
     large.receive(bytes, {});
     return std::exchange(large.output(), {});
@@ -96,7 +96,7 @@ TEST_CASE_FIXTURE(fixture, "a user without the right to write cannot put much in
     answer_last();
   }
   set_user("read,write");
-  large.renew_login(*services_.state.users);
+  large.renew_login(*services_.access.users());
   send(with_large_key("TTL"));
   CHECK(services_.all.back().what.starts_with("decide TTL kk"));
 }
@@ -136,8 +136,8 @@ TEST_CASE_FIXTURE(fixture, "the time to log in starts again when RESET ends a lo
   CHECK(subject.is_late_to_log_in(later, limit));
   say("AUTH app right\r\nRESET");
   CHECK(subject.awaits_login());
-  CHECK(!subject.is_late_to_log_in(services_.state.now, limit));
-  CHECK(subject.is_late_to_log_in(services_.state.now + 2 * limit, limit));
+  CHECK(!subject.is_late_to_log_in(services_.now, limit));
+  CHECK(subject.is_late_to_log_in(services_.now + 2 * limit, limit));
 }
 
 } // namespace synod::connection_login_test

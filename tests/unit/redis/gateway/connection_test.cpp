@@ -126,7 +126,7 @@ TEST_CASE_FIXTURE(fixture, "commands that need a majority are refused immediatel
 }
 
 TEST_CASE_FIXTURE(fixture, "WATCH is refused if the state machine has no versions") {
-  services_.state.can_watch = false;
+  services_.profile.can_watch = false;
   CHECK(say("WATCH a").starts_with("-ERR WATCH is not supported: the state machine has no key versions"));
   say("MULTI\r\nSET a 1\r\nEXEC");
   CHECK(submitted(0) == "transaction 1 commands a@18446744073709551615");
@@ -215,7 +215,7 @@ TEST_CASE_FIXTURE(fixture, "HELLO chooses the version") {
 
 TEST_CASE("a local reply above the limit is replaced by an error") {
   test::test_services services;
-  connection subject{9, {}, {200u << 20}, {}, services};
+  connection subject{9, {}, {200u << 20}, {}, services, services.shared};
   auto say = [&](const std::string& text) {
     subject.receive(text, {});
     return std::exchange(subject.output(), {});

@@ -159,7 +159,7 @@ TEST_CASE_FIXTURE(fixture, "the reply to WATCH is OK for any number of versions"
 }
 
 TEST_CASE_FIXTURE(fixture, "the limit for a transaction's reply includes the gateway's own text") {
-  connection large_limit{9, {"127.0.0.1:1", "127.0.0.1:2"}, {100'000}, {}, services_};
+  connection large_limit{9, {"127.0.0.1:1", "127.0.0.1:2"}, {100'000}, {}, services_, services_.shared};
   auto reply_to = [&](int commands) {
     std::string text = "MULTI\r\n";
     for (int i = 0; i < commands; ++i)

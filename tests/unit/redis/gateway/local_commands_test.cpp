@@ -17,7 +17,9 @@ struct fixture_of_two : fixture {
     other.receive(line + "\r\n", client_state::time_point{} + std::chrono::seconds{60});
     return std::exchange(other.output(), {});
   }
-  connection other{4, {"127.0.0.1:3", "127.0.0.1:2"}, {1000}, client_state::time_point{} + std::chrono::seconds{30}, services_};
+  connection other{4,         {"127.0.0.1:3", "127.0.0.1:2"},
+                   {1000},    client_state::time_point{} + std::chrono::seconds{30},
+                   services_, services_.shared};
 };
 
 } // namespace
@@ -39,7 +41,7 @@ TEST_CASE_FIXTURE(fixture, "a client reads its id, and sets its name and its lib
 
 TEST_CASE("the texts that a client sets about itself are at most 1024 bytes long") {
   test::test_services services;
-  connection subject{9, {}, {10'000}, {}, services};
+  connection subject{9, {}, {10'000}, {}, services, services.shared};
   for (auto* command : {"CLIENT SETNAME ", "CLIENT SETINFO lib-name ", "CLIENT SETINFO lib-ver ", "HELLO 2 SETNAME "}) {
     auto say = [&](size_t size) {
       subject.receive(command + std::string(size, 'x') + "\r\n", {});
@@ -103,7 +105,7 @@ TEST_CASE_FIXTURE(fixture, "CONFIG GET returns the settings whose names match a 
 
 TEST_CASE("CONFIG GET refuses patterns that take long to match") {
   test::test_services services;
-  connection subject{9, {}, {2u << 20}, {}, services};
+  connection subject{9, {}, {2u << 20}, {}, services, services.shared};
   subject.receive("*3\r\n$6\r\nCONFIG\r\n$3\r\nGET\r\n$1048577\r\n" + std::string(1048577, '*') + "\r\n", {});
   CHECK(subject.output() == "-ERR the patterns take too long to match\r\n");
 }
@@ -132,7 +134,7 @@ TEST_CASE_FIXTURE(fixture, "the error for an unknown subcommand names HELP, whic
 }
 
 TEST_CASE_FIXTURE(fixture, "COMMAND INFO has a limit, because other clients wait meanwhile") {
-  connection large_limit{9, {"127.0.0.1:1", "127.0.0.1:2"}, {100'000}, {}, services_};
+  connection large_limit{9, {"127.0.0.1:1", "127.0.0.1:2"}, {100'000}, {}, services_, services_.shared};
   auto ask = [&](int names) {
     std::string text = "COMMAND INFO";
     for (int i = 0; i < names; ++i)

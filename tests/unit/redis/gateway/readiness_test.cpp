@@ -5,7 +5,7 @@
 namespace synod::readiness_test {
 
 TEST_CASE("a gateway that is cut off disconnects its clients twice, and then refuses commands") {
-  readiness subject{{1, {}}};
+  readiness subject;
   builder<schema::Health> health;
   health->setIsCutOff(true);
   using action = readiness::action;
@@ -22,7 +22,7 @@ TEST_CASE("a gateway that is cut off disconnects its clients twice, and then ref
 TEST_CASE("after a freeze, a gateway waits while closed connections arrive, but not for ever") {
   using namespace std::chrono_literals;
   for (auto [arrivals, expected] : {std::pair{0ms, 200ms}, {1000ms, 1200ms}, {9000ms, 3200ms}}) {
-    readiness subject{{1, {}}};
+    readiness subject;
     const readiness::time_point resumed{1h};
     auto now = resumed;
     for (subject.on_tick(now, false); subject.is_resuming(now); subject.on_tick(now += 100ms, false))
@@ -35,7 +35,7 @@ TEST_CASE("after a freeze, a gateway waits while closed connections arrive, but 
 TEST_CASE("after a freeze, a gateway waits until its backlog has been empty once, but not for ever") {
   using namespace std::chrono_literals;
   for (auto [empty_at, expected] : {std::pair{0s, 200ms}, {9s, 9200ms}, {60s, 30200ms}}) {
-    readiness subject{{1, {}}};
+    readiness subject;
     const readiness::time_point resumed{1h};
     auto now = resumed - 100ms;
     while (subject.is_resuming(now)) {

@@ -36,12 +36,12 @@ TEST_CASE_FIXTURE(fixture, "CONFIG GET of only a replicated setting passes a fai
   say("CONFIG GET maxmemory");
   subject.deliver_error(services_.all[0].origin.number, "TIMEOUT");
   CHECK(out() == "-TIMEOUT\r\n");
-  CHECK(services_.state.statistics.error_replies == 1);
+  CHECK(services_.statistics.error_replies == 1);
 }
 
 TEST_CASE_FIXTURE(fixture, "SLOWLOG waits for the earlier commands of its connection") {
   say("SET key 1\r\nSLOWLOG LEN");
-  services_.state.now += 10ms;
+  services_.now += 10ms;
   answer(0, "OK");
   subject.resume();
   CHECK(out() == "+OK\r\n:1\r\n");
@@ -58,7 +58,7 @@ TEST_CASE("a transaction has a limited number of INFO commands") {
   transaction subject{1u << 20};
   std::vector<std::string_view> info{"INFO"};
   for (size_t i = 0; i <= transaction::max_infos; ++i)
-    CHECK(subject.queue(info, *services.state.commands.find("info")) == (i < transaction::max_infos));
+    CHECK(subject.queue(info, *services.profile.commands.find("info")) == (i < transaction::max_infos));
   CHECK(subject.failed());
 }
 
@@ -66,9 +66,9 @@ TEST_CASE_FIXTURE(fixture, "only CONFIG SET maxmemory reaches the log") {
   CHECK(say("CONFIG SET requirepass secret").starts_with("-ERR Unknown option"));
   CHECK(say("CONFIG SET maxmemory 1gb requirepass secret").starts_with("-ERR CONFIG SET failed"));
   CHECK(say("CONFIG SET slowlog-max-len 5 maxclients 11").ends_with("can't set immutable config\r\n"));
-  CHECK(services_.state.statistics.slow.max_entries() == 128);
+  CHECK(services_.statistics.slow.max_entries() == 128);
   CHECK(say("CONFIG SET slowlog-max-len 5 maxclients 10") == "+OK\r\n");
-  CHECK(services_.state.statistics.slow.max_entries() == 5);
+  CHECK(services_.statistics.slow.max_entries() == 5);
   CHECK(say("config|set maxmemory 1").starts_with("-ERR unknown command"));
   CHECK(services_.all.empty());
   say("CONFIG SET MaxMemory 1gb");
@@ -76,19 +76,19 @@ TEST_CASE_FIXTURE(fixture, "only CONFIG SET maxmemory reaches the log") {
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica that does not report its memory limit lets no maxmemory pass") {
-  services_.state.has_replica = true;
+  services_.profile.has_replica = true;
   CHECK(say("CONFIG SET maxmemory 1gb").starts_with("-TRYAGAIN"));
   CHECK(services_.all.empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "SLOWLOG has the commands that took at least the threshold, the newest first") {
   say("SET fast 1");
-  services_.state.now += 1us;
+  services_.now += 1us;
   say("PING\r\nSET key " + std::string(130, 'x'));
-  services_.state.now += 9998us;
+  services_.now += 9998us;
   answer(0, "OK");
   say("DEL other");
-  services_.state.now += 10ms;
+  services_.now += 10ms;
   answer(1, "OK");
   answer(2, "OK");
   out();

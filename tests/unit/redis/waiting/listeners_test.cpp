@@ -9,15 +9,18 @@ using namespace std::chrono_literals;
 constexpr std::chrono::steady_clock::time_point start{1h};
 
 TEST_CASE("the first waiter causes one position read, and tries again when the feed starts") {
-  listeners subject{1};
+  notification_feed feed;
+  waiters waiting;
+  subscriptions subscribed{1};
+  listeners subject{feed, waiting, subscribed};
   CHECK_FALSE(subject.start_position_read(start));
   const std::string_view key = "jobs";
-  subject.waiting.add(7, 0, {{&key, 1}, redis::value_type::list, 0ms});
+  waiting.add(7, 0, {{&key, 1}, redis::value_type::list, 0ms});
   CHECK(subject.start_position_read(start));
   CHECK_FALSE(subject.start_position_read(start + 1min));
   subject.on_position(position{9}, start);
-  CHECK(subject.feed.is_running());
-  CHECK(subject.waiting.is_woken(7));
+  CHECK(feed.is_running());
+  CHECK(waiting.is_woken(7));
 }
 
 } // namespace synod::listeners_test
