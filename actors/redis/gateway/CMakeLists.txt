@@ -8,6 +8,7 @@ synod_sources(synod_gateway
   gateway_commands.cpp
   gateway_role.cpp
   gateway_status.cpp
+  info_sections.cpp
   local_commands.cpp
   master_choice.cpp
   reply_queue.cpp

@@ -54,17 +54,10 @@ const char* restriction_of(const gateway_command& command, const client_state& c
   return !rights.write ? (rights.read ? "r" : "") : rights.read ? nullptr : "w";
 }
 
-/// Appends the state machine's INFO sections to the gateway's sections in `text`. If the first has the title of the gateway's
-/// last, the gateway's lines go to its end, because `redis-cli --stat` takes the first line that starts with "used_memory".
-std::string whole_info(std::string text, schema::Reply::Reader machine_reply) {
-  std::string more{machine_reply.isBulk() ? view(machine_reply.getBulk()) : ""};
-  auto title = more.substr(0, more.find('\n') + 1);
-  if (auto last = text.rfind("# "); last != text.npos && !title.empty() && text.compare(last, title.size(), title) == 0) {
-    auto empty_line = more.find("\r\n\r\n");
-    more.insert(empty_line == more.npos ? more.size() : empty_line + 2, text, last + title.size());
-    return text.erase(last).append(more);
-  }
-  return text.append(text.empty() || more.empty() ? "" : "\r\n").append(more);
+/// Returns the text for INFO. An error of the state machine adds nothing to the gateway's sections.
+std::string whole_info(info_sections of_gateway, schema::Reply::Reader machine_reply) {
+  auto of_machine = parse_info(machine_reply.isBulk() ? view(machine_reply.getBulk()) : "");
+  return format_info(merge_info(std::move(of_gateway), std::move(of_machine)));
 }
 
 message<schema::Reply> failure_reply(std::string_view text) {
@@ -584,9 +577,7 @@ void connection::queue(const gateway_command& command, arguments args) {
 void connection::submit(const gateway_command& command, arguments args, route way) {
   using how = gateway_command::kind;
   const ticket origin{client_.id, replies_.next_number()};
-  auto expect = [&](kind what) -> auto& {
-    return replies_.expect(what, way, command, parser_.arguments(), client_, shared_.now);
-  };
+  auto expect = [&](kind what) { replies_.expect(what, way, command, parser_.arguments(), client_, shared_.now); };
   if (command.how == how::watch) {
     services_.submit_versions(origin, args, way);
     transaction_.begin_watch(args);
@@ -601,7 +592,8 @@ void connection::submit(const gateway_command& command, arguments args, route wa
     expect(kind::barrier);
   } else if (command.how == how::info) {
     services_.submit(origin, args, way);
-    expect(kind::info).bytes = services_.info(args.subspan(1));
+    gateway_infos_.emplace(origin.number, services_.info(args.subspan(1)));
+    expect(kind::info);
   } else if (command.how == how::settings) {
     services_.submit(origin, args, way);
     setting_patterns_.try_emplace(origin.number, args.begin() + 1, args.end());
@@ -695,7 +687,7 @@ std::string connection::format_reply(uint64_t ticket, reply_queue::entry& awaite
     bytes = exec_reply(reply, awaited.version);
     transaction_.end_execution();
   } else if (awaited.what == kind::info) { // Also after an error, because the gateway's own sections need no majority.
-    out.verbatim(whole_info(std::move(awaited.bytes), reply));
+    out.verbatim(whole_info(std::move(gateway_infos_.extract(ticket).mapped()), reply));
   } else if (awaited.what == kind::settings) {
     auto patterns = std::move(setting_patterns_.extract(ticket).mapped());
     write_settings(shared_, std::vector<std::string_view>{patterns.begin(), patterns.end()}, reply, out);

@@ -182,6 +182,7 @@ private:
   reply_queue replies_;
 
   std::map<uint64_t, std::vector<std::string>> setting_patterns_; // of each unanswered CONFIG GET, by ticket
+  std::map<uint64_t, info_sections> gateway_infos_;               // of each unanswered INFO, by ticket
   size_t commands_without_login_ = 0;                             // since the last login
   unsigned turns_to_await_ = 0; // how often the next read may still yield to waiters that this client's writes have woken
   std::vector<std::string_view> prefixed_; // the result of `with_prefix`

@@ -105,7 +105,7 @@ private:
   void submit_versions(ticket origin, arguments keys, route way) override;
   void submit_transaction(ticket origin, const transaction& whole) override;
   bool await_status(uint64_t client_id) override;
-  std::string info(arguments sections) const override;
+  info_sections info(arguments sections) const override;
   int64_t wall_clock_us() const override { return environment_->wall_clock_us(); }
   bool admit(uint64_t client_id) override { return clients_.admit(client_id); }
   std::vector<client_view> clients() const override { return clients_.views(); }

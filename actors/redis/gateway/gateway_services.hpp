@@ -1,6 +1,7 @@
 // The interface through which connections use their gateway.
 #pragma once
 
+#include "synod/actors/redis/gateway/info_sections.hpp"
 #include "synod/actors/redis/gateway/reply_queue.hpp"
 #include "synod/actors/redis/gateway/shared_parts.hpp"
 #include "synod/actors/redis/gateway/transaction.hpp"
@@ -28,7 +29,7 @@ public:
   /// Fetches the node's status for a client's INFO. Returns false until it has arrived; the connection is then resumed.
   virtual bool await_status(uint64_t client_id) = 0;
   /// Returns the gateway's part of these INFO sections, or of all sections if the list is empty.
-  virtual std::string info(arguments sections) const = 0;
+  virtual info_sections info(arguments sections) const = 0;
   virtual int64_t wall_clock_us() const = 0;
   /// Counts a client with the right password against max-clients. Returns false if that limit is reached.
   virtual bool admit(uint64_t client_id) = 0;

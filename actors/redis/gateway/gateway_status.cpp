@@ -12,7 +12,7 @@ namespace synod {
 
 namespace {
 
-/// Builds the text of INFO.
+/// Builds the gateway's sections of INFO.
 class info_text {
 public:
   explicit info_text(arguments sections) : sections_{sections} {}
@@ -21,7 +21,7 @@ public:
   bool begin(std::string_view title, decltype(&redis::wants_section) wants = redis::wants_section) {
     auto wanted = wants(sections_, lower_case(title));
     if (wanted)
-      text_.append(text_.empty() ? "" : "\r\n").append("# ").append(title).append("\r\n");
+      built_.push_back({fmt::format("# {}\r\n", title)});
     return wanted;
   }
 
@@ -29,14 +29,14 @@ public:
     auto added = fmt::format("{}:{}", name, value);
     std::replace_if(
       added.begin(), added.end(), [](char letter) { return letter == '\r' || letter == '\n'; }, ' ');
-    text_.append(added).append("\r\n");
+    built_.back().lines.append(added).append("\r\n");
   }
 
-  std::string take() { return std::move(text_); }
+  info_sections take() { return std::move(built_); }
 
 private:
   arguments sections_;
-  std::string text_;
+  info_sections built_;
 };
 
 void add_replication(info_text& to, schema::Health::Reader health) {
@@ -106,7 +106,7 @@ void gateway::on_node_status(const message<schema::NodeStatus>& status) {
   request_status();
 }
 
-std::string gateway::info(arguments sections) const {
+info_sections gateway::info(arguments sections) const {
   info_text text{sections};
   auto node = node_status_.latest();
   auto usage = environment_->usage();

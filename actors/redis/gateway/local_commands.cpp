@@ -286,7 +286,7 @@ std::span<const gateway_command> local_commands() {
 }
 
 void info_command(local_context& caller, arguments args, resp::writer out) {
-  out.verbatim(caller.services.info(args.subspan(1)));
+  out.verbatim(format_info(caller.services.info(args.subspan(1))));
 }
 
 void subcommand_help(local_context& caller, arguments args, resp::writer out) {

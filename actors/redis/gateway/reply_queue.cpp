@@ -6,18 +6,18 @@
 
 namespace synod {
 
-reply_queue::entry& reply_queue::expect(kind what, route way, const gateway_command& command, arguments args,
-                                        const client_state& client, client_state::time_point now) {
+void reply_queue::expect(kind what, route way, const gateway_command& command, arguments args, const client_state& client,
+                         client_state::time_point now) {
   ++next_number_;
   ++in_flight_[static_cast<size_t>(way)];
-  return entries_.emplace_back(entry{.what = what,
-                                     .arguments_at = arguments_.end(),
-                                     .way = way,
-                                     .is_muted = client.is_muted(),
-                                     .version = client.version,
-                                     .command = &command,
-                                     .since = now,
-                                     .arguments_bytes = arguments_.push(args)});
+  entries_.emplace_back(entry{.what = what,
+                              .arguments_at = arguments_.end(),
+                              .way = way,
+                              .is_muted = client.is_muted(),
+                              .version = client.version,
+                              .command = &command,
+                              .since = now,
+                              .arguments_bytes = arguments_.push(args)});
 }
 
 reply_queue::entry* reply_queue::find_incomplete(uint64_t number) {
@@ -32,8 +32,6 @@ void reply_queue::complete(entry& awaited, std::string&& bytes) {
                   "a connection has no command in flight but received a reply to {}", awaited.command->spec.name);
   --in_flight_[static_cast<size_t>(awaited.way)];
   awaited.is_complete = true;
-  if (!awaited.bytes.empty())
-    resp::clear_and_free(awaited.bytes);
   if (!awaited.is_muted && !bytes.empty())
     awaited.bytes = std::move(bytes);
   held_bytes_ += awaited.bytes.size();

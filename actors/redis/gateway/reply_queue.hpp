@@ -30,7 +30,7 @@ public:
 
   struct entry {
     kind what;
-    std::string bytes{}; ///< the reply; for an unanswered INFO, the gateway's sections
+    std::string bytes{}; ///< the reply
     uint64_t arguments_at = 0;
     bool is_complete = false;
     // Only for a command that was submitted:
@@ -45,8 +45,8 @@ public:
   /// Returns the number of the next entry. Numbers are consecutive.
   uint64_t next_number() const { return next_number_; }
   /// Adds the entry of a submitted command.
-  entry& expect(kind what, route way, const gateway_command& command, arguments args, const client_state& client,
-                client_state::time_point now);
+  void expect(kind what, route way, const gateway_command& command, arguments args, const client_state& client,
+              client_state::time_point now);
   /// Returns the entry with this number, or null if it is complete.
   entry* find_incomplete(uint64_t number);
   /// Completes an entry of `expect`, and invalidates the reference.

@@ -9,6 +9,7 @@ synod_sources(unit-tests
   gateway_readiness_test.cpp
   gateway_test.cpp
   gateway_unread_test.cpp
+  info_sections_test.cpp
   local_commands_test.cpp
   master_choice_test.cpp
   readiness_test.cpp
