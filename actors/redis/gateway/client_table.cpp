@@ -105,7 +105,7 @@ std::vector<std::string> client_table::unfinished() const {
   std::vector<std::string> addresses;
   for (auto& [id, client] : clients_)
     if (!client.is_finishing || sockets_.unsent_bytes(id) > 0)
-      addresses.push_back(client.state.view().state.remote_address);
+      addresses.push_back(client.state.client().remote_address);
   return addresses;
 }
 
@@ -210,7 +210,7 @@ void client_table::serve(uint64_t id) {
 bool client_table::send_output(uint64_t id, connection& state) {
   if (state.output().size() >= (sockets_.unsent_bytes(id) == 0 ? 1 : min_backlog_write_bytes)) {
     counted_.output_bytes += state.output().size();
-    sockets_.send(id, state.output());
+    state.drain_output([&](std::string& bytes) { sockets_.send(id, bytes); });
   }
   if (!clients_.contains(id))
     return false; // A failed send closes the connection.
@@ -257,7 +257,7 @@ void client_table::confirm_delivered() {
 void client_table::count_unread(uint64_t id, client_entry& entry) {
   auto unsent = sockets_.unsent_bytes(id);
   if (unsent < std::exchange(entry.unsent_bytes, unsent)) // The client has read some.
-    entry.state.client().used = shared_.now;
+    entry.state.note_use(shared_.now);
   auto unread = unsent + entry.state.waiting_bytes();
   unread_bytes_ += unread - std::exchange(entry.unread_bytes, unread);
   // Pause a client whose unread bytes exceed the unused part of the shared budget. A quarter of the limit is reserved for replies

@@ -656,7 +656,7 @@ void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
   if ((awaited->what == kind::simple || awaited->what == kind::attempt) && replies_.is_first(*awaited) && !awaited->is_muted) {
     // The common case writes directly to the output, which saves a copy.
     auto before = output().size();
-    resp::writer{output(), awaited->version}.reply(reply);
+    replies_.direct_writer(awaited->version).reply(reply);
     replies_.note_reply_size(output().size() - before);
     return complete(*awaited, {});
   }
@@ -776,7 +776,7 @@ void connection::push(const redis::published_message& message, std::optional<std
   if (closing())
     return;
   std::string held;
-  resp::writer out{replies_.empty() ? output() : held, client_.version};
+  auto out = replies_.empty() ? replies_.direct_writer(client_.version) : resp::writer{held, client_.version};
   out.push(pattern ? 4 : 3);
   out.bulk(pattern ? "pmessage" : message.kind == redis::channel_kind::shard ? "smessage" : "message");
   if (pattern)

@@ -77,8 +77,12 @@ public:
   /// no longer read.
   bool renew_login(const user_table& users);
 
-  /// Returns the bytes to send to the client. The caller removes the bytes that it sends.
-  std::string& output() { return replies_.output(); }
+  /// Returns the bytes to send to the client.
+  const std::string& output() const { return replies_.output(); }
+  /// See `reply_queue::drain`.
+  void drain_output(auto send) { replies_.drain(send); }
+  /// Notes that the client has read some bytes, and so is not idle.
+  void note_use(time_point now) { client_.used = now; }
   /// While paused, no further command is started. Replies to those in flight are still written.
   void pause(bool on) { paused_ = on; }
   bool paused() const { return paused_; }
@@ -98,7 +102,7 @@ public:
     auto has_read_all = input_ != input::open && is<awaiting_input>() && !is_congested();
     return (closing() || has_read_all) && replies_.empty() && changes_.empty();
   }
-  client_state& client() { return client_; }
+  const client_state& client() const { return client_; }
   const reply_queue& replies() const { return replies_; }
   client_view view() const { return {client_, transaction_, parser_.buffered_bytes() + backlog_.size(), waiting_bytes()}; }
 

@@ -144,7 +144,7 @@ void gateway::on_end(uint64_t id) {
 
 void gateway::on_sent(uint64_t id) {
   if (auto* reader = clients_.touch(id))
-    reader->client().used = clock().now();
+    reader->note_use(clock().now());
 }
 
 void gateway::on_turn_end() {

@@ -61,8 +61,13 @@ public:
   /// Adapts the limit: the larger the replies, the fewer commands are in flight.
   void note_reply_size(size_t bytes);
 
-  /// Returns the bytes to send. The caller removes the bytes that it sends.
-  std::string& output() { return output_; }
+  /// Returns a writer that appends to the output, which saves a copy. Requires that no earlier reply is incomplete.
+  resp::writer direct_writer(int version) { return {output_, version}; }
+  /// Passes the output to `send`, which removes the bytes that it sends. `send` may destroy this queue.
+  void drain(auto send) { send(output_); }
+
+  /// Returns the bytes to send.
+  const std::string& output() const { return output_; }
   bool empty() const { return entries_.empty(); }
   size_t size() const { return next_number_ - first_number_; }
   bool is_full() const { return size() >= limit_; }

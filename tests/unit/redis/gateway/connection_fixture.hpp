@@ -92,12 +92,18 @@ struct test_services : gateway_services {
   std::string information = "# Server\r\n";
 };
 
+inline std::string take_output(connection& from) {
+  std::string taken;
+  from.drain_output([&](std::string& bytes) { taken.swap(bytes); });
+  return taken;
+}
+
 struct connection_fixture {
   std::string say(const std::string& line) {
     subject.receive(line + "\r\n", {});
     return out();
   }
-  std::string out() { return std::exchange(subject.output(), {}); }
+  std::string out() { return take_output(subject); }
 
   void answer(size_t index, const char* status) {
     give(index, [&](auto reply) { reply.setStatus(status); });

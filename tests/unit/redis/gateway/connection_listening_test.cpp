@@ -200,7 +200,7 @@ TEST_CASE_FIXTURE(fixture, "the read of a SUBSCRIBE does not wait for earlier ch
   for (auto& origin : confirmations())
     subject.confirm(origin.number);
   CHECK(out().ends_with("$3\r\nold\r\n:0\r\n*3\r\n$9\r\nsubscribe\r\n$3\r\nnew\r\n:1\r\n*2\r\n$4\r\npong\r\n$0\r\n\r\n"));
-  subject.output().clear();
+  test::take_output(subject);
   CHECK(subject.waiting_bytes() == 0);
 }
 

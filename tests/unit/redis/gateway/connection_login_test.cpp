@@ -72,7 +72,7 @@ TEST_CASE_FIXTURE(fixture, "a user without the right to write cannot put much in
   connection large{9, {}, {8u << 20}, {}, services_, services_.shared};
   auto send = [&](const std::string& bytes) {
     large.receive(bytes, {});
-    return std::exchange(large.output(), {});
+    return test::take_output(large);
   };
   auto with_large_key = [](const std::string& name) {
     return "*2\r\n$" + std::to_string(name.size()) + "\r\n" + name + "\r\n$300000\r\n" + std::string(300'000, 'k') + "\r\n";

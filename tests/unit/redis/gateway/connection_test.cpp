@@ -218,7 +218,7 @@ TEST_CASE("a local reply above the limit is replaced by an error") {
   connection subject{9, {}, {200u << 20}, {}, services, services.shared};
   auto say = [&](const std::string& text) {
     subject.receive(text, {});
-    return std::exchange(subject.output(), {});
+    return test::take_output(subject);
   };
   auto echo = [](size_t bytes) {
     return "*2\r\n$4\r\nECHO\r\n$" + std::to_string(bytes) + "\r\n" + std::string(bytes, 'x') + "\r\n";

@@ -165,13 +165,13 @@ TEST_CASE_FIXTURE(fixture, "the limit for a transaction's reply includes the gat
     for (int i = 0; i < commands; ++i)
       text += "INFO\r\n";
     large_limit.receive(text + "EXEC\r\n", {});
-    large_limit.output().clear();
+    test::take_output(large_limit);
     builder<schema::Reply> of_machine;
     for (auto each : of_machine->initArray(static_cast<unsigned>(commands)))
       each.setBulk(as_data(""));
     auto built = of_machine.finish();
     large_limit.deliver(services_.all.back().origin.number, *built);
-    return std::exchange(large_limit.output(), {});
+    return test::take_output(large_limit);
   };
   services_.information = std::string(1u << 20, 'x');
   CHECK(reply_to(59).size() > 59u << 20);

@@ -15,7 +15,7 @@ struct fixture_of_two : fixture {
   fixture_of_two() { services_.connections = {&other, &subject}; }
   std::string say_other(const std::string& line) {
     other.receive(line + "\r\n", client_state::time_point{} + std::chrono::seconds{60});
-    return std::exchange(other.output(), {});
+    return test::take_output(other);
   }
   connection other{4,         {"127.0.0.1:3", "127.0.0.1:2"},
                    {1000},    client_state::time_point{} + std::chrono::seconds{30},
@@ -45,7 +45,7 @@ TEST_CASE("the texts that a client sets about itself are at most 1024 bytes long
   for (auto* command : {"CLIENT SETNAME ", "CLIENT SETINFO lib-name ", "CLIENT SETINFO lib-ver ", "HELLO 2 SETNAME "}) {
     auto say = [&](size_t size) {
       subject.receive(command + std::string(size, 'x') + "\r\n", {});
-      return std::exchange(subject.output(), {});
+      return test::take_output(subject);
     };
     CHECK_FALSE(say(client_text_limit_bytes).starts_with("-"));
     CHECK(say(client_text_limit_bytes + 1).ends_with(" cannot be longer than 1024 bytes.\r\n"));
@@ -140,7 +140,7 @@ TEST_CASE_FIXTURE(fixture, "COMMAND INFO has a limit, because other clients wait
     for (int i = 0; i < names; ++i)
       text += " x";
     large_limit.receive(text + "\r\n", {});
-    return std::exchange(large_limit.output(), {});
+    return test::take_output(large_limit);
   };
   CHECK(ask(512).starts_with("*512\r\n"));
   CHECK(ask(513) == "-ERR COMMAND INFO takes at most 512 names\r\n");
