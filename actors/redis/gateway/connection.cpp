@@ -244,18 +244,26 @@ bool connection::dispatch(arguments args) {
       client_.is_blocked = true;
       return continue_blocking(mode_.emplace<blocking_command>(std::move(*blocked)));
     }
-  if (command.how == gateway_command::kind::watch) { // From here on, the arguments of WATCH are the names of its keys.
-    std::vector<std::string> names;
-    for (auto key : args.subspan(1))
-      names.push_back(shared_.profile.commands.has_data_types() ? redis::for_gateways::versioned_name(client_.database, key)
-                                                                : std::string{key});
-    return follow_plan(command, std::vector<std::string_view>{names.begin(), names.end()});
-  }
-  auto* replicated = command.replicated_form ? command.replicated_form(args) : nullptr;
-  if (!replicated)
-    return follow_plan(command, args);
+  if (command.how == gateway_command::kind::watch)
+    return dispatch_watch(command, args);
+  if (auto* replicated = command.replicated_form ? command.replicated_form(args) : nullptr)
+    return dispatch_replicated(*replicated, args);
+  return follow_plan(command, args);
+}
+
+/// From here on, the arguments of WATCH are the names of its keys.
+bool connection::dispatch_watch(const gateway_command& command, arguments args) {
+  std::vector<std::string> names;
+  for (auto key : args.subspan(1))
+    names.push_back(shared_.profile.commands.has_data_types() ? redis::for_gateways::versioned_name(client_.database, key)
+                                                              : std::string{key});
+  return follow_plan(command, std::vector<std::string_view>{names.begin(), names.end()});
+}
+
+/// Translates a subcommand such as CONFIG SET into the state machine's command.
+bool connection::dispatch_replicated(const gateway_command& replicated, arguments args) {
   // A command that waits for the session has already passed this check.
-  if (replicated->spec.access == command_spec::write && shared_.profile.has_replica && is_memory_setting(args[2])
+  if (replicated.spec.access == command_spec::write && shared_.profile.has_replica && is_memory_setting(args[2])
       && !is<awaiting_session>()) {
     if (!replies_.empty() || !services_.await_status(client_.id)) // An earlier command may change the same setting.
       return defer();
@@ -267,9 +275,9 @@ bool connection::dispatch(arguments args) {
     }
   }
   std::vector<std::string_view> joined{args.begin() + 1, args.end()};
-  joined.front() = replicated->spec.name;
-  auto is_started = follow_plan(*replicated, joined);
-  if (is_started && replicated->spec.access == command_spec::write && redis::equals_ignoring_case(args[2], "maxmemory"))
+  joined.front() = replicated.spec.name;
+  auto is_started = follow_plan(replicated, joined);
+  if (is_started && replicated.spec.access == command_spec::write && redis::equals_ignoring_case(args[2], "maxmemory"))
     shared_.warn("a client has sent CONFIG SET maxmemory", client_.remote_address);
   return is_started;
 }
@@ -345,17 +353,9 @@ bool connection::continue_blocking(blocking_command& blocked) {
     case step::wait_for_session:
       shared_.events.delayed("command", session_is_full, {{"client", client_.id}});
       return false;
-    case step::attempt: {
-      blocked.resolve_ids(with_prefix(blocked.attempt_prefix(), client_.database, parser_.arguments()));
-      std::string receipt_number;
-      if (blocked.may_have_receipt()) {
-        receipt_number = std::to_string(shared_.receipts.begin_attempt(client_.id));
-        prefixed_.insert(prefixed_.begin() + 2, {std::string_view{blocked.pop_prefix()}, std::string_view{receipt_number}});
-      }
-      services_.submit({client_.id, replies_.next_number()}, prefixed_, blocked.way());
-      replies_.expect(kind::attempt, blocked.way(), command, parser_.arguments(), client_, shared_.now);
+    case step::attempt:
+      submit_attempt(blocked);
       return false;
-    }
     case step::time_out:
       ++shared_.statistics.by_command[&command].calls;
       reply_with([](resp::writer out) { out.no_array(); });
@@ -608,6 +608,17 @@ void connection::submit(const gateway_command& command, arguments args, route wa
   };
   if (!waiting.empty() && (command.how == how::exec || feeds_waiter(1) || feeds_waiter(2)))
     turns_to_await_ = max_awaited_turns;
+}
+
+void connection::submit_attempt(const blocking_command& blocked) {
+  blocked.resolve_ids(with_prefix(blocked.attempt_prefix(), client_.database, parser_.arguments()));
+  std::string receipt_number;
+  if (blocked.may_have_receipt()) {
+    receipt_number = std::to_string(shared_.receipts.begin_attempt(client_.id));
+    prefixed_.insert(prefixed_.begin() + 2, {std::string_view{blocked.pop_prefix()}, std::string_view{receipt_number}});
+  }
+  services_.submit({client_.id, replies_.next_number()}, prefixed_, blocked.way());
+  replies_.expect(kind::attempt, blocked.way(), blocked.command(), parser_.arguments(), client_, shared_.now);
 }
 
 void connection::answer_locally(const gateway_command& command, arguments args) {

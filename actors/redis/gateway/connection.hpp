@@ -142,6 +142,8 @@ private:
   bool process();
   bool advance();
   bool dispatch(arguments args);
+  bool dispatch_watch(const gateway_command& command, arguments args);
+  bool dispatch_replicated(const gateway_command& replicated, arguments args);
   bool follow_plan(const gateway_command& command, arguments args);
   bool continue_blocking(blocking_command& blocked);
   bool defer();
@@ -159,6 +161,7 @@ private:
   void refuse(const gateway_command& command, arguments args, const plan& refusal);
   void queue(const gateway_command& command, arguments args);
   void submit(const gateway_command& command, arguments args, route way);
+  void submit_attempt(const blocking_command& blocked);
   void answer_locally(const gateway_command& command, arguments args);
   void perform_locally(const gateway_command& command, arguments args, resp::writer out);
   std::span<std::string_view> with_prefix(const char* prefix, size_t database, arguments args);
