@@ -107,17 +107,37 @@ struct command_rate {
 /// A duration counts from the moment when the connection starts a command to the arrival of its reply or error.
 ///
 /// Bound: one entry for each command that the gateway knows.
-struct command_statistics {
+class command_statistics {
+public:
   struct usage {
     uint64_t calls = 0;
     std::chrono::nanoseconds time{0};
   };
 
-  absl::flat_hash_map<const gateway_command*, usage> by_command;
-  latency_histogram reads;
-  latency_histogram writes;   ///< including transactions
-  uint64_t error_replies = 0; ///< without the errors of local commands, and those inside the reply to EXEC
-  slow_log slow;
+  using usage_map = absl::flat_hash_map<const gateway_command*, usage>;
+
+  /// Counts a command that has not waited for a replica.
+  void count_call(const gateway_command& command) { ++by_command_[&command].calls; }
+  /// Counts a command that was submitted. A transaction counts as a write.
+  void count_reply(const gateway_command& command, bool is_write, std::chrono::nanoseconds took) {
+    auto& total = by_command_[&command];
+    ++total.calls;
+    total.time += took;
+    (is_write ? writes_ : reads_).add(took);
+  }
+  void count_error() { ++error_replies_; }
+
+  const usage_map& by_command() const { return by_command_; }
+  const latency_histogram& reads() const { return reads_; }
+  const latency_histogram& writes() const { return writes_; }
+  /// Returns the number of errors, without those of local commands and those inside the reply to EXEC.
+  uint64_t error_replies() const { return error_replies_; }
+
+private:
+  usage_map by_command_;
+  latency_histogram reads_;
+  latency_histogram writes_;
+  uint64_t error_replies_ = 0;
 };
 
 } // namespace synod

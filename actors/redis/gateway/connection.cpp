@@ -357,7 +357,7 @@ bool connection::continue_blocking(blocking_command& blocked) {
       submit_attempt(blocked);
       return false;
     case step::time_out:
-      ++shared_.statistics.by_command[&command].calls;
+      shared_.statistics.count_call(command);
       reply_with([](resp::writer out) { out.no_array(); });
       break;
     case step::no_majority:
@@ -561,7 +561,7 @@ void connection::refuse(const gateway_command& command, arguments args, const pl
 }
 
 void connection::queue(const gateway_command& command, arguments args) {
-  ++shared_.statistics.by_command[&command].calls;
+  shared_.statistics.count_call(command);
   if (command.spec.name == std::string_view{"select"}
       && !redis::check_database_index(args[1], shared_.profile.commands.databases()))
     transaction_.select(static_cast<size_t>(*redis::parse_integer(args[1])));
@@ -622,7 +622,7 @@ void connection::submit_attempt(const blocking_command& blocked) {
 }
 
 void connection::answer_locally(const gateway_command& command, arguments args) {
-  ++shared_.statistics.by_command[&command].calls;
+  shared_.statistics.count_call(command);
   reply_with([&](resp::writer out) { perform_locally(command, args, out); });
 }
 
@@ -654,7 +654,8 @@ arguments connection::for_replicas(const gateway_command& command, arguments arg
 // -- replies ------------------------------------------------------------------
 
 void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
-  shared_.statistics.error_replies += reply.isError();
+  if (reply.isError())
+    shared_.statistics.count_error();
   auto* awaited = replies_.find_incomplete(ticket);
   if (!awaited)
     return;
@@ -684,7 +685,8 @@ void connection::deliver_error(uint64_t ticket, std::string_view text) {
   if (awaited->what == kind::attempt && !std::get<blocking_command>(mode_).on_error(text, shared_.now, shared_.waiting))
     return replies_.complete(*awaited, {});
   client_.has_unknown_outcome |= text.starts_with("UNKNOWN");
-  shared_.statistics.error_replies += awaited->what != kind::barrier; // The error of a SUBSCRIBE counts when it is sent.
+  if (awaited->what != kind::barrier) // The error of a SUBSCRIBE counts when it is sent.
+    shared_.statistics.count_error();
   complete(*awaited, format_reply(ticket, *awaited, *failure_reply(text)));
 }
 
@@ -741,16 +743,12 @@ std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
 
 /// Counts a submitted command in the statistics, and sends its reply.
 void connection::complete(reply_queue::entry& awaited, std::string&& bytes) {
-  auto& statistics = shared_.statistics;
   auto took = shared_.now - awaited.since;
-  auto& usage = statistics.by_command[awaited.command];
-  ++usage.calls;
-  usage.time += took;
   auto is_write = awaited.what == kind::transaction || awaited.command->spec.access == command_spec::write;
-  (is_write ? statistics.writes : statistics.reads).add(took);
-  if (statistics.slow.is_slow(took)) {
-    statistics.slow.set_time(shared_.now, [this] { return services_.wall_clock_us(); });
-    statistics.slow.add(replies_.arguments_of(awaited), took, client_);
+  shared_.statistics.count_reply(*awaited.command, is_write, took);
+  if (shared_.slow.is_slow(took)) {
+    shared_.slow.set_time(shared_.now, [this] { return services_.wall_clock_us(); });
+    shared_.slow.add(replies_.arguments_of(awaited), took, client_);
   }
   auto is_barrier = awaited.what == kind::barrier;
   replies_.complete(awaited, std::move(bytes));
@@ -759,7 +757,7 @@ void connection::complete(reply_queue::entry& awaited, std::string&& bytes) {
 }
 
 void connection::reply_error(std::string_view text) {
-  ++shared_.statistics.error_replies;
+  shared_.statistics.count_error();
   reply_with([&](resp::writer out) { out.error(text); });
 }
 

@@ -64,7 +64,7 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
              {options_.max_clients, options_.unread_limit_bytes, options_.unread_timeout, options_.idle_timeout,
               options_.request_timeout}},
     lagging_backoff_{gateway_tick_interval, options_.request_timeout} {
-  statistics_.slow.threshold = options_.slowlog_threshold;
+  slow_.threshold = options_.slowlog_threshold;
   sockets_->events(this);
 }
 

@@ -167,8 +167,21 @@ private:
   master_choice masters_{options_.node, options_.address};
   status_requests node_status_;
   command_statistics statistics_;
-  const shared_parts shared_{profile_,  readiness_,   masters_, now_,        waiting_,  subscribed_, listening_,
-                             receipts_, node_status_, access_,  statistics_, warnings_, events_};
+  slow_log slow_;
+  const shared_parts shared_{.profile = profile_,
+                             .node = readiness_,
+                             .masters = masters_,
+                             .now = now_,
+                             .waiting = waiting_,
+                             .subscribed = subscribed_,
+                             .listening = listening_,
+                             .receipts = receipts_,
+                             .node_status = node_status_,
+                             .access = access_,
+                             .statistics = statistics_,
+                             .slow = slow_,
+                             .warnings = warnings_,
+                             .events = events_};
   client_table clients_;
 
   replica_selector replicas_{options_.node};

@@ -60,7 +60,7 @@ void add_machine_counters(info_text& to, schema::NodeStatus::Reader status) {
 
 void add_command_statistics(info_text& to, const command_statistics& statistics) {
   std::map<std::string, command_statistics::usage> by_name; // CONFIG has a local and a replicated form.
-  for (auto& [command, usage] : statistics.by_command) {
+  for (auto& [command, usage] : statistics.by_command()) {
     by_name[command->spec.name].calls += usage.calls;
     by_name[command->spec.name].time += usage.time;
   }
@@ -184,7 +184,7 @@ message<schema::RoleStatus> gateway::status() const {
   facts.setCommands(session_.submitted());
   facts.setCommandsTimedOut(session_.timed_out());
   facts.setCommandsWaiting(session_.waiting());
-  statistics_.writes.write(facts.initWriteDurations());
+  statistics_.writes().write(facts.initWriteDurations());
   status_entries all;
   all.gauge("port", sockets_->port(), "The port for Redis clients")
     .text("address", to_string(options_.address), "The address for Redis clients")
@@ -201,15 +201,15 @@ message<schema::RoleStatus> gateway::status() const {
     .counter("commands", session_.submitted(), "Commands and transactions that were passed to a replica")
     .counter("commands timed out", session_.timed_out(), "Commands without a reply within request-timeout")
     .gauge("commands waiting", session_.waiting(), "Commands that wait for a decision")
-    .histogram("read duration", statistics_.reads, "Time from the start of a read to its reply")
-    .histogram("write duration", statistics_.writes, "Time from the start of a write or transaction to its reply")
+    .histogram("read duration", statistics_.reads(), "Time from the start of a read to its reply")
+    .histogram("write duration", statistics_.writes(), "Time from the start of a write or transaction to its reply")
     .gauge("bytes in flight", in_bytes(session_.bytes_at_replica()), "Writes that were sent and have no reply")
     .gauge("outstanding bytes", in_bytes(std::max(outstanding_bytes(), read_bytes())),
            "Writes or reads without a reply, whichever are more")
     .gauge("outstanding limit bytes", in_bytes(options_.outstanding_limit_bytes), "Above it, commands wait (outstanding-limit)")
     .gauge("unread reply bytes", in_bytes(unread_bytes()), "Replies that clients have not read")
     .gauge("unread reply limit bytes", in_bytes(options_.unread_limit_bytes), "Above it, clients are disconnected (unread-limit)")
-    .counter("error replies", statistics_.error_replies, "Commands that were refused or have failed, for example with OOM")
+    .counter("error replies", statistics_.error_replies(), "Commands that were refused or have failed, for example with OOM")
     .counter("received bytes", in_bytes(counted.input_bytes), "Input from clients")
     .counter("sent bytes", in_bytes(counted.output_bytes), "Output to clients")
     .counter("failed logins", access_.denials(denial::wrong_password), "Logins with a wrong user name or password")

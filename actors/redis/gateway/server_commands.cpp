@@ -23,7 +23,7 @@ bool is_decided_setting(std::string_view name) {
 
 std::vector<setting> all_settings(const shared_parts& shared) {
   auto all = shared.profile.settings;
-  auto& slow = shared.statistics.slow;
+  auto& slow = shared.slow;
   all.push_back({std::string{threshold_setting}, std::to_string(slow.threshold.count())});
   all.push_back({std::string{length_setting}, std::to_string(slow.max_entries())});
   return all;
@@ -62,7 +62,7 @@ void config_set(local_context& caller, arguments args, resp::writer out) {
   for (size_t i = 2; i < args.size(); i += 2)
     if (auto problem = check_setting(known, args[i], args[i + 1]))
       return out.error(*problem);
-  auto& slow = caller.shared.statistics.slow;
+  auto& slow = caller.shared.slow;
   for (size_t i = 2; i < args.size(); i += 2)
     if (equals_ignoring_case(args[i], threshold_setting))
       slow.threshold = std::chrono::microseconds{*redis::parse_integer(args[i + 1])};
@@ -94,7 +94,7 @@ void slowlog_get(local_context& caller, arguments args, resp::writer out) {
   auto wanted = args.size() == 3 ? redis::parse_integer(args[2]) : 10;
   if (!wanted || *wanted < -1)
     return out.error("ERR count should be greater than or equal to -1");
-  auto& all = caller.shared.statistics.slow;
+  auto& all = caller.shared.slow;
   auto count = std::min(all.size(), static_cast<size_t>(*wanted)); // -1 becomes the largest number.
   out.array(count);
   for (size_t i = 0; i < count && !out.full(); ++i) {
@@ -112,11 +112,11 @@ void slowlog_get(local_context& caller, arguments args, resp::writer out) {
 }
 
 void slowlog_len(local_context& caller, arguments, resp::writer out) {
-  out.integer(static_cast<int64_t>(caller.shared.statistics.slow.size()));
+  out.integer(static_cast<int64_t>(caller.shared.slow.size()));
 }
 
 void slowlog_reset(local_context& caller, arguments, resp::writer out) {
-  caller.shared.statistics.slow.clear();
+  caller.shared.slow.clear();
   out.status("OK");
 }
 

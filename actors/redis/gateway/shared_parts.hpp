@@ -44,6 +44,7 @@ struct shared_parts {
 
   access_control& access;
   command_statistics& statistics;
+  slow_log& slow;
   log_throttle& warnings;
   const event_reporter& events; ///< Events must not contain keys, values or passwords.
 

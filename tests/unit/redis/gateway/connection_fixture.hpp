@@ -77,9 +77,22 @@ struct test_services : gateway_services {
   log_throttle warnings{[this](const std::string& line) { warned += line + "\n"; }};
   access_control access{nullptr, warnings};
   command_statistics statistics;
+  slow_log slow;
   event_reporter events{};
-  shared_parts shared{profile,  node,        masters, now,        waiting,  subscribed, listening,
-                      receipts, node_status, access,  statistics, warnings, events};
+  shared_parts shared{.profile = profile,
+                      .node = node,
+                      .masters = masters,
+                      .now = now,
+                      .waiting = waiting,
+                      .subscribed = subscribed,
+                      .listening = listening,
+                      .receipts = receipts,
+                      .node_status = node_status,
+                      .access = access,
+                      .statistics = statistics,
+                      .slow = slow,
+                      .warnings = warnings,
+                      .events = events};
 
   std::vector<const connection*> connections;
   std::vector<uint64_t> ended;

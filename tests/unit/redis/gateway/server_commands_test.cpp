@@ -36,7 +36,7 @@ TEST_CASE_FIXTURE(fixture, "CONFIG GET of only a replicated setting passes a fai
   say("CONFIG GET maxmemory");
   subject.deliver_error(services_.all[0].origin.number, "TIMEOUT");
   CHECK(out() == "-TIMEOUT\r\n");
-  CHECK(services_.statistics.error_replies == 1);
+  CHECK(services_.statistics.error_replies() == 1);
 }
 
 TEST_CASE_FIXTURE(fixture, "SLOWLOG waits for the earlier commands of its connection") {
@@ -66,9 +66,9 @@ TEST_CASE_FIXTURE(fixture, "only CONFIG SET maxmemory reaches the log") {
   CHECK(say("CONFIG SET requirepass secret").starts_with("-ERR Unknown option"));
   CHECK(say("CONFIG SET maxmemory 1gb requirepass secret").starts_with("-ERR CONFIG SET failed"));
   CHECK(say("CONFIG SET slowlog-max-len 5 maxclients 11").ends_with("can't set immutable config\r\n"));
-  CHECK(services_.statistics.slow.max_entries() == 128);
+  CHECK(services_.slow.max_entries() == 128);
   CHECK(say("CONFIG SET slowlog-max-len 5 maxclients 10") == "+OK\r\n");
-  CHECK(services_.statistics.slow.max_entries() == 5);
+  CHECK(services_.slow.max_entries() == 5);
   CHECK(say("config|set maxmemory 1").starts_with("-ERR unknown command"));
   CHECK(services_.all.empty());
   say("CONFIG SET MaxMemory 1gb");
