@@ -31,7 +31,10 @@ disk::completion acceptor::when_done(std::function<void()> then, std::function<v
             auto is_full = when_full && is_disk_full(failure);
             if (failure && !is_full)
               return fail(failure);
-            is_full ? when_full() : then();
+            if (is_full)
+              when_full();
+            else
+              then();
             on_disk_progress();
           }};
 }

@@ -54,7 +54,8 @@ pending_replies::vote& pending_replies::vote_for(const requester& leader, ballot
       queued.record = std::max(queued.record, record);
       return queued.outgoing;
     }
-  votes_due_ += record == 0;
+  if (record == 0)
+    ++votes_due_;
   return votes_.emplace_back(pending_vote{record, {leader, under, {}, 0}}).outgoing;
 }
 
@@ -125,7 +126,8 @@ pending_replies::due pending_replies::release(record_number durable) {
       found.votes.push_back(std::move(votes_[i].outgoing));
       continue;
     }
-    kept_in_flight += i < next_write_index_;
+    if (i < next_write_index_)
+      ++kept_in_flight;
     if (kept != i)
       votes_[kept] = std::move(votes_[i]);
     ++kept;

@@ -325,7 +325,10 @@ void client::on_peer(const peer& change) {
   if (!is_local && replicas_.current())
     return;
   leave_replica();
-  is_local ? replicas_.choose() : replicas_.choose_next();
+  if (is_local)
+    replicas_.choose();
+  else
+    replicas_.choose_next();
   use_chosen_replica(change.handle ? "a replica has connected" : "the connection to a replica was lost");
 }
 

@@ -8,7 +8,8 @@
 namespace synod {
 
 client_session::submission client_session::submission_of(ticket origin, const operation_buffer& in, time_point now) {
-  submitted_ += origin.connection != 0; // Keep-alives do not count.
+  if (origin.connection != 0) // Keep-alives do not count.
+    ++submitted_;
   return {origin, options_.timeout ? now - extension_ + *options_.timeout : time_point::max(), in.back().count};
 }
 
@@ -122,7 +123,8 @@ bool client_session::on_command_replies(const message<schema::CommandReplies>& i
     auto origin = front.next();
     if (++front.answered == front.operations) {
       submissions_.pop_front();
-      expired_ -= expired_ > 0;
+      if (expired_ > 0)
+        --expired_;
     }
     to.deliver(origin, replies[static_cast<unsigned>(first_waiting_cid_++ - first)]);
   }
@@ -136,7 +138,8 @@ void client_session::forget_answered() {
     check_invariant(sent_bytes_ >= bytes, "sent bytes", "a request of {} bytes completed, but only {} are in flight", bytes,
                     sent_bytes_);
     sent_bytes_ -= bytes;
-    next_sent_ -= next_sent_ > 0;
+    if (next_sent_ > 0)
+      --next_sent_;
   }
 }
 
@@ -230,7 +233,9 @@ void client_session::on_query_replies(const message<schema::QueryReplies>& incom
   for (; next != query.submissions.end() && next->index < end; ++next)
     for (auto i = next->index + next->answered; i >= first && i < end && next->answered < next->operations; ++i) {
       auto origin = next->next();
-      query.complete += ++next->answered == next->operations;
+      ++next->answered;
+      if (next->answered == next->operations)
+        ++query.complete;
       is_useful = true;
       to.deliver(origin, replies[i - first]);
     }
@@ -302,7 +307,8 @@ void client_session::lose_session(recipient& to, uint64_t refused_from_cid, std:
   for (auto left = sent_submissions(); left > 0; --left) {
     auto lost = submissions_.front();
     submissions_.pop_front();
-    expired_ -= expired_ > 0;
+    if (expired_ > 0)
+      --expired_;
     to.fail(lost.origin, cid < refused_from_cid ? session_failure::session_lost : session_failure::refused, why);
     cid += lost.operations - lost.answered;
   }

@@ -57,7 +57,8 @@ void client_table::remove(uint64_t id) {
   if (found == clients_.end())
     return;
   unread_bytes_ -= found->second.unread_bytes;
-  admitted_ -= found->second.is_admitted;
+  if (found->second.is_admitted)
+    --admitted_;
   clients_.erase(found);
   shared_.node_status.forget(id);
   shared_.receipts.remove(id);

@@ -164,7 +164,8 @@ bool connection::defer() {
 }
 
 bool connection::end_command() {
-  client_.muted_commands -= client_.muted_commands > 0;
+  if (client_.muted_commands > 0)
+    --client_.muted_commands;
   if (prefixed_.capacity() > reply_queue::max_pending)
     resp::clear_and_free(prefixed_);
   if (is<blocking_command>()) {
@@ -659,7 +660,8 @@ void connection::deliver(uint64_t ticket, schema::Reply::Reader reply) {
   auto* awaited = replies_.find_incomplete(ticket);
   if (!awaited)
     return;
-  client_.has_unknown_outcome &= awaited->way == route::read;
+  if (awaited->way == route::logged)
+    client_.has_unknown_outcome = false;
   if (awaited->what == kind::attempt) {
     reply = shared_.receipts.on_reply(client_.id, reply, shared_.now);
     if (!std::get<blocking_command>(mode_).on_reply(reply, shared_.waiting))
@@ -684,7 +686,8 @@ void connection::deliver_error(uint64_t ticket, std::string_view text) {
     return;
   if (awaited->what == kind::attempt && !std::get<blocking_command>(mode_).on_error(text, shared_.now, shared_.waiting))
     return replies_.complete(*awaited, {});
-  client_.has_unknown_outcome |= text.starts_with("UNKNOWN");
+  if (text.starts_with("UNKNOWN"))
+    client_.has_unknown_outcome = true;
   if (awaited->what != kind::barrier) // The error of a SUBSCRIBE counts when it is sent.
     shared_.statistics.count_error();
   complete(*awaited, format_reply(ticket, *awaited, *failure_reply(text)));

@@ -162,14 +162,20 @@ bool gateway::has_majority() const {
 
 void gateway::submit(ticket origin, arguments command, route way) {
   auto pack = [&](auto& to) { to.command(command); };
-  way == route::read ? session_.read(origin, now_, pack) : session_.submit(origin, now_, pack);
+  if (way == route::read)
+    session_.read(origin, now_, pack);
+  else
+    session_.submit(origin, now_, pack);
   if (session_.full())
     flush();
 }
 
 void gateway::submit_versions(ticket origin, arguments keys, route way) {
   auto pack = [&](auto& to) { to.versions(keys); };
-  way == route::read ? session_.read_alone(origin, now_, pack) : session_.submit(origin, now_, pack);
+  if (way == route::read)
+    session_.read_alone(origin, now_, pack);
+  else
+    session_.submit(origin, now_, pack);
   if (session_.full())
     flush();
 }
@@ -426,7 +432,8 @@ void gateway::follow_readiness(readiness::action next) {
   if (next == readiness::action::disconnect_writers)
     return abandon_session(client_table::selection::writers);
   if (next == readiness::action::disconnect_refused) { // Sentinel libraries look for another master only when they reconnect.
-    dropped_connections_ += readiness_.is_in_service() ? clients_.close_now(client_table::selection::refused) : 0;
+    if (readiness_.is_in_service())
+      dropped_connections_ += clients_.close_now(client_table::selection::refused);
     return;
   }
   if (next == readiness::action::resume) {

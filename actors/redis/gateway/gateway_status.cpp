@@ -94,8 +94,13 @@ bool gateway::await_status(uint64_t client_id) {
 }
 
 void gateway::request_status() {
-  if (auto delay = node_status_.next_request(clock().now()))
-    delay->count() > 0 ? delayed_send(node_, *delay, status_atom_v) : send(node_, status_atom_v);
+  auto delay = node_status_.next_request(clock().now());
+  if (!delay)
+    return;
+  if (delay->count() > 0)
+    delayed_send(node_, *delay, status_atom_v);
+  else
+    send(node_, status_atom_v);
 }
 
 void gateway::on_node_status(const message<schema::NodeStatus>& status) {

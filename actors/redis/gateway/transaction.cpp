@@ -22,7 +22,8 @@ bool transaction::begin() {
 
 bool transaction::queue(arguments args, const gateway_command& command) {
   queued_bytes_ += counted_bytes(args);
-  infos_ += command.answer == info_command;
+  if (command.answer == info_command)
+    ++infos_;
   if (queued_bytes_ + watched_bytes_ > limit_bytes_ || has_too_many_infos()) {
     failed_ = true;
     clear_and_free(queue_);

@@ -46,7 +46,10 @@ void subscriptions::remove(uint64_t client, channel_kind kind, std::string_view 
   if (std::all_of(names.begin(), names.end(), [](auto& of_kind) { return of_kind.empty(); }))
     clients_.erase(client);
   bytes_ -= overhead_bytes;
-  found->second.subscribers.empty() && !found->second.was_reported ? erase(found) : note_change(found);
+  if (found->second.subscribers.empty() && !found->second.was_reported)
+    erase(found);
+  else
+    note_change(found);
 }
 
 void subscriptions::remove_all(uint64_t client) {

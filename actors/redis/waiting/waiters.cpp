@@ -25,7 +25,8 @@ void waiters::remove(uint64_t client) {
   if (!removed)
     return;
   keys_ -= removed.mapped().entries.size();
-  blocked_ -= removed.mapped().is_blocked;
+  if (removed.mapped().is_blocked)
+    --blocked_;
   for (auto [queue, entry] : removed.mapped().entries) {
     auto has_used_turn = entry->is_attempting && removed.mapped().is_served;
     auto has_unused_turn = entry->is_woken || (entry->is_attempting && !has_used_turn);
@@ -112,7 +113,8 @@ void waiters::end_attempt(uint64_t client, outcome result) {
   attempting.is_served = result == outcome::served;
   if (attempting.is_served)
     return;
-  blocked_ += !std::exchange(attempting.is_blocked, true);
+  if (!std::exchange(attempting.is_blocked, true))
+    ++blocked_;
   attempting.is_woken |= keeps_turn;
   for (auto [queue, entry] : attempting.entries)
     entry->is_woken |= std::exchange(entry->is_attempting, false) && keeps_turn;

@@ -18,7 +18,8 @@ size_t count_parts(schema::Query::Reader query, unsigned first) {
   size_t parts = 1;
   if (streams.size() == query.getOperations().getCount())
     for (auto i = first + 1; i < streams.size(); ++i)
-      parts += streams[i] != streams[i - 1];
+      if (streams[i] != streams[i - 1])
+        ++parts;
   return parts;
 }
 

@@ -107,7 +107,10 @@ void read_service::answer_ready(std::optional<int64_t> present, time_point now) 
     return;
   auto until = fresh_until(present, now);
   for (std::optional<pending_read> next; may_take() && (next = rounds_.take(execution_.slot_out(), until));)
-    rounds_.holds(next->from) || !execution_.can_read() ? hold(std::move(*next)) : answer(std::move(*next));
+    if (rounds_.holds(next->from) || !execution_.can_read())
+      hold(std::move(*next));
+    else
+      answer(std::move(*next));
   if (until < now && execution_.can_read() && rounds_.has_ready(execution_.slot_out())) {
     mark_rare<"replica: a read waits for log time">();
     events_.delayed("Query", present ? "log time must pass a deadline first" : "no leader has reported cluster time");
@@ -135,7 +138,10 @@ void read_service::answer(pending_read query) {
   }
   query_sink sink{outbox_, query};
   query.first = execution_.answer(*query.content, query.first, sink);
-  query.first < query.content->getOperations().getCount() ? hold(std::move(query)) : rounds_.done(query);
+  if (query.first < query.content->getOperations().getCount())
+    hold(std::move(query));
+  else
+    rounds_.done(query);
 }
 
 void read_service::hold(pending_read query) {

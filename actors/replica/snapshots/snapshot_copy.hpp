@@ -93,13 +93,16 @@ public:
 
   /// Records that the replica has installed the state from `take`.
   void installed() {
-    repeated_installs_ += catching_up_ ? 1 : 0;
+    if (catching_up_)
+      ++repeated_installs_;
     catching_up_ = true;
   }
   /// Clears `catching_up` once `slot_out` has reached `target`.
   void note_progress(slot_number slot_out, slot_number target) {
-    catching_up_ &= slot_out < target;
-    repeated_installs_ = catching_up_ ? repeated_installs_ : 0;
+    if (slot_out < target)
+      return;
+    catching_up_ = false;
+    repeated_installs_ = 0;
   }
   /// Returns true if the replica has installed a snapshot and has not caught up since.
   bool catching_up() const { return catching_up_; }
