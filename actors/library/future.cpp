@@ -7,9 +7,7 @@ namespace synod {
 
 namespace {
 
-thread_local const tenure* tenure_of_thread = nullptr;
-// The function of a singleton may clean up with further calls, but must not delay a stop if no majority answers.
-thread_local std::chrono::nanoseconds wait_after_tenure = std::chrono::milliseconds{500};
+thread_local tenure* tenure_of_thread = nullptr;
 
 // The loop should report a timeout first, because it knows more exactly whether a write was sent.
 constexpr std::chrono::milliseconds loop_grace_time{250};
@@ -26,7 +24,7 @@ bool has_tenure_ended() {
   return tenure_of_thread && !tenure_of_thread->is_held();
 }
 
-void set_tenure_of_thread(const tenure* held) {
+void set_tenure_of_thread(tenure* held) {
   tenure_of_thread = held;
 }
 
@@ -51,11 +49,13 @@ void call_state::complete(reply_value&& reply, std::exception_ptr why) {
     callback();
 }
 
-bool call_state::wait_for(std::chrono::nanoseconds limit) {
+wait_status call_state::wait_for(std::chrono::nanoseconds limit) {
   std::unique_lock guard{mutex_};
-  while (!is_complete_ && wait_after_tenure.count() > 0) {
+  while (!is_complete_) {
+    if (tenure_of_thread && !tenure_of_thread->grant_wait())
+      return wait_status::tenure_ended;
     if (limit.count() <= 0)
-      return false;
+      return wait_status::timeout;
     check_may_wait("future::get or future::wait_for");
     auto part = tenure_of_thread ? std::min<std::chrono::nanoseconds>(limit, tenure_poll_interval) : limit;
     auto until = std::min(std::chrono::steady_clock::now() + part - loop_grace_time, deadline_);
@@ -65,15 +65,13 @@ bool call_state::wait_for(std::chrono::nanoseconds limit) {
       failure_ = blocked_loop_error(claim() && is_write_);
       is_complete_ = true;
     }
-    if (has_tenure_ended())
-      wait_after_tenure -= part;
     limit -= part;
   }
-  return true;
+  return wait_status::ready;
 }
 
 const reply_value& call_state::get() {
-  while (!is_complete_ && !wait_for(no_timeout)) {
+  while (!is_complete_ && wait_for(no_timeout) == wait_status::timeout) {
   }
   if (!is_complete_) // The call continues, because other threads may wait for it too.
     throw outcome_unknown{"the tenure has ended, and the call has no result; a command may still be performed"};

@@ -17,6 +17,13 @@ namespace synod {
 
 class tenure;
 
+/// The reason why `future::wait_for` has returned.
+enum class wait_status {
+  ready,        ///< the call has a result or an error
+  timeout,      ///< the limit of this wait has passed; the call continues
+  tenure_ended, ///< only in the function of a singleton: its `tenure::cleanup_time` has passed; the call continues
+};
+
 /// \cond
 /// The outcome that a call and its futures share. Thread-safe. Only the first completion counts.
 class call_state {
@@ -32,7 +39,8 @@ public:
   /// Returns true only once: to the loop, which may then send the call, or to a thread that stops waiting.
   bool claim() { return !is_claimed_.exchange(true); }
 
-  bool wait_for(std::chrono::nanoseconds limit);
+  bool is_ready() const { return is_complete_; }
+  wait_status wait_for(std::chrono::nanoseconds limit);
   const reply_value& get();
   void then(absl::AnyInvocable<void()> callback);
   void drop_callback();
@@ -54,7 +62,7 @@ private:
 /// Returns true if this thread runs the function of a singleton, and its tenure has ended.
 bool has_tenure_ended();
 /// Declares that this thread runs the function of a singleton, or with null that it no longer does.
-void set_tenure_of_thread(const tenure* held);
+void set_tenure_of_thread(tenure* held);
 /// The time between two checks whether a tenure has ended.
 constexpr std::chrono::milliseconds tenure_poll_interval{50};
 
@@ -78,8 +86,8 @@ constexpr std::chrono::nanoseconds bounded(std::chrono::duration<Rep, Period> le
 /// Roles and callbacks run in the loop's thread, which also produces the results. A wait in that thread throws
 /// `std::logic_error`. While that thread is blocked, a wait ends 250 ms after the timeout of the call, and callbacks run later.
 ///
-/// After its tenure, the function of a singleton can wait for 500 ms in total. In that thread, a call without a result then
-/// counts as ready, and `get` throws `outcome_unknown`.
+/// After its tenure, the function of a singleton has `tenure::cleanup_time` for further calls. For a call without a result,
+/// `wait_for` then returns `tenure_ended` in that thread, and `get` throws `outcome_unknown`.
 template <class Result>
 class future {
 public:
@@ -88,11 +96,11 @@ public:
 
   /// Waits for the result and returns it. Throws a `synod::error` if the call has failed.
   Result get() const { return decode_(state_->get()); }
-  /// Returns whether `get` would return without waiting.
-  bool is_ready() const { return state_->wait_for({}); }
-  /// Waits at most `limit`, and returns `is_ready()`.
+  /// Returns whether the call has a result or an error.
+  bool is_ready() const { return state_->is_ready(); }
+  /// Waits at most `limit` for the result.
   template <class Rep, class Period>
-  bool wait_for(std::chrono::duration<Rep, Period> limit) const {
+  wait_status wait_for(std::chrono::duration<Rep, Period> limit) const {
     return state_->wait_for(bounded(limit));
   }
 

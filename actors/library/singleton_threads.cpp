@@ -27,7 +27,7 @@ void singleton_threads::elect(const std::shared_ptr<singleton_threads>& self, ca
   std::shared_ptr<call_state> call;
   std::optional<std::chrono::steady_clock::time_point> release_by;
   for (std::unique_lock guard{mutex_};; changed_.wait_for(guard, election_.tick_interval())) {
-    if (call && call->wait_for({}))
+    if (call && call->is_ready())
       if (auto problem = election_.on_outcome(*std::exchange(call, nullptr)))
         log_->error("singleton {}: {}", name_, *problem);
     if (auto held = election_.current(); held && worker_id_ == std::thread::id{}) {

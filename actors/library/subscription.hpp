@@ -92,7 +92,7 @@ public:
     iterator& operator++() {
       try {
         for (current_.clear(); current_.empty() && !has_tenure_ended();)
-          if (auto coming = of_.next(); coming.wait_for(tenure_poll_interval))
+          if (auto coming = of_.next(); coming.wait_for(tenure_poll_interval) == wait_status::ready)
             current_ = coming.get();
       } catch (const stopped&) { // The empty batch marks the end.
       }

@@ -18,6 +18,14 @@ bool tenure::wait(time pause) const {
   return now < until_;
 }
 
+bool tenure::grant_wait() {
+  std::lock_guard guard{mutex_};
+  auto now = clock_();
+  if (now >= until_)
+    cleanup_deadline_ = std::min(cleanup_deadline_, now + cleanup_time);
+  return now < cleanup_deadline_;
+}
+
 void tenure::extend(time until) {
   std::lock_guard guard{mutex_};
   if (clock_() < until_)

@@ -30,6 +30,10 @@ class tenure : public std::enable_shared_from_this<tenure> {
 public:
   using time = std::chrono::nanoseconds; ///< of `environment::boot_clock`
 
+  /// The function of a singleton may clean up with further calls, but must not delay a stop if no majority answers. This time
+  /// starts when the function first waits for a call after the end of its tenure.
+  static constexpr std::chrono::milliseconds cleanup_time{500};
+
   tenure(std::string name, int64_t token, time until, std::function<time()> clock)
     : name_{std::move(name)}, token_{token}, clock_{std::move(clock)}, until_{until} {}
 
@@ -47,9 +51,12 @@ public:
   }
 
 private:
+  friend class call_state;
   friend class singleton_election;
 
   bool wait(time pause) const;
+  /// Returns whether the function may wait for a call now. The first use after the end starts the `cleanup_time`.
+  bool grant_wait();
   /// Has no effect after the end.
   void extend(time until);
   void end();
@@ -60,6 +67,7 @@ private:
   mutable std::mutex mutex_;
   mutable std::condition_variable ended_;
   time until_;
+  time cleanup_deadline_ = time::max();
 };
 
 class singleton_threads;

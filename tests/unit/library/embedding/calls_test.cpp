@@ -233,7 +233,9 @@ TEST_CASE("every wait of a singleton ends with its tenure, also without a majori
     CHECK_THROWS_AS(write.get(), outcome_unknown);
     CHECK_THROWS_AS(read.get(), error);
     CHECK_THROWS_AS(client.call(add{1}).get(), outcome_unknown);
-    CHECK(client.call(value{}).wait_for(no_timeout));
+    auto unanswered = client.call(value{});
+    CHECK(unanswered.wait_for(no_timeout) == wait_status::tenure_ended);
+    CHECK_FALSE(unanswered.is_ready());
     CHECK_THROWS_AS(client.subscribe<changed>(), outcome_unknown);
   });
   awaited(started);

@@ -88,7 +88,7 @@ TEST_CASE("any thread may stop a node or drop a client, even while a singleton w
   });
   awaited(started);
   std::optional outside = connect(cluster.file, counting, {.timeout = std::chrono::milliseconds::max()});
-  CHECK(outside->call(value{}).wait_for(std::chrono::hours::max()));
+  CHECK(outside->call(value{}).wait_for(std::chrono::hours::max()) == wait_status::ready);
   auto stopping = std::async(std::launch::async, [&] {
     outside.reset();
     job.stop();
