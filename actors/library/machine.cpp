@@ -21,7 +21,7 @@ uint64_t step::random() {
 }
 
 void step::pause() {
-  state_machine::pause();
+  machine_context::pause();
 }
 
 void step::emit_bytes(std::string_view content) {
@@ -36,8 +36,7 @@ public:
   snapshot_with_layout(std::string_view types, std::unique_ptr<snapshot_source> state)
     : types_{types}, state_{std::move(state)} {}
 
-  std::string_view next() override { return types_.empty() ? state_->next() : std::exchange(types_, {}); }
-  bool is_empty_chunk() const override { return state_->is_empty_chunk(); }
+  output next() override { return types_.empty() ? state_->next() : output{std::exchange(types_, {})}; }
   size_t held_bytes() const override { return state_->held_bytes(); }
   bool delays_writes() const override { return state_->delays_writes(); }
   uint64_t digest() const override { return state_->digest(); }
@@ -50,7 +49,7 @@ private:
 } // namespace
 
 /// Runs a `machine` through the interface that replicas use.
-class basic_machine::adapter final : public state_machine, private notification_sink {
+class basic_machine::adapter final : public state_machine, private machine_work, private notification_sink {
 public:
   adapter(std::shared_ptr<const basic_machine> described, std::string types, size_t kept_bytes)
     : described_{std::move(described)}, layout_{std::move(types)}, kept_bytes_{kept_bytes} {}
@@ -67,31 +66,36 @@ public:
     return all;
   }
 
-  std::span<const command_spec> commands() const override { return specs_; }
-  version_range supported_versions() const override { return {1, described_->newest_version()}; }
-  std::string layout() const override { return layout_; }
-  bool needs_aligned_arguments() const override { return false; }
-  size_t kept_notification_bytes() const override { return kept_bytes_; }
+  machine_traits traits() override {
+    return {.commands = specs_,
+            .versions = version_range{1, described_->newest_version()},
+            .layout = layout_,
+            .kept_notification_bytes = kept_bytes_,
+            .needs_aligned_arguments = false,
+            .snapshots_may_delay_writes = !functions_.begin_snapshot,
+            .work = this};
+  }
 
-  void begin_batch(int64_t now, uint64_t sequence) override {
-    now_ = std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{now}};
-    last_ = {sequence};
+  void begin_batch(context& at) override {
+    last_ = {at.slot};
     writes_ = 0;
   }
 
-  void apply(arguments command, reply result) override {
+  void apply(arguments command, reply result, context& at) override {
     if (reading_)
       wait_for_snapshot();
     auto& entry = entry_of(command);
     writes_ += !entry.is_read;
-    const uint64_t seed[] = {last_.slot, writes_, static_cast<uint64_t>(now_.time_since_epoch().count())};
-    step at{now_, last_, version_in_use(), hash_for_digest({reinterpret_cast<const char*>(seed), sizeof seed}), *this};
-    perform(entry, command, &at, result);
+    const uint64_t seed[] = {last_.slot, writes_, static_cast<uint64_t>(at.now)};
+    applying_ = &at;
+    step current{std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{at.now}}, last_, at.version,
+                 hash_for_digest({reinterpret_cast<const char*>(seed), sizeof seed}), *this};
+    perform(entry, command, at.version, &current, result);
   }
 
-  void query(arguments command, reply result) const override {
+  void query(arguments command, reply result, const context& at) const override {
     if (auto& entry = entry_of(command); entry.is_read)
-      perform(entry, command, nullptr, result);
+      perform(entry, command, at.version, nullptr, result);
     else
       result.error(std::string{not_a_read_error});
   }
@@ -101,13 +105,15 @@ public:
       functions_.describe(state_.get(), to);
   }
 
-  void snapshot(const std::function<void(std::string_view)>& write) const override { write_at_once(state_writer(), write); }
+  void snapshot(const chunk_writer& write) const override { write_at_once(state_writer(), write); }
   std::unique_ptr<snapshot_source> begin_snapshot() override {
     auto state = functions_.begin_snapshot ? functions_.begin_snapshot(state_.get())
                                            : std::make_unique<snapshot_stream>(state_writer(), reading_);
     return std::make_unique<snapshot_with_layout>(layout_, std::move(state));
   }
-  bool snapshots_may_delay_writes() const override { return !functions_.begin_snapshot; }
+
+  uint64_t work() const override { return 0; }
+  void prefetch(std::span<const arguments>) const override {}
   /// Writes to a state that fits into the snapshot's buffer then never wait for the disk.
   bool background_step() override {
     if (!reading_ || !reading_->has_space())
@@ -116,11 +122,11 @@ public:
     return true;
   }
 
-  std::optional<std::string> restore(const std::function<std::string()>& read) override try {
+  void restore(const chunk_reader& read, uint16_t) override {
     std::optional<std::string> first = read();
     if (synod::layout::parse(*first)) { // The output of `snapshot` has no layout.
       if (auto problem = layout_conflict(layout_, *first, "the snapshot", synod::layout::scope::stored))
-        return problem;
+        throw std::runtime_error{*problem};
       first.reset();
     }
     state_ = functions_.make();
@@ -128,12 +134,11 @@ public:
     encoding::reader::chunk_source chunks{read_state};
     encoding::reader from{std::string_view{}};
     from.source = &chunks;
-    functions_.restore(state_.get(), from);
-    return std::nullopt;
-  } catch (const std::bad_alloc&) {
-    throw; // The snapshot is not damaged.
-  } catch (const std::exception& why) {
-    return std::string{"the state cannot be decoded: "} + why.what();
+    try {
+      functions_.restore(state_.get(), from);
+    } catch (const decode_error& why) {
+      throw std::runtime_error{std::string{"the state cannot be decoded: "} + why.what()};
+    }
   }
 
 private:
@@ -160,7 +165,7 @@ private:
 
   /// If the replica resumes the command early, the disk is too slow, and the rest of the snapshot moves into memory.
   void wait_for_snapshot() try {
-    for (pause(); reading_; pause())
+    for (context::pause(); reading_; context::pause())
       reading_->advance();
   } catch (const std::exception& why) { // This must be fatal, because the command would fail only on this replica.
     throw std::system_error{std::make_error_code(std::errc::state_not_recoverable), std::string{"snapshot: "} + why.what()};
@@ -168,10 +173,10 @@ private:
 
   const command_entry& entry_of(arguments command) const { return *table_.find(command[0])->entry; }
 
-  void perform(const command_entry& entry, arguments command, step* at, reply result) const try {
-    if (command.size() > described_->arity_in(version_in_use(), entry))
+  void perform(const command_entry& entry, arguments command, uint16_t version, step* at, reply result) const try {
+    if (command.size() > described_->arity_in(version, entry))
       return result.error(wrong_arity_error(entry.name) + "; a new field needs a raised version");
-    write_reply(entry.perform(state_.get(), command, at, {&described_->appended_, version_in_use()}), result);
+    write_reply(entry.perform(state_.get(), command, at, {&described_->appended_, version}), result);
   } catch (const command_error& refusal) {
     result.error(std::string{refused_prefix} + refusal.what());
   } catch (...) {
@@ -182,7 +187,7 @@ private:
   }
 
   position emit(std::string_view content) override {
-    auto emitted = state_machine::emit(content);
+    auto emitted = applying_->emit(content);
     return last_ = {last_.slot, last_.index + 1, emitted.checksum};
   }
 
@@ -193,7 +198,7 @@ private:
   command_table<row> table_{rows()};
   size_t kept_bytes_;
   std::shared_ptr<void> state_ = functions_.make();
-  std::chrono::sys_time<std::chrono::milliseconds> now_{};
+  context* applying_ = nullptr;        // valid during `apply`
   snapshot_stream* reading_ = nullptr; // the snapshot that still reads `state_`
   position last_;
   uint64_t writes_ = 0; // in this batch

@@ -40,12 +40,11 @@ snapshot_stream::piece snapshot_stream::pop() {
   return first;
 }
 
-std::string_view snapshot_stream::next() {
+snapshot_source::output snapshot_stream::next() {
   if (delays_writes() && has_space())
     advance();
-  has_chunk_ = !pieces_.empty();
-  if (!has_chunk_)
-    return {};
+  if (pieces_.empty())
+    return delays_writes() ? output{pending{}} : output{end{}};
   auto* copied = pieces_.front().copied.get();
   current_ = copied ? copied->take(chunk_bytes) : pop().chunk;
   if (copied && copied->empty())

@@ -25,8 +25,7 @@ public:
   snapshot_stream(std::function<void(snapshot_sink&)> write_state, snapshot_stream*& reading);
   ~snapshot_stream() override;
 
-  std::string_view next() override;
-  bool is_empty_chunk() const override { return has_chunk_; }
+  output next() override;
   bool delays_writes() const override { return stack_.is_paused(); }
   size_t held_bytes() const override;
   uint64_t digest() const override { return XXH3_64bits_digest(hash_.get()); }
@@ -55,7 +54,6 @@ private:
   size_t buffered_bytes_ = 0;
   size_t work_ = 0; // since the last pause
   std::string current_;
-  bool has_chunk_ = false;
   std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> hash_{XXH3_createState(), XXH3_freeState}; // ignores chunk boundaries
   second_stack stack_; // Comes last, because the paused function refers to the other members.
 };

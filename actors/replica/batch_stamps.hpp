@@ -49,7 +49,7 @@ public:
     auto time = clock_.read(now);
     if (!time)
       return std::nullopt;
-    auto deadline = batches_in_flight == 0 ? state_.machine->next_deadline() : std::nullopt;
+    auto deadline = batches_in_flight == 0 ? state_.machine.next_deadline() : std::nullopt;
     return stamp{*time, next_version(), schedule_.next(snapshot_is_near, now),
                  (deadline && *deadline <= *time) || raise_.is_set() || schedule_.needs_batch(now)};
   }

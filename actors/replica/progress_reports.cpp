@@ -6,7 +6,7 @@ namespace synod {
 
 progress_reports::progress_reports(environment& host, const replicated_state& state, uint64_t window, option_values file_options)
   : host_{host}, state_{state}, window_{window}, file_options_{std::move(file_options)} {
-  memory_.check_settings(state.machine->memory());
+  memory_.check_settings(state.machine.memory());
   if (!state.members.empty())
     configuration_ = state.members.latest().number();
 }
@@ -15,7 +15,7 @@ progress_reports::news progress_reports::take_news(slot_gap gap, time_point now)
   if (now >= next_repetition_) {
     next_repetition_ = now + std::chrono::seconds{1};
     repeat(news::configuration);
-    memory_.check_settings(state_.machine->memory());
+    memory_.check_settings(state_.machine.memory());
     if (!file_options_.empty() && state_.version.is_set() && gap.missing() == 0)
       log_changed_options();
   }
@@ -51,7 +51,7 @@ void progress_reports::log_version(slot_number slot) {
 
 /// The state machine's options may change by a command or with a snapshot. An operator who edits the file must learn that.
 void progress_reports::log_changed_options() {
-  for (auto& [name, value] : state_.machine->changeable_options())
+  for (auto& [name, value] : state_.machine.changeable_options())
     if (auto in_file = file_options_.find(name);
         in_file != file_options_.end() && std::exchange(logged_options_[name], value) != value && in_file->second != value)
       host_.log().info("replica: {0} of the cluster file is ignored, because it gives only the first value of a replicated "

@@ -57,7 +57,7 @@ public:
     std::function<replicated_state()> fresh_state;        ///< creates the state before slot 1
     std::chrono::milliseconds compare_interval{0};        ///< minimum time between routine comparisons; 0: none
     std::chrono::milliseconds leader_silence_limit{2000}; ///< without a heartbeat for this time, the replica reports no leader
-    std::map<std::string, int64_t> file_options{};        ///< the cluster file's values for `state_machine::changeable_options`
+    std::map<std::string, int64_t> file_options{};        ///< the cluster file's values for `machine_limits::changeable_options`
 
     /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.
     decisions::limits decision_limits() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }

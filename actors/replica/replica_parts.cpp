@@ -418,7 +418,7 @@ message<schema::Performed> replica::progress_report() const {
   performed->setLeader(leader_.node().value_or(0));
   performed->setQuarantined(comparison_.is_quarantined());
   performed->setDisksAreFull(leader_.refuses_writes(now));
-  performed->setMachineIsFull(execution_->state().machine->is_full());
+  performed->setMachineIsFull(execution_->state().machine.is_full());
   return performed.finish();
 }
 
@@ -478,7 +478,7 @@ void replica::wake_at(time_point when) {
 /// Wakes the replica at the state machine's next deadline, so that it can advance log time with an empty batch. `on_tick` handles
 /// deadlines in the past and those after the next tick.
 void replica::schedule_expiry() {
-  auto deadline = execution_->state().machine->next_deadline();
+  auto deadline = execution_->state().machine.next_deadline();
   if (!deadline || !proposes())
     return;
   auto now = clock().now();
@@ -498,8 +498,8 @@ void replica::yield(std::chrono::nanoseconds pause) {
 /// After a very long command, the other actors first get a sixteenth of its counted work. Each message of their exchanges
 /// would otherwise wait for a further long command, and the node would conclude that no majority answers.
 void replica::resume_work() {
-  auto long_work = (execution_->is_timed() ? 1 : 8) * state_machine::work_per_turn; // Counted work is only an estimate.
-  constexpr uint64_t max_work = 1'000'000'000;                                      // A user's state machine may count too much.
+  auto long_work = (execution_->is_timed() ? 1 : 8) * machine_work::work_per_turn; // Counted work is only an estimate.
+  constexpr uint64_t max_work = 1'000'000'000;                                     // A user's state machine may count too much.
   resumes_at_.reset();
   if (auto work = execution_->take_excess_work(); work >= long_work) {
     mark_rare<"replica: pauses after a long command">();
@@ -521,7 +521,7 @@ void replica::resume_work() {
 
 void replica::step_in_background() {
   auto is_in_command = execution_->is_paused() && !snapshots_.delays_writes();
-  if (!resumes_at_ && !is_in_command && execution_->state().machine->background_step())
+  if (!resumes_at_ && !is_in_command && execution_->state().machine.background_step())
     yield();
 }
 

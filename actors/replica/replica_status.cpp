@@ -10,11 +10,11 @@ namespace synod {
 namespace {
 
 /// An exception must not stop the replica, because one scraper would then stop all replicas.
-status_entries entries_of(const state_machine& machine) {
+status_entries entries_of(const machine_handle& machine) {
   status_entries all;
   std::optional<std::string> failure;
   try {
-    machine.describe(all);
+    machine->describe(all);
   } catch (...) {
     failure = text_of(std::current_exception());
   }
@@ -90,9 +90,9 @@ message<schema::RoleStatus> replica::status() const {
   in_use.write(facts.initVersion());
   newest.write(facts.initNewestVersion());
   comparison_.describe(all, facts.getComparison(), snapshots_.slot_in_progress());
-  progress_.memory().describe(state.machine->memory(), snapshots_.latest_bytes(), all, facts);
+  progress_.memory().describe(state.machine.memory(), snapshots_.latest_bytes(), all, facts);
   all.write("replica", *built);
-  entries_of(*execution_->state().machine).write("state machine", built->initMachine());
+  entries_of(execution_->state().machine).write("state machine", built->initMachine());
   return built.finish();
 }
 

@@ -9,6 +9,7 @@ synod_sources(synod
   log_throttle.cpp
   lost_messages.cpp
   progress.cpp
+  reply.cpp
   second_stack.cpp
   state_machine.cpp
   step_observer.cpp
@@ -31,13 +32,18 @@ synod_headers(synod
   flow_control.hpp
   log_throttle.hpp
   loop_activity.hpp
+  machine_context.hpp
+  machine_traits.hpp
+  machine_wrapper.hpp
   never_destroyed.hpp
   options.hpp
   peers.hpp
   progress.hpp
   registry.hpp
   remote_actors.hpp
+  reply.hpp
   simulator_hooks.hpp
+  snapshot_source.hpp
   sockets.hpp
   state_machine.hpp
   state_preview.hpp

@@ -1,5 +1,6 @@
 // Fuzzes the commands of the key-value state machine. One store performs them while it writes a snapshot. A second store restores
 // that snapshot and repeats the later commands. Both must agree on replies, notifications, versions of keys and the digest.
+#include "machine_calls.hpp"
 #include "store_commands.hpp"
 
 #include "synod/actors/redis/protocol/resp.hpp"
@@ -68,13 +69,13 @@ struct outcome {
 /// Calls a state machine as a replica does, and checks each reply.
 class checked_store final : private notification_sink {
 public:
-  state_machine* operator->() { return &machine_; }
+  redis::machine* operator->() { return &machine_; }
 
   outcome perform(const step& next, bool wants_replies = true) {
     outcome_ = {};
-    machine_.emit_to(this);
+    machine_context at{.now = next.now, .slot = next.slot, .sink = this};
     if (!next.is_query)
-      machine_.begin_batch(next.now, next.slot);
+      machine_.begin_batch(at);
     auto is_transaction = next.commands.size() > 1;
     if (auto error = is_transaction ? begin_transaction(next.commands) : std::nullopt)
       return {*error, outcome_.effects};
@@ -88,7 +89,7 @@ public:
 
   uint64_t digest() {
     auto source = machine_.begin_snapshot();
-    while (!source->next().empty()) {
+    while (!test::next_chunk(*source).empty()) {
     }
     return source->digest();
   }
@@ -117,12 +118,12 @@ private:
       std::cerr << excerpt(args[i]) << (i + 1 < args.size() ? ' ' : '\n');
     machine_.prefetch(std::array{arguments{args}});
     if (!wants_reply)
-      return is_query ? void() : machine_.apply(args, {});
+      return is_query ? void() : test::apply_to(&machine_, args, {});
 
     builder<schema::Reply> built;
     reply_budget budget{reply_limit_bytes};
     auto versions_before = key_versions();
-    is_query ? machine_.query(args, {*built, budget}) : machine_.apply(args, {*built, budget});
+    is_query ? machine_.query(args, {*built, budget}, {}) : test::apply_to(&machine_, args, {*built, budget});
     if (budget.exceeded())
       return;
     require(is_well_formed(built->asReader()), "a reply is malformed");
@@ -212,15 +213,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     if (input.remaining_bytes() > 0 && !(source && draw.one_in(16))) {
       auto result = perform_next();
       history.emplace_back(current, std::move(result), !draw.one_in(4));
-    } else if (chunks.emplace_back(source->next()).empty()) {
+    } else if (chunks.emplace_back(test::next_chunk(*source)).empty()) {
       require(source->digest() == digest, "later commands have changed the snapshot");
       source.reset();
     }
   }
 
   size_t read = 0;
-  auto error = restored->restore([&] { return read < chunks.size() ? std::move(chunks[read++]) : ""; });
-  require(!error, error.value_or(""));
+  restored->restore([&] { return read < chunks.size() ? std::move(chunks[read++]) : ""; }, 1);
   require(restored.digest() == digest, "the restored store starts with another digest");
   for (auto& [repeated, expected, wants_replies] : history) {
     auto result = restored.perform(repeated, wants_replies);

@@ -55,7 +55,7 @@ public:
   replicated_state finish() {
     auto& state = replica_.state();
     std::string missing;
-    for (auto& command : state.machine->commands())
+    for (auto& command : state.machine.traits().commands)
       if (command.since <= state.version.machine && !succeeded_.contains(command.name))
         missing.append(" ").append(command.name);
     if (!missing.empty())

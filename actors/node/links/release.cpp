@@ -8,10 +8,10 @@
 
 namespace synod {
 
-release::release(const state_machine& machine)
-  : newest_{rules_versions.newest, machine.supported_versions().newest}, layout_{machine.layout()} {
+release::release(const machine_traits& machine)
+  : newest_{rules_versions.newest, machine.supported_versions().newest}, layout_{machine.layout} {
   constexpr const char* kinds[] = {"read", "write", "timed"}; // Peers compare these texts, so they must never change.
-  for (auto& command : machine.commands())
+  for (auto& command : machine.commands)
     commands_.emplace(fmt::format("{}, arity {}, {}{}{}", command.name, command.arity, kinds[command.access],
                                   command.shape ? ", " : "", command.shape ? command.shape : ""),
                       command.since);

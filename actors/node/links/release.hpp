@@ -17,7 +17,7 @@ class release {
 public:
   /// Describes a state machine without commands.
   release() = default;
-  explicit release(const state_machine& machine);
+  explicit release(const machine_traits& machine);
 
   cluster_version newest() const { return newest_; }
   void write(schema::Hello::Builder hello) const;

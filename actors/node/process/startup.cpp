@@ -131,9 +131,9 @@ caf::error startup::enter(disk& files, const found_cluster& found) {
   return load(files);
 }
 
-caf::error startup::start_roles(const registry& definitions, const environment_ptr& host, const state_machine& machine,
+caf::error startup::start_roles(const registry& definitions, const environment_ptr& host, const machine_traits& machine,
                                 launcher& steps) {
-  if (auto problem = check_commands(machine.commands()))
+  if (auto problem = check_commands(machine.commands))
     return invalid_input(*problem);
   release_ = release{machine};
   if (auto problem = count_start(host->files()))

@@ -51,7 +51,8 @@ public:
 
   /// Counts the start, checks the commands of `machine`, starts the roles in order, and stores this start in the directory's
   /// history. Stops at the first error.
-  caf::error start_roles(const registry& definitions, const environment_ptr& host, const state_machine& machine, launcher& steps);
+  caf::error start_roles(const registry& definitions, const environment_ptr& host, const machine_traits& machine,
+                         launcher& steps);
 
   /// Returns the options that follow from this start. The caller adds the roles, the transport, the log and the ways to exit.
   node_manager::options node_options(environment& host) const;

@@ -22,15 +22,13 @@ caf::error cannot_restore(const fs::path& path, const std::string& what) {
 /// Stands in for a user's state machine, which synod-ctl does not know.
 class unknown_machine : public state_machine {
 public:
-  std::span<const command_spec> commands() const override { return {}; }
-  version_range supported_versions() const override { return {1, UINT16_MAX}; }
-  void apply(arguments, reply) override {}
-  void query(arguments, reply) const override {}
-  void snapshot(const std::function<void(std::string_view)>&) const override {}
-  std::optional<std::string> restore(const std::function<std::string()>& read) override {
+  machine_traits traits() override { return {.versions = version_range{1, UINT16_MAX}}; }
+  void apply(arguments, reply, context&) override {}
+  void query(arguments, reply, const context&) const override {}
+  void snapshot(const chunk_writer&) const override {}
+  void restore(const chunk_reader& read, uint16_t) override {
     while (!read().empty()) {
     }
-    return std::nullopt;
   }
 };
 

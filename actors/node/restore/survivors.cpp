@@ -137,7 +137,7 @@ private:
                                    + ": is from a quarantined replica, and no other snapshot is usable: the new "
                                      "cluster starts with a state that differs from that of the old cluster's majority");
       state_ = std::move(*state);
-      state_.machine.reset();
+      state_.machine = {};
       report_.snapshot = path;
       return;
     }

@@ -55,17 +55,17 @@ caf::expected<std::string> with_layout(const std::string& text, const std::strin
 } // namespace
 
 caf::expected<std::string> check_stored_commands(disk& files, const std::filesystem::path& data_directory,
-                                                 const state_machine& machine, bool may_have_log) {
+                                                 const machine_traits& machine, bool may_have_log) {
   auto path = data_directory / commands_file;
   auto stored = read_commands_file(files, path);
   if (!stored)
     return stored.error();
   auto versions = machine.supported_versions();
-  auto text = with_layout(may_have_log ? *stored : "", machine.layout(), versions.newest);
+  auto text = with_layout(may_have_log ? *stored : "", machine.layout, versions.newest);
   if (!text)
     return with_context(path.string(), text.error());
   std::set<std::string> own; // lines: VERSION NAME SHAPE
-  for (auto& command : machine.commands())
+  for (auto& command : machine.commands)
     if (command.shape && command.access == command_spec::write)
       own.insert(fmt::format("{} {} {}", command.since, command.name, command.shape));
   std::istringstream lines{*text};

@@ -16,7 +16,7 @@ namespace synod {
 ///
 /// Without `may_have_log`, no data depends on the file, so the result replaces its text.
 caf::expected<std::string> check_stored_commands(disk& files, const std::filesystem::path& data_directory,
-                                                 const state_machine& machine, bool may_have_log);
+                                                 const machine_traits& machine, bool may_have_log);
 
 /// Stores the result of `check_stored_commands`. Call it only after the program has read the snapshot, or a wrong program
 /// would lock out the right one. Blocks.

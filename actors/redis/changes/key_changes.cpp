@@ -39,7 +39,8 @@ bool change_filter::has(char letter) const {
   return (bits >> filter_letters.find(letter) & 1) != 0;
 }
 
-void key_changes::begin_batch(uint64_t slot) {
+void key_changes::begin_batch(uint64_t slot, notification_sink* sink) {
+  sink_ = sink;
   feed.begin_batch(slot);
   last_ready_.reset();
 }

@@ -39,9 +39,8 @@ public:
   change_filter filter;
   change_feed feed;
 
-  /// Sets the destination of notifications, or null.
-  void emit_to(notification_sink* sink) { sink_ = sink; }
-  void begin_batch(uint64_t slot);
+  /// `sink` receives the notifications of this batch, and may be null.
+  void begin_batch(uint64_t slot, notification_sink* sink);
 
   /// Returns whether `changed` has any effect.
   bool is_observed() const { return filter.bits != 0 || feed.is_enabled(); }

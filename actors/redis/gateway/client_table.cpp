@@ -341,7 +341,7 @@ void client_table::close_inactive(time_point now) {
 // -- subscribers ----------------------------------------------------------------
 
 bool client_table::deliver_messages() {
-  constexpr auto& max_work = shrinkable<"gateway: work of deliveries per turn", state_machine::work_per_turn, 32>();
+  constexpr auto& max_work = shrinkable<"gateway: work of deliveries per turn", machine_work::work_per_turn, 32>();
   auto work_left = static_cast<int64_t>(max_work);
   auto& listening = shared_.listening;
   do { // Changes take effect between messages, because a SUBSCRIBE that waits for an UNSUBSCRIBE may need the next message.

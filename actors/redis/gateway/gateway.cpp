@@ -51,11 +51,11 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
               .outstanding_limit_bytes = options_.outstanding_limit_bytes,
               .seed = environment_->random()},
              events_},
-    profile_{.commands{local_commands(), options_.machine->commands()},
+    profile_{.commands{local_commands(), options_.machine->traits().commands},
              .settings = options_.settings,
              .master_names = options_.master_names,
              .has_replica = options_.has_replica,
-             .can_watch = options_.machine->version({}) != state_machine::no_versions},
+             .can_watch = options_.machine->traits().transactions != nullptr},
     warnings_{[host = environment_](const std::string& line) { host->log().warn("gateway {}", line); }},
     receipts_{hash_for_digest(options_.node_name, static_cast<uint64_t>(environment_->wall_clock_us()))},
     subscribed_{static_cast<uint64_t>(environment_->wall_clock_us())},
@@ -483,8 +483,8 @@ void gateway::announce_master() {
   receipts_.on_fault(now_);
   auto& [from, to] = *change;
   events_.changed("naming another master", "the leader or the ready gateways have changed", {{"address", to_string(to)}});
-  auto work_left = static_cast<int64_t>(8 * state_machine::work_per_turn); // Patterns come last, and may miss the message.
-  for (auto& name : options_.master_names) {                               // node-redis reacts only to +sdown.
+  auto work_left = static_cast<int64_t>(8 * machine_work::work_per_turn); // Patterns come last, and may miss the message.
+  for (auto& name : options_.master_names) {                              // node-redis reacts only to +sdown.
     clients_.publish("+sdown", fmt::format("master {} {} {}", name, from.host, from.port), work_left);
     clients_.publish("+switch-master", fmt::format("{} {} {} {} {}", name, from.host, from.port, to.host, to.port), work_left);
   }

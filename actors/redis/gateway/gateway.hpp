@@ -48,9 +48,9 @@ public:
     std::chrono::milliseconds idle_timeout; ///< 0: none
     std::chrono::milliseconds request_timeout;
     std::chrono::milliseconds session_lifetime;
-    std::shared_ptr<const state_machine> machine; ///< only describes its commands; holds no data
-    std::vector<setting> settings;                ///< for CONFIG
-    std::shared_ptr<const cluster> config{};      ///< for node names in the log; may be null
+    std::shared_ptr<state_machine> machine;  ///< only describes its commands; holds no data
+    std::vector<setting> settings;           ///< for CONFIG
+    std::shared_ptr<const cluster> config{}; ///< for node names in the log; may be null
     std::chrono::milliseconds slowlog_threshold{10};
     endpoint address{};                      ///< at which clients reach this gateway
     bool spans_hosts = false;                ///< the loopback addresses of other nodes may be on other hosts

@@ -29,7 +29,7 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
   auto max_clients = static_cast<size_t>(given.number("max-clients"));
   auto command_limit_bytes = given.bytes("command-limit");
   auto idle_timeout = given.duration("idle-timeout");
-  std::shared_ptr<const state_machine> machine = context.environment->make_state_machine();
+  std::shared_ptr<state_machine> machine = context.environment->make_state_machine();
   return {
     .node = context.self.node,
     .node_name = context.self.self().name,
@@ -44,7 +44,7 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
     .machine = machine,
     .settings = {{"appendfsync", "always"},
                  {"appendonly", "yes"},
-                 {"databases", std::to_string(gateway_commands{{}, machine->commands()}.databases())},
+                 {"databases", std::to_string(gateway_commands{{}, machine->traits().commands}.databases())},
                  {"maxclients", std::to_string(max_clients)},
                  {"maxmemory-policy", "noeviction"},
                  {"port", std::to_string(port)},
@@ -60,13 +60,13 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
   };
 }
 
-caf::error shadowed_command(const state_machine& machine) {
+caf::error shadowed_command(const machine_traits& machine) {
   // The gateway adds the reply of such an INFO to its own.
   auto extends_info = [](const gateway_command& own, const command_spec& command) {
     return own.how == gateway_command::kind::info && command.arity == own.spec.arity && command.access == own.spec.access;
   };
   for (auto& own : local_commands())
-    for (auto& command : machine.commands())
+    for (auto& command : machine.commands)
       if (!extends_info(own, command) && std::string_view{own.spec.name} == command.name)
         return caf::make_error(
           caf::sec::invalid_argument,

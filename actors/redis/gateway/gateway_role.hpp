@@ -12,7 +12,7 @@ role_definition gateway_role();
 gateway::options gateway_options(const role_context& context, uint16_t port);
 
 /// Returns an error if a command of the gateway hides a command of the state machine with the same name.
-caf::error shadowed_command(const state_machine& machine);
+caf::error shadowed_command(const machine_traits& machine);
 
 /// Opens the client port and spawns a `Gateway`, which is `gateway` or a class derived from it.
 template <class Gateway>
@@ -21,7 +21,7 @@ caf::expected<caf::actor> spawn_gateway(const role_context& context) {
   if (!clients)
     return clients.error();
   auto options = gateway_options(context, (*clients)->port());
-  if (auto problem = shadowed_command(*options.machine))
+  if (auto problem = shadowed_command(options.machine->traits()))
     return problem;
   auto spawned = context.environment->system().spawn<Gateway>(context.environment, *clients, std::move(options));
   (*clients)->start();

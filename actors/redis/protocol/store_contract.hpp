@@ -82,7 +82,8 @@ constexpr const char* settle = "gateway|settle";
 /// No element has this checksum.
 constexpr int64_t no_checksum = -1;
 
-/// Returns the name under which `state_machine::version` finds a key of a database. Most keys of database 0 keep their name.
+/// Returns the name under which `machine_transactions::version` finds a key of a database. Most keys of database 0 keep their
+/// name.
 std::string versioned_name(size_t database, std::string_view key);
 /// Reverses `versioned_name`: returns the database and the key.
 std::pair<size_t, std::string_view> split_versioned_name(std::string_view name);

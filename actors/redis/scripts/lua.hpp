@@ -18,7 +18,7 @@
 
 namespace synod::redis::scripts {
 
-/// Prices in the units of `state_machine::work`. They decide where a script stops, so changing one needs a new version of the
+/// Prices in the units of `machine_work::work`. They decide where a script stops, so changing one needs a new version of the
 /// state machine.
 namespace price {
 constexpr uint64_t instruction = 4;

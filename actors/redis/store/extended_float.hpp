@@ -16,7 +16,7 @@ struct float_sum {
 /// another width on other processors. Accepts decimal and hexadecimal numbers below 5 KiB, and "inf".
 float_sum add_floats(std::string_view value, std::string_view increment);
 
-/// Returns an upper bound of the `state_machine::work` for this operand or its sum.
+/// Returns an upper bound of the `machine_work::work` for this operand or its sum.
 inline size_t float_cost(std::string_view operand) {
   auto is_simple = operand.size() <= 40 && operand.find_first_of("eEpP") == operand.npos;
   return is_simple ? 2048 : 256 * 1024;

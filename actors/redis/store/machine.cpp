@@ -38,51 +38,53 @@ void reply_or_refuse(reply result, work_budget& budget, auto perform, store_tran
   budget.count(std::min(result.taken() - taken, reply_limit_bytes) * cost::byte / 2);
 }
 
-/// Removes expired keys of the selected database. Returns how many, with a long key counting as several.
-size_t remove_expired(store& data, work_budget& budget, size_t max_keys) {
-  size_t removed = 0;
-  for (std::optional<size_t> key_bytes; removed < max_keys && (key_bytes = data.remove_expired());)
-    removed += 1 + *key_bytes / 1024;
-  mark_rare<"store: removes as many expired keys as one step may">(removed > 0 && removed >= max_keys);
-  budget.count(removed * 4 * cost::search);
-  return std::min(removed, max_keys);
-}
-
 } // namespace
 
-std::span<const command_spec> machine::commands() const {
+machine_traits machine::traits() {
   static const auto& specs = never_destroyed([] {
     std::vector<command_spec> list;
-    static auto& traits = never_destroyed(std::deque<std::any>{});
+    static auto& extensions = never_destroyed(std::deque<std::any>{});
     for (auto& row : all_commands())
       list.emplace_back(row.spec).extension =
-        &traits.emplace_back(gateway_traits{row.waits, row.is_scripting, !row.apply && !row.query});
+        &extensions.emplace_back(gateway_traits{row.waits, row.is_scripting, !row.apply && !row.query});
     return list;
   }());
-  return specs;
+  return {
+    .commands = specs, .needs_aligned_arguments = false, .transactions = this, .expiry = this, .work = this, .limits = this};
 }
 
 // -- batches ------------------------------------------------------------------
 
-void machine::begin_batch(int64_t now, uint64_t sequence) {
-  now_ = now;
-  slot_ = sequence;
-  decided_seed_ = sequence * 48271;
-  changes_.begin_batch(sequence);
-  subscribers_.expire(now);
+void machine::begin_batch(context& at) {
+  now_ = at.now;
+  slot_ = at.slot;
+  version_in_use_ = at.version;
+  decided_seed_ = slot_ * 48271;
+  changes_.begin_batch(slot_, at.sink);
+  subscribers_.expire(now_);
   for_each_database([&](store& created) {
-    created.set_time(now);
+    created.set_time(now_);
     created.listen(this);
   });
   auto allowed = expiries_per_batch;
   for (selected_ = 0; selected_ < database_end_; ++selected_)
-    allowed -= databases_[selected_] ? remove_expired(data(), budget_, allowed) : 0;
+    allowed -= databases_[selected_] ? remove_expired(allowed) : 0;
   selected_ = 0;
+}
+
+/// Removes expired keys of the selected database. Returns how many, with a long key counting as several.
+size_t machine::remove_expired(size_t max_keys) {
+  size_t removed = 0;
+  for (std::optional<size_t> key_bytes; removed < max_keys && (key_bytes = data().remove_expired());)
+    removed += 1 + *key_bytes / 1024;
+  mark_rare<"store: removes as many expired keys as one step may">(removed > 0 && removed >= max_keys);
+  budget_.count(removed * 4 * cost::search);
+  return std::min(removed, max_keys);
 }
 
 /// A gateway that replaces its session still knows its clients, so it keeps its receipts. The latest pop returns first, which
 /// restores the order of the list.
-void machine::end_session(uint64_t id, std::optional<uint64_t> successor) {
+void machine::end_session(uint64_t id, std::optional<uint64_t> successor, context&) {
   while (auto latest = receipts_.latest_of(id)) {
     mark_rare<"store: a session ends with a receipt">(!successor);
     mark_rare<"store: a receipt passes to the next session">(successor.has_value());
@@ -105,15 +107,10 @@ std::optional<int64_t> machine::next_deadline() const {
   return first;
 }
 
-void machine::emit_to(notification_sink* sink) {
-  state_machine::emit_to(sink);
-  changes_.emit_to(sink);
-}
-
 /// Prefetches each command's first argument, which is usually its only key. Prefetching another kind of argument is harmless.
 void machine::prefetch(std::span<const arguments> commands) const {
-  static_assert(state_machine::max_prefetched <= store::max_prefetched);
-  std::array<std::string_view, state_machine::max_prefetched> keys;
+  static_assert(machine_work::max_prefetched <= store::max_prefetched);
+  std::array<std::string_view, machine_work::max_prefetched> keys;
   size_t count = 0;
   for (auto& command : commands)
     if (command.size() > 1 && count < keys.size())
@@ -180,8 +177,9 @@ std::optional<std::string> machine::end_transaction() {
   return error ? discarded_prefix + *error : error;
 }
 
-void machine::apply(arguments args, reply result) {
+void machine::apply(arguments args, reply result, context& at) {
   constexpr uint64_t cheap_work = 64u << 10, work_per_allocation = 128;
+  session_ = at.session;
   random_ = ++decided_seed_ ^ slot_ << 32;
   reply_or_refuse(result, budget_, [&] {
     auto& found = resolve(args);
@@ -243,13 +241,13 @@ void machine::perform(const command& found, arguments args, reply result) {
     found.apply(*this, args, result);
     selected_ = index;
     if (data().expiring() > deadlines_before && !found.is_scripting)
-      remove_expired(data(), budget_, data().expiring() - deadlines_before);
+      remove_expired(data().expiring() - deadlines_before);
   } else if (result.wanted()) {
     read(found, args, result);
   }
 }
 
-void machine::query(arguments args, reply result) const {
+void machine::query(arguments args, reply result, const context&) const {
   budget_.renew();
   reply_or_refuse(result, budget_, [&] {
     auto& found = resolve(args);

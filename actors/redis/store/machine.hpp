@@ -24,7 +24,12 @@ uint64_t next_mixed(uint64_t& state);
 /// commands/, which works on the selected database through the second half of this interface.
 ///
 /// Bounds: `limits`, a `work_budget` for each command or transaction, and a fixed number of expired keys in each batch.
-class machine : public state_machine, private store::listener {
+class machine : public state_machine,
+                public machine_transactions,
+                public machine_expiry,
+                public machine_work,
+                public machine_limits,
+                private store::listener {
 public:
   using limits = store_limits;
 
@@ -37,32 +42,38 @@ public:
 
   // -- state_machine
 
-  std::span<const command_spec> commands() const override;
-  void begin_batch(int64_t now, uint64_t sequence) override;
-  void end_session(uint64_t id, std::optional<uint64_t> successor) override;
-  void prefetch(std::span<const arguments> commands) const override;
-  void apply(arguments command, reply result) override;
+  machine_traits traits() override;
+  void apply(arguments command, reply result, context& at) override;
+  void query(arguments command, reply result, const context& at) const override;
+  void snapshot(const chunk_writer& write) const override;
+  void restore(const chunk_reader& read, uint16_t version) override;
+  std::unique_ptr<snapshot_source> begin_snapshot() override;
+  void begin_batch(context& at) override;
+  void describe(status_entries& to) const override;
+
+  // -- the optional interfaces
+
   std::optional<std::string> begin_transaction(const operation& transaction) override;
   std::optional<std::string> end_transaction() override;
-  uint64_t work() const override { return budget_.total(); }
-  bool background_step() override;
-  bool needs_aligned_arguments() const override { return false; }
-  void query(arguments command, reply result) const override;
   uint64_t version(std::string_view name) const override;
+
   std::optional<int64_t> next_deadline() const override;
-  void emit_to(notification_sink* sink) override;
-  void describe(status_entries& to) const override;
+  void end_session(uint64_t id, std::optional<uint64_t> successor, context& at) override;
+
+  uint64_t work() const override { return budget_.total(); }
+  void prefetch(std::span<const arguments> commands) const override;
+  bool background_step() override;
+
   bool is_full() const override { return bytes() > limits_.store_bytes; }
   memory_demand memory() const override;
   std::map<std::string, int64_t> changeable_options() const override;
-  void snapshot(const std::function<void(std::string_view)>& write) const override;
-  std::unique_ptr<snapshot_source> begin_snapshot() override;
-  std::optional<std::string> restore(const std::function<std::string()>& read) override;
 
   // -- for commands
 
   int64_t now() const { return now_; }
   uint64_t slot() const { return slot_; }
+  uint64_t session() const { return session_; }
+  uint16_t version_in_use() const { return version_in_use_; }
   const limits& bounds() const { return limits_; }
   limits& bounds() { return limits_; }
   /// Returns the size that counts towards the store's limit.
@@ -131,6 +142,7 @@ public:
 
 private:
   store& create_database(size_t index) const;
+  size_t remove_expired(size_t max_keys);
   const command& resolve(arguments& args) const;
   void perform_whole(const command& found, arguments args, reply result);
   void perform(const command& found, arguments args, reply result);
@@ -148,9 +160,11 @@ private:
   mutable receipt_table receipts_;
   script_cache known_scripts_;
   int64_t now_ = 0;
+  uint16_t version_in_use_ = 1;
 
   // The current batch and command.
   uint64_t slot_ = 0;
+  uint64_t session_ = 0;
   uint64_t decided_seed_ = 0;                    // differs from command to command, and is the same at every replica
   std::optional<store_transaction> transaction_; // also for a single script
   mutable size_t selected_ = 0;

@@ -147,7 +147,8 @@ private:
 
 } // namespace
 
-std::optional<std::string> machine::restore(const std::function<std::string()>& read) {
+void machine::restore(const chunk_reader& read, uint16_t version) {
+  version_in_use_ = version;
   auto clear = [this] {
     databases_ = {};
     changes_ = {};
@@ -158,7 +159,7 @@ std::optional<std::string> machine::restore(const std::function<std::string()>& 
     limits_ = {limits_.value_bytes, limits_.store_bytes};
   };
   clear();
-  std::optional<std::string> problem = snapshot_reader::bad_head_error;
+  std::string problem = snapshot_reader::bad_head_error;
   try {
     snapshot_reader reader{*this, read};
     now_ = reader.read_head();
@@ -167,13 +168,13 @@ std::optional<std::string> machine::restore(const std::function<std::string()>& 
     for (auto& restored : databases_)
       if (restored)
         restored->set_time(now_);
-    return std::nullopt;
+    return;
   } catch (const refusal& error) {
     problem = error.text;
   } catch (const std::out_of_range&) { // `problem` names the part that was being read.
   }
   clear(); // Leave no partial state.
-  return problem;
+  throw std::runtime_error{problem};
 }
 
 } // namespace synod::redis

@@ -179,12 +179,12 @@ public:
       add_tree(snapshot_format::subscribers_space, node, gateway.counts);
   }
 
-  std::string_view next() override {
+  output next() override {
     if (std::exchange(has_started_, true))
       chunk_.bytes.clear();
     while (chunk_.bytes.size() < full_chunk_bytes && write_more()) {
     }
-    return chunk_.bytes;
+    return chunk_.bytes.empty() ? output{end{}} : output{chunk_.bytes};
   }
 
   size_t held_bytes() const override {
@@ -259,10 +259,10 @@ private:
 } // namespace
 
 /// Without changes in between, the order of the entries depends only on their keys.
-void machine::snapshot(const std::function<void(std::string_view)>& write) const {
+void machine::snapshot(const chunk_writer& write) const {
   copy_on_write_snapshot source{*this, false};
-  for (auto chunk = source.next(); !chunk.empty(); chunk = source.next())
-    write(chunk);
+  for (auto output = source.next(); auto* chunk = std::get_if<snapshot_source::chunk>(&output); output = source.next())
+    write(*chunk);
 }
 
 std::unique_ptr<snapshot_source> machine::begin_snapshot() {

@@ -11,7 +11,7 @@
 
 namespace synod::redis {
 
-/// Prices in the units of `state_machine::work`. They decide which commands fail, so changing one needs a new version of the
+/// Prices in the units of `machine_work::work`. They decide which commands fail, so changing one needs a new version of the
 /// state machine.
 namespace cost {
 constexpr uint64_t byte = 1;
@@ -69,7 +69,7 @@ public:
     if (!is_pause_due())
       return;
     pause_at_ = total_ + work_between_pauses;
-    state_machine::pause();
+    machine_context::pause();
   }
 
   /// Pays for `count` times `price`. Throws `refusal` if the rest of the budget is too small.
@@ -109,7 +109,7 @@ public:
   uint64_t total() const { return total_; }
 
 private:
-  static constexpr auto& work_between_pauses = shrinkable<"store: work between pauses", state_machine::work_per_turn, 2000>();
+  static constexpr auto& work_between_pauses = shrinkable<"store: work between pauses", machine_work::work_per_turn, 2000>();
   static constexpr uint64_t never = UINT64_MAX;
 
   uint64_t left_ = UINT64_MAX;

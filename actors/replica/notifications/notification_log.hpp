@@ -15,7 +15,7 @@ namespace synod {
 /// stay in a local buffer, only for subscribers that are already running. All subscribers read the same bytes, so a slow one
 /// costs no memory.
 ///
-/// Bounds: `state_machine::kept_notification_bytes` or `buffer_bytes`, whichever is more. The oldest notifications are dropped.
+/// Bounds: `machine_traits::kept_notification_bytes` or `buffer_bytes`, whichever is more. The oldest notifications are dropped.
 /// Subscribers cannot read during a batch. A batch with many notifications therefore enlarges the buffer by their size, up to
 /// `max_burst_bytes` and for `burst_ms` of log time.
 class notification_log final : public notification_sink {

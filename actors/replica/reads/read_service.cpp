@@ -121,7 +121,7 @@ void read_service::answer_ready(std::optional<int64_t> present, time_point now) 
 /// and then corrected.
 read_service::time_point read_service::fresh_until(std::optional<int64_t> present, time_point now) const {
   auto& state = execution_.state();
-  auto deadline = state.machine->next_deadline();
+  auto deadline = state.machine.next_deadline();
   if (!deadline)
     return time_point::max();
   if (!present)

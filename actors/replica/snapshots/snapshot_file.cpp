@@ -1,7 +1,6 @@
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 
 #include "synod/actors/role/error_text.hpp"
-#include "synod/actors/role/internal/layout.hpp"
 #include "synod/actors/role/internal/record_window.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 
@@ -85,7 +84,7 @@ public:
       if (auto version = cluster_version::of(*head); version.is_set()) {
         if (auto obstacle = into->cannot_use(version))
           return needs_other_program(*obstacle);
-        into->use(version);
+        into->version = version;
       }
     }
     return snapshot_info{head->getSlotOut(), head->getToken(), bytes_.file_bytes()};
@@ -130,17 +129,9 @@ public:
     : records_{records}, into_{into}, skips_empty_chunks_{skips_empty_chunks} {}
 
   caf::error run() {
-    std::optional<std::string> problem;
-    auto is_at_layout = false;
     if (into_)
-      problem = into_->machine->restore([&] {
-        auto chunk = next_chunk();
-        is_at_layout = layout::parse(chunk).has_value();
-        return chunk;
-      });
+      restore_machine();
     has_stopped_at_empty_chunk_ = into_ && is_chunk_empty_;
-    if (problem && !failure_) // A read error takes precedence, because it may have caused the problem.
-      failure_ = is_at_layout ? records_.needs_other_program(*problem) : records_.wrong(*problem);
     while (!failure_ && !ended_) // The state machine need not read past its last chunk.
       if (!next_chunk().empty() && into_)
         failure_ = records_.wrong("the state machine did not read all of its data");
@@ -150,6 +141,15 @@ public:
   bool has_stopped_at_empty_chunk() const { return has_stopped_at_empty_chunk_; }
 
 private:
+  void restore_machine() try {
+    into_->machine->restore([this] { return next_chunk(); }, into_->machine_version());
+  } catch (const std::bad_alloc&) {
+    throw;
+  } catch (const std::exception& why) {
+    if (!failure_) // Without a read error, all chunks so far had valid checksums, so damage is not the cause.
+      failure_ = records_.needs_other_program(why.what());
+  }
+
   /// Returns the state machine's next chunk, or an empty string at the end or after an error.
   std::string next_chunk() {
     std::string chunk;
@@ -349,7 +349,7 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, co
 state_snapshot::state_snapshot(replicated_state& state, const snapshot_origin& origin, log_token token)
   : slot_out_{state.slot_out},
     token_{token},
-    format_{uint64_t{snapshot_format_version} << 32 | state.machine->snapshot_format()},
+    format_{uint64_t{snapshot_format_version} << 32 | state.machine.traits().snapshot_format},
     machine_{state.machine->begin_snapshot()},
     sessions_{std::make_unique<session_table::snapshot_view>(state.sessions)},
     notifications_{state.notifications.kept()},
@@ -441,19 +441,27 @@ std::vector<snapshot_record> state_snapshot::next_notifications() {
 }
 
 std::vector<snapshot_record> state_snapshot::next_chunks() {
-  auto chunk = machine_->next();
+  auto output = machine_->next();
+  if (std::holds_alternative<snapshot_source::pending>(output)) // Becomes an empty first part of the next chunk.
+    return {chunk_record({}, true)};
   std::vector<snapshot_record> records;
-  // A step without output becomes an empty first part of the next chunk.
-  auto is_pending = chunk.empty() && !machine_->is_empty_chunk() && machine_->delays_writes();
-  for (auto is_chunk = !chunk.empty() || machine_->is_empty_chunk() || is_pending; is_chunk; is_chunk = !chunk.empty()) {
-    auto part = chunk.substr(0, max_chunk_bytes);
-    chunk.remove_prefix(part.size());
-    builder<schema::SnapshotState> next{part.size() + 64};
-    next->setBytes(as_data(part));
-    next->setContinues(!chunk.empty() || is_pending);
-    records.push_back(record(record_kind::snapshot_chunk, next));
+  if (auto* chunk = std::get_if<snapshot_source::chunk>(&output)) {
+    for (; chunk->size() > max_chunk_bytes; chunk->remove_prefix(max_chunk_bytes))
+      records.push_back(chunk_record(chunk->substr(0, max_chunk_bytes), true));
+    records.push_back(chunk_record(*chunk, false));
+  } else if (is_in_chunk_) { // A reader would report a chunk without a last part as damage.
+    records.push_back(chunk_record({}, false));
+    next_ = part::end;
   }
   return records;
+}
+
+snapshot_record state_snapshot::chunk_record(std::string_view bytes, bool continues) {
+  is_in_chunk_ = continues;
+  builder<schema::SnapshotState> body{bytes.size() + 64};
+  body->setBytes(as_data(bytes));
+  body->setContinues(continues);
+  return record(record_kind::snapshot_chunk, body);
 }
 
 std::vector<snapshot_record> state_snapshot::end() {

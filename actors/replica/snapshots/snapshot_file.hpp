@@ -57,7 +57,8 @@ caf::expected<snapshot_info> check_snapshot(disk& files, const std::filesystem::
 caf::expected<uint64_t> check_snapshot_part(const disk::file& file, const std::filesystem::path& path, log_token token,
                                             uint64_t offset, uint64_t end);
 /// Validates the file and loads it into the fresh state `into`. After an error that state is unusable. A
-/// version in use that this release does not support is an error, but does not count as damage.
+/// version in use that this release does not support is an error, but does not count as damage. Nor does an exception of the
+/// state machine.
 caf::expected<snapshot_info> restore_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& origin,
                                               replicated_state& into, const progress& on_progress = {});
 
@@ -97,6 +98,7 @@ private:
   std::vector<snapshot_record> next_sessions();
   std::vector<snapshot_record> next_notifications();
   std::vector<snapshot_record> next_chunks();
+  snapshot_record chunk_record(std::string_view bytes, bool continues);
   std::vector<snapshot_record> end();
 
   enum class part : uint8_t { head, sessions, notifications, chunks, end, nothing };
@@ -110,6 +112,7 @@ private:
   std::deque<notification_log::part> notifications_;
   uint64_t others_digest_; // of the notifications and singletons
   part next_ = part::head;
+  bool is_in_chunk_ = false; // the last record announces a further part
   record_number sequence_ = 0;
   uint64_t sessions_written_ = 0;
   uint64_t sessions_digest_ = 0;

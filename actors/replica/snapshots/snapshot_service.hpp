@@ -65,7 +65,7 @@ private:
   node_id here_;
   snapshot_origin origin_;
   snapshots& local_;
-  bool may_delay_writes_ = execution_.state().machine->snapshots_may_delay_writes();
+  bool may_delay_writes_ = execution_.state().machine.traits().snapshots_may_delay_writes;
   write_hold hold_;
   snapshot_serving serving_;
   time_point next_report_{};

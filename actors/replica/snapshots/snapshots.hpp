@@ -48,7 +48,7 @@ public:
 
   // -- taking
 
-  /// Counts a performed value towards the next snapshot: its size, or its `state_machine::work` if a replay needs more for that.
+  /// Counts a performed value towards the next snapshot: its size, or its `machine_work::work` if a replay needs more for that.
   void performed(uint64_t bytes, uint64_t work = 0) { since_bytes_ += std::max(bytes, work / work_per_byte); }
   /// Requests a snapshot at `slot_out` or later, regardless of the bytes performed.
   void want(slot_number slot_out) { wanted_ = std::max(wanted_, slot_out); }

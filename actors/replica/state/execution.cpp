@@ -1,6 +1,7 @@
 #include "synod/actors/replica/state/execution.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/internal/aligned_arguments.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -28,27 +29,22 @@ std::optional<std::string> replicated_state::cannot_use(cluster_version wanted) 
   if (!newest_version().includes(wanted))
     return fmt::format("needs version {}, and this program supports up to version {}; upgrade this node", to_string(wanted),
                        to_string(newest_version()));
-  if (cluster_version oldest{rules_versions.oldest, machine->supported_versions().oldest}; !wanted.includes(oldest))
+  if (cluster_version oldest{rules_versions.oldest, machine.traits().supported_versions().oldest}; !wanted.includes(oldest))
     return fmt::format("has version {}, and this program supports version {} and later; keep the data directory, and use it "
                        "with the program that wrote it",
                        to_string(wanted), to_string(oldest));
   return std::nullopt;
 }
 
-void replicated_state::use(cluster_version in_use) {
-  version = in_use;
-  machine->use_version(in_use.machine);
-}
-
-execution::execution(replicated_state initial) : state_{std::move(initial)}, commands_{state_.machine->commands()} {}
+execution::execution(replicated_state initial) : state_{std::move(initial)}, commands_{state_.machine.traits().commands} {}
 
 replicated_state execution::install(replicated_state later) {
   mark_rare<"replica: installs a snapshot while a command is paused">(is_paused());
   abandon();
-  commands_ = command_table<>{later.machine->commands()}; // The names belong to the state machine.
+  commands_ = command_table<>{later.machine.traits().commands}; // The names belong to the state machine.
   mark_rare<"replica: installs a snapshot within a batch">(is_in_batch());
   batch_.reset();
-  counted_work_ = later.machine->work();
+  counted_work_ = later.machine.work();
   return std::exchange(state_, std::move(later));
 }
 
@@ -69,7 +65,6 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
     batch_->was_interrupted = true;
     return {};
   }
-  state_.machine->emit_to(nullptr);
   ++state_.slot_out; // R4
   auto done = *std::exchange(batch_, std::nullopt);
   last_batch_work_ = done.work;
@@ -86,15 +81,23 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   adopt_version(batch);
   log_time = std::max(log_time, bounded_time(batch.getTime()));
   notifications.begin_batch(slot_out, log_time);
-  notifications.keep(machine->kept_notification_bytes());
-  machine->emit_to(&notifications);
-  machine->begin_batch(log_time, slot_out);
+  notifications.keep(machine.traits().kept_notification_bytes);
+  context_ = batch_context();
+  machine->begin_batch(context_);
   for (auto expired : sessions.expire(log_time))
-    machine->end_session(expired, std::nullopt);
+    machine.end_session(expired, std::nullopt, batch_context());
   fails_ = batch.getFailed();
   batch_ = unfinished_batch{decided};
   batch_->outcomes.reserve(requests);
   count_batch_work();
+}
+
+machine_context execution::batch_context(uint64_t session) {
+  return {.now = state_.log_time,
+          .slot = slot_out(),
+          .session = session,
+          .version = state_.machine_version(),
+          .sink = &state_.notifications};
 }
 
 /// Continues with the batch until the turn ends. Runs on the second stack.
@@ -124,7 +127,7 @@ bool execution::perform_request(schema::Request::Reader request, replies& to) {
 
 /// Returns the state machine's work since the last call.
 uint64_t execution::take_work() {
-  auto before = std::exchange(counted_work_, state_.machine->work());
+  auto before = std::exchange(counted_work_, state_.machine.work());
   return counted_work_ != 0 ? counted_work_ - before : take_time();
 }
 
@@ -158,7 +161,7 @@ void execution::adopt_version(schema::Batch::Reader batch) {
     return;
   auto obstacle = state_.cannot_use(needed);
   check_invariant(!obstacle, "version", "slot {} {}", slot_out(), obstacle.value_or(""));
-  state_.use(needed);
+  state_.version = needed;
 }
 
 /// Returns the error reply if the command is unknown in the version in use or has a wrong number of arguments, or `nullopt`.
@@ -169,7 +172,7 @@ std::optional<std::string> execution::check(arguments command) const {
   if (found && (found->since <= in_use.machine || !in_use.is_set())) // A new cluster may be read at once.
     return found->accepts_count(command.size()) ? std::nullopt : std::optional{wrong_arity_error(command[0])};
   return fmt::format("{} in version {} of the state machine; a command of a later version needs synod-ctl raise-version",
-                     unknown_command_error(command.empty() ? "" : command[0]), std::max<uint16_t>(1, in_use.machine));
+                     unknown_command_error(command.empty() ? "" : command[0]), state_.machine_version());
 }
 
 /// The configuration applies from slot + WINDOW on (section 2.1). It is skipped if the previous configuration does not apply yet,
@@ -194,7 +197,7 @@ void execution::open(schema::Open::Reader opening, uint64_t id, std::vector<outc
 
 void execution::close(uint64_t session, std::optional<uint64_t> successor) {
   state_.sessions.close(session);
-  state_.machine->end_session(session, successor);
+  state_.machine.end_session(session, successor, batch_context());
   count_batch_work();
 }
 
@@ -222,7 +225,7 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
     outcomes.push_back({position == turn::too_early ? outcome::kind::too_early : outcome::kind::ended, session, first});
     return true;
   }
-  state_.machine->use_session(session);
+  context_ = batch_context(session);
   auto keep_results = sessions.keeps_results(session);
   auto cid = first + skip;
   std::optional<reply_packer<commands_format>> replies;
@@ -275,7 +278,7 @@ void execution::for_each(schema::Operations::Reader all, unsigned first, Use use
         prefetched_.push_back(op.texts());
     }
     if (!prefetched_.empty() && !fails_)
-      state_.machine->prefetch(prefetched_);
+      state_.machine.prefetch(prefetched_);
     for (size_t i = 0; i < count; ++i) {
       if (!use(ahead_[i]))
         return;
@@ -327,7 +330,7 @@ void execution::apply_operation(uint64_t session, const operation& requested, re
 void execution::write_versions(arguments keys, reply result) const {
   result.array(keys.size());
   for (size_t i = 0; i < keys.size(); ++i)
-    result.element(i).integer(static_cast<int64_t>(state_.machine->version(keys[i])));
+    result.element(i).integer(static_cast<int64_t>(state_.machine.version(keys[i])));
 }
 
 /// Applies all commands of the transaction, or none if one of them is unknown or a watched key has changed.
@@ -336,15 +339,15 @@ void execution::apply_transaction(const operation& requested, reply result) {
     if (auto error = check(requested.command(i)))
       return result.error("EXECABORT Transaction discarded because of: " + *error);
   for (auto& [key, version] : requested.watched())
-    if (state_.machine->version(key) != version)
+    if (state_.machine.version(key) != version)
       return result.no_array();
-  if (auto error = state_.machine->begin_transaction(requested))
+  if (auto error = state_.machine.begin_transaction(requested))
     return result.error(*error);
   auto taken = result.taken();
   result.array(requested.commands());
   for (size_t i = 0; i < requested.commands(); ++i)
     apply_command(requested.command(i), result.element(i));
-  if (auto error = state_.machine->end_transaction())
+  if (auto error = state_.machine.end_transaction())
     result.replace_by_error(error->c_str(), taken);
 }
 
@@ -364,7 +367,7 @@ void execution::apply_to_machine(arguments command, reply result) {
     return result.error(*error);
   auto taken = result.taken();
   try {
-    state_.machine->apply(aligned_arguments{command, aligns_}, result);
+    state_.machine->apply(aligned_arguments{command, aligns_}, result, context_);
   } catch (const std::bad_alloc&) {
     throw std::runtime_error{describe_exception(command) + restore_hint};
   } catch (const std::system_error&) {
@@ -442,7 +445,8 @@ void execution::query_machine(arguments command, reply result) const {
     return result.error(*error);
   auto taken = result.taken();
   try {
-    state_.machine->query(aligned_arguments{command, aligns_}, result);
+    state_.machine->query(aligned_arguments{command, aligns_}, result,
+                          {.now = state_.log_time, .slot = slot_out() - 1, .version = state_.machine_version()});
   } catch (const violated_invariant&) {
     throw;
   } catch (...) { // If this process stopped, the client would repeat the query at the next replica.

@@ -7,9 +7,9 @@
 #include "synod/actors/replica/state/session_table.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/internal/machine_handle.hpp"
 #include "synod/actors/role/second_stack.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
-#include "synod/actors/role/state_machine.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -26,7 +26,7 @@ namespace synod {
 /// `state` and `slot_out` of the paper's figure 1. Replicas with the same slot_out have the same state (R3). A snapshot stores
 /// this state.
 struct replicated_state {
-  std::unique_ptr<state_machine> machine;
+  machine_handle machine;
   session_table sessions;
   int64_t log_time = 0; ///< milliseconds since 1970; the highest time of any performed batch
   slot_number slot_out = 1;
@@ -38,11 +38,11 @@ struct replicated_state {
   singleton_table singletons = {};
 
   /// Returns the newest version that this release can perform.
-  cluster_version newest_version() const { return {rules_versions.newest, machine->supported_versions().newest}; }
+  cluster_version newest_version() const { return {rules_versions.newest, machine.traits().supported_versions().newest}; }
   /// Returns why this release cannot perform batches under `wanted`, and what to do, or `nullopt` if it can.
   std::optional<std::string> cannot_use(cluster_version wanted) const;
-  /// Makes `in_use` the version of this state and of its state machine.
-  void use(cluster_version in_use);
+  /// Returns the version in use of the state machine. A cluster without any batch has the first one.
+  uint16_t machine_version() const { return std::max<uint16_t>(1, version.machine); }
 };
 
 /// Applies decided batches to the replicated state in slot order, and answers reads from that state. A new session gets the id
@@ -90,7 +90,7 @@ public:
 
   /// Returns whether `perform` has stopped within a batch. Reads, snapshots and subscribers must then wait.
   bool is_in_batch() const { return batch_.has_value(); }
-  /// Returns whether `perform` has even stopped within a command, at `state_machine::pause`.
+  /// Returns whether `perform` has even stopped within a command, at `machine_context::pause`.
   bool is_paused() const { return stack_.is_paused(); }
   /// Unwinds a paused command. The state is unusable afterwards.
   void abandon() { stack_.abandon(); }
@@ -98,7 +98,7 @@ public:
   void use_clock(const caf::actor_clock& clock) { clock_ = &clock; }
   /// Returns whether work is measured by that clock.
   bool is_timed() const { return counted_work_ == 0 && clock_; }
-  /// Allows `state_machine::work_per_turn` for batches, and the same for reads.
+  /// Allows `machine_work::work_per_turn` for batches, and the same for reads.
   void begin_turn() { batch_work_ = read_work_ = 0; }
   bool can_perform() const { return batch_work_ < work_per_turn; }
   bool can_read() const { return read_work_ < work_per_turn && !is_in_batch(); }
@@ -139,7 +139,7 @@ protected:
   virtual bool passes_fence(arguments command) const;
 
 private:
-  static constexpr auto& work_per_turn = shrinkable<"replica: work per turn", state_machine::work_per_turn, 500>();
+  static constexpr auto& work_per_turn = shrinkable<"replica: work per turn", machine_work::work_per_turn, 500>();
 
   struct unfinished_batch {
     message<schema::Pvalue> decided;
@@ -152,6 +152,7 @@ private:
   };
 
   void begin_batch(const message<schema::Pvalue>& decided);
+  machine_context batch_context(uint64_t session = 0);
   void perform_requests(replies& to);
   bool perform_request(schema::Request::Reader request, replies& to);
   uint64_t take_work();
@@ -180,15 +181,16 @@ private:
 
   replicated_state state_;
   command_table<> commands_; // of the state machine
-  bool aligns_ = state_.machine->needs_aligned_arguments();
-  bool fails_ = false;                                         // the batch is marked as failed
-  std::array<operation, state_machine::max_prefetched> ahead_; // operations that were read ahead
+  bool aligns_ = state_.machine.traits().needs_aligned_arguments;
+  machine_context context_;                                   // of the current request
+  bool fails_ = false;                                        // the batch is marked as failed
+  std::array<operation, machine_work::max_prefetched> ahead_; // operations that were read ahead
   std::vector<arguments> prefetched_;
   std::unique_ptr<builder<schema::Reply>> spare_builder_; // for the next result to keep; may be null
   recent_replies command_replies_;
   recent_replies query_replies_;
   std::optional<unfinished_batch> batch_;
-  uint64_t counted_work_ = state_.machine->work();
+  uint64_t counted_work_ = state_.machine.work();
   const caf::actor_clock* clock_ = nullptr;
   caf::actor_clock::time_point counted_until_{};
   uint64_t batch_work_ = 0; // in this turn

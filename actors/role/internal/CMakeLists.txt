@@ -1,4 +1,5 @@
 synod_sources(synod
+  aligned_arguments.cpp
   durable_message.cpp
   message_description.cpp
   record.cpp

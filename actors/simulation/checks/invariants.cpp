@@ -81,7 +81,7 @@ public:
       return slow->work;
     }
     auto is_expensive = checks_.has_expensive_machines && machine_id_ % 3 == 0 && ++commands_ % (2 + machine_id_ % 29) == 0;
-    return is_expensive ? state_machine::work_per_turn : 0;
+    return is_expensive ? machine_work::work_per_turn : 0;
   }
 
   void on_work(uint64_t units) override {

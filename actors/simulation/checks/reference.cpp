@@ -1,5 +1,6 @@
 #include "synod/actors/simulation/checks/reference.hpp"
 
+#include "synod/actors/role/internal/aligned_arguments.hpp"
 #include "synod/actors/simulation/checks/history.hpp"
 #include "synod/actors/simulation/plan/small_limits.hpp"
 #include "synod/messages/reserved_commands.hpp"
@@ -47,9 +48,28 @@ uint64_t digest(const session_table& sessions) {
   return sum;
 }
 
+namespace {
+
+/// Lets the checks of users query a state, although they know no context.
+class machine_with_context final : public machine_wrapper {
+public:
+  using machine_wrapper::machine_wrapper;
+
+  void begin_batch(context& at) override {
+    latest_ = {.now = at.now, .slot = at.slot, .version = at.version};
+    machine_wrapper::begin_batch(at);
+  }
+  void query(arguments command, reply result, const context&) const override { machine_wrapper::query(command, result, latest_); }
+
+private:
+  context latest_;
+};
+
+} // namespace
+
 reference::reference(std::unique_ptr<state_machine> machine, std::chrono::milliseconds session_lifetime,
                      const configurations& members, uint64_t window)
-  : machine_{std::move(machine)},
+  : machine_{std::make_unique<machine_with_context>(std::move(machine))},
     session_lifetime_ms_{session_lifetime.count()},
     members_{{1, members.latest()}},
     window_{window} {}
@@ -60,15 +80,12 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
   log_time_ = std::max(log_time_, batch.getTime());
   current_ = {slot, log_time_, 0, 0};
   version_ = cluster_version::higher(version_, cluster_version::of(batch));
-  if (version_.machine > machine_->version_in_use())
-    machine_->use_version(version_.machine);
-  // Replicas are compared at the same point: after the conversion to the batch's version.
   if (slot % digest_every == 0 || state_bytes_ < max_small_bytes_)
     digests_[slot] = digest(*machine_, &(state_bytes_ = 0));
   // With the same small limits as the replicas, the reference would repeat their bugs in the code for large data.
   const scoped_limits limits{usual_steps()};
-  machine_->emit_to(this);
-  machine_->begin_batch(log_time_, slot);
+  context_ = {.now = log_time_, .slot = slot, .version = std::max<uint16_t>(1, version_.machine), .sink = this};
+  machine_->begin_batch(context_);
   evaluate_open_reads();
   expire_sessions();
   uint64_t index = 0;
@@ -83,7 +100,7 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
     else
       reconfigure(request.getConfiguration());
   }
-  machine_->emit_to(nullptr);
+  context_.sink = nullptr;
   performed_.push_back(current_);
 }
 
@@ -105,7 +122,7 @@ bool reference::may_be_truncated(const position& after) const {
   size_t bytes = 0;
   for (auto later = notifications_.rbegin(); later != notifications_.rend() && later->first > after; ++later)
     bytes += packed_notification::header_bytes + later->second.size();
-  return bytes > machine_->kept_notification_bytes();
+  return bytes > machine_.traits().kept_notification_bytes;
 }
 
 void reference::apply_to_singleton(arguments command) {
@@ -139,7 +156,7 @@ void reference::evaluate_read(const std::vector<std::string>& command, std::set<
   builder<schema::Reply> output;
   const std::vector<std::string_view> words{command.begin(), command.end()};
   try {
-    machine_->query(aligned_arguments{words, machine_->needs_aligned_arguments()}, reply{*output});
+    machine_->query(aligned_arguments{words, machine_.traits().needs_aligned_arguments}, reply{*output}, {});
   } catch (const std::exception&) {
     reply{*output}.error(command_failed_error);
   }
@@ -166,7 +183,6 @@ void reference::open(schema::Open::Reader opening, uint64_t id) {
 }
 
 void reference::perform(schema::Commands::Reader commands) {
-  machine_->use_session(commands.getSession());
   auto cid = commands.getFirstCid();
   for (operation_reader operations{commands.getOperations()}; operations.next();) {
     auto found = sessions_.find(commands.getSession());
@@ -185,21 +201,21 @@ void reference::apply(const synod::operation& op, uint64_t session_id) {
   uint64_t sum = 0;
   builder<schema::Reply> output;
   if (op.what() == kind::command)
-    apply(op.texts(), *output, sum);
+    apply(op.texts(), session_id, *output, sum);
   if (op.what() == kind::close)
     end_session(session_id);
   if (op.what() == kind::transaction) {
     for (auto& [key, version] : op.watched())
-      if (machine_->version(key) != version)
+      if (machine_.version(key) != version)
         return;
     if (on_transaction)
       on_transaction(op);
-    if (machine_->begin_transaction(op))
+    if (machine_.begin_transaction(op))
       return;
     auto results = output->initArray(static_cast<unsigned>(op.commands()));
     for (unsigned i = 0; i < results.size(); ++i)
-      apply(op.command(i), results[i], sum);
-    if (auto error = machine_->end_transaction()) {
+      apply(op.command(i), session_id, results[i], sum);
+    if (auto error = machine_.end_transaction()) {
       output->setError(*error);
       if (on_undone)
         on_undone(*error);
@@ -214,7 +230,7 @@ void reference::apply(const synod::operation& op, uint64_t session_id) {
   evaluate_open_reads();
 }
 
-void reference::apply(arguments command, schema::Reply::Builder output, uint64_t& sum) {
+void reference::apply(arguments command, uint64_t session_id, schema::Reply::Builder output, uint64_t& sum) {
   reply result{output};
   if (reserved::includes(command) && command.size() > 1) {
     sum = add_to_sum(sum, command); // No client has sent this, so it must not count as one of their commands.
@@ -224,13 +240,15 @@ void reference::apply(arguments command, schema::Reply::Builder output, uint64_t
       return result.error(reserved::stale_error);
     command = command.subspan(reserved::fence_words);
   }
-  if (auto* spec = commands_.find(command[0]); spec && spec->since > machine_->version_in_use())
+  if (auto* spec = commands_.find(command[0]); spec && spec->since > context_.version)
     return result.error(unknown_command_error(command[0]));
   current_.add(command);
   sum = add_to_sum(sum, command);
   auto taken = result.taken();
+  auto at = context_;
+  at.session = session_id;
   try {
-    machine_->apply(aligned_arguments{command, machine_->needs_aligned_arguments()}, result);
+    machine_->apply(aligned_arguments{command, machine_.traits().needs_aligned_arguments}, result, at);
   } catch (const std::exception&) {
     result.replace_by_error(command_failed_error, taken);
     ++commands_failed_;
@@ -260,18 +278,20 @@ void reference::end_session(uint64_t id, std::optional<uint64_t> successor) {
   if (sessions_.erase(id) == 0)
     return;
   histories_[id].ended_in = slot_out();
-  machine_->end_session(id, successor);
+  machine_.end_session(id, successor, context_);
   evaluate_open_reads();
 }
 
 void reference::copy_without_sessions(state_machine& copy) const {
   std::vector<std::string> chunks;
   machine_->snapshot([&](std::string_view chunk) { chunks.emplace_back(chunk); });
-  copy.use_version(machine_->version_in_use());
-  copy.restore([&, next = size_t{0}]() mutable { return next < chunks.size() ? chunks[next++] : std::string{}; });
-  copy.begin_batch(log_time_, slot_out());
-  for (auto& [id, known] : sessions_)
-    copy.end_session(id, std::nullopt);
+  copy.restore([&, next = size_t{0}]() mutable { return next < chunks.size() ? chunks[next++] : std::string{}; },
+               context_.version);
+  machine_context at{.now = log_time_, .slot = slot_out(), .version = context_.version};
+  copy.begin_batch(at);
+  if (auto* expiry = copy.traits().expiry)
+    for (auto& [id, known] : sessions_)
+      expiry->end_session(id, std::nullopt, at);
 }
 
 const reference::session_history& reference::history_of(uint64_t session_id) const {

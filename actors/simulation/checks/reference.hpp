@@ -4,7 +4,8 @@
 #include "synod/actors/replica/notifications/notification_log.hpp"
 #include "synod/actors/replica/state/session_table.hpp"
 #include "synod/actors/role/command_table.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/internal/machine_handle.hpp"
+#include "synod/actors/role/machine_wrapper.hpp"
 #include "synod/actors/simulation/plan/random_stream.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -32,7 +33,7 @@ struct performed_slot {
 };
 
 /// Wraps a state machine and reports batches, commands and restores to an observer.
-class observed_machine : public state_machine {
+class observed_machine : public machine_wrapper, private machine_work {
 public:
   class observer {
   public:
@@ -50,67 +51,51 @@ public:
   };
 
   observed_machine(std::unique_ptr<state_machine> inner, std::shared_ptr<observer> by)
-    : inner_{std::move(inner)}, observer_{std::move(by)} {}
+    : machine_wrapper{std::move(inner)}, observer_{std::move(by)} {}
 
-  std::span<const command_spec> commands() const override { return inner_->commands(); }
-  version_range supported_versions() const override { return inner_->supported_versions(); }
-  std::string layout() const override { return inner_->layout(); }
-  void use_version(uint16_t in_use) override {
-    state_machine::use_version(in_use);
-    inner_->use_version(in_use);
+  machine_traits traits() override {
+    auto all = machine_wrapper::traits();
+    all.work = this;
+    return all;
   }
-  void begin_batch(int64_t now, uint64_t sequence) override {
-    observer_->on_begin_batch(now, sequence);
-    inner_->begin_batch(now, sequence);
+  void begin_batch(context& at) override {
+    observer_->on_begin_batch(at.now, at.slot);
+    machine_wrapper::begin_batch(at);
   }
-  void use_session(uint64_t id) override { inner_->use_session(id); }
-  void end_session(uint64_t id, std::optional<uint64_t> successor) override { inner_->end_session(id, successor); }
-  void apply(arguments command, reply result) override {
+  void apply(arguments command, reply result, context& at) override {
     observer_->on_apply(command);
     added_work_ += observer_->extra_work(command);
-    inner_->apply(command, result);
+    machine_wrapper::apply(command, result, at);
   }
-  std::optional<std::string> begin_transaction(const synod::operation& all) override { return inner_->begin_transaction(all); }
-  std::optional<std::string> end_transaction() override { return inner_->end_transaction(); }
+  void query(arguments command, reply result, const context& at) const override {
+    observer_->on_query();
+    added_work_ += observer_->extra_work(command);
+    machine_wrapper::query(command, result, at);
+  }
+  std::unique_ptr<snapshot_source> begin_snapshot() override {
+    observer_->on_begin_snapshot();
+    return machine_wrapper::begin_snapshot();
+  }
+  void restore(const chunk_reader& read, uint16_t version) override {
+    observer_->on_restore();
+    machine_wrapper::restore(read, version);
+  }
+
+private:
   uint64_t work() const override {
-    if (auto before = std::exchange(reported_work_, inner_->work()); before != reported_work_)
+    if (auto before = std::exchange(reported_work_, inner_work_ ? inner_work_->work() : 0); before != reported_work_)
       observer_->on_work(reported_work_ - before);
     return reported_work_ + added_work_;
   }
-  bool background_step() override { return inner_->background_step(); }
-  bool needs_aligned_arguments() const override { return inner_->needs_aligned_arguments(); }
-  size_t kept_notification_bytes() const override { return inner_->kept_notification_bytes(); }
-  void emit_to(notification_sink* sink) override { inner_->emit_to(sink); }
-  void prefetch(std::span<const arguments> commands) const override { inner_->prefetch(commands); }
-  void query(arguments command, reply result) const override {
-    observer_->on_query();
-    added_work_ += observer_->extra_work(command);
-    inner_->query(command, result);
+  void prefetch(std::span<const arguments> commands) const override {
+    if (inner_work_)
+      inner_work_->prefetch(commands);
   }
-  uint64_t version(std::string_view key) const override { return inner_->version(key); }
-  std::optional<int64_t> next_deadline() const override { return inner_->next_deadline(); }
-  void describe(status_entries& to) const override { inner_->describe(to); }
-  bool is_full() const override { return inner_->is_full(); }
-  memory_demand memory() const override { return inner_->memory(); }
-  std::map<std::string, int64_t> changeable_options() const override { return inner_->changeable_options(); }
-  void snapshot(const std::function<void(std::string_view)>& write) const override { inner_->snapshot(write); }
-  std::unique_ptr<snapshot_source> begin_snapshot() override {
-    observer_->on_begin_snapshot();
-    return inner_->begin_snapshot();
-  }
-  bool snapshots_may_delay_writes() const override { return inner_->snapshots_may_delay_writes(); }
-  uint32_t snapshot_format() const override { return inner_->snapshot_format(); }
-  std::optional<std::string> restore(const std::function<std::string()>& read) override {
-    observer_->on_restore();
-    return inner_->restore(read);
-  }
+  bool background_step() override { return inner_work_ && inner_work_->background_step(); }
 
-  state_machine& inner() { return *inner_; }
-
-private:
   mutable uint64_t added_work_ = 0;
   mutable uint64_t reported_work_ = 0;
-  std::unique_ptr<state_machine> inner_;
+  machine_work* inner_work_ = machine_wrapper::traits().work; // may be null
   std::shared_ptr<observer> observer_;
 };
 
@@ -186,7 +171,9 @@ public:
   cluster_version version() const { return version_; }
   size_t sessions() const { return sessions_.size(); }
   uint64_t commands_failed() const { return commands_failed_; }
+  /// Returns the state. Its `query` ignores the given context, and uses that of the latest batch.
   const state_machine& machine() const { return *machine_; }
+  const machine_traits& traits() const { return machine_.traits(); }
   /// Gives an empty state machine the state that results if all open sessions end now.
   void copy_without_sessions(state_machine& copy) const;
 
@@ -209,15 +196,16 @@ private:
   void open(schema::Open::Reader opening, uint64_t id);
   void perform(schema::Commands::Reader commands);
   void apply(const synod::operation& op, uint64_t session_id);
-  void apply(arguments command, schema::Reply::Builder output, uint64_t& sum);
+  void apply(arguments command, uint64_t session_id, schema::Reply::Builder output, uint64_t& sum);
   void expire_sessions();
   void close_silent(uint64_t id);
   void end_session(uint64_t id, std::optional<uint64_t> successor = std::nullopt);
   void evaluate_open_reads();
   void evaluate_read(const std::vector<std::string>& command, std::set<std::string>& reports) const;
 
-  std::unique_ptr<state_machine> machine_;
-  command_table<> commands_{machine_->commands()};
+  machine_handle machine_;
+  machine_context context_; // of the latest batch
+  command_table<> commands_{machine_.traits().commands};
   cluster_version version_;
   int64_t session_lifetime_ms_;
   std::map<slot_number, configuration> members_; // by first slot

@@ -7,7 +7,7 @@ upgrades::upgrades(run_context& context, std::vector<simulated_host*> hosts, uin
     hosts_{std::move(hosts)},
     client_{client},
     install_{std::move(install)},
-    first_version_{static_cast<uint16_t>(context.checks->expected().machine().supported_versions().newest - 1)} {
+    first_version_{static_cast<uint16_t>(context.checks->expected().traits().supported_versions().newest - 1)} {
   random_stream random{context.drawn.options.seed, "upgrades"};
   later_.snapshot_format = static_cast<uint32_t>(random.between(1, 2));
   completes_from_ = random.between(duration{0}, duration{context.drawn.options.virtual_time} * 2 / 3);

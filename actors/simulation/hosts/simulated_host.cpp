@@ -246,7 +246,7 @@ caf::error simulated_host::start_roles() {
   }
   if (recorder())
     recorder()->on_start(name(), description().roles);
-  return start_->start_roles(context_.known, environment_, *make_machine(0), *this);
+  return start_->start_roles(context_.known, environment_, make_machine(0)->traits(), *this);
 }
 
 remote_actors simulated_host::start_actor_directory() {

@@ -50,7 +50,7 @@ void check_singletons(run_context& context, const simulated_host& host) {
 
 reply_value query_words(const state_machine& state, const std::vector<std::string>& words) {
   builder<schema::Reply> output;
-  state.query(std::vector<std::string_view>{words.begin(), words.end()}, reply{*output});
+  state.query(std::vector<std::string_view>{words.begin(), words.end()}, reply{*output}, {});
   return unless_error(value_of(output->asReader()));
 }
 

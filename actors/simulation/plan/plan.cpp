@@ -241,7 +241,7 @@ std::vector<uint32_t> draw_spared(random_stream random, const cluster& config) {
 
 bool has_scripts(const registry& known) {
   auto* store = known.machine(cluster{}.state_machine);
-  return store && command_table<>{store->make(option_values{store->options}, 0)->commands()}.find("eval");
+  return store && command_table<>{store->make(option_values{store->options}, 0)->traits().commands}.find("eval");
 }
 
 std::vector<std::string> users_roles(const registry& known) {

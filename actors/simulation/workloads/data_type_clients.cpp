@@ -112,7 +112,7 @@ std::string data_type_clients::read_all_keys() {
     std::vector<std::string_view> in_database{redis::for_gateways::select, database};
     in_database.insert(in_database.end(), words.begin(), words.end());
     builder<schema::Reply> output;
-    context_.checks->expected().machine().query(in_database, reply{*output});
+    context_.checks->expected().machine().query(in_database, reply{*output}, {});
     all += reply_text(output->asReader()) + ';';
   }
   return all;

@@ -67,7 +67,7 @@ void queue_clients::check_end() const {
   context_.checks->expected().copy_without_sessions(*store);
   builder<schema::Reply> list;
   store->query(std::vector<std::string_view>{redis::for_gateways::select, std::to_string(database), "LRANGE", "jobs", "0", "-1"},
-               reply{*list});
+               reply{*list}, {});
   auto left = reply_text(list->asReader());
   for (auto& job : acknowledged_)
     if (!replies_.contains(fmt::format(R"(["jobs" "{}"])", job)) && left.find('"' + job + '"') == left.npos)

@@ -72,7 +72,7 @@ std::vector<std::pair<unsigned, operation>> workload_client::final_reads() {
 operation workload_client::draw_user_operation() {
   operation op{index_, operation::kind::command, {context_.drawn.options.user_workload->next(random_, index_)}};
   auto& command = op.commands.front();
-  const command_table<> known{context_.checks->expected().machine().commands()};
+  const command_table<> known{context_.checks->expected().traits().commands};
   auto found = known.look_up(std::vector<std::string_view>{command.begin(), command.end()});
   auto size =
     std::accumulate(command.begin(), command.end(), size_t{0}, [](size_t sum, auto& word) { return sum + word.size(); });

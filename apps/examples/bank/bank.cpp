@@ -12,7 +12,7 @@ class machine : public synod::state_machine {
 public:
   explicit machine(int64_t max_amount) : max_amount_{max_amount} {}
 
-  std::span<const synod::command_spec> commands() const override {
+  synod::machine_traits traits() override {
     using synod::command_spec;
     static constexpr command_spec all[] = {
       {"bank.open", 3, command_spec::write, 1, 1, 1},
@@ -20,13 +20,13 @@ public:
       {"bank.balance", 2, command_spec::read, 1, 1, 1},
       {"bank.total", 1, command_spec::read},
     };
-    return all;
+    return {.commands = all};
   }
 
-  void apply(synod::arguments command, synod::reply result) override {
+  void apply(synod::arguments command, synod::reply result, context& at) override {
     auto amount = number(command.back());
-    if (!amount || *amount < 0 || *amount > max_amount_)
-      return query(command, result);
+    if (command.size() < 3 || !amount || *amount < 0 || *amount > max_amount_)
+      return query(command, result, at);
     if (command.size() == 3) {
       auto fresh = accounts_.try_emplace(std::string{command[1]}, *amount).second;
       return fresh ? result.status("OK") : result.error("ERR the account exists");
@@ -41,7 +41,7 @@ public:
     result.integer(from->second);
   }
 
-  void query(synod::arguments command, synod::reply result) const override {
+  void query(synod::arguments command, synod::reply result, const context&) const override {
     if (command.size() == 1) {
       int64_t total = 0;
       for (auto& [name, amount] : accounts_)
@@ -56,21 +56,20 @@ public:
 
   void describe(synod::status_entries& to) const override { to.gauge("accounts", accounts_.size(), "Open accounts"); }
 
-  void snapshot(const std::function<void(std::string_view)>& write) const override {
+  void snapshot(const chunk_writer& write) const override {
     for (auto& [name, amount] : accounts_)
       write(std::to_string(amount) + " " + name);
   }
 
-  std::optional<std::string> restore(const std::function<std::string()>& read) override {
+  void restore(const chunk_reader& read, uint16_t) override {
     accounts_.clear();
     for (auto chunk = read(); !chunk.empty(); chunk = read()) {
       auto space = chunk.find(' ');
       auto amount = number(std::string_view{chunk}.substr(0, space));
       if (space == std::string::npos || !amount)
-        return "an account is not AMOUNT NAME";
+        throw std::runtime_error{"an account is not AMOUNT NAME"};
       accounts_[chunk.substr(space + 1)] = *amount;
     }
-    return std::nullopt;
   }
 
 private:

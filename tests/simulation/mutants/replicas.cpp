@@ -84,23 +84,17 @@ role_definition applies_at_once() {
 }
 
 /// Throws after every 64th command. Used on one node only.
-class throws_here : public simulation::observed_machine {
+class throws_here : public machine_wrapper {
 public:
-  explicit throws_here(std::unique_ptr<state_machine> inner)
-    : observed_machine{std::move(inner), std::make_shared<null_observer>()} {}
+  using machine_wrapper::machine_wrapper;
 
-  void apply(arguments command, reply result) override {
-    observed_machine::apply(command, result);
+  void apply(arguments command, reply result, context& at) override {
+    machine_wrapper::apply(command, result, at);
     if (++applied_ % 64 == 0)
       throw std::runtime_error{"injected failure"};
   }
 
 private:
-  struct null_observer : observer {
-    void on_begin_batch(int64_t, uint64_t) override {}
-    void on_apply(arguments) override {}
-    void on_restore() override {}
-  };
   uint64_t applied_ = 0;
 };
 
@@ -112,7 +106,7 @@ role_definition fails_here() {
       options.fresh_state = [fresh = options.fresh_state, is_first = std::make_shared<bool>(true)] {
         auto state = fresh();
         if (std::exchange(*is_first, false)) // The checks would not recognize a wrapped machine from a fetched snapshot.
-          state.machine = std::make_unique<throws_here>(std::move(state.machine));
+          state.machine = std::make_unique<throws_here>(std::move(state.machine).release());
         return state;
       };
     return spawn_replica(context, options);
@@ -120,8 +114,9 @@ role_definition fails_here() {
   return role;
 }
 
-redis::machine& store_of(state_machine& observed) {
-  return dynamic_cast<redis::machine&>(dynamic_cast<simulation::observed_machine&>(observed).inner());
+/// A wrapper passes the optional interfaces on, so they lead to the store.
+redis::machine& store_of(const machine_handle& machine) {
+  return dynamic_cast<redis::machine&>(*machine.traits().limits);
 }
 
 /// Starts the log with the store-limit that the cluster file has now.
@@ -131,7 +126,7 @@ role_definition takes_limit_from_file() {
     auto options = replica_options(context);
     options.fresh_state = [fresh = options.fresh_state, limit = options.file_options.at("store-limit")] {
       auto state = fresh();
-      store_of(*state.machine).bounds().store_bytes = static_cast<size_t>(limit);
+      store_of(state.machine).bounds().store_bytes = static_cast<size_t>(limit);
       return state;
     };
     return spawn_replica(context, options);
@@ -143,16 +138,14 @@ role_definition takes_limit_from_file() {
 class forgets_the_store_limit : public execution {
 public:
   forgets_the_store_limit(replicated_state initial, const role_context& context) : execution{std::move(initial)} {
-    store_of(*state().machine).bounds().store_bytes = context.self.config->machine_options.bytes("store-limit");
+    store_of(state().machine).bounds().store_bytes = context.self.config->machine_options.bytes("store-limit");
   }
 };
 
 class forgets_scripts : public execution {
 public:
   forgets_scripts(replicated_state initial, const role_context&) : execution{std::move(initial)} {
-    auto* observed = dynamic_cast<simulation::observed_machine*>(state().machine.get());
-    if (auto* store = observed ? dynamic_cast<redis::machine*>(&observed->inner()) : nullptr) // Some runs wrap the store.
-      store->known_scripts().clear();
+    store_of(state().machine).known_scripts().clear();
   }
 };
 
@@ -185,7 +178,7 @@ struct saves_nothing_for_snapshots : execution {
   saves_nothing_for_snapshots(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
 
   std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
-    store_of(*state().machine).database(0).watch(nullptr);
+    store_of(state().machine).database(0).watch(nullptr);
     return execution::perform(decided, to);
   }
 };
@@ -196,9 +189,8 @@ struct commits_at_pauses : execution {
 
   std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
     redis::work_budget unlimited;
-    auto* observed = dynamic_cast<simulation::observed_machine*>(state().machine.get());
-    if (auto* store = observed && is_paused() ? dynamic_cast<redis::machine*>(&observed->inner()) : nullptr)
-      store->for_each_database([&](redis::store& data) { data.commit(unlimited); });
+    if (is_paused())
+      store_of(state().machine).for_each_database([&](redis::store& data) { data.commit(unlimited); });
     return execution::perform(decided, to);
   }
 };
@@ -242,7 +234,7 @@ struct ignores_formats {
     builder<schema::StateDigest> report;
     report.setRoot(**incoming);
     report.getRoot<schema::StateDigest>().setFormat(uint64_t{snapshot_format_version} << 32
-                                                    | self.performed().state().machine->snapshot_format());
+                                                    | self.performed().state().machine.traits().snapshot_format);
     return caf::make_message(report.finish());
   }
 };
@@ -297,8 +289,8 @@ struct performs_out_of_turn : execution {
     auto outcomes = execution::perform(decided, to);
     if (is_paused())
       return outcomes;
-    for (auto& each : wrong)
-      state().machine->apply(each.texts(), reply{});
+    for (machine_context at; auto& each : wrong)
+      state().machine->apply(each.texts(), reply{}, at);
     return outcomes;
   }
 };

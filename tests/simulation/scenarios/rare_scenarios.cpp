@@ -78,7 +78,7 @@ void keys_change_during_snapshot(scripted_cluster& cluster) {
 // The work of the first batch makes a snapshot due. The replica is within the next batch when the previous snapshot completes.
 void snapshot_is_due_within_batch(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
-  cluster.slow_down({"INCR", 1ms, state_machine::work_per_turn});
+  cluster.slow_down({"INCR", 1ms, machine_work::work_per_turn});
   cluster.check(pipeline(cluster, leader, numbered("INCR n\n", 200)).ends_with(":200\r\n+OK\r\n"), "all commands are answered");
   cluster.wait(100ms);
   restart(cluster, passive);
@@ -115,7 +115,7 @@ void decisions_arrive_during_fetch(scripted_cluster& cluster, duration time_per_
   auto read = cluster.send(passive, "GET n");
   cluster.wait_until_sent(other, "snapshot chunk");
   cluster.wait(60ms);
-  cluster.slow_down({"INCR", time_per_command, state_machine::work_per_turn});
+  cluster.slow_down({"INCR", time_per_command, machine_work::work_per_turn});
   cluster.repair(leader, passive);
   cluster.check(cluster.reply_to(read) == "8", "the passive node has each command once");
   cluster.wait(200ms);
@@ -224,7 +224,7 @@ void unread_replies_exceed_limit(scripted_cluster& cluster) {
 void reads_of_clients_share_query(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "MSET" + numbered(" key{0} {0}", 4), "OK");
-  cluster.slow_down({"GET", 1ms, state_machine::work_per_turn});
+  cluster.slow_down({"GET", 1ms, machine_work::work_per_turn});
   std::vector<scripted_cluster::request> clients(4);
   for (auto& client : clients)
     client = cluster.send(passive, "PING");
@@ -279,7 +279,7 @@ uint64_t open_session(scripted_cluster& cluster, node at) {
 void request_is_repeated_within_batch(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   auto request = increments(open_session(cluster, passive), 8);
-  cluster.slow_down({"INCR", 10ms, state_machine::work_per_turn});
+  cluster.slow_down({"INCR", 10ms, machine_work::work_per_turn});
   ask_replica(cluster, passive, request, 25ms);
   cluster.check(ask_replica(cluster, other, request, 1s) == std::vector<uint64_t>{1, 2, 3, 4, 5, 6, 7, 8},
                 "the second replica sends each reply once");

@@ -1,4 +1,6 @@
+#include "machine_calls.hpp"
 #include "synod/actors/library/machine.hpp"
+#include "synod/actors/role/internal/aligned_arguments.hpp"
 
 #include "library/releases.hpp"
 
@@ -42,22 +44,22 @@ std::unique_ptr<state_machine> made(const state_machine_definition& definition =
   return definition.make(option_values{definition.options}, 0);
 }
 
-std::string perform(state_machine& subject, std::vector<std::string_view> words) {
+std::string perform(state_machine& subject, std::vector<std::string_view> words, uint16_t version = 1) {
   builder<schema::Reply> output;
-  subject.apply(words, reply{*output});
+  test::apply_to(&subject, words, reply{*output}, {.version = version});
   return simulation::reply_text(output->asReader());
 }
 
 struct saved_state {
   explicit saved_state(state_machine& subject) {
     auto source = subject.begin_snapshot();
-    for (auto chunk = source->next(); !chunk.empty(); chunk = source->next())
+    for (auto chunk = test::next_chunk(*source); !chunk.empty(); chunk = test::next_chunk(*source))
       chunks.emplace_back(chunk);
     digest = source->digest();
   }
   doctest::String restore(state_machine& into) const {
     size_t next = 0;
-    return into.restore([&] { return next < chunks.size() ? chunks[next++] : ""; }).value_or("").c_str();
+    return test::restore_error(into, [&] { return next < chunks.size() ? chunks[next++] : ""; }).value_or("").c_str();
   }
 
   std::vector<std::string> chunks;
@@ -71,9 +73,9 @@ TEST_CASE("a typed command is also a command of text arguments") {
   CHECK(perform(*subject, {"DEPOSIT", "anna", "5"}) == "OK");
   CHECK(perform(*subject, {"balance", "anna"}) == "\"5\"");
   CHECK(perform(*subject, {"balance", "bert"}) == "nil");
-  CHECK(subject->commands()[0].arity == -3);
-  CHECK(subject->commands()[1].access == command_spec::read);
-  CHECK(subject->supported_versions().newest == 3);
+  CHECK(subject->traits().commands[0].arity == -3);
+  CHECK(subject->traits().commands[1].access == command_spec::read);
+  CHECK(subject->traits().supported_versions().newest == 3);
 }
 
 TEST_CASE("arguments that do not decode, and a refusal, are error replies that change nothing") {
@@ -90,9 +92,9 @@ TEST_CASE("the default snapshot restores the state, and refuses other bytes") {
   perform(*subject, {"deposit", "anna", "5"});
   std::string bytes;
   subject->snapshot([&](auto chunk) { bytes += chunk; });
-  CHECK_FALSE(copy->restore([rest = bytes]() mutable { return std::exchange(rest, {}); }));
+  CHECK_FALSE(test::restore_error(*copy, [rest = bytes]() mutable { return std::exchange(rest, {}); }));
   CHECK(perform(*copy, {"balance", "anna"}) == "\"5\"");
-  CHECK(copy->restore([rest = bytes + "x"]() mutable { return std::exchange(rest, {}); }));
+  CHECK(test::restore_error(*copy, [rest = bytes + "x"]() mutable { return std::exchange(rest, {}); }));
 }
 
 TEST_CASE("releases have the same replies and digests until the version of an appended field is in use") {
@@ -104,9 +106,8 @@ TEST_CASE("releases have the same replies and digests until the version of an ap
     CHECK(perform(*earlier, words) == perform(*later, words));
   CHECK(saved_state{*earlier}.digest == saved_state{*later}.digest);
   CHECK(saved_state{*later}.restore(*earlier) == "");
-  later->use_version(2);
-  CHECK(perform(*later, commands[1]) == "OK");
-  CHECK(perform(*later, commands[2]) == "OK");
+  CHECK(perform(*later, commands[1], 2) == "OK");
+  CHECK(perform(*later, commands[2], 2) == "OK");
   CHECK(saved_state{*later}.restore(*earlier) == doctest::Contains{"account has further fields"});
 }
 
@@ -117,15 +118,16 @@ TEST_CASE("a snapshot gives an appended field its initial value, and is refused 
   const saved_state saved{*earlier};
   CHECK(saved.restore(*later) == "");
   builder<schema::Reply> output;
-  later->query(std::vector<std::string_view>{"list"}, reply{*output});
+  later->query(std::vector<std::string_view>{"list"}, reply{*output}, {});
   CHECK(encoding::from_argument<std::vector<extended>>(view(output->asReader().getBulk()), false).at(0).limit == 500);
   CHECK(saved.restore(*made(with<swapped>())) == doctest::Contains{"\"balance: int64\" in the snapshot"});
 }
 
 TEST_CASE("random numbers differ between commands and are equal on all replicas") {
   auto first = made(), second = made();
-  first->begin_batch(1000, 7);
-  second->begin_batch(1000, 7);
+  machine_context at{.now = 1000, .slot = 7};
+  first->begin_batch(at);
+  second->begin_batch(at);
   perform(*first, {"balance", "anna"});
   auto number = perform(*first, {"roll"});
   CHECK(perform(*second, {"roll"}) == number);

@@ -1,3 +1,4 @@
+#include "machine_calls.hpp"
 #include "synod/actors/library/snapshot_stream.hpp"
 
 #include "synod/actors/library/machine.hpp"
@@ -60,7 +61,7 @@ std::unique_ptr<state_machine> made() {
 }
 
 void change(state_machine& subject, std::string_view seed) {
-  subject.apply(std::vector<std::string_view>{"fill", seed}, {});
+  test::apply_to(&subject, std::vector<std::string_view>{"fill", seed}, {});
 }
 
 std::string bytes_of(const state_machine& subject) {
@@ -74,16 +75,18 @@ struct drained {
   size_t largest = 0, idle_steps = 0;
 
   explicit drained(snapshot_source& source) {
-    source.next(); // the layout
-    for (std::string_view chunk; !(chunk = source.next()).empty() || source.delays_writes(); bytes += chunk) {
-      largest = std::max(largest, chunk.size());
-      idle_steps += chunk.empty();
+    test::next_chunk(source); // the layout
+    for (snapshot_source::output next; !std::holds_alternative<snapshot_source::end>(next = source.next());) {
+      auto* chunk = std::get_if<snapshot_source::chunk>(&next);
+      bytes += chunk ? *chunk : "";
+      largest = std::max(largest, chunk ? chunk->size() : 0);
+      idle_steps += !chunk;
     }
   }
 };
 
 bool restores(state_machine& into, std::string_view bytes, size_t chunk_bytes) {
-  return !into.restore([&] {
+  return !test::restore_error(into, [&] {
     std::string chunk{bytes.substr(0, chunk_bytes)};
     bytes.remove_prefix(chunk.size());
     return chunk;
@@ -114,7 +117,7 @@ TEST_CASE("a write pauses while a snapshot reads the state") {
   change(*subject, "1");
   auto before = bytes_of(*subject);
   auto source = subject->begin_snapshot();
-  while (subject->background_step()) {
+  while (subject->traits().work->background_step()) {
   }
   REQUIRE(source->delays_writes()); // The buffer is bounded.
   second_stack stack;

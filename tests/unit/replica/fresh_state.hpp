@@ -22,7 +22,7 @@ inline replicated_state fresh(int64_t session_lifetime_ms = 1000) {
 
 inline replicated_state fresh_with_orders(bool is_later_release) {
   auto state = fresh();
-  state.machine = simulation::with_orders(std::move(state.machine), {.is_later = is_later_release});
+  state.machine = simulation::with_orders(std::move(state.machine).release(), {.is_later = is_later_release});
   return state;
 }
 

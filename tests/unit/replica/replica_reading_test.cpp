@@ -165,14 +165,15 @@ struct slow_fixture : replica_fixture {
     void on_apply(arguments) override {}
     void on_restore() override {}
     uint64_t extra_work(arguments command) override {
-      return state_machine::work_per_turn + (command[0] == "INCR" ? 160'000'000 : 0);
+      return machine_work::work_per_turn + (command[0] == "INCR" ? 160'000'000 : 0);
     }
   };
 
   slow_fixture() {
     limits.fresh_state = [plain = limits.fresh_state] {
       auto state = plain();
-      state.machine = std::make_unique<simulation::observed_machine>(std::move(state.machine), std::make_shared<prices>());
+      state.machine =
+        std::make_unique<simulation::observed_machine>(std::move(state.machine).release(), std::make_shared<prices>());
       return state;
     };
   }

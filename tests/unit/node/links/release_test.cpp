@@ -9,7 +9,7 @@ namespace synod::release_test {
 namespace {
 
 release of(simulation::orders_release which) {
-  return release{*simulation::with_orders(test::fresh().machine, which)};
+  return release{simulation::with_orders(test::fresh().machine.release(), which)->traits()};
 }
 
 std::optional<std::string> conflict(const release& local, const release& peer) {

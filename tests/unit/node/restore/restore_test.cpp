@@ -1,3 +1,4 @@
+#include "machine_calls.hpp"
 #include "synod/actors/node/restore/restore.hpp"
 
 #include "harness.hpp"
@@ -37,7 +38,7 @@ struct fixture {
     for (int i = 0; i < 100; ++i) {
       auto key = "key " + std::to_string(i);
       std::string_view command[]{"SET", key, "value"};
-      state.machine->apply(command, reply{});
+      test::apply_to(state.machine, command, reply{});
     }
     state.sessions.open(5, 65536, true, 3);
     state_snapshot source{state, {"old", "key-value"}, 99};
@@ -108,7 +109,7 @@ TEST_CASE_FIXTURE(fixture, "a restored node starts with the backup's slot and st
   CHECK(into.sessions.size() == 1);
   builder<schema::Reply> value;
   std::string_view command[]{"GET", "key 7"};
-  into.machine->apply(command, reply{*value});
+  test::apply_to(into.machine, command, reply{*value});
   CHECK(view(value->asReader().getBulk()) == "value");
 }
 

@@ -67,7 +67,7 @@ struct fixture {
     CHECK(replica.commands_performed() == selected.performed);
     std::string_view get[]{"GET", "log"};
     builder<schema::Reply> outgoing;
-    replica.state().machine->query(get, reply{*outgoing});
+    replica.state().machine->query(get, reply{*outgoing}, {});
     return outgoing->isBulk() ? std::string{view(outgoing->asReader().getBulk())} : "";
   }
 

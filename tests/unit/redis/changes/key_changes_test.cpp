@@ -10,7 +10,10 @@ namespace {
 using texts = std::vector<std::string>;
 
 struct fixture : test::collections_fixture, notification_sink {
-  fixture() { subject.emit_to(this); }
+  fixture() {
+    context.sink = this;
+    at(1000);
+  }
   virtual ~fixture() = default;
 
   position emit(std::string_view content) override {
@@ -24,7 +27,7 @@ struct fixture : test::collections_fixture, notification_sink {
   }
   /// Performs the command in a batch of its own, and returns its notifications.
   texts notified(const std::string& line, int64_t time = 1000) {
-    subject.begin_batch(time, ++slot);
+    at(time, ++slot);
     (*this)(line);
     return std::exchange(received, {});
   }
@@ -95,11 +98,11 @@ TEST_CASE_FIXTURE(fixture, "the change feed numbers changes by slot, and refuses
 TEST_CASE_FIXTURE(fixture, "subscribers of all gateways count until their lease ends or their gateway restarts") {
   auto& r = *this;
   CHECK(r("gateway|subscribers 1 7 0 news 2 1 n* 1") == ":1");
-  subject.begin_batch(3000, 2);
+  at(3000, 2);
   CHECK(r("gateway|subscribers 2 7 0 news 3") == ":2");
   CHECK(r("PUBLISH news x") == ":6");
   CHECK(subject.next_deadline() == 1000 + redis::subscriber_counts::lease_ms);
-  subject.begin_batch(*subject.next_deadline(), 3);
+  at(*subject.next_deadline(), 3);
   CHECK(r("PUBSUB NUMSUB news") == "*$news :3 ");
   CHECK(r("gateway|subscribers 2 7") == ":2");
   CHECK(r("gateway|subscribers 2 8") == ":3");

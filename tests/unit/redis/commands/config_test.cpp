@@ -1,3 +1,4 @@
+#include "machine_calls.hpp"
 #include "redis/store/key_value_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -41,7 +42,7 @@ TEST_CASE_FIXTURE(fixture, "snapshots have the limit") {
   CHECK(subject.begin_snapshot()->digest() != digest);
   fixture other;
   auto chunk = snapshot_of(subject);
-  CHECK_FALSE(other.subject.restore([&] { return std::exchange(chunk, {}); }));
+  CHECK_FALSE(test::restore_error(other.subject, [&] { return std::exchange(chunk, {}); }));
   CHECK(other.subject.bounds().store_bytes == 77);
 }
 

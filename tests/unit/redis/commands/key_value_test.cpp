@@ -254,7 +254,7 @@ TEST_CASE_FIXTURE(fixture, "SCAN returns every key that exists throughout, even 
     std::vector<std::string> command{"SCAN", cursor, "COUNT", "50"};
     std::vector<std::string_view> args{command.begin(), command.end()};
     builder<schema::Reply> built;
-    at_replica.subject.query(args, reply{*built});
+    at_replica.subject.query(args, reply{*built}, {});
     auto message = built.finish();
     cursor = view(message->getArray()[0].getBulk());
     for (auto key : message->getArray()[1].getArray())

@@ -63,7 +63,7 @@ struct test_services : gateway_services {
   void disconnect_client(uint64_t id) override { ended.push_back(id); }
 
   redis::machine machine{{}, 1};
-  gateway_profile profile{.commands{local_commands(), machine.commands()},
+  gateway_profile profile{.commands{local_commands(), machine.traits().commands},
                           .settings{{"save", ""}, {"maxclients", "10"}, {"timeout", "0"}}};
   readiness node;
   master_choice masters{1, {}};

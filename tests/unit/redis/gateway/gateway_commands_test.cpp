@@ -88,17 +88,12 @@ TEST_CASE("the error for an unknown command quotes at most 128 bytes of its name
 }
 
 TEST_CASE("a command of the state machine that a local command hides is reported") {
-  struct echoing : redis::machine {
-    using redis::machine::machine;
-    std::span<const command_spec> commands() const override { return all; }
-    std::vector<command_spec> all{{"info", -1, command_spec::read}, {"echo", 2, command_spec::read}};
-  };
-  echoing subject{{}, 1};
-  CHECK(text_of(shadowed_command(subject)).find("command 'echo'") != std::string::npos);
-  subject.all.pop_back();
-  CHECK_FALSE(shadowed_command(subject));
-  subject.all = {{"info", 2, command_spec::read}};
-  CHECK(shadowed_command(subject));
+  std::vector<command_spec> all{{"info", -1, command_spec::read}, {"echo", 2, command_spec::read}};
+  CHECK(text_of(shadowed_command({all})).find("command 'echo'") != std::string::npos);
+  all.pop_back();
+  CHECK_FALSE(shadowed_command({all}));
+  all = {{"info", 2, command_spec::read}};
+  CHECK(shadowed_command({all}));
 }
 
 TEST_CASE("INFO is a local command if the state machine has no INFO") {

@@ -1,4 +1,5 @@
 // A script or transaction is performed whole, or changes nothing.
+#include "machine_calls.hpp"
 #include "scripts_fixture.hpp"
 
 #include "synod/actors/role/second_stack.hpp"
@@ -20,7 +21,8 @@ const std::string all_changes = R"(local r = redis.call
 
 struct fixture : test::scripts_fixture, notification_sink {
   fixture() {
-    subject.emit_to(this);
+    context.sink = this;
+    at(1000);
     for (auto* line : {"CONFIG|SET notify-keyspace-events KEA", "CONFIG|SET synod-change-feed 1000",
                        "CONFIG|SET synod-receipt-keys jobs", "RPUSH jobs job", "gateway|pop 1 BLPOP jobs 0", "SET number 1",
                        "SET text xxxxx PX 5000", "HSET hash f v", "ZADD ranked 1 m", "XADD stream * f v"})
@@ -53,7 +55,7 @@ struct fixture : test::scripts_fixture, notification_sink {
 };
 
 uint64_t finish(snapshot_source& source) {
-  while (!source.next().empty()) {
+  while (!test::next_chunk(source).empty()) {
   }
   return source.digest();
 }
@@ -172,7 +174,7 @@ TEST_CASE("the scripts of two replicas in one thread pause in turn, also while t
       auto before = replicas[i].subject.work();
       if (stacks[i].is_paused())
         stacks[i].resume();
-      REQUIRE(replicas[i].subject.work() - before < 2 * state_machine::work_per_turn);
+      REQUIRE(replicas[i].subject.work() - before < 2 * machine_work::work_per_turn);
       REQUIRE(uselocale({}) == locale);
     }
   CHECK(results[0] == ":0");

@@ -1,4 +1,5 @@
 // What Redis cannot show about collections: limits, equal replicas, snapshots and work in steps.
+#include "machine_calls.hpp"
 #include "redis/store/key_value_fixture.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
@@ -27,7 +28,7 @@ struct fixture : test::collections_fixture {
   /// Performs a command as a replica without the client does.
   void apply_silently(const std::string& line) {
     auto command = words(line);
-    subject.apply(std::vector<std::string_view>{command.begin(), command.end()}, reply{});
+    test::apply_to(&subject, std::vector<std::string_view>{command.begin(), command.end()}, reply{});
   }
 };
 
@@ -77,7 +78,7 @@ TEST_CASE_FIXTURE(fixture, "a failed command ends its transaction's work, and it
   builder<schema::Reply> built;
   reply_budget budget{reply_limit_bytes};
   for (int i = 0; i < 3; ++i)
-    subject.apply(std::vector<std::string_view>{"GETEX", "b", "EX", "9"}, reply{*built, budget});
+    test::apply_to(&subject, std::vector<std::string_view>{"GETEX", "b", "EX", "9"}, reply{*built, budget});
   CHECK(budget.taken() / (8 << 20) == 1);
   CHECK(subject.end_transaction()
         == "EXECABORT Transaction discarded because of: ERR the script or transaction exceeds the work limit; split it, or raise "
@@ -213,7 +214,7 @@ TEST_CASE_FIXTURE(fixture, "a restored replica has the same size, cursors and ra
   REQUIRE_FALSE(other.restore(chunks_of(subject)));
   CHECK(other.subject.bytes() == subject.bytes());
   for (auto* each : {static_cast<fixture*>(this), &other})
-    each->subject.begin_batch(1200, 7);
+    each->at(1200, 7);
   for (auto* line :
        {"SPOP set 5", "SSCAN set 2000000000 COUNT 7", "HRANDFIELD hash -3", "XADD stream * a b", "PUBLISH news x", "PTTL list",
         "gateway|select 5 ZRANDMEMBER ranked 4", "XINFO STREAM stream FULL", "XRANGE __synod_changes__ - +"})
@@ -264,7 +265,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot writes large values in small chunks, as t
   auto digest_of = [&](auto between_chunks) {
     std::vector<std::string> chunks;
     auto source = subject.begin_snapshot();
-    for (auto chunk = source->next(); !chunk.empty(); chunk = source->next()) {
+    for (auto chunk = test::next_chunk(*source); !chunk.empty(); chunk = test::next_chunk(*source)) {
       CHECK(chunks.emplace_back(chunk).size() < 2 * snapshot_chunk_bytes);
       between_chunks(*source, chunks.size());
     }

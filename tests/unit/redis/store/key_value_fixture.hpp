@@ -1,6 +1,7 @@
 // A key-value state machine that performs commands given as lines of text.
 #pragma once
 
+#include "machine_calls.hpp"
 #include "synod/actors/redis/protocol/resp.hpp"
 #include "synod/actors/redis/store/machine.hpp"
 #include "synod/actors/role/command_table.hpp"
@@ -18,10 +19,10 @@ struct key_value_fixture {
   std::string run(const std::vector<std::string>& command) {
     std::vector<std::string_view> args{command.begin(), command.end()};
     builder<schema::Reply> built;
-    static const command_table<> commands{subject.commands()};
+    static const command_table<> commands{subject.traits().commands};
     if (auto error = commands.look_up(args).error) // As a replica does.
       return "-" + *error;
-    subject.apply(args, reply{*built});
+    subject.apply(args, reply{*built}, context);
     auto message = built.finish();
     return text(*message);
   }
@@ -54,8 +55,13 @@ struct key_value_fixture {
     }
   }
 
-  void at(int64_t time) { subject.begin_batch(time, 1); }
+  void at(int64_t time, uint64_t slot = 1) {
+    context.now = time;
+    context.slot = slot;
+    subject.begin_batch(context);
+  }
 
+  machine_context context;
   redis::machine subject{{1000, 1 << 20}, 1};
 };
 
@@ -81,7 +87,7 @@ struct collections_fixture : key_value_fixture {
   /// Returns the error, or `nullopt`.
   std::optional<std::string> restore(const std::vector<std::string>& chunks) {
     size_t next = 0;
-    return subject.restore([&] { return next < chunks.size() ? chunks[next++] : std::string{}; });
+    return test::restore_error(subject, [&] { return next < chunks.size() ? chunks[next++] : std::string{}; });
   }
 };
 

@@ -1,4 +1,5 @@
 // A snapshot of the key-value state machine shows the state at its start, while commands continue.
+#include "machine_calls.hpp"
 #include "redis/store/key_value_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -22,16 +23,16 @@ struct fixture : test::key_value_fixture {
 
   /// Reads the remaining chunks, restores all chunks into a new machine, and returns that machine's serialized state.
   std::string restored(snapshot_source& source) {
-    for (auto chunk = source.next(); !chunk.empty(); chunk = source.next())
+    for (auto chunk = test::next_chunk(source); !chunk.empty(); chunk = test::next_chunk(source))
       chunks.emplace_back(chunk);
     redis::machine other{{1000, 64 << 20}, 2};
     size_t next = 0;
-    auto problem = other.restore([&] { return next < chunks.size() ? chunks[next++] : std::string{}; });
+    auto problem = test::restore_error(other, [&] { return next < chunks.size() ? chunks[next++] : std::string{}; });
     CHECK_FALSE(problem);
     return written(other);
   }
 
-  void read_chunk(snapshot_source& source) { chunks.emplace_back(source.next()); }
+  void read_chunk(snapshot_source& source) { chunks.emplace_back(test::next_chunk(source)); }
 
   /// Adds enough data for a snapshot of many chunks.
   void fill() {
@@ -131,7 +132,7 @@ TEST_CASE_FIXTURE(fixture, "snapshot chunks are small") {
     set(i, std::string(300, 'x'));
   auto source = subject.begin_snapshot();
   size_t chunk_count = 0;
-  for (auto chunk = source->next(); !chunk.empty(); chunk = source->next(), ++chunk_count)
+  for (auto chunk = test::next_chunk(*source); !chunk.empty(); chunk = test::next_chunk(*source), ++chunk_count)
     CHECK(chunk.size() < 2 * snapshot_chunk_bytes);
   CHECK(chunk_count > 5);
 }
@@ -170,7 +171,7 @@ TEST_CASE_FIXTURE(fixture, "random commands between chunks do not affect a snaps
     auto then = written(subject);
     chunks.clear();
     auto source = subject.begin_snapshot();
-    for (auto chunk = source->next(); !chunk.empty(); chunk = source->next()) {
+    for (auto chunk = test::next_chunk(*source); !chunk.empty(); chunk = test::next_chunk(*source)) {
       chunks.emplace_back(chunk);
       change(static_cast<int>(random() % 500));
     }
@@ -181,24 +182,24 @@ TEST_CASE_FIXTURE(fixture, "random commands between chunks do not affect a snaps
 
 TEST_CASE("the default begin_snapshot captures the whole state at its start") {
   struct plain : state_machine {
-    std::span<const command_spec> commands() const override { return {}; }
-    void apply(arguments, reply) override { ++count; }
-    void query(arguments, reply) const override {}
-    void snapshot(const std::function<void(std::string_view)>& write) const override {
+    machine_traits traits() override { return {}; }
+    void apply(arguments, reply, context&) override { ++count; }
+    void query(arguments, reply, const context&) const override {}
+    void snapshot(const chunk_writer& write) const override {
       for (int i = 0; i < 3; ++i)
         write(std::to_string(count) + "," + std::to_string(i));
       write("");
     }
-    std::optional<std::string> restore(const std::function<std::string()>&) override { return std::nullopt; }
+    void restore(const chunk_reader&, uint16_t) override {}
     int count = 0;
   };
   plain subject;
   auto source = subject.begin_snapshot();
-  subject.apply({}, reply{});
-  CHECK(source->next() == "0,0");
-  CHECK(source->next() == "0,1");
-  CHECK(source->next() == "0,2");
-  CHECK(source->next().empty());
+  test::apply_to(&subject, {}, reply{});
+  CHECK(test::next_chunk(*source) == "0,0");
+  CHECK(test::next_chunk(*source) == "0,1");
+  CHECK(test::next_chunk(*source) == "0,2");
+  CHECK(test::next_chunk(*source).empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "the digest depends on the state at the start of a snapshot, and not on later commands") {
@@ -206,9 +207,9 @@ TEST_CASE_FIXTURE(fixture, "the digest depends on the state at the start of a sn
     fill();
     before();
     auto source = subject.begin_snapshot();
-    source->next();
+    test::next_chunk(*source);
     meanwhile();
-    while (!source->next().empty()) {
+    while (!test::next_chunk(*source).empty()) {
     }
     return source->digest();
   };

@@ -1,4 +1,5 @@
 // Key versions, which WATCH relies on, and restoring from snapshots.
+#include "machine_calls.hpp"
 #include "redis/store/key_value_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -97,7 +98,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot restores the same state") {
   subject.snapshot([&](std::string_view chunk) { chunks.emplace_back(chunk); });
   redis::machine other{{1000, 1 << 20}, 2};
   size_t next = 0;
-  CHECK_FALSE(other.restore([&] { return next < chunks.size() ? chunks[next++] : std::string{}; }));
+  CHECK_FALSE(test::restore_error(other, [&] { return next < chunks.size() ? chunks[next++] : std::string{}; }));
   CHECK(other.data().size() == subject.data().size());
   CHECK(other.data().bytes() == subject.data().bytes());
   CHECK(other.next_deadline() == subject.next_deadline());
@@ -127,7 +128,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged or incomplete snapshot is refused and leav
   subject.snapshot([&](std::string_view chunk) { whole += chunk; });
   auto restore = [](redis::machine& into, const std::string& chunk) {
     size_t next = 0;
-    return into.restore([&] { return next++ ? std::string{} : chunk; });
+    return test::restore_error(into, [&] { return next++ ? std::string{} : chunk; });
   };
   redis::machine other{{1000, 1 << 20}, 2};
   CHECK_FALSE(restore(other, whole));

@@ -9,7 +9,7 @@ namespace {
 
 struct fixture : test::collections_fixture {
   fixture() {
-    subject.use_session(7);
+    context.session = 7;
     say("CONFIG|SET synod-receipt-keys 'other  q*'");
     say("RPUSH q a b c d");
   }
@@ -43,10 +43,10 @@ TEST_CASE_FIXTURE(fixture, "elements return to their ends in their order, once, 
   SUBCASE("at the end of the session, also after a snapshot") {
     REQUIRE_FALSE(restore(chunks_of(subject)));
     CHECK(subject.receipts().patterns() == "other  q*");
-    subject.end_session(6, std::nullopt);
-    subject.end_session(8, std::nullopt);
+    subject.end_session(6, std::nullopt, context);
+    subject.end_session(8, std::nullopt, context);
     CHECK(list() == "*");
-    subject.end_session(7, std::nullopt);
+    subject.end_session(7, std::nullopt, context);
   }
   CHECK(subject.receipts().returned == 4);
   say("gateway|settle 1 -1");
@@ -56,8 +56,8 @@ TEST_CASE_FIXTURE(fixture, "elements return to their ends in their order, once, 
 TEST_CASE_FIXTURE(fixture, "the next session confirms a receipt, but only with the checksum of its element") {
   auto checksum = pop("1 BLPOP q");
   pop("2 BLPOP q");
-  subject.end_session(7, 9);
-  subject.use_session(9);
+  subject.end_session(7, 9, context);
+  context.session = 9;
   CHECK(list() == "*$c $d ");
   say("gateway|settle 1 " + checksum + " 2 " + checksum);
   CHECK(subject.receipts().size() == 0);
@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(fixture, "a flush of its database, or another type of its key,
   say("gateway|attempt 2 gateway|pop 3 BLPOP q 0");
   say("FLUSHDB");
   say("gateway|select 1 SET q text");
-  subject.end_session(7, std::nullopt);
+  subject.end_session(7, std::nullopt, context);
   CHECK(list() == "*");
   CHECK(subject.receipts().dropped == 1);
   CHECK(say("gateway|select 2 LLEN q") == ":4");
@@ -90,7 +90,7 @@ TEST_CASE_FIXTURE(fixture, "a session at its limit of receipts pops nothing") {
   for (uint64_t number = 1; number <= redis::receipt_table::max_count; ++number)
     subject.receipts().add({7, number}, {0, true, "q", "x"}, garbage);
   CHECK(say("gateway|pop 0 BLPOP q 0").starts_with("-TRYAGAIN"));
-  subject.use_session(8);
+  context.session = 8;
   CHECK(say("gateway|pop 0 BLPOP q 0").starts_with("**$q $a "));
 }
 

@@ -1,5 +1,6 @@
 // Snapshot transfers between snapshot_serving and snapshot_copy.
 #include "harness.hpp"
+#include "machine_calls.hpp"
 #include "replica/fresh_state.hpp"
 
 #include "synod/actors/replica/snapshots/snapshot_copy.hpp"
@@ -18,7 +19,7 @@ namespace {
 struct fixture : actor_world {
   fixture() {
     std::string_view command[]{"SET", "k", value};
-    state.machine->apply(command, reply{});
+    test::apply_to(state.machine, command, reply{});
     take(100);
   }
 
@@ -101,7 +102,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot is fetched in chunks, and yields a file a
   CHECK(restore() == snapshot_copy::outcome::restored);
   auto [restored, info] = subject.take();
   CHECK(restored.slot_out == 100);
-  CHECK(dynamic_cast<redis::machine&>(*restored.machine).data().find("k")->value() == value);
+  CHECK(dynamic_cast<const redis::machine&>(*restored.machine).data().find("k")->value() == value);
   CHECK(info == *available.latest());
   CHECK(*check_snapshot(*files_here, snapshot_path("/h", 100), origin) == info);
   CHECK_FALSE(subject.wanted());

@@ -1,5 +1,7 @@
 #include "harness.hpp"
+#include "machine_calls.hpp"
 #include "replica/fresh_state.hpp"
+#include "synod/actors/role/machine_wrapper.hpp"
 
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/error_text.hpp"
@@ -18,7 +20,7 @@ struct fixture {
 
   void set(const std::string& key, const std::string& value) {
     std::string_view command[]{"SET", key, value};
-    state.machine->apply(command, reply{});
+    test::apply_to(state.machine, command, reply{});
   }
 
   /// Writes a complete snapshot.
@@ -90,7 +92,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot restores the state machine, the sessions 
   CHECK(into.sessions.next_cid(65536) == 2);
   CHECK(view(into.sessions.result(65536, 1)->getBulk()) == "result");
   CHECK(into.sessions.expired_at() == 100);
-  auto& machine = dynamic_cast<redis::machine&>(*into.machine);
+  auto& machine = dynamic_cast<const redis::machine&>(*into.machine);
   CHECK(machine.data().find("k")->value() == "v");
   CHECK(machine.data().find("large")->value().size() == 3u << 20);
   CHECK(*read_snapshot_header(*files, path, origin) == *found);
@@ -181,14 +183,13 @@ TEST_CASE_FIXTURE(fixture, "a snapshot of another cluster or state machine is re
 TEST_CASE_FIXTURE(fixture, "a state machine must read all its chunks, but need not read past the last one") {
   struct reads : state_machine {
     explicit reads(int chunks) : chunks_{chunks} {}
-    std::span<const command_spec> commands() const override { return {}; }
-    void apply(arguments, reply) override {}
-    void query(arguments, reply) const override {}
-    void snapshot(const std::function<void(std::string_view)>& write) const override { write("one"), write("two"); }
-    std::optional<std::string> restore(const std::function<std::string()>& read) override {
+    machine_traits traits() override { return {}; }
+    void apply(arguments, reply, context&) override {}
+    void query(arguments, reply, const context&) const override {}
+    void snapshot(const chunk_writer& write) const override { write("one"), write("two"); }
+    void restore(const chunk_reader& read, uint16_t) override {
       for (int i = 0; i < chunks_; ++i)
         read();
-      return std::nullopt;
     }
     int chunks_;
   };
@@ -203,18 +204,17 @@ TEST_CASE_FIXTURE(fixture, "a state machine must read all its chunks, but need n
 
 TEST_CASE_FIXTURE(fixture, "empty chunks are restored, unless the state machine reads until the first one") {
   struct with_gaps : state_machine {
-    std::span<const command_spec> commands() const override { return {}; }
-    void apply(arguments, reply) override {}
-    void query(arguments, reply) const override {}
-    void snapshot(const std::function<void(std::string_view)>& write) const override { write(""), write("7"), write(""); }
-    std::optional<std::string> restore(const std::function<std::string()>& read) override {
+    machine_traits traits() override { return {}; }
+    void apply(arguments, reply, context&) override {}
+    void query(arguments, reply, const context&) const override {}
+    void snapshot(const chunk_writer& write) const override { write(""), write("7"), write(""); }
+    void restore(const chunk_reader& read, uint16_t) override {
       restored.clear();
       if (counts)
         restored = {read(), read()};
       else
         for (auto chunk = read(); !chunk.empty(); chunk = read())
           restored.push_back(chunk);
-      return std::nullopt;
     }
     bool counts = true;
     std::vector<std::string> restored;
@@ -224,11 +224,33 @@ TEST_CASE_FIXTURE(fixture, "empty chunks are restored, unless the state machine 
   CHECK(check_snapshot(*files, path, origin));
   for (auto counts : {true, false}) {
     auto into = fresh();
-    auto& machine = static_cast<with_gaps&>(*(into.machine = std::make_unique<with_gaps>()));
+    auto owned = std::make_unique<with_gaps>();
+    auto& machine = *owned;
+    into.machine = std::move(owned);
     machine.counts = counts;
     CHECK(restore_snapshot(*files, path, origin, into));
     CHECK(machine.restored == (counts ? std::vector<std::string>{"", "7"} : std::vector<std::string>{"7"}));
   }
+}
+
+TEST_CASE_FIXTURE(fixture, "a snapshot may end after a step without output, and an exception in restore is no damage") {
+  struct idle_source : snapshot_source {
+    output next() override { return steps++ == 0 ? output{pending{}} : output{end{}}; }
+    uint64_t digest() const override { return 0; }
+    int steps = 0;
+  };
+  struct idle_machine : machine_wrapper {
+    using machine_wrapper::machine_wrapper;
+    std::unique_ptr<snapshot_source> begin_snapshot() override { return std::make_unique<idle_source>(); }
+  };
+  state.machine = std::make_unique<idle_machine>(fresh().machine.release());
+  write();
+  CHECK(check_snapshot(*files, path, origin));
+  auto into = fresh();
+  auto refused = restore_snapshot(*files, path, origin, into);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() != caf::sec::invalid_argument);
+  CHECK(text_of(refused.error()).ends_with("the snapshot is empty"));
 }
 
 TEST_CASE("a snapshot's file name encodes its slot") {
@@ -259,12 +281,14 @@ TEST_CASE_FIXTURE(fixture, "restoring a snapshot reports its progress") {
 
 TEST_CASE_FIXTURE(fixture, "a snapshot keeps the version in use, and an earlier release does not mistake it for damage") {
   state = fresh_with_orders(true);
-  state.use({rules_versions.newest, 2});
+  state.version = {rules_versions.newest, 2};
+  machine_context raised{.version = 2};
+  state.machine->begin_batch(raised); // Its snapshots now need a `restore` with that version.
   write();
   auto later = fresh_with_orders(true), earlier = fresh_with_orders(false);
   REQUIRE(restore_snapshot(*files, path, origin, later));
   CHECK(later.version == cluster_version{rules_versions.newest, 2});
-  CHECK(later.machine->version_in_use() == 2);
+  CHECK(later.machine_version() == 2);
   auto refused = restore_snapshot(*files, path, origin, earlier);
   REQUIRE_FALSE(refused);
   CHECK(refused.error() != caf::sec::invalid_argument);

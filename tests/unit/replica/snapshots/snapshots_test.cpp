@@ -1,4 +1,5 @@
 #include "harness.hpp"
+#include "machine_calls.hpp"
 #include "replica/fresh_state.hpp"
 
 #include "synod/actors/replica/snapshots/snapshots.hpp"
@@ -29,11 +30,11 @@ struct fixture {
 
   void set(const std::string& key, const std::string& value) {
     std::string_view command[]{"SET", key, value};
-    state->machine->apply(command, reply{});
+    test::apply_to(state->machine, command, reply{});
   }
 
   std::string get(const std::string& key) {
-    auto* found = dynamic_cast<redis::machine&>(*state->machine).data().find(key);
+    auto* found = dynamic_cast<const redis::machine&>(*state->machine).data().find(key);
     return found ? std::string{found->value()} : "";
   }
 

@@ -271,7 +271,7 @@ TEST_CASE_FIXTURE(release_fixture, "a batch raises the version in use, and neith
   perform({request_of(first_session, 1, {{"ORDER", "7"}})}, 0, 1);
   CHECK(texts() == std::vector<std::string>{"7"});
   CHECK(subject.state().version == cluster_version{rules_versions.newest, 2});
-  CHECK(subject.state().machine->version_in_use() == 2);
+  CHECK(subject.state().machine_version() == 2);
 }
 
 TEST_CASE("a release stops at a version of the state machine that it does not support") {
@@ -296,9 +296,9 @@ TEST_CASE("a transaction with an unknown command performs nothing") {
 /// A state machine whose APPEND changes the state and then throws. The appended value selects the exception.
 struct failing : redis::machine {
   failing() : machine{{}, 1} {}
-  std::span<const command_spec> commands() const override { return all; }
-  void apply(arguments command, reply result) override {
-    machine::apply(command, result);
+  machine_traits traits() override { return {all}; }
+  void apply(arguments command, reply result, context& at) override {
+    machine::apply(command, result, at);
     if (command[0] == "APPEND" && command[2] == "memory")
       throw std::bad_alloc{};
     if (command[0] == "APPEND" && command[2] == "nothing")
@@ -441,7 +441,7 @@ public:
     for (auto& command : commands)
       prefetched.emplace_back(command[1]);
   }
-  void apply(arguments command, reply) override {
+  void apply(arguments command, reply, context&) override {
     REQUIRE_FALSE(prefetched.empty());
     CHECK(prefetched.front() == command[1]);
     prefetched.pop_front();
@@ -471,15 +471,15 @@ TEST_CASE("every command is prefetched before it is applied, in groups of bounde
   CHECK(machine.performed == 40);
   CHECK(machine.prefetched.empty());
   CHECK(machine.max_count > 1);
-  CHECK(machine.max_count <= state_machine::max_prefetched);
+  CHECK(machine.max_count <= machine_work::max_prefetched);
 }
 
 TEST_CASE("a kept result contains nothing of the previous result") {
   struct terse_machine : redis::machine {
     terse_machine() : machine{limits{}, 1} {}
-    void apply(arguments command, reply result) override {
+    void apply(arguments command, reply result, context& at) override {
       if (command[0] != "DEL")
-        redis::machine::apply(command, result);
+        redis::machine::apply(command, result, at);
     }
   };
   auto state = fresh();

@@ -1,0 +1,56 @@
+// A state machine together with its traits.
+#pragma once
+
+#include "synod/actors/role/state_machine.hpp"
+
+namespace synod {
+
+/// Owns a state machine, and reads its traits once. Calls the optional interfaces, and has a default for each missing one.
+class machine_handle {
+public:
+  machine_handle() = default;
+  template <class Machine>
+  machine_handle(std::unique_ptr<Machine> machine) : machine_{std::move(machine)}, traits_{machine_->traits()} {}
+
+  state_machine* operator->() { return machine_.get(); }
+  const state_machine* operator->() const { return machine_.get(); }
+  const state_machine& operator*() const { return *machine_; }
+  const state_machine* get() const { return machine_.get(); }
+  const machine_traits& traits() const { return traits_; }
+  std::unique_ptr<state_machine> release() && { return std::move(machine_); }
+
+  std::optional<std::string> begin_transaction(const operation& all) {
+    return traits_.transactions ? traits_.transactions->begin_transaction(all) : std::nullopt;
+  }
+  std::optional<std::string> end_transaction() {
+    return traits_.transactions ? traits_.transactions->end_transaction() : std::nullopt;
+  }
+  uint64_t version(std::string_view key) const { return traits_.transactions ? traits_.transactions->version(key) : no_versions; }
+
+  std::optional<int64_t> next_deadline() const { return traits_.expiry ? traits_.expiry->next_deadline() : std::nullopt; }
+  void end_session(uint64_t id, std::optional<uint64_t> successor, machine_context at) {
+    if (traits_.expiry)
+      traits_.expiry->end_session(id, successor, at);
+  }
+
+  uint64_t work() const { return traits_.work ? traits_.work->work() : 0; }
+  void prefetch(std::span<const arguments> commands) const {
+    if (traits_.work)
+      traits_.work->prefetch(commands);
+  }
+  bool background_step() { return traits_.work && traits_.work->background_step(); }
+
+  bool is_full() const { return traits_.limits && traits_.limits->is_full(); }
+  memory_demand memory() const { return traits_.limits ? traits_.limits->memory() : memory_demand{}; }
+  std::map<std::string, int64_t> changeable_options() const {
+    return traits_.limits ? traits_.limits->changeable_options() : std::map<std::string, int64_t>{};
+  }
+
+private:
+  static constexpr uint64_t no_versions = UINT64_MAX - 1; // Logs may contain this number as a watched version.
+
+  std::unique_ptr<state_machine> machine_;
+  machine_traits traits_;
+};
+
+} // namespace synod

@@ -1,0 +1,43 @@
+// What a state machine knows about the current command, and what it can do in addition to replying.
+#pragma once
+
+#include "synod/messages/position.hpp"
+
+#include <cstdint>
+#include <string_view>
+
+namespace synod {
+
+/// Receives the notifications of a state machine, while a batch is performed.
+class notification_sink {
+public:
+  /// Copies `content`, and returns the notification's position.
+  virtual position emit(std::string_view content) = 0;
+
+protected:
+  ~notification_sink() = default;
+};
+
+/// The circumstances of a call to a state machine. Within a batch, they are equal on all replicas. A query gets those of the
+/// latest batch. Valid only during the call.
+struct machine_context {
+  int64_t now = 0;                   ///< the log time in milliseconds since 1970, which never decreases
+  uint64_t slot = 0;                 ///< of the batch
+  uint64_t session = 0;              ///< of the command that `apply` performs, or else 0; ids are never reused
+  uint16_t version = 1;              ///< the version of the state machine that the cluster uses; rises only between batches
+  notification_sink* sink = nullptr; ///< the destination of `emit`; null drops the notifications
+
+  /// Sends a notification to the subscribers of every replica, and returns its position. The content must be deterministic.
+  /// Throws `std::length_error` above `max_notification_bytes`.
+  position emit(std::string_view content);
+
+  /// Lets the node's other actors run, and then returns. A long `apply` or `end_transaction` should call this every few
+  /// milliseconds, or it causes an election. Never call it in a `catch` block or a destructor. Elsewhere it does nothing.
+  ///
+  /// All other commands and queries wait. Meanwhile, the replica calls only `describe`, `work`, `next_deadline`, and the
+  /// functions of `machine_limits` and of an existing `snapshot_source`. If the replica discards this state instead, `pause`
+  /// throws an exception that is no `std::exception`.
+  static void pause();
+};
+
+} // namespace synod
