@@ -20,8 +20,11 @@ synod_headers(synod
 
 set(SYNOD_GROUP members) # The node actor shares most templates with its parts.
 synod_sources(synod
+  node_health.cpp
+  node_links.cpp
   node_manager.cpp
-  node_manager_links.cpp
+  node_members.cpp
+  node_part.cpp
   startup.cpp
   waiting_node.cpp
 )

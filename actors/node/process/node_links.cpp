@@ -1,5 +1,5 @@
-// The part of the node actor that connects to peers and decides whether to accept them.
-#include "synod/actors/node/process/node_manager.hpp"
+#include "synod/actors/node/process/node_links.hpp"
+
 #include "synod/actors/role/error_text.hpp"
 
 #include <spdlog/spdlog.h>
@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::chrono::seconds hello_timeout{5};
 constexpr std::chrono::seconds process_probe_timeout{1};
+constexpr std::chrono::seconds record_number_timeout{1};
 
 std::string second_process_error(const std::string& name) {
   return fmt::format("another process runs as node '{}' and answers; stop the process that runs on a copy of the data directory",
@@ -18,9 +19,70 @@ std::string second_process_error(const std::string& name) {
 
 } // namespace
 
+node_links::node_links(node_actor::base& actor, const node_actor_options& options, const node_members& members, callbacks owner)
+  : node_part{actor, options},
+    members_{members},
+    owner_{std::move(owner)},
+    hello_{members_.config(), options_.self, options_.known, options_.own_release},
+    links_{members_.self(), members_.known(), options_.links, options_.seed, *options_.log} {
+  if (options_.connects)
+    links_.add_members(*members_.config(), actor_.clock().now());
+}
+
+void node_links::start() {
+  for (auto& [other, link] : links_.all())
+    connect(other);
+}
+
+void node_links::stop() {
+  for (auto& connector : links_.remove_if([](node_id) { return true; }))
+    actor_.send_exit(connector, caf::exit_reason::user_shutdown);
+}
+
+void node_links::on_configurations(const configurations& learned) {
+  hello_ = hello_exchange{members_.config(), options_.self, options_.known, options_.own_release};
+  options_.known->keep_only(learned);
+  update_links();
+  store_identities([] {});
+}
+
+void node_links::update_links() {
+  if (!options_.connects)
+    return;
+  for (auto other : links_.add_members(*members_.config(), actor_.clock().now()))
+    connect(other);
+  for (auto& other : members_.known().all().latest().nodes()) // A connected member may have been a joiner until now.
+    if (auto* up = links_.connection_to(other.id); up && other.name != members_.self().name && is_remembered(other))
+      options_.known->accept(other.id, other.name, up->start, up->announced);
+}
+
+void node_links::forget_unneeded() {
+  for (auto& connector :
+       links_.remove_if([this](node_id other) { return !links_.connection_to(other) && !members_.is_needed(other); }))
+    actor_.send_exit(connector, caf::exit_reason::user_shutdown);
+}
+
+bool node_links::on_down(const caf::down_msg& down) {
+  for (auto& [other, link] : links_.all())
+    if (link.connection() && link.connection()->actor->address() == down.source) {
+      links_.find(other)->refused.reset(); // Any refusal concerned another process that claimed to be this peer.
+      link_down(other, text_of(down.reason));
+      return true;
+    }
+  return false;
+}
+
+void node_links::on_progress_of_peer(schema::Performed::Reader reported) {
+  auto from = reported.getNode();
+  if (auto* link = links_.find(from))
+    link->slot_out = reported.getBelow();
+  else if (options_.connects)
+    events_.ignored("performed", "the sender is neither the local replica nor a known peer", {{"peer", node_ref{from}}});
+}
+
 // -- connecting ---------------------------------------------------------------
 
-void node_manager::connect(node_id other) {
+void node_links::connect(node_id other) {
   auto* link = links_.find(other);
   if (!link || !link->start_attempt())
     return;
@@ -29,7 +91,7 @@ void node_manager::connect(node_id other) {
     events_.delayed("hello", "the peer has no address that this node may use", {{"peer", node_ref{other}}});
     return connect_later(other);
   }
-  request(link->connector, caf::infinite, caf::connect_atom::value, where->host, where->port)
+  actor_.request(link->connector, caf::infinite, caf::connect_atom::value, where->host, where->port)
     .then(
       [this, other](const handle& actor) {
         if (links_.find(other))
@@ -41,15 +103,14 @@ void node_manager::connect(node_id other) {
         if (events_.enabled())
           events_.delayed("hello", "cannot connect to the peer", {{"peer", node_ref{other}}, {"error", text_of(why)}});
         if (why == caf::sec::invalid_argument) // A process answered, but the handshake failed.
-          links_.note_refusal(other, text_of(why), clock().now());
+          links_.note_refusal(other, text_of(why), actor_.clock().now());
         else
           links_.note_failure(other, text_of(why));
         connect_later(other);
       });
 }
 
-/// Connects to a peer that normally connects to this node. This node may have been removed, or the peer may have a wrong address.
-void node_manager::connect_instead(node_id other) {
+void node_links::connect_instead(node_id other) {
   auto* link = links_.find(other);
   if (!link || link->connector || link->connection() || !options_.connects)
     return;
@@ -57,18 +118,23 @@ void node_manager::connect_instead(node_id other) {
   connect(other);
 }
 
-void node_manager::connect_later(node_id other) {
-  if (links_.find(other))
-    delayed_send(this, links_.back_off(other, clock().now()), caf::connect_atom::value, other);
+void node_links::connect_to_absent() {
+  for (auto other : links_.report_absent(actor_.clock().now()))
+    connect_instead(other);
 }
 
-void node_manager::abandon_attempt(node_id other) {
+void node_links::connect_later(node_id other) {
+  if (links_.find(other))
+    actor_.delayed_send(&actor_, links_.back_off(other, actor_.clock().now()), caf::connect_atom::value, other);
+}
+
+void node_links::abandon_attempt(node_id other) {
   if (auto* link = links_.find(other); link && link->has_attempt())
     connect_later(other);
 }
 
 /// Passes the peer's role handles to the local roles. Returns false, and closes the connection, if the link cannot be used.
-bool node_manager::link_up(const handle& actor, schema::Hello::Reader hello, const handles& roles) {
+bool node_links::link_up(const handle& actor, schema::Hello::Reader hello, const handles& roles) {
   auto other = hello.getId();
   if (!actor || options_.links.is_gone(actor) || is_voting_copy_ || links_.is_second_process(hello)
       || !links_.add_sender(hello)) {
@@ -79,27 +145,27 @@ bool node_manager::link_up(const handle& actor, schema::Hello::Reader hello, con
   }
   if (links_.connection_to(other))
     link_down(other, "replaced by a new connection");
-  has_met_member_ |= options_.members.is_member(other);
+  has_met_member_ |= members_.known().is_member(other);
   if (auto unused = links_.set_up(hello, actor))
-    send_exit(unused, caf::exit_reason::user_shutdown);
-  monitor(actor);
+    actor_.send_exit(unused, caf::exit_reason::user_shutdown);
+  actor_.monitor(actor);
   events_.changed("connected to a peer", "both nodes accepted the hello", {{"peer", node_ref{other}}});
-  if (last_report_ && !options_.members.is_member(options_.self))
-    send(caf::actor_cast<node_actor>(actor), last_report_);
+  if (members_.last_report() && !members_.known().is_member(options_.self))
+    actor_.send(caf::actor_cast<node_actor>(actor), members_.last_report());
   auto& up = *links_.connection_to(other);
   for (size_t i = 0; i < up.roles.size() && i < roles.size(); ++i)
-    notify_roles({other, up.roles[i], roles[i], up.newest});
+    owner_.on_peer({other, up.roles[i], roles[i], up.newest});
   return true;
 }
 
-void node_manager::link_down(node_id other, const std::string& why) {
+void node_links::link_down(node_id other, const std::string& why) {
   auto& link = *links_.find(other);
   options_.log->info("lost connection to node {0}: {1}; peer={0}", link.name, why);
   events_.changed("disconnected from a peer", why, {{"peer", node_ref{other}}});
-  auto ended = link.set_down(clock().now());
-  demonitor(ended.actor->address());
+  auto ended = link.set_down(actor_.clock().now());
+  actor_.demonitor(ended.actor->address());
   for (auto& role : ended.roles)
-    notify_roles({other, role, nullptr});
+    owner_.on_peer({other, role, nullptr});
   if (link.connector)
     connect_later(other);
 }
@@ -108,8 +174,8 @@ void node_manager::link_down(node_id other, const std::string& why) {
 
 /// Fetches the hello of one node of the cluster file, without becoming its peer. All members that this node knows may have been
 /// replaced, and their successors connect only to members.
-void node_manager::search_members() {
-  auto* asked = is_searching_ ? nullptr : links_.next_to_ask(*options_.file, clock().now());
+void node_links::search_members() {
+  auto* asked = is_searching_ ? nullptr : links_.next_to_ask(*options_.file, actor_.clock().now());
   if (!asked)
     return;
   is_searching_ = true;
@@ -119,7 +185,7 @@ void node_manager::search_members() {
                     {{"peer", name}, {"error", text_of(why)}});
   };
   auto fetch_hello = [this, on_error](const handle& actor) {
-    request(caf::actor_cast<node_actor>(actor), hello_timeout, caf::get_atom::value)
+    actor_.request(caf::actor_cast<node_actor>(actor), hello_timeout, caf::get_atom::value)
       .then(
         [this, actor](const message<schema::Hello>& hello) {
           options_.links.close_of(actor);
@@ -131,13 +197,13 @@ void node_manager::search_members() {
         });
   };
   auto connector = options_.links.make_connector(asked->name);
-  request(connector, caf::infinite, caf::connect_atom::value, asked->address.host, asked->address.port)
+  actor_.request(connector, caf::infinite, caf::connect_atom::value, asked->address.host, asked->address.port)
     .then(fetch_hello, on_error);
-  send_exit(connector, caf::exit_reason::user_shutdown); // The connector answers the request first.
+  actor_.send_exit(connector, caf::exit_reason::user_shutdown); // The connector answers the request first.
 }
 
 /// Learns only the configurations. The links to the new members then exchange hellos as usual.
-void node_manager::on_search_reply(schema::Hello::Reader hello) {
+void node_links::on_search_reply(schema::Hello::Reader hello) {
   is_searching_ = false;
   auto reported = configurations_of(hello.getConfigurations());
   auto why = check(hello);
@@ -146,20 +212,20 @@ void node_manager::on_search_reply(schema::Hello::Reader hello) {
   if (why)
     events_.refused("configurations", *why, {{"peer", hello.getNode().cStr()}});
   else
-    learn(reported);
+    owner_.learn(reported);
 }
 
 // -- sending hellos -----------------------------------------------------------
 
 /// Step 1 of the hello. Nodes that are already connected skip step 2.
-void node_manager::start_hello(node_id other, const handle& to) {
+void node_links::start_hello(node_id other, const handle& to) {
   send_hello(other, to, hello_.opening(), {}, [this, other, to](const message<schema::Hello>&, const handles&) {
     store_identities([this, other, to] { exchange_roles(other, to); });
   });
 }
 
 /// Step 2 of the hello: exchanges the role handles.
-void node_manager::exchange_roles(node_id other, const handle& to) {
+void node_links::exchange_roles(node_id other, const handle& to) {
   if (auto* link = links_.find(other); !link || !link->has_attempt()) // A repeated hello ends after step 1.
     return;
   send_hello(other, to, accepting(), role_handles(),
@@ -170,17 +236,16 @@ void node_manager::exchange_roles(node_id other, const handle& to) {
              });
 }
 
-/// Sends the current configurations and identities to all connected peers.
-void node_manager::repeat_hellos() {
+void node_links::repeat_hellos() {
   for (auto& [other, link] : links_.all())
     if (link.connection())
       start_hello(other, link.connection()->actor);
 }
 
 /// Sends a hello, and calls `then` with the reply if neither node refuses the other.
-void node_manager::send_hello(node_id other, const handle& to, const message<schema::Hello>& hello, const handles& roles,
-                              std::function<void(const message<schema::Hello>&, const handles&)> then) {
-  request(caf::actor_cast<node_actor>(to), hello_timeout, hello, roles)
+void node_links::send_hello(node_id other, const handle& to, const message<schema::Hello>& hello, const handles& roles,
+                            std::function<void(const message<schema::Hello>&, const handles&)> then) {
+  actor_.request(caf::actor_cast<node_actor>(to), hello_timeout, hello, roles)
     .then(
       [this, other, to, then = std::move(then)](const message<schema::Hello>& reply, const handles& peer_roles) {
         if (!links_.find(other)) {
@@ -199,7 +264,7 @@ void node_manager::send_hello(node_id other, const handle& to, const message<sch
       });
 }
 
-std::optional<std::string> node_manager::check_reply(node_id other, const handle& from, schema::Hello::Reader hello) {
+std::optional<std::string> node_links::check_reply(node_id other, const handle& from, schema::Hello::Reader hello) {
   auto& link = *links_.find(other);
   link.found_instead = hello.getId() == other ? 0 : hello.getId();
   if (hello.getId() != other) {
@@ -214,10 +279,10 @@ std::optional<std::string> node_manager::check_reply(node_id other, const handle
 }
 
 /// Refuses the sender of a reply, and closes the connection.
-void node_manager::disconnect(node_id other, const handle& from, schema::Hello::Reader reply, const std::string& why) {
+void node_links::disconnect(node_id other, const handle& from, schema::Hello::Reader reply, const std::string& why) {
   events_.refused("hello reply", why, {{"peer", node_ref{other}}});
   if (reply.getId() == other || !reply.getJoins()) // `healing` reports a successor.
-    links_.note_refusal(other, why, clock().now());
+    links_.note_refusal(other, why, actor_.clock().now());
   // A different node at that address must get no refusal, because it may have a valid link to this node.
   if (reply.getId() == other && reply.getRefusal().size() == 0)
     send_refusal(from, why);
@@ -230,17 +295,17 @@ void node_manager::disconnect(node_id other, const handle& from, schema::Hello::
 }
 
 /// Closes the connection after the peer has replied or the request has failed.
-void node_manager::send_refusal(const handle& to, const std::string& why) {
+void node_links::send_refusal(const handle& to, const std::string& why) {
   auto close = [this, to] { options_.links.close_of(to); };
-  request(caf::actor_cast<node_actor>(to), hello_timeout, hello_.refusing(why), handles{})
+  actor_.request(caf::actor_cast<node_actor>(to), hello_timeout, hello_.refusing(why), handles{})
     .then([close](const message<schema::Hello>&, const handles&) { close(); }, [close](const caf::error&) { close(); });
 }
 
 // -- receiving hellos ---------------------------------------------------------
 
-node_manager::hello_promise node_manager::on_hello(const message<schema::Hello>& hello, const handles& roles) {
-  auto from = current_sender(); // Copy it now, because the promise moves it away.
-  auto promise = make_response_promise<message<schema::Hello>, handles>();
+node_links::hello_promise node_links::on_hello(const message<schema::Hello>& hello, const handles& roles) {
+  auto from = actor_.current_sender(); // Copy it now, because the promise moves it away.
+  auto promise = actor_.make_response_promise<message<schema::Hello>, handles>();
   if (!links_.is_second_process(*hello) || check(*hello)) {
     answer(hello, roles, from, promise);
     return promise;
@@ -248,7 +313,7 @@ node_manager::hello_promise node_manager::on_hello(const message<schema::Hello>&
   auto other = hello->getId();
   auto first = links_.connection_to(other)->actor;
   events_.delayed("hello", "another process is connected as that node; probing it", {{"peer", node_ref{other}}});
-  request(caf::actor_cast<node_actor>(first), process_probe_timeout, caf::get_atom::value)
+  actor_.request(caf::actor_cast<node_actor>(first), process_probe_timeout, caf::get_atom::value)
     .then(
       [=, this](const message<schema::Hello>&) { reject(*hello, from, second_process_error(hello->getNode().cStr()), promise); },
       [=, this](const caf::error&) {
@@ -261,7 +326,7 @@ node_manager::hello_promise node_manager::on_hello(const message<schema::Hello>&
   return promise;
 }
 
-void node_manager::answer(const message<schema::Hello>& hello, const handles& roles, const handle& from, hello_promise promise) {
+void node_links::answer(const message<schema::Hello>& hello, const handles& roles, const handle& from, hello_promise promise) {
   auto why = examine(*hello, from);
   if (!why && !links_.add_sender(*hello))
     why = "too many nodes are waiting to join";
@@ -275,11 +340,11 @@ void node_manager::answer(const message<schema::Hello>& hello, const handles& ro
   });
 }
 
-void node_manager::reject(schema::Hello::Reader hello, const handle& from, const std::string& why, hello_promise promise) {
+void node_links::reject(schema::Hello::Reader hello, const handle& from, const std::string& why, hello_promise promise) {
   events_.refused("hello", why, {{"peer", hello.getNode().cStr()}});
   promise.deliver(hello_.refusing(why, is_voting_copy_), handles{});
   if (auto* sender = hello_.sender_of(hello); sender && links_.find(sender->id))
-    links_.note_refusal(sender->id, why, clock().now());
+    links_.note_refusal(sender->id, why, actor_.clock().now());
   else
     links_.note_stranger(hello.getNode().cStr(), why);
   if (links_.leads_to(hello.getId(), from))
@@ -290,7 +355,7 @@ void node_manager::reject(schema::Hello::Reader hello, const handle& from, const
 
 // -- examining hellos ---------------------------------------------------------
 
-std::optional<std::string> node_manager::check_address(schema::Hello::Reader hello) const {
+std::optional<std::string> node_links::check_address(schema::Hello::Reader hello) const {
   auto link = links_.all().find(hello.getId());
   auto is_trusted =
     link != links_.all().end() && link->second.trusted_start != 0 && link->second.trusted_start == start_of(hello);
@@ -298,17 +363,17 @@ std::optional<std::string> node_manager::check_address(schema::Hello::Reader hel
 }
 
 /// Returns why this node refuses the sender, or `nullopt`. Changes nothing.
-std::optional<std::string> node_manager::check(schema::Hello::Reader hello) const {
+std::optional<std::string> node_links::check(schema::Hello::Reader hello) const {
   auto why = hello_.check(hello);
   return why ? why : check_address(hello);
 }
 
 /// Returns why either node refuses the other, or `nullopt`. Believes the sender only after it has passed all checks: then this
 /// node exits if it is an older copy, and otherwise learns the sender's configurations and evidence.
-std::optional<std::string> node_manager::examine(schema::Hello::Reader hello, const handle& from) {
+std::optional<std::string> node_links::examine(schema::Hello::Reader hello, const handle& from) {
   if (is_voting_copy_)
-    return older_copy_error(self().name);
-  if (hello.getHasVotedAsCopy() && hello.getClusterId() == config_->id && !check_address(hello)
+    return older_copy_error(members_.self().name);
+  if (hello.getHasVotedAsCopy() && hello.getClusterId() == members_.config()->id && !check_address(hello)
       && !links_.is_second_process(hello)) {
     options_.known->note_voting_copy(hello.getId());
     store_identities([] {});
@@ -320,13 +385,13 @@ std::optional<std::string> node_manager::examine(schema::Hello::Reader hello, co
   if (auto missing = hello_.missing_start(hello)) {
     if (!hello_.sender_of(hello)) // The sender may have joined a cluster of clones.
       return fmt::format("node '{}' is not a member here, and has worked with another copy of the data directory of node '{}'",
-                         hello.getNode().cStr(), self().name);
+                         hello.getNode().cStr(), members_.self().name);
     exit_as_older_copy(hello.getNode().cStr(), from, *missing);
-    return older_copy_error(self().name);
+    return older_copy_error(members_.self().name);
   }
   if (hello.getRefusal().size() > 0)
     return fmt::format("refused by the peer: {}", hello.getRefusal().cStr());
-  if (learn(configurations_of(hello.getConfigurations())))
+  if (owner_.learn(configurations_of(hello.getConfigurations())))
     if (auto why = check(hello))
       return why;
   take_evidence(hello);
@@ -334,36 +399,37 @@ std::optional<std::string> node_manager::examine(schema::Hello::Reader hello, co
 }
 
 /// Only this process knows whether the copy has taken part. If so, it notifies its peers before it exits, for their status.
-void node_manager::exit_as_older_copy(const std::string& witness, const handle& from, directory_history::start missing) {
+void node_links::exit_as_older_copy(const std::string& witness, const handle& from, directory_history::start missing) {
   auto text = fmt::format("{} (directory {}; node {} knows the later state). Without a majority of intact nodes, run synod-ctl "
                           "restore with the directories of all nodes",
-                          older_copy_error(self().name), options_.directory.string(), witness);
+                          older_copy_error(members_.self().name), options_.directory.string(), witness);
   // The mark blocks the loop on purpose: no role may take another step.
   if (!has_met_member_ && !options_.known->own.has_written_without(missing))
-    return options_.refuse_directory(text, config_->self_healing && !options_.mark_as_older_copy());
+    return options_.refuse_directory(text, members_.config()->self_healing && !options_.mark_as_older_copy());
   is_voting_copy_ = true;
-  options_.log->error("{}", voting_copy_error(self().name));
+  options_.log->error("{}", voting_copy_error(members_.self().name));
   handles peers{from};
   for (auto& [other, link] : links_.all())
     if (link.connection()) {
       peers.push_back(link.connection()->actor);
       link_down(other, "this node is an older copy");
     }
-  text += "; " + voting_copy_error(self().name);
+  text += "; " + voting_copy_error(members_.self().name);
   auto on_reply = [this, text, waiting = std::make_shared<size_t>(peers.size())] {
     if (--*waiting == 0)
       options_.refuse_directory(text, false);
   };
   for (auto& to : peers)
-    request(caf::actor_cast<node_actor>(to), process_probe_timeout,
-            hello_.refusing(older_copy_error(self().name), is_voting_copy_), handles{})
+    actor_
+      .request(caf::actor_cast<node_actor>(to), process_probe_timeout,
+               hello_.refusing(older_copy_error(members_.self().name), is_voting_copy_), handles{})
       .then([on_reply](const message<schema::Hello>&, const handles&) { on_reply(); },
             [on_reply](const caf::error&) { on_reply(); });
 }
 
 /// Notes what an accepted hello says about data directories. A connected peer is asked to prove each start that is new here.
-void node_manager::take_evidence(schema::Hello::Reader hello) {
-  if (auto* sender = last_description(options_.members.all(), hello.getId()); sender && is_remembered(*sender)) {
+void node_links::take_evidence(schema::Hello::Reader hello) {
+  if (auto* sender = last_description(members_.known().all(), hello.getId()); sender && is_remembered(*sender)) {
     options_.known->accept(sender->id, sender->name, start_of(hello), address_of(hello));
     options_.known->note_record(sender->id, {start_of(hello), hello.getRecord()});
   }
@@ -373,7 +439,7 @@ void node_manager::take_evidence(schema::Hello::Reader hello) {
 }
 
 /// Calls `then` when the known identities are durable. Passes new ones on to all connected peers.
-void node_manager::store_identities(std::function<void()> then) {
+void node_links::store_identities(std::function<void()> then) {
   auto& known = *options_.known;
   if (known.is_durable())
     return then();
@@ -389,18 +455,55 @@ void node_manager::store_identities(std::function<void()> then) {
                          }));
 }
 
-message<schema::Hello> node_manager::accepting() const {
+message<schema::Hello> node_links::accepting() const {
   std::vector<std::string> names;
   for (auto& role : options_.roles)
     names.push_back(role.name);
   return hello_.accepting(names);
 }
 
-node_manager::handles node_manager::role_handles() const {
+node_links::handles node_links::role_handles() const {
   handles all;
   for (auto& role : options_.roles)
     all.push_back(caf::actor_cast<caf::strong_actor_ptr>(role.handle));
   return all;
+}
+
+// -- record numbers -----------------------------------------------------------
+
+/// Sends the last durable record of the acceptor's log to the other nodes. They store it to detect an older copy of this
+/// directory.
+void node_links::send_record_number() {
+  auto acceptor = role("acceptor");
+  if (!acceptor)
+    return;
+  actor_.request(acceptor, record_number_timeout, record_atom_v)
+    .then(
+      [this](uint64_t record_number) {
+        if (record_number <= options_.known->own.record_number)
+          return;
+        options_.known->own.record_number = record_number;
+        builder<schema::Durable> durable;
+        durable->setNode(options_.self);
+        durable->setRecord(record_number);
+        send_to_peers(durable.finish());
+      },
+      [](const caf::error&) {}); // The next tick asks again.
+}
+
+void node_links::on_last_record(node_id from, uint64_t record_number) {
+  if (links_.leads_to(from, actor_.current_sender()))
+    options_.known->note_record(from, {links_.connection_to(from)->start, record_number});
+  else
+    events_.ignored("durable", "the sender is not the connected peer", {{"peer", node_ref{from}}});
+}
+
+void node_links::store_record_numbers() {
+  if (is_storing_record_numbers_ || !options_.known->has_changed())
+    return;
+  is_storing_record_numbers_ = true;
+  auto done = [this] { is_storing_record_numbers_ = false; }; // If the disk is full, the next new record causes a retry.
+  options_.files->submit(disk::lane::background, options_.known->store(*options_.files), when_stored(done, done));
 }
 
 } // namespace synod

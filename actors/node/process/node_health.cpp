@@ -1,0 +1,123 @@
+#include "synod/actors/node/process/node_health.hpp"
+
+#include "synod/actors/role/peers.hpp"
+
+#include <spdlog/spdlog.h>
+
+namespace synod {
+
+node_health::node_health(node_actor::base& actor, const node_actor_options& options, const node_members& members,
+                         const node_links& links)
+  : node_part{actor, options},
+    members_{members},
+    links_{links},
+    probes_{members_.self(), members_.config()->election_time(), members_.config()->options_of("leader").duration("min-timeout")},
+    history_{members_.self(), actor_.clock().now()} {}
+
+message<schema::Health> node_health::judge() const {
+  auto now = actor_.clock().now();
+  auto& members = members_.known().all().latest();
+  auto linked = links_.table().reachable(now - health_probes::lifetime, now);
+  for (auto other : in_process_)
+    linked.insert(other);
+  return probes_.judge(members, linked, now);
+}
+
+status_entries node_health::describe(schema::Health::Reader judged) const {
+  auto now = actor_.clock().now();
+  auto& latest = members_.known().all().latest();
+  return history_.describe(judged, latest, probes_.answering(latest, now).size(), now);
+}
+
+void node_health::on_peer(const peer& change) {
+  probes_.on_peer(change);
+  send_probes();
+}
+
+void node_health::note_node_in_process(node_id other, bool runs) {
+  if (runs)
+    in_process_.insert(other);
+  else
+    in_process_.erase(other);
+}
+
+void node_health::on_round_of_peer(schema::ProbeRound::Reader round) {
+  if (!links_.table().leads_to(round.getNode(), actor_.current_sender()))
+    return events_.ignored("Health", "the sender is not a connected peer");
+  probes_.on_round_of_peer(round);
+}
+
+void node_health::schedule_round() {
+  actor_.delayed_send(&actor_, health_probes::interval, wake_atom_v);
+}
+
+void node_health::on_probe_timer() {
+  schedule_round();
+  auto now = actor_.clock().now();
+  history_.on_timer(now);
+  send_probes();
+  if (probes_.is_stopping()) // A peer may have connected since the first announcement.
+    links_.send_to_peers(stopping_atom_v, options_.self);
+  // Links round their silence up, and the answers to probes may arrive in the first millisecond.
+  auto active = links_.table().reachable(std::exchange(round_start_, now) - std::chrono::milliseconds{1}, now);
+  for (auto other : in_process_)
+    active.insert(other);
+  auto judged = probes_.end_round(members_.known().all().latest(), active, now);
+  links_.send_to_peers(judged);
+  if (auto replica = role("replica"))
+    caf::anon_send(replica, judged);
+  report(judged);
+}
+
+void node_health::send_probes() {
+  for (auto& [to, content] : probes_.due(actor_.clock().now()))
+    to->enqueue(actor_.ctrl(), caf::make_message_id(), std::move(content), actor_.context());
+}
+
+void node_health::on_probe_read(const message<schema::QueryReplies>& replies) {
+  if (!probes_.on_read(*replies))
+    events_.ignored("answer to a probe", "a later probe is in flight, or the replica has disconnected");
+  builder<schema::Received> received;
+  received->setAckOffset(replies->getAckOffset());
+  actor_.send(caf::actor_cast<ack_receiver>(actor_.current_sender()), received.finish());
+  send_probes();
+}
+
+/// Passes the health to the gateway, and logs when the majority is lost or back.
+void node_health::report(const message<schema::Health>& judged) {
+  if (auto gateway = role("gateway"))
+    caf::anon_send(gateway, judged);
+  if (history_.note(*judged, actor_.clock().now()) && options_.connects)
+    log_majority(judged->getHasMajority());
+}
+
+void node_health::log_majority(bool has_quorum) {
+  auto& members = members_.known().all().latest();
+  auto answering = probes_.answering(members, actor_.clock().now()).size();
+  events_.changed(has_quorum ? "connected to a majority" : "without a majority",
+                  has_quorum ? "enough acceptors answer" : "too few acceptors answer",
+                  {{"answering", answering}, {"acceptors", members.acceptors().size()}});
+  options_.service.report_status(has_quorum ? "a majority is reachable"
+                                            : "no majority is reachable: commands cannot be performed");
+  if (has_quorum)
+    options_.log->info("a majority is reachable");
+  else
+    options_.log->error("no majority: {0} of {1} acceptors answer this node, counting its own; its clients get errors; "
+                        "connected_acceptors={0}",
+                        answering, members.acceptors().size());
+}
+
+// The process announces its stop, or a peer passes such an announcement on.
+void node_health::on_stopping(node_id stopping) {
+  auto is_own = stopping == options_.self && !actor_.current_sender();
+  if (!is_own && !links_.table().leads_to(stopping, actor_.current_sender()))
+    return events_.ignored("announcement of a stop", "the sender is not that node", {{"peer", node_ref{stopping}}});
+  probes_.on_stopping(stopping);
+  if (is_own) {
+    events_.changed("unready", "the node is about to stop");
+    links_.send_to_peers(stopping_atom_v, options_.self);
+  }
+  report_now();
+}
+
+} // namespace synod

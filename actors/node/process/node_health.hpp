@@ -1,0 +1,52 @@
+// The part of the node actor that sends probes and reports the node's health.
+#pragma once
+
+#include "synod/actors/node/health/health_history.hpp"
+#include "synod/actors/node/process/node_links.hpp"
+
+namespace synod {
+
+/// Runs the rounds of probes, and reports their results to the local roles, the peers and the log. `health_probes` finds out what
+/// the node can serve, and `health_history` when that is a problem.
+class node_health : node_part {
+public:
+  node_health(node_actor::base& actor, const node_actor_options& options, const node_members& members, const node_links& links);
+
+  /// Returns what the node can serve now.
+  message<schema::Health> judge() const;
+  /// Returns when the latest read that the local replica has answered was sent, or `nullopt` if there is none.
+  std::optional<health_probes::time_point> last_read() const { return probes_.last_read(); }
+  std::chrono::milliseconds uptime() const { return history_.uptime(actor_.clock().now()); }
+  status_entries describe(schema::Health::Reader judged) const;
+
+  /// Sets the timer that leads to `on_probe_timer`.
+  void schedule_round();
+  /// Drops all handles.
+  void stop() { probes_.clear(); }
+  /// Reports the health without waiting for the end of the round.
+  void report_now() { report(judge()); }
+
+  void on_peer(const peer& change);
+  /// Notes that another node of this process has started or stopped. Such a node has no link.
+  void note_node_in_process(node_id other, bool runs);
+  void on_probe_timer();
+  void on_highest(schema::Highest::Reader highest) { probes_.on_highest(highest, actor_.clock().now()); }
+  void on_probe_read(const message<schema::QueryReplies>& replies);
+  void on_performed(const message<schema::Performed>& reported) { probes_.on_report(reported); }
+  void on_round_of_peer(schema::ProbeRound::Reader round);
+  void on_stopping(node_id stopping);
+
+private:
+  void send_probes();
+  void report(const message<schema::Health>& judged);
+  void log_majority(bool has_quorum);
+
+  const node_members& members_;
+  const node_links& links_;
+  std::set<node_id> in_process_; // the other nodes that run in this process
+  health_probes probes_;
+  health_probes::time_point round_start_{};
+  health_history history_;
+};
+
+} // namespace synod
