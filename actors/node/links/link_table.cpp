@@ -79,7 +79,7 @@ std::vector<node_id> link_table::add_members(const cluster& config, time_point n
       link.absent_since = now;
     link.address = config.find(other.id)->address;
     if (link.connection()) {
-      link.connection()->is_joiner = false;
+      link.note_member();
     } else if (!link.connector && connects_to(other)) {
       link.connector = transport_.make_connector(link.name);
       to_connect.push_back(other.id);
@@ -152,6 +152,14 @@ const node_description* link_table::next_to_ask(const cluster& file, time_point 
   return nullptr;
 }
 
+bool link_table::add_connector(node_id other) {
+  auto* link = find(other);
+  if (!link || link->connector || link->connection())
+    return false;
+  links_.at(other).connector = transport_.make_connector(link->name);
+  return true;
+}
+
 std::chrono::milliseconds link_table::back_off(node_id other, time_point now) {
   auto& link = links_.at(other);
   link.end_attempt();
@@ -184,7 +192,7 @@ void link_table::note_refusal(node_id other, const std::string& why, time_point 
     return;
   if (!link->refused || link->refused->reason != why)
     log_.error("cannot work with node {0} at {1}: {2}; peer={0}", link->name, to_string(link->address), why);
-  link->refused = peer_link::refusal{why, now};
+  links_.at(other).refused = peer_link::refusal{why, now};
 }
 
 void link_table::note_stranger(const std::string& name, const std::string& why) {
@@ -195,8 +203,11 @@ void link_table::note_stranger(const std::string& name, const std::string& why) 
 }
 
 void link_table::note_failure(node_id other, const std::string& why) {
-  if (auto* link = find(other);
-      link && !link->connection() && std::exchange(link->failure, why) != why && link->is_absence_logged)
+  auto* link = find(other);
+  if (!link || link->connection() || link->failure == why)
+    return;
+  links_.at(other).failure = why;
+  if (link->is_absence_logged)
     log_unreachable(log_, *link);
 }
 

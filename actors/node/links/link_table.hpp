@@ -42,7 +42,7 @@ public:
 
   const std::map<node_id, peer_link>& all() const { return links_; }
   /// Returns null if there is no such link, for example because the peer was removed.
-  peer_link* find(node_id other) { return links_.contains(other) ? &links_.at(other) : nullptr; }
+  const peer_link* find(node_id other) const { return links_.contains(other) ? &links_.at(other) : nullptr; }
   /// Returns null unless the link is up.
   const peer_link::up* connection_to(node_id other) const;
   bool leads_to(node_id other, const caf::strong_actor_ptr& actor) const;
@@ -71,13 +71,27 @@ public:
   /// Returns the next node of the file to ask for later configurations, or null. A node asks after the majority that it
   /// knows has been absent for `absence_warning_delay`. Skips the nodes that a link already connects to.
   const node_description* next_to_ask(const cluster& file, time_point now);
+  /// Lets this node connect to a disconnected peer. Returns false if there is no such peer, or it has a connector already.
+  bool add_connector(node_id other);
+  /// Returns false, and changes nothing, unless the peer is disconnected, has a connector, and no attempt is in flight.
+  bool start_attempt(node_id other) { return links_.contains(other) && links_.at(other).start_attempt(); }
+  void end_attempt(node_id other) { links_.at(other).end_attempt(); }
+  /// Notes which node has answered at the address of `other`.
+  void note_reached(node_id other, node_id reached) { links_.at(other).found_instead = reached == other ? 0 : reached; }
+  /// Exempts that start of the peer from the check of its address.
+  void trust(node_id other, uint64_t start) { links_.at(other).trusted_start = start; }
   /// Ends the attempt to connect, and returns the pause before the next one.
   std::chrono::milliseconds back_off(node_id other, time_point now);
   /// Marks the sender's link as up. Returns a connector that the caller must stop, or null.
   connector_actor set_up(schema::Hello::Reader hello, caf::strong_actor_ptr sender);
+  /// Marks the link as down, and returns the connection that has ended.
+  peer_link::up set_down(node_id other, time_point now) { return links_.at(other).set_down(now); }
+  /// Notes how far the peer's replica has performed.
+  void note_progress(node_id other, slot_number slot_out) { links_.at(other).slot_out = slot_out; }
 
   /// Keeps the reason for the status, and logs it unless it repeats the previous one.
   void note_refusal(node_id other, const std::string& why, time_point now);
+  void forget_refusal(node_id other) { links_.at(other).refused.reset(); }
   /// Notes why an attempt has reached no process. Logs a new cause if the absence was already reported.
   void note_failure(node_id other, const std::string& why);
   /// Logs the refusal of a node that has no link, once for each name.

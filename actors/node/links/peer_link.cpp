@@ -16,8 +16,8 @@ bool peer_link::start_attempt() {
 }
 
 void peer_link::end_attempt() {
-  if (connection())
-    connection()->has_attempt = false;
+  if (auto* established = std::get_if<up>(&state_))
+    established->has_attempt = false;
   else
     state_ = down{};
 }
@@ -36,7 +36,7 @@ void peer_link::set_up(up established) {
 
 peer_link::up peer_link::set_down(time_point now) {
   check_invariant(connection() != nullptr, "links", "the connection to node {} is closed twice", name);
-  auto ended = std::move(*connection());
+  auto ended = std::move(std::get<up>(state_));
   if (ended.has_attempt)
     state_ = connecting{};
   else

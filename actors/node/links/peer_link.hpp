@@ -43,13 +43,14 @@ public:
 
   /// Returns null unless the link is up.
   const up* connection() const { return std::get_if<up>(&state_); }
-  up* connection() { return std::get_if<up>(&state_); }
   bool has_attempt() const;
 
   /// Returns false, and changes nothing, unless the link is down and has a connector.
   bool start_attempt();
   void end_attempt();
   void set_up(up established);
+  /// Notes that the connected peer is a member.
+  void note_member() { std::get<up>(state_).is_joiner = false; }
   /// Returns the connection that has ended.
   up set_down(time_point now);
 

@@ -415,8 +415,7 @@ caf::error hosted_node::check_identity_of(const hosted_node& other) {
     if (known.is_older_copy(other.self().id, history)) {
       problem = invalid_input(older_copy_error(other.self().name));
     } else {
-      known.accept(other.self().id, other.self().name, history.current());
-      store = known.store(environment_->files());
+      store = environment_->start.accept_peer(other.environment_->start, environment_->files());
       revision = known.revision();
     }
   });
@@ -424,7 +423,7 @@ caf::error hosted_node::check_identity_of(const hosted_node& other) {
     return problem;
   if (auto failure = store())
     return runtime_failure(text_of(failure));
-  run_in_loop(options_.system, [&] { known.stored(revision); });
+  run_in_loop(options_.system, [&] { environment_->start.note_stored(revision); });
   return caf::none;
 }
 

@@ -65,7 +65,7 @@ void node_links::forget_unneeded() {
 bool node_links::on_down(const caf::down_msg& down) {
   for (auto& [other, link] : links_.all())
     if (link.connection() && link.connection()->actor->address() == down.source) {
-      links_.find(other)->refused.reset(); // Any refusal concerned another process that claimed to be this peer.
+      links_.forget_refusal(other); // Any refusal concerned another process that claimed to be this peer.
       link_down(other, text_of(down.reason));
       return true;
     }
@@ -74,8 +74,8 @@ bool node_links::on_down(const caf::down_msg& down) {
 
 void node_links::on_progress_of_peer(schema::Performed::Reader reported) {
   auto from = reported.getNode();
-  if (auto* link = links_.find(from))
-    link->slot_out = reported.getBelow();
+  if (links_.find(from))
+    links_.note_progress(from, reported.getBelow());
   else if (options_.connects)
     events_.ignored("performed", "the sender is neither the local replica nor a known peer", {{"peer", node_ref{from}}});
 }
@@ -83,15 +83,14 @@ void node_links::on_progress_of_peer(schema::Performed::Reader reported) {
 // -- connecting ---------------------------------------------------------------
 
 void node_links::connect(node_id other) {
-  auto* link = links_.find(other);
-  if (!link || !link->start_attempt())
+  if (!links_.start_attempt(other))
     return;
   auto where = links_.next_address(other, *options_.file);
   if (!where) {
     events_.delayed("hello", "the peer has no address that this node may use", {{"peer", node_ref{other}}});
     return connect_later(other);
   }
-  actor_.request(link->connector, caf::infinite, caf::connect_atom::value, where->host, where->port)
+  actor_.request(links_.find(other)->connector, caf::infinite, caf::connect_atom::value, where->host, where->port)
     .then(
       [this, other](const handle& actor) {
         if (links_.find(other))
@@ -111,11 +110,8 @@ void node_links::connect(node_id other) {
 }
 
 void node_links::connect_instead(node_id other) {
-  auto* link = links_.find(other);
-  if (!link || link->connector || link->connection() || !options_.connects)
-    return;
-  link->connector = options_.links.make_connector(link->name);
-  connect(other);
+  if (options_.connects && links_.add_connector(other))
+    connect(other);
 }
 
 void node_links::connect_to_absent() {
@@ -162,7 +158,7 @@ void node_links::link_down(node_id other, const std::string& why) {
   auto& link = *links_.find(other);
   options_.log->info("lost connection to node {0}: {1}; peer={0}", link.name, why);
   events_.changed("disconnected from a peer", why, {{"peer", node_ref{other}}});
-  auto ended = link.set_down(actor_.clock().now());
+  auto ended = links_.set_down(other, actor_.clock().now());
   actor_.demonitor(ended.actor->address());
   for (auto& role : ended.roles)
     owner_.on_peer({other, role, nullptr});
@@ -230,7 +226,7 @@ void node_links::exchange_roles(node_id other, const handle& to) {
     return;
   send_hello(other, to, accepting(), role_handles(),
              [this, other, to](const message<schema::Hello>& hello, const handles& roles) {
-               links_.find(other)->end_attempt();
+               links_.end_attempt(other);
                if (!link_up(to, *hello, roles))
                  connect_later(other);
              });
@@ -266,7 +262,7 @@ void node_links::send_hello(node_id other, const handle& to, const message<schem
 
 std::optional<std::string> node_links::check_reply(node_id other, const handle& from, schema::Hello::Reader hello) {
   auto& link = *links_.find(other);
-  link.found_instead = hello.getId() == other ? 0 : hello.getId();
+  links_.note_reached(other, hello.getId());
   if (hello.getId() != other) {
     if (hello.getNode() != link.name.c_str())
       return fmt::format("the address belongs to node '{}'", hello.getNode().cStr());
@@ -274,7 +270,7 @@ std::optional<std::string> node_links::check_reply(node_id other, const handle& 
   }
   if (links_.is_second_process(hello)) // If the first process is dead, its link closes soon, and this node connects again.
     return second_process_error(link.name);
-  link.trusted_start = start_of(hello);
+  links_.trust(other, start_of(hello));
   return examine(hello, from);
 }
 

@@ -195,6 +195,11 @@ node_manager::options startup::node_options(environment& host) const {
   return options;
 }
 
+std::function<caf::error()> startup::accept_peer(const startup& other, disk& files) {
+  known_->accept(other.self().id, other.self().name, other.known().own.current());
+  return known_->store(files);
+}
+
 std::vector<std::string> startup::warnings() const {
   auto all = members_.address_mismatches(*file_, id_);
   if (auto differs = members_.contradiction(*file_))

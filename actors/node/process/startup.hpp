@@ -67,7 +67,12 @@ public:
   const membership& members() const { return members_; }
   const std::filesystem::path& path() const { return directory_.path(); }
   const data_directory& directory() const { return directory_; }
-  peer_identities& known() const { return *known_; }
+  const peer_identities& known() const { return *known_; }
+
+  /// Remembers the current start of another node of this process. Returns the disk job that stores it.
+  std::function<caf::error()> accept_peer(const startup& other, disk& files);
+  /// Notes that this revision of `known` is durable.
+  void note_stored(uint64_t revision) { known_->stored(revision); }
 
 private:
   caf::error count_start(disk& files);

@@ -38,20 +38,22 @@ struct fixture {
 
 TEST_CASE_FIXTURE(fixture, "of two initial members, the one whose name sorts first connects, with one attempt at a time") {
   CHECK(to_connect == std::vector{c});
-  CHECK_FALSE(subject->find(a)->start_attempt());
-  CHECK(subject->find(c)->start_attempt());
-  CHECK_FALSE(subject->find(c)->start_attempt());
+  CHECK_FALSE(subject->start_attempt(a));
+  CHECK(subject->start_attempt(c));
+  CHECK_FALSE(subject->start_attempt(c));
   CHECK(subject->back_off(c, start) <= 75ms);
-  CHECK(subject->find(c)->start_attempt());
+  CHECK(subject->start_attempt(c));
   CHECK(subject->back_off(c, start) >= 100ms);
 }
 
 TEST_CASE_FIXTURE(fixture, "an attempt stays in flight while the peer's own connection comes and goes") {
   auto& link = *subject->find(c);
-  REQUIRE(link.start_attempt());
-  link.set_up({connector.ptr()});
+  REQUIRE(subject->start_attempt(c));
+  builder<schema::Hello> hello;
+  hello->setId(c);
+  subject->set_up(*hello, connector.ptr());
   CHECK(subject->leads_to(c, connector.ptr()));
-  link.set_down(start);
+  subject->set_down(c, start);
   CHECK_FALSE(subject->connection_to(c));
   CHECK(link.has_attempt());
 }

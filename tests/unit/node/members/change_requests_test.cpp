@@ -37,7 +37,7 @@ TEST_CASE_FIXTURE(fixture, "a change without a majority is not proposed, and is 
 TEST_CASE_FIXTURE(fixture, "a change that may still be decided is not refused") {
   connect(named("b"));
   remove("c");
-  links.find(named("b").id)->set_down(node.now);
+  links.set_down(named("b").id, node.now);
   for (int i = 0; i < 3; ++i, node.now += 5s)
     CHECK(remove("c") == outcome::WAITS);
   CHECK(proposals == 1);

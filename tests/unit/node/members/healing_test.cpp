@@ -16,8 +16,8 @@ struct fixture : test::member_fixture {
     successor.id = 99;
     for (auto& other : {named("b"), old, successor})
       connect(other);
-    links.find(old.id)->set_down(node.now);
-    links.find(old.id)->found_instead = successor.id;
+    links.set_down(old.id, node.now);
+    links.note_reached(old.id, successor.id);
     REQUIRE(proposes());
   }
 
@@ -32,18 +32,19 @@ struct fixture : test::member_fixture {
 TEST_CASE_FIXTURE(fixture, "a member that returns is not replaced, and its address must be dialled again afterwards") {
   connect(old);
   CHECK(subject.on_tick(node).to_dial.empty());
-  links.find(old.id)->set_down(node.now);
+  links.set_down(old.id, node.now);
   CHECK_FALSE(proposes());
   CHECK(subject.on_tick(node).to_dial == std::vector{old.id});
 }
 
 TEST_CASE_FIXTURE(fixture, "a successor must catch up before it replaces a member") {
-  links.find(successor.id)->slot_out.reset();
+  links.set_down(successor.id, node.now);
+  connect_without_progress(successor);
   CHECK_FALSE(proposes());
 }
 
 TEST_CASE_FIXTURE(fixture, "a successor does not count towards the majority that replaces a member") {
-  links.find(named("b").id)->set_down(node.now);
+  links.set_down(named("b").id, node.now);
   CHECK_FALSE(proposes());
 }
 

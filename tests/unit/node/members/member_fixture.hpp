@@ -23,15 +23,22 @@ struct member_fixture {
 
   member named(const std::string& name) const { return *node.latest().find(name); }
 
-  void connect(const member& other) {
+  void connect_without_progress(const member& other) {
     builder<schema::Hello> hello;
     hello->setId(other.id);
+    hello->setNode(other.name);
+    hello->setHost(other.host);
+    hello->setPort(other.port);
+    auto roles = hello->initRoles(static_cast<unsigned>(other.roles.size()));
+    for (unsigned i = 0; i < roles.size(); ++i)
+      roles.set(i, other.roles[i]);
     links.add_sender(*hello);
-    auto& link = *links.find(other.id);
-    link.name = other.name;
-    link.set_up(
-      {.actor = {}, .announced = {other.host, other.port}, .roles = other.roles, .is_joiner = !members.is_member(other.id)});
-    link.slot_out = 10;
+    links.set_up(*hello, {});
+  }
+
+  void connect(const member& other) {
+    connect_without_progress(other);
+    links.note_progress(other.id, 10);
   }
 
   void decide(const configuration& next) {
