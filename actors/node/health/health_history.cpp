@@ -5,8 +5,10 @@
 namespace synod {
 
 void health_history::on_timer(time_point now) {
-  if (now - std::exchange(timer_at_, now) >= health_probes::lifetime - health_probes::interval)
-    majority_at_ = leader_at_ = now;
+  if (now - std::exchange(timer_at_, now) >= health_probes::lifetime - health_probes::interval) {
+    majority_at_ = now;
+    leader_at_ = now;
+  }
 }
 
 bool health_history::note(schema::Health::Reader health, time_point now) {

@@ -146,8 +146,10 @@ bool health_probes::on_read(schema::QueryReplies::Reader replies) {
     if (replica.in_flight == 0 || replica.in_flight != replies.getNumber())
       continue;
     replica.in_flight = 0;
-    if (!replies.getRefused())
-      replica.confirmed = std::max(replica.confirmed, replica.answered = replica.asked);
+    if (!replies.getRefused()) {
+      replica.answered = replica.asked;
+      replica.confirmed = std::max(replica.confirmed, replica.answered);
+    }
     return true;
   }
   return false;

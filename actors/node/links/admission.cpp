@@ -30,7 +30,8 @@ std::optional<found_cluster> admission::on_poll(const answers& all) {
   auto has_cluster = [](auto& entry) { return entry.second.hello->getClusterId() != 0; }; // A null message reads as an empty one.
   if (own_.file.id == 0 && own_.file.may_found && std::ranges::none_of(all, has_cluster))
     return try_to_found(all);
-  first_round_ = round_ = {};
+  round_ = {};
+  first_round_ = {};
   return try_to_join(all);
 }
 

@@ -80,7 +80,8 @@ caf::error credentials::load(bool needs_users, bool needs_certificate) {
     std::erase(source.files, std::filesystem::path{});
     if (source.files.empty())
       continue;
-    source.loaded = source.polled = fingerprint_of_files(source.files);
+    source.polled = fingerprint_of_files(source.files);
+    source.loaded = source.polled;
     auto id = (this->*source.load)();
     if (!id)
       return invalid_input(source.option + (": " + text_of(id.error())));

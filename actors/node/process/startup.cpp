@@ -68,7 +68,8 @@ caf::error startup::load(disk& files) {
   if (auto problem = directory_.read(files); problem || directory_.id() == 0)
     return problem;
   id_ = directory_.id();
-  config_ = file_ = std::make_shared<const cluster>(file_with(id_, directory_.cluster_id(), directory_.shared_settings()));
+  file_ = std::make_shared<const cluster>(file_with(id_, directory_.cluster_id(), directory_.shared_settings()));
+  config_ = file_;
   if (directory_.is_empty())
     return caf::none;
   if (auto differs = disagreement(directory_.shared_settings(), shared_settings_of(*file_)))

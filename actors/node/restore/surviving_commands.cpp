@@ -106,7 +106,8 @@ void surviving_commands::add_commands(schema::Commands::Reader commands, request
     auto what = is_transaction && !all->watched().empty()                   ? effect::watching
                 : is_transaction || all->what() == operation::kind::command ? effect::command
                                                                             : effect::none;
-    commands_ += what != effect::none;
+    if (what != effect::none)
+      ++commands_;
     auto cid = commands.getFirstCid() + offset;
     mark_rare<"restore: skips a command of a session that had ended">(time > to.accepts_until);
     if (time > to.accepts_until || cid >= to.end_cid)
