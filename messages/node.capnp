@@ -170,7 +170,7 @@ struct NodeStatus {
   uptimeMs @5 :UInt64;
   credentials @6 :List(Credential);
   struct Credential {
-    option @0 :Text;         # secret-file; for a node with a gateway also users-file and resp-tls
+    option @0 :Text;         # secret-file; for a node with a port for clients also users-file and resp-tls
     id @1 :Text;             # describes what is in use and must be equal on all nodes; "none" if the option is not set
     reloadFailure @2 :Text;  # why the present files are not in use; empty otherwise
     expiry @3 :Text;         # describes a certificate in use that is invalid or expires soon; empty otherwise
@@ -189,4 +189,5 @@ struct NodeStatus {
     needsOperator @1 :Bool;  # the problem not-replaced has the cause; otherwise the replacement is in progress
     text @2 :Text;           # of the problem
   }
+  clientRoles @15 :List(Text); # the roles of the node's program that have ports, also if this node does not run them
 }

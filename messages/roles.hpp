@@ -29,6 +29,13 @@ struct peer {
   cluster_version newest{}; ///< the newest version that the node supports; not set for a node of this process
 };
 
+/// A role with `role_definition::reports_readiness` to its node, whose handle arrives as the `peer` with the role "node". The
+/// node is unready while the latest report of any role has an obstacle. Never serialized.
+struct role_readiness {
+  std::string role;
+  std::string obstacle; ///< why the role cannot serve, for /readyz; empty if the role is ready
+};
+
 /// For each slot, the pvalue with the highest ballot (pmax).
 using pvalue_map = std::map<slot_number, message<schema::Pvalue>>;
 
@@ -77,6 +84,7 @@ struct io_completed {
 } // namespace synod
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::peer)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::role_readiness)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::adopted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::preempted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::slot_in_doubt)
@@ -272,6 +280,7 @@ using node_actor =
                    caf::reacts_to<message<schema::Highest>>,                    // from an acceptor, for a probe
                    caf::reacts_to<message<schema::QueryReplies>>,               // from a replica, for a probe
                    caf::reacts_to<message<schema::Health>>,                     // from a peer, in each round
+                   caf::reacts_to<role_readiness>,                              // from a local role
                    caf::reacts_to<stopping_atom, uint32_t>,                     // that node will stop soon
                    caf::replies_to<backup_atom>::with<caf::ok_atom>,            // from synod-ctl: a backup is complete
                    caf::replies_to<health_atom>::with<message<schema::Health>>, // from the HTTP port

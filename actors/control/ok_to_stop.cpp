@@ -16,8 +16,11 @@ namespace synod::ctl {
 namespace {
 
 /// Returns why the cluster needs this node even while all others are healthy, or `nullopt` if it does not.
-std::optional<std::string> why_always_needed(const std::string& name, const std::vector<node_report>& reports) {
-  for (std::string role : {"acceptor", "leader", "replica", "gateway"}) {
+std::optional<std::string> why_always_needed(const std::string& name, const std::vector<node_report>& reports,
+                                             const std::set<std::string>& with_ports) {
+  std::vector<std::string> needed{"acceptor", "leader", "replica"};
+  needed.insert(needed.end(), with_ports.begin(), with_ports.end());
+  for (auto& role : needed) {
     auto has_role = [&](auto& report) { return report.node.has(role); };
     auto count = std::count_if(reports.begin(), reports.end(), has_role);
     if (count < (role == "acceptor" ? 3 : 2) && std::any_of(reports.begin(), reports.end(), [&](auto& report) {
@@ -43,7 +46,7 @@ int ok_to_stop(const cluster& file, const std::string& name, std::chrono::second
       if (report.status)
         reached.push_back(report.status);
     auto before = std::exchange(obstacle, why_not_stop(name, reached));
-    auto lasting = obstacle ? why_always_needed(name, reports) : std::nullopt;
+    auto lasting = obstacle ? why_always_needed(name, reports, client_roles(reached)) : std::nullopt;
     if (lasting)
       *obstacle += "; " + *lasting;
     if (!obstacle || lasting || std::chrono::steady_clock::now() >= deadline)

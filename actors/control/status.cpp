@@ -188,7 +188,12 @@ constexpr const char* legend =
   "memory: resident size of the node's process.\n";
 
 bool serves_clients(const node_report& report) {
-  return report.status && (report.node.has("replica") || report.node.has("gateway"));
+  if (!report.status)
+    return false;
+  for (auto role : report.status->getClientRoles())
+    if (report.node.has(role.cStr()))
+      return true;
+  return report.node.has("replica");
 }
 
 std::string verdict_of(reports_ref reports, const std::vector<cluster_problem>& problems) {

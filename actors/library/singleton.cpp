@@ -31,6 +31,8 @@ message<schema::RoleStatus> with_entries(schema::RoleStatus::Reader status, sche
 
 role_definition singleton(role_definition role, singleton_options options) {
   const singleton_election trial{{role.name, options.ttl, 0}, nullptr}; // Throws if the name or the ttl is invalid.
+  if (!role.ports.empty() || role.wants_health || role.reports_readiness)
+    throw std::invalid_argument{"singleton '" + role.name + "' cannot have ports, wants_health or reports_readiness"};
   role.options.push_back({ttl_option, option_spec::kind::duration, std::to_string(options.ttl.count()) + "ms",
                           "another node takes over after it has seen no renewal for this time",
                           singleton_election::min_ttl.count(), singleton_election::max_ttl.count()});

@@ -108,7 +108,7 @@ http::response dev_page::act(const std::string& action, const std::string& node,
   if (action == "send") {
     recorder_.note("client", fmt::format("client -> {}: {}", node, command.substr(0, 80)));
     auto send = [this, node, command] {
-      auto reply = send_inline(controls_.clients_at(node), command + "\r\n");
+      auto reply = send_inline(controls_.clients_at(node, "resp"), command + "\r\n");
       return fmt::format("client: {} returns {}", command.substr(0, 80), reply.substr(0, 200));
     };
     ++commands_;

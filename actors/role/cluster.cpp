@@ -46,6 +46,11 @@ bool is_ip_address(const std::string& host) {
   return ::inet_pton(AF_INET, host.c_str(), &any) == 1 || ::inet_pton(AF_INET6, host.c_str(), &any) == 1;
 }
 
+const client_port* node_description::port(const std::string& key) const {
+  auto found = std::ranges::find(ports, key, &client_port::key);
+  return found == ports.end() ? nullptr : &*found;
+}
+
 bool node_description::has(const std::string& role) const {
   return std::find(roles.begin(), roles.end(), role) != roles.end();
 }

@@ -27,23 +27,34 @@ bool is_loopback(const std::string& host);
 
 bool is_ip_address(const std::string& host);
 
+/// A port at which a role serves clients: the keys `KEY` and `KEY-listen` of a `[[node]]` table.
+struct client_port {
+  std::string key;
+  std::string role;                 ///< the role whose definition asks for the port
+  endpoint address;                 ///< where clients connect
+  std::optional<endpoint> listen{}; ///< the address to bind instead of `address`; may be a wildcard
+
+  const endpoint& to_bind() const { return listen ? *listen : address; }
+};
+
 /// One `[[node]]` table of the cluster file.
 struct node_description {
   std::string name;
   node_id id = 0;
-  endpoint address;             ///< for connections from other nodes
-  std::optional<endpoint> resp; ///< for Redis clients; set if the node has a gateway
+  endpoint address;               ///< for connections from other nodes
+  std::vector<client_port> ports; ///< for the clients of the node's roles
   std::vector<std::string> roles;
-  std::optional<endpoint> listen{};      ///< the address to bind instead of `address`; may be a wildcard
-  std::optional<endpoint> resp_listen{}; ///< the address to bind instead of `resp`
-  std::optional<endpoint> http{};        ///< the address to bind for health checks and metrics
+  std::optional<endpoint> listen{}; ///< the address to bind instead of `address`; may be a wildcard
+  std::optional<endpoint> http{};   ///< the address to bind for health checks and metrics
 
   bool has(const std::string& role) const;
   bool has_paxos_role() const { return has("acceptor") || has("leader") || has("replica"); }
   /// Returns the address to bind for connections from other nodes.
   const endpoint& node_port() const { return listen ? *listen : address; }
-  /// Returns the address to bind for clients. Requires `resp`.
-  const endpoint& client_port() const { return resp_listen ? *resp_listen : *resp; }
+  /// Returns the port with that key, or null if the node has none.
+  const client_port* port(const std::string& key) const;
+  /// Returns whether a role of the node has a port. Such a node needs users, a certificate and some replica.
+  bool serves_clients() const { return !ports.empty(); }
 };
 
 /// Returns a non-zero hash of the name. It stands in for a node's id until a data directory or a configuration provides that.

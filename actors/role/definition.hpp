@@ -36,6 +36,23 @@ struct role_context {
   remote_actors actors{};                        ///< looks up and spawns actors on any node
   std::string role{};                            ///< the role's name
   std::shared_ptr<const synod::tenure> tenure{}; ///< set if the role runs as a singleton (library/singleton.hpp)
+
+  /// Opens one of `role_definition::ports`. Returns an error if the node lacks the key, or cannot bind the address.
+  caf::expected<std::shared_ptr<sockets>> listen(const std::string& key) const {
+    if (auto* port = self.self().port(key))
+      return environment->listen(*port);
+    return caf::make_error(caf::sec::invalid_argument, "the node has no port '" + key + "'; see role_definition::ports");
+  }
+};
+
+/// Asks for a port for clients. The port uses TLS if the cluster file has `[resp-tls]`. The role must demand a login while
+/// `environment::users` is not null, because the check of the cluster file relies on that for addresses that others can reach.
+struct port_spec {
+  /// A role with ports should have this option, and refuse further clients. The node reserves that many sockets for each port.
+  static constexpr const char* max_clients_option = "max-clients";
+
+  std::string key;          ///< of the address in a `[[node]]` table; `KEY-listen` may name another address to bind
+  bool is_optional = false; ///< a node with the role may omit the key; `node_description::port` then returns null
 };
 
 /// A result of verifying a data directory.
@@ -93,6 +110,13 @@ struct role_definition {
   /// True if the role needs the other roles to finish its work. Before a clean stop, it then gets an exit message with the reason
   /// `normal`, and must quit with `user_shutdown` within a few seconds.
   bool drains = false;
+  /// The ports that `spawn` opens. A node with a port is ready only while some replica serves it, and `synod-ctl ok-to-stop`
+  /// requires another ready node with the role.
+  std::vector<port_spec> ports = {};
+  /// True if the role gets `message<schema::Health>` from its node, five times a second and after important changes.
+  bool wants_health = false;
+  /// True if the role sends `role_readiness` to its node. The node is unready until the first such message.
+  bool reports_readiness = false;
 };
 
 /// Describes a state machine that a cluster file can select by `name`. Register the definition with `registry::add`.

@@ -61,8 +61,8 @@ public:
   /// Returns the node's data directory. A role that stores data creates its own subdirectory.
   virtual const std::filesystem::path& data_directory() const = 0;
 
-  /// Returns a listening socket for clients, or an error if the address cannot be used.
-  virtual caf::expected<std::shared_ptr<sockets>> listen(const endpoint& where) = 0;
+  /// Returns a listening socket for clients, or an error if the address cannot be used. Roles call `role_context::listen`.
+  virtual caf::expected<std::shared_ptr<sockets>> listen(const client_port& port) = 0;
 
   /// Returns the users that may log in, or null if clients need no password. Returns another table after each change.
   virtual std::shared_ptr<const user_table> users() const { return nullptr; }

@@ -7,7 +7,8 @@
 
 namespace synod {
 
-/// Callbacks for sockets. They run in the actors' thread, never during an actor's message handler.
+/// Callbacks for sockets. They run in the actors' thread, but not as message handlers, so they must not make requests.
+/// `on_close` may also run inside a call of `sockets::close` or `sockets::send`.
 class socket_handler {
 public:
   virtual ~socket_handler() = default;

@@ -1,4 +1,4 @@
-// The users that may log in at a gateway or an HTTP port.
+// The users that may log in at the port of a role or at an HTTP port.
 #pragma once
 
 #include <caf/expected.hpp>

@@ -63,7 +63,8 @@ void read_cluster_file(sample_folder& from) {
         from.results.push_back(fmt::format("option {}.{} => {}", table, name, value));
   for (auto& node : from.config.nodes)
     from.results.push_back(fmt::format("node {} => {} {} {}", node.name, to_string(node.node_port()),
-                                       node.resp ? to_string(node.client_port()) : "-", fmt::join(node.roles, " ")));
+                                       node.port("resp") ? to_string(node.port("resp")->to_bind()) : "-",
+                                       fmt::join(node.roles, " ")));
 }
 
 std::vector<std::string> results_of(const fs::path& folder) {

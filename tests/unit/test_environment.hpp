@@ -28,7 +28,7 @@ public:
   uint64_t random() override { return ++randoms_; }
   disk& files() override { return *files_; }
   const std::filesystem::path& data_directory() const override { return directory_; }
-  caf::expected<std::shared_ptr<sockets>> listen(const endpoint&) override { return caf::sec::cannot_open_port; }
+  caf::expected<std::shared_ptr<sockets>> listen(const client_port&) override { return caf::sec::cannot_open_port; }
   std::unique_ptr<state_machine> make_state_machine() override { return nullptr; }
   spdlog::logger& log() override { return log_; }
   bool wants_events() override { return true; }

@@ -50,8 +50,8 @@ caf::expected<std::vector<server_access>> gateways_for(const import_options& opt
   std::vector<redis_url> urls;
   if (config) {
     for (auto& gateway : config->nodes)
-      if (gateway.resp && (node.empty() || gateway.name == node))
-        urls.push_back({*gateway.resp, config->resp_tls.has_value()});
+      if (auto* resp = gateway.port("resp"); resp && (node.empty() || gateway.name == node))
+        urls.push_back({resp->address, config->resp_tls.has_value()});
     if (urls.empty())
       return invalid_input("the cluster file has no node " + (node.empty() ? "" : "'" + node + "' ") + "with a gateway");
   } else {

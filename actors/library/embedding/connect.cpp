@@ -30,7 +30,7 @@ public:
   std::chrono::nanoseconds boot_clock() const override { unsupported(); }
   disk& files() override { unsupported(); }
   const std::filesystem::path& data_directory() const override { unsupported(); }
-  caf::expected<std::shared_ptr<sockets>> listen(const endpoint&) override { unsupported(); }
+  caf::expected<std::shared_ptr<sockets>> listen(const client_port&) override { unsupported(); }
   std::unique_ptr<state_machine> make_state_machine() override { unsupported(); }
 
 private:

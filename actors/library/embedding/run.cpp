@@ -148,13 +148,12 @@ sigset_t block_signals(on_hangup hangup) {
   return waited_for;
 }
 
-/// Raises the limit on open files to the hard limit, and lowers max-clients to fit it. Exits with an error if the limit is too
-/// low to start, because a library might otherwise abort without a message. The counts are those in this process.
-/// Returns a text for the log if it has lowered max-clients, or else `nullopt`.
-std::optional<std::string> raise_descriptor_limit(cluster& config, size_t nodes, size_t gateways, size_t http_ports) {
+/// Raises the limit on open files to the hard limit. Returns how many clients each port may have. Exits with an error if the
+/// limit is too low to start, because a library might otherwise abort without a message. The counts are those in this process.
+rlim_t raise_descriptor_limit(const cluster& config, size_t nodes, size_t client_ports, size_t http_ports) {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
-    return std::nullopt;
+    return RLIM_INFINITY;
   if (auto raised = rlimit{limit.rlim_max, limit.rlim_max}; ::setrlimit(RLIMIT_NOFILE, &raised) == 0)
     limit = raised;
   constexpr rlim_t min_clients = 2;
@@ -163,23 +162,35 @@ std::optional<std::string> raise_descriptor_limit(cluster& config, size_t nodes,
     auto share = open_files / nodes;
     auto strangers = config.users_file.empty() ? 0 : socket_server::spare_sockets_for(share);
     return 24 + 2 * config.nodes.size() + nodes * (11 + listener::max_pending_for(share))
-           + gateways * (socket_server::max_arriving_for(share) + strangers) + http_ports * descriptors_of_http_port(share);
+           + client_ports * (socket_server::max_arriving_for(share) + strangers) + http_ports * descriptors_of_http_port(share);
   };
-  auto min_open_files = reserved_of(0) + gateways * min_clients;
+  auto min_open_files = reserved_of(0) + client_ports * min_clients;
   if (limit.rlim_cur < min_open_files)
     flush_and_exit(failure(fmt::format("{}the limit on open files is too low: found {} (ulimit -n), expected at least {}",
                                        error_prefix, limit.rlim_cur, min_open_files)));
-  auto found = config.role_options.find("gateway");
-  if (limit.rlim_cur == RLIM_INFINITY || gateways == 0 || found == config.role_options.end())
-    return std::nullopt;
+  if (limit.rlim_cur == RLIM_INFINITY || client_ports == 0)
+    return RLIM_INFINITY;
   auto reserved = std::max<rlim_t>(reserved_of(limit.rlim_cur), std::min<rlim_t>(256, limit.rlim_cur / 4));
-  auto for_clients = std::max(min_clients, (limit.rlim_cur - std::min(limit.rlim_cur, reserved)) / gateways);
-  auto wanted = found->second.number("max-clients");
-  if (for_clients >= static_cast<rlim_t>(wanted))
-    return std::nullopt;
-  found->second.set("max-clients", static_cast<int64_t>(for_clients));
-  return fmt::format("this process is limited to {} open files (ulimit -n): max-clients is {}, not {}", limit.rlim_cur,
-                     for_clients, wanted);
+  return std::max(min_clients, (limit.rlim_cur - std::min(limit.rlim_cur, reserved)) / client_ports);
+}
+
+/// Shares the open files of this process among the ports of the nodes that it hosts, and lowers max-clients to fit. Returns a
+/// text for each lowered option.
+std::vector<std::string> fit_into_descriptors(cluster& config, const std::vector<node_description>& hosted, size_t http_ports) {
+  std::vector<client_port> ports;
+  for (auto& node : hosted)
+    ports.insert(ports.end(), node.ports.begin(), node.ports.end());
+  auto for_clients = raise_descriptor_limit(config, hosted.size(), ports.size(), http_ports);
+  std::vector<std::string> lowered;
+  for (auto& port : ports) {
+    auto& options = config.role_options.at(port.role);
+    if (!options.all().contains("max-clients") || static_cast<rlim_t>(options.number("max-clients")) <= for_clients)
+      continue;
+    lowered.push_back(fmt::format("this process is limited to {} open files (ulimit -n): {}.max-clients is {}, not {}",
+                                  ::sysconf(_SC_OPEN_MAX), port.role, for_clients, options.number("max-clients")));
+    options.set("max-clients", static_cast<int64_t>(for_clients));
+  }
+  return lowered;
 }
 
 /// Waits for SIGTERM, SIGINT or SIGHUP on its own thread, for the life of the process.
@@ -240,10 +251,14 @@ void print_dev_banner(const registry& known, const process& running, const clust
   std::cout << "Synod " << release_version << ": " << config.nodes.size() << " nodes in this process, data in " << where << "\n";
   std::optional<endpoint> first;
   for (auto& node : config.nodes)
-    if (auto clients = running.clients_at(node.name)) {
-      std::cout << "  node " << node.name << ": Redis clients at " << to_string(*clients) << "\n";
-      first = first ? first : clients;
-    }
+    for (auto& port : node.ports)
+      if (auto clients = running.clients_at(node.name, port.key)) {
+        auto is_redis = port.key == "resp";
+        std::cout << "  node " << node.name << ": " << (is_redis ? "Redis" : port.key) << " clients at " << to_string(*clients)
+                  << "\n";
+        if (is_redis && !first)
+          first = clients;
+      }
   if (auto address = http ? (config.http_tls ? "https://" : "http://") + to_string(*http) : ""; http)
     std::cout << "  health and metrics: " << address << "/readyz, " << address << "/metrics\n"
               << (known.page() ? "Watch Paxos at work: " + address + "\n" : "");
@@ -262,21 +277,23 @@ void fit_into_memory(cluster& config) {
       options.set(name, std::min(options.number(name), std::max<int64_t>(1, mebibytes / divisor) << 20));
 }
 
-/// Lets a container publish the Redis ports. Sentinel still names their loopback addresses, which then work on the host.
+/// Lets a container publish the ports for clients. Sentinel still names their loopback addresses, which then work on the host.
 void listen_on_every_address(cluster& config) {
   for (auto& node : config.nodes)
-    if (node.resp && !node.resp_listen && is_loopback(node.resp->host))
-      node.resp_listen = endpoint{"0.0.0.0", node.resp->port};
+    for (auto& port : node.ports)
+      if (!port.listen && is_loopback(port.address.host))
+        port.listen = endpoint{"0.0.0.0", port.address.port};
 }
 
 /// Opens the port that serves all nodes of synod-dev. A busy default port is no error, because the user may not need it.
 std::optional<endpoint> open_dev_http(process& running, const cluster& config, std::optional<uint16_t> wanted,
                                       bool in_container) {
-  auto first =
-    std::find_if(config.nodes.begin(), config.nodes.end(), [](auto& node) { return node.resp && node.resp->port > 0; });
-  auto port = wanted.value_or(first == config.nodes.end() ? 0 : first->resp->port - 1);
+  auto first = std::find_if(config.nodes.begin(), config.nodes.end(),
+                            [](auto& node) { return node.serves_clients() && node.ports.front().address.port > 0; });
+  auto port = wanted.value_or(first == config.nodes.end() ? 0 : first->ports.front().address.port - 1);
   auto is_used = std::any_of(config.nodes.begin(), config.nodes.end(), [port](auto& node) {
-    return node.node_port().port == port || (node.resp && node.client_port().port == port);
+    return node.node_port().port == port
+           || std::ranges::any_of(node.ports, [port](auto& other) { return other.to_bind().port == port; });
   });
   auto bound = running.open_dev_http(is_used && !wanted ? uint16_t{0} : port, in_container);
   if (!bound && (wanted || bound.error() == caf::sec::invalid_argument))
@@ -339,6 +356,7 @@ int run_node(const registry& known, int argc, char** argv) try {
       return report_removed(name, options.data_directory);
   process* running = nullptr;
   std::chrono::milliseconds drain_time{0};
+  std::vector<client_port> ports;
   auto hooks = hooks_for(options);
   hooks.process_options.service.report_status = [](const std::string& text) { notify_service_manager("STATUS=" + text); };
   hooks.process_options.service.leave = [] { ::kill(::getpid(), SIGTERM); };
@@ -346,8 +364,9 @@ int run_node(const registry& known, int argc, char** argv) try {
   hooks.adjust = [&](cluster& config) {
     auto& self = *config.find(name);
     drain_time = config.drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0});
-    if (auto lowered = raise_descriptor_limit(config, 1, self.has("gateway"), self.http.has_value()))
-      print_warning(*lowered);
+    ports = self.ports;
+    for (auto& text : fit_into_descriptors(config, {self}, self.http.has_value()))
+      print_warning(text);
   };
   hooks.before_start = [&](process& created, const cluster&) { running = &created; };
   basic_node node{&known, nullptr, {{}, options.config_file, name, options.data_directory, options.secret_file}, &hooks};
@@ -357,8 +376,9 @@ int run_node(const registry& known, int argc, char** argv) try {
   }
   signal.mark_started(*running, drain_time);
   std::cout << "ready node=" << name;
-  if (auto clients = running->clients_at(name))
-    std::cout << " resp=" << to_string(*clients);
+  for (auto& port : ports)
+    if (auto clients = running->clients_at(name, port.key))
+      std::cout << ' ' << port.key << '=' << to_string(*clients);
   std::cout << std::endl;
   notify_service_manager("READY=1");
   signal.wait();
@@ -391,8 +411,7 @@ int run_dev(const registry& known, int argc, char** argv) try {
     listen_on_every_address(*config);
   auto waited_for = block_signals(on_hangup::stop); // The terminal was closed.
   auto http_ports = std::count_if(config->nodes.begin(), config->nodes.end(), [](auto& node) { return node.http.has_value(); });
-  auto lowered = raise_descriptor_limit(*config, config->nodes.size(), config->nodes_with("gateway").size(),
-                                        1 + static_cast<size_t>(http_ports));
+  auto lowered = fit_into_descriptors(*config, config->nodes, 1 + static_cast<size_t>(http_ports));
   if (options.data_directory.empty())
     options.data_directory = temporary_directory = make_temporary_directory("synod-dev");
   auto& signal = *new signal_waiter{waited_for, on_hangup::stop}; // Never freed, because its thread never ends.
@@ -408,9 +427,10 @@ int run_dev(const registry& known, int argc, char** argv) try {
   signal.mark_started(*running, {}); // All nodes stop together, so clients have nowhere else to go.
   print_dev_banner(known, *running, *config, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"),
                    http);
-  if (lowered) // Without a cluster file, nobody has asked for that many clients. A gateway warns when it refuses one.
+  for (auto& text :
+       lowered) // Without a cluster file, nobody has asked for that many clients. A gateway warns when it refuses one.
     make_logger(config->name, options.log_level, options.log_json)
-      ->log(options.config_file.empty() ? spdlog::level::info : spdlog::level::warn, *lowered);
+      ->log(options.config_file.empty() ? spdlog::level::info : spdlog::level::warn, text);
   signal.wait();
   nodes.shut_down();
   flush_and_exit(exit_status::clean);

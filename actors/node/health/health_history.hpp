@@ -12,7 +12,7 @@ public:
   using time_point = health_probes::time_point;
 
   health_history(const node_description& self, time_point now)
-    : needs_leader_{self.has("replica") || self.has("gateway")}, started_{now} {}
+    : needs_leader_{self.has("replica") || self.serves_clients()}, started_{now} {}
 
   /// Call it every `health_probes::interval`, so that a pause of this process does not count as an absence of the others.
   void on_timer(time_point now);

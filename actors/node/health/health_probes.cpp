@@ -90,7 +90,7 @@ std::vector<health_probes::probe> health_probes::due(time_point now) {
 bool health_probes::needs_other_replicas() const {
   auto local = replicas_.find(self_.id);
   auto has_failed = local != replicas_.end() && local->second.failed_rounds >= max_failed_rounds;
-  return self_.has("gateway") && (!self_.has("replica") || has_failed);
+  return self_.serves_clients() && (!self_.has("replica") || has_failed);
 }
 
 message<schema::Health> health_probes::end_round(const configuration& members, const node_set& active, time_point now) {
@@ -112,7 +112,7 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
   return health.finish();
 }
 
-/// Commands wait for the replica that their gateway uses, and for the one that proposes.
+/// Commands wait for the replica that their client uses, and for the one that proposes.
 void health_probes::count_pauses(const node_set& active, schema::Health::Builder health, time_point now) {
   for (auto& [node, replica] : replicas_) {
     if (!replica.is_paused || !active.contains(node))
@@ -162,6 +162,13 @@ void health_probes::on_report(const message<schema::Performed>& report) {
   }
 }
 
+void health_probes::on_readiness(const role_readiness& reported) {
+  if (reported.obstacle.empty())
+    obstacles_.erase(reported.role);
+  else
+    obstacles_[reported.role] = reported.obstacle;
+}
+
 void health_probes::clear() {
   acceptors_.clear();
   replicas_.clear();
@@ -202,7 +209,8 @@ bool health_probes::is_busy(const configuration& members, time_point now) const 
   auto may_serve = [this](auto& entry) {
     return (self_.has("replica") ? entry.first == self_.id : !links_.is_lost(entry.first)) && !is_quarantined(entry.second);
   };
-  return !is_stopping() && members.find(self_.id) && !is_cut_off(members, now) && std::ranges::any_of(replicas_, may_serve);
+  return !is_stopping() && obstacles_.empty() && members.find(self_.id) && !is_cut_off(members, now)
+         && std::ranges::any_of(replicas_, may_serve);
 }
 
 /// Returns the local replica, or on a node without one any usable replica. Returns null if there is none.
@@ -220,7 +228,7 @@ std::string health_probes::why_no_reads(const configuration& members, time_point
     return members.has_removed(self_.id) ? "removed: the node is no longer a member"
            : members.find(self_.name)    ? "joining: the node waits to replace the member of its name"
                                          : "joining: the node becomes a member with synod-ctl apply";
-  if (!self_.has("replica") && !self_.has("gateway"))
+  if (!self_.has("replica") && !self_.serves_clients())
     return !self_.has("acceptor") || answering(members, now).contains(self_.id) ? "" : "silent: the acceptor does not answer";
   auto* replica = serving_replica(members, now);
   if (!self_.has("replica") && replica)
@@ -297,6 +305,8 @@ message<schema::Health> health_probes::judge(const configuration& members, const
 void health_probes::write_health(schema::Health::Builder health, const configuration& members, const node_set& linked,
                                  time_point now) const {
   auto no_reads = why_no_reads(members, now);
+  if (no_reads.empty() && !obstacles_.empty())
+    no_reads = fmt::format("role {}: {}", obstacles_.begin()->first, obstacles_.begin()->second);
   health.setNoReads(no_reads);
   health.setIsCutOff(is_cut_off(members, now));
   health.setIsBusy(!no_reads.empty() && is_busy(members, now));

@@ -18,7 +18,7 @@ namespace synod {
 ///
 /// - AskHighest to each acceptor. The replies show whether a majority answers, and how many acceptors the cluster can spare. A
 ///   read alone would not show that, because it needs only a quorum, and with a lease no acceptor at all.
-/// - A read at the local replica, which shares its read round with the reads of clients. A node with a gateway also reads at the
+/// - A read at the local replica, which shares its read round with the reads of clients. A node with clients also reads at the
 ///   other replicas if it has no replica, or one that does not serve.
 ///
 /// An answer counts for `lifetime` from the moment when its probe was sent. A node therefore turns unready within that time, and
@@ -66,6 +66,8 @@ public:
   void on_report(const message<schema::Performed>& report);
   /// Notes that this node or another one is about to stop. For another node, the note lasts until it disconnects.
   void on_stopping(node_id node) { stopping_.insert(node); }
+  /// Keeps the node unready until the same role reports no obstacle.
+  void on_readiness(const role_readiness& reported);
   bool is_stopping() const { return stopping_.contains(self_.id); }
 
   /// Returns when the latest read that the local replica has answered was sent, or `nullopt` if there is none.
@@ -126,6 +128,7 @@ private:
   std::map<node_id, acceptor_state> acceptors_;
   std::map<node_id, replica_state> replicas_;
   std::set<node_id> stopping_;
+  std::map<std::string, std::string> obstacles_; // by local role
   uint64_t reads_ = 0;
 };
 

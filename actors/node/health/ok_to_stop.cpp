@@ -111,13 +111,23 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
                      [&](auto& status) { return runs_role(status, role) && quorum.satisfied_by(voters_seen_by(status)); }))
       return fmt::format("no other ready {} reaches a majority of the remaining acceptors{}", role, causes);
   auto* stopping = members.find(name);
-  auto takes_clients = [&](auto& status) {
-    return status->getNode() != name.c_str() && runs_role(status, "gateway") && status->hasHealth()
-           && status->getHealth().getNoReads().size() == 0;
-  };
-  if (stopping && stopping->has("gateway") && std::none_of(reached.begin(), reached.end(), takes_clients))
-    return "no other gateway is ready for clients" + causes;
+  for (auto& role : client_roles(reached)) {
+    auto takes_clients = [&](auto& status) {
+      return status->getNode() != name.c_str() && runs_role(status, role.c_str()) && status->hasHealth()
+             && status->getHealth().getNoReads().size() == 0;
+    };
+    if (stopping && stopping->has(role) && std::none_of(reached.begin(), reached.end(), takes_clients))
+      return fmt::format("no other {} is ready for clients{}", role, causes);
+  }
   return std::nullopt;
+}
+
+std::set<std::string> client_roles(const std::vector<node_status>& reached) {
+  std::set<std::string> names;
+  for (auto& status : reached)
+    for (auto role : status->getClientRoles())
+      names.emplace(role.cStr());
+  return names;
 }
 
 } // namespace synod

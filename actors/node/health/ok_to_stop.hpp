@@ -5,6 +5,7 @@
 #include "synod/messages/node.capnp.h"
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,11 +15,14 @@ namespace synod {
 /// answered, and may include that node.
 ///
 /// A node may stop if a ready replica and a ready leader remain, and both reach a quorum of the remaining acceptors. An acceptor
-/// counts if its node is ready and not about to stop, and its disk can take a vote. A node with a gateway also needs another
-/// ready gateway. The answer describes one moment, so two callers may both get a yes.
+/// counts if its node is ready and not about to stop, and its disk can take a vote. Each role with a port must also run on
+/// another ready node. The answer describes one moment, so two callers may both get a yes.
 ///
 /// A slow disk does not count if it takes more than three times as long as that of the node `name`. Nodes with equally slow
 /// disks may therefore stop.
 std::optional<std::string> why_not_stop(const std::string& name, const std::vector<message<schema::NodeStatus>>& reached);
+
+/// Returns the roles that have ports, according to the programs of these nodes.
+std::set<std::string> client_roles(const std::vector<message<schema::NodeStatus>>& reached);
 
 } // namespace synod

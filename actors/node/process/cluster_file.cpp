@@ -20,6 +20,8 @@ namespace {
 
 constexpr size_t max_nodes = 64;
 constexpr size_t max_name_bytes = 64;
+/// Release 0.9.0 has accepted this port on any node, also if no role opens it.
+constexpr const char* tolerated_port = "resp";
 
 bool is_name(const std::string& text) {
   return !text.empty() && text.size() <= max_name_bytes && std::all_of(text.begin(), text.end(), [](char c) {
@@ -42,6 +44,7 @@ public:
       auto document = toml::parse(text, file_);
       if (!secret_file_.empty())
         read_secret({}, "--secret-file", secret_file_, false);
+      collect_port_keys();
       read_document(document);
       check();
       check_contradictions(document);
@@ -87,6 +90,25 @@ private:
     auto* hint = in.starts_with('[') ? ". Keys for the whole cluster belong above the first table" : "";
     refuse(where, "unknown key '" + key + "' in " + in + "; expected one of: " + (list.empty() ? "(no keys)" : list) + hint);
   }
+
+  void collect_port_keys() {
+    for (auto& [name, role] : known_.roles())
+      for (auto& port : role.ports)
+        add_port_key(name, port);
+    if (!is_node_key(tolerated_port))
+      add_port_key("", {tolerated_port});
+  }
+
+  void add_port_key(const std::string& role, const port_spec& port) {
+    for (auto& key : {port.key, port.key + "-listen"}) {
+      if (is_node_key(key))
+        refuse({}, fmt::format("role '{}' of this program asks for the key '{}', which is in use; rename its port", role, key));
+      node_keys_.push_back(key);
+    }
+    ports_.emplace_back(role, port);
+  }
+
+  bool is_node_key(const std::string& key) const { return std::ranges::count(node_keys_, key) > 0; }
 
   void read_document(const toml::table& document) {
     std::vector<std::string> tables{"cluster",          "allow-plain-traffic", "secret-file", "users-file", "[resp-tls]",
@@ -315,14 +337,17 @@ private:
           refuse(value.source(), "key 'address': expected an address at which other nodes reach this one, found '"
                                    + text(value, name) + "', which is a wildcard address; the key 'listen' accepts one");
         node.address = *where;
-      } else if (name == "resp" || name == "http") {
-        (name == "resp" ? node.resp : node.http) = read_client_address(value, name);
+      } else if (name == "http") {
+        node.http = read_client_address(value, name);
       } else if (name == "roles") {
         read_roles(value, node);
-      } else if (name != "listen" && name != "resp-listen") {
-        unknown_key(key.source(), name, "[[node]]", {"name", "address", "listen", "resp", "resp-listen", "http", "roles"});
       }
     }
+    // A tool cannot know the ports of a role that it lacks.
+    auto knows_roles = std::ranges::all_of(node.roles, [this](auto& role) { return known_.role(role) != nullptr; });
+    for (auto&& [key, value] : table)
+      if (std::string name{key.str()}; knows_roles && !is_node_key(name))
+        unknown_key(key.source(), name, "[[node]]", node_keys_);
     for (auto* needed : {"name", "address", "roles"})
       if (!table.contains(needed))
         refuse(table.source(), std::string{"a [[node]] without '"} + needed + "'");
@@ -334,15 +359,35 @@ private:
     node.id = id_of_name(node.name);
     while (result_.find(node.id))
       ++node.id;
-    if (node.has("gateway") && !node.resp)
-      refuse(table.source(), "node '" + node.name + "' has a gateway and no 'resp': expected resp = \"HOST:PORT\"");
     if (auto* given = table.get("listen"))
       node.listen = read_listen(*given, "listen", node.address);
-    if (auto* given = table.get("resp-listen"))
-      node.resp_listen = read_listen(*given, "resp-listen", node.resp);
     register_addresses(table, node);
+    for (auto& [role, port] : ports_)
+      read_port(table, role, port, node);
     node_lines_.push_back(table.source());
     result_.nodes.push_back(std::move(node));
+  }
+
+  void read_port(const toml::table& table, const std::string& role, const port_spec& spec, node_description& node) {
+    auto listen_key = spec.key + "-listen";
+    auto* address = table.get(spec.key);
+    auto* to_bind = table.get(listen_key);
+    if (!address && node.has(role) && !spec.is_optional)
+      refuse(table.source(),
+             fmt::format("node '{0}' has a {1} and no '{2}': expected {2} = \"HOST:PORT\"", node.name, role, spec.key));
+    if (!address && to_bind)
+      refuse(to_bind->source(), fmt::format("key '{}': expected also the key '{}'", listen_key, spec.key));
+    if (!address)
+      return;
+    client_port port{spec.key, role, read_client_address(*address, spec.key)};
+    if (to_bind)
+      port.listen = read_listen(*to_bind, listen_key, port.address);
+    register_address(*address, spec.key, node, port.address);
+    note_exposed("clients", table, to_bind ? listen_key : spec.key, node, port.to_bind());
+    if (node.has(role))
+      node.ports.push_back(std::move(port));
+    else if (spec.key != tolerated_port)
+      refuse(address->source(), fmt::format("key '{}': expected also the role '{}' on node '{}'", spec.key, role, node.name));
   }
 
   endpoint read_client_address(const toml::node& value, const std::string& key) const {
@@ -355,14 +400,12 @@ private:
   }
 
   /// Reads "HOST" or "HOST:PORT". The default port is the announced one.
-  endpoint read_listen(const toml::node& value, const std::string& key, const std::optional<endpoint>& announced) const {
-    if (!announced)
-      refuse(value.source(), "key '" + key + "': expected also the key 'resp'");
+  endpoint read_listen(const toml::node& value, const std::string& key, const endpoint& announced) const {
     auto given = text(value, key);
-    auto where = is_ip_address(given) ? endpoint{given, announced->port} : parse_endpoint(given);
+    auto where = is_ip_address(given) ? endpoint{given, announced.port} : parse_endpoint(given);
     if (!where && given.find_first_not_of("0123456789") != given.npos) // A bare number would be resolved as an IPv4 address.
-      where = parse_endpoint(given + ":" + std::to_string(announced->port));
-    if (!where || (where->port == 0 && announced->port != 0))
+      where = parse_endpoint(given + ":" + std::to_string(announced.port));
+    if (!where || (where->port == 0 && announced.port != 0))
       refuse(value.source(), "key '" + key + "': expected \"HOST\" or \"HOST:PORT\", found '" + given + "'");
     return {plain_host(where->host), where->port};
   }
@@ -375,10 +418,6 @@ private:
       note_exposed("address", table, "listen", node, *node.listen);
     if (node.http)
       register_address(*table.get("http"), "http", node, *node.http);
-    if (!node.resp)
-      return;
-    register_address(*table.get("resp"), "resp", node, *node.resp);
-    note_exposed("resp", table, node.resp_listen ? "resp-listen" : "resp", node, node.client_port());
   }
 
   void note_exposed(const std::string& port, const toml::table& table, const std::string& key, const node_description& node,
@@ -438,7 +477,7 @@ private:
       refuse_if_exposed("address",
                         "the cluster has no secret: expected a loopback address, or a secret-file (synod-ctl make-secret)");
     if (!result_.allow_plain_traffic && (result_.users_file.empty() || !result_.resp_tls))
-      refuse_if_exposed("resp",
+      refuse_if_exposed("clients",
                         std::string{result_.users_file.empty() ? "clients need no password" : "passwords are not encrypted"}
                           + ": expected a loopback address, or both users-file and [resp-tls], or allow-plain-traffic = true"
                             " on a trusted network");
@@ -458,6 +497,8 @@ private:
   std::string file_;
   const registry& known_;
   std::filesystem::path secret_file_; // overrides the key `secret-file`; may be empty
+  std::vector<std::string> node_keys_{"name", "address", "listen", "http", "roles"};
+  std::vector<std::pair<std::string, port_spec>> ports_; // with the names of their roles
   cluster result_;
   std::vector<toml::source_region> node_lines_;
   std::map<std::string, address_use> used_addresses_;
@@ -489,7 +530,7 @@ cluster dev_cluster(size_t count, uint16_t first_port, const registry& known) {
     result.nodes.push_back({std::string(1, static_cast<char>('a' + i)),
                             static_cast<node_id>(i + 1),
                             {"127.0.0.1", 0},
-                            endpoint{"127.0.0.1", static_cast<uint16_t>(first_port + i)},
+                            {client_port{"resp", "gateway", {"127.0.0.1", static_cast<uint16_t>(first_port + i)}}},
                             {"replica", "leader", "acceptor", "gateway"}});
   for (auto& [name, role] : known.roles())
     result.role_options.emplace(name, option_values{role.options});

@@ -34,7 +34,7 @@ public:
   credentials(std::shared_ptr<const cluster> config, std::shared_ptr<spdlog::logger> log);
 
   /// Loads the files for the first time. Returns an error that names the file. A process needs users and certificates only for a
-  /// gateway or an HTTP port.
+  /// role's port or an HTTP port.
   caf::error load(bool needs_users, bool needs_certificate);
   /// Calls `poll` every `poll_interval` until this object is destroyed. Uses its own thread, because reading a file may block.
   void start_polling();

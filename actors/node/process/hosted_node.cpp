@@ -52,15 +52,15 @@ caf::error check_ports(const node_description& node) {
   if (node.address.port != 0)
     if (auto problem = try_bind(peer_address_of(node)))
       return cannot_listen_for_nodes(node, problem);
-  if (node.has("gateway") && node.client_port().port != 0)
-    if (auto problem = try_bind(node.client_port()))
-      return with_context(fmt::format("node {}: cannot listen at {} for clients", node.name, to_string(node.client_port())),
-                          problem);
+  for (auto& port : node.ports)
+    if (auto problem = port.to_bind().port != 0 ? try_bind(port.to_bind()) : caf::error{})
+      return with_context(fmt::format("node {}: cannot listen at {} for clients", node.name, to_string(port.to_bind())), problem);
   return caf::none;
 }
 
 /// Logs a bound address. Debian maps a host's own name to 127.0.1.1, so a name may be unreachable for other hosts.
-void log_listening(spdlog::logger& log, const char* callers, const endpoint& wanted, const endpoint& bound, const char* key) {
+void log_listening(spdlog::logger& log, const char* callers, const endpoint& wanted, const endpoint& bound,
+                   const std::string& key) {
   log.info("listening for {}: address={}", callers, to_string(bound));
   if (is_loopback(bound.host) && !is_loopback(wanted.host))
     log.warn("the name {0} resolves to the loopback address {1} on this host (see /etc/hosts), so {2} on other hosts cannot "
@@ -139,21 +139,23 @@ public:
   disk& files() override { return files_; }
   const std::filesystem::path& data_directory() const override { return start.path(); }
 
-  caf::expected<std::shared_ptr<sockets>> listen(const endpoint& where) override {
-    auto& tables = start.config()->role_options;
-    auto max_clients = tables.contains("gateway") ? static_cast<size_t>(tables.at("gateway").number("max-clients")) : 0;
+  caf::expected<std::shared_ptr<sockets>> listen(const client_port& port) override {
+    auto& where = port.to_bind();
+    auto& of_role = start.config()->options_of(port.role);
+    auto max_clients = of_role.all().contains(port_spec::max_clients_option)
+                         ? static_cast<size_t>(of_role.number(port_spec::max_clients_option))
+                         : socket_server::max_strangers;
     auto clients = socket_server::make(
       options_.system, log_, [&from = options_.secrets] { return from.client_tls(); }, options_.open_files, max_clients);
     if (auto problem = clients->listen(where.host, where.port))
-      return with_context("gateway", problem);
-    log_listening(*log_, "clients", where, clients->bound(), "resp-listen");
+      return with_context(port.role, problem);
+    log_listening(*log_, "clients", where, clients->bound(), port.key + "-listen");
     if (auto& config = *start.config(); !is_loopback(clients->bound().host) && config.users_file.empty()
                                         && (!config.resp_tls || config.resp_tls->authorities.empty()))
       log_->warn("clients need no password, so everybody who reaches this port can read and change all data; set users-file, or "
                  "restrict access with a firewall; address={}",
                  to_string(clients->bound()));
-    auto announced = self_.resp && to_string(self_.client_port()) == to_string(where) ? *self_.resp : where;
-    clients_at = {announced.host, announced.port != 0 ? announced.port : clients->port()};
+    clients_at[port.key] = {port.address.host, port.address.port != 0 ? port.address.port : clients->port()};
     return std::shared_ptr<sockets>{std::move(clients)};
   }
 
@@ -201,11 +203,10 @@ public:
   startup start;
   const memory_limits memory;
   std::optional<directory_lock> lock{std::in_place};
-  std::optional<endpoint> clients_at;
+  std::map<std::string, endpoint> clients_at; // by key
 
 private:
   options options_;
-  const node_description self_ = start.self();
   std::shared_ptr<spdlog::logger> log_ = options_.log;
   std::mutex lost_mutex_;
   std::string last_loss_;
@@ -221,8 +222,10 @@ const node_description& hosted_node::self() const {
   return environment_->start.self();
 }
 
-std::optional<endpoint> hosted_node::clients_at() const {
-  return actor_ ? environment_->clients_at : std::nullopt;
+std::optional<endpoint> hosted_node::clients_at(const std::string& key) const {
+  if (!actor_ || !environment_->clients_at.contains(key))
+    return std::nullopt;
+  return environment_->clients_at.at(key);
 }
 
 // -- starting -------------------------------------------------------------------
@@ -349,6 +352,7 @@ void hosted_node::spawn_node() {
   auto options = environment_->start.node_options(*environment_);
   options.service = options_.service;
   options.roles = roles_;
+  options.definitions = &options_.known;
   options.connects = options_.connects;
   options.links = transport();
   options.read_file = [&known = options_.known, file = options.file] {

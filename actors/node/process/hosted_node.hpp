@@ -71,8 +71,8 @@ public:
   spdlog::logger& log() const { return *options_.log; }
   /// Returns the node actor, or null if the node does not run.
   const caf::actor& actor() const { return actor_; }
-  /// Returns the address of the gateway with the port actually bound, or `nullopt` if no gateway runs.
-  std::optional<endpoint> clients_at() const;
+  /// Returns the address for the clients of that port, with the number actually bound, or `nullopt` if the port is not open.
+  std::optional<endpoint> clients_at(const std::string& key) const;
 
 private:
   class local_environment;

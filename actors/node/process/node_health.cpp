@@ -12,7 +12,17 @@ node_health::node_health(node_actor::base& actor, const node_actor_options& opti
     members_{members},
     links_{links},
     probes_{members_.self(), members_.config()->election_time(), members_.config()->options_of("leader").duration("min-timeout")},
-    history_{members_.self(), actor_.clock().now()} {}
+    history_{members_.self(), actor_.clock().now()} {
+  for (auto& local : options_.roles)
+    if (defines(local.name, &role_definition::reports_readiness))
+      probes_.on_readiness({local.name, "starting"});
+}
+
+/// Returns whether the role's definition sets the flag. The actor directory and the embedded client have no definition.
+bool node_health::defines(const std::string& name, bool role_definition::*flag) const {
+  auto* definition = options_.definitions->role(name);
+  return definition && definition->*flag;
+}
 
 message<schema::Health> node_health::judge() const {
   auto now = actor_.clock().now();
@@ -83,10 +93,11 @@ void node_health::on_probe_read(const message<schema::QueryReplies>& replies) {
   send_probes();
 }
 
-/// Passes the health to the gateway, and logs when the majority is lost or back.
+/// Passes the health to the roles that want it, and logs when the majority is lost or back.
 void node_health::report(const message<schema::Health>& judged) {
-  if (auto gateway = role("gateway"))
-    caf::anon_send(gateway, judged);
+  for (auto& local : options_.roles)
+    if (defines(local.name, &role_definition::wants_health))
+      caf::anon_send(local.handle, judged);
   if (history_.note(*judged, actor_.clock().now()) && options_.connects)
     log_majority(judged->getHasMajority());
 }
@@ -105,6 +116,13 @@ void node_health::log_majority(bool has_quorum) {
     options_.log->error("no majority: {0} of {1} acceptors answer this node, counting its own; its clients get errors; "
                         "connected_acceptors={0}",
                         answering, members.acceptors().size());
+}
+
+// The next round reports the change. An immediate report would loop with a role that answers each Health.
+void node_health::on_readiness(const role_readiness& reported) {
+  if (!role(reported.role) || !defines(reported.role, &role_definition::reports_readiness))
+    return events_.ignored("readiness", "no local role of that name has reports_readiness", {{"role", reported.role}});
+  probes_.on_readiness(reported);
 }
 
 // The process announces its stop, or a peer passes such an announcement on.

@@ -34,9 +34,11 @@ public:
   void on_probe_read(const message<schema::QueryReplies>& replies);
   void on_performed(const message<schema::Performed>& reported) { probes_.on_report(reported); }
   void on_round_of_peer(schema::ProbeRound::Reader round);
+  void on_readiness(const role_readiness& reported);
   void on_stopping(node_id stopping);
 
 private:
+  bool defines(const std::string& name, bool role_definition::*flag) const;
   void send_probes();
   void report(const message<schema::Health>& judged);
   void log_majority(bool has_quorum);

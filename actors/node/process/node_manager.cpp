@@ -16,6 +16,14 @@ namespace {
 constexpr std::chrono::seconds node_tick_interval{1};
 constexpr std::chrono::seconds role_status_timeout{2};
 
+void write_client_roles(const registry& definitions, schema::NodeStatus::Builder status) {
+  std::vector<capnp::Text::Reader> names;
+  for (auto& [name, role] : definitions.roles())
+    if (!role.ports.empty())
+      names.emplace_back(name.c_str());
+  status.setClientRoles(kj::arrayPtr(names.data(), names.size()));
+}
+
 } // namespace
 
 node_manager::node_manager(caf::actor_config& config, options opts)
@@ -63,6 +71,7 @@ node_manager::behavior_type node_manager::make_behavior() {
     [this](const message<schema::Highest>& highest) { health_.on_highest(*highest); },
     [this](const message<schema::QueryReplies>& replies) { health_.on_probe_read(replies); },
     [this](const message<schema::Health>& of_peer) { health_.on_round_of_peer(of_peer->getRound()); },
+    [this](const role_readiness& reported) { health_.on_readiness(reported); },
     [this](stopping_atom, node_id stopping) { health_.on_stopping(stopping); },
     [this](backup_atom) { return on_backup(); },
     [this](health_atom) { return health_.judge(); },
@@ -236,6 +245,7 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
   auto judged = health_.judge();
   built->setHealth(*judged);
   write(latest, built->initMembers());
+  write_client_roles(*options_.definitions, *built);
   auto roles = built->initRoles(static_cast<unsigned>(replies.received.size()));
   for (unsigned i = 0; i < roles.size(); ++i)
     roles.setWithCaveats(i, *replies.received[i]);

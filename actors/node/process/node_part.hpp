@@ -5,6 +5,7 @@
 #include "synod/actors/node/links/release.hpp"
 #include "synod/actors/node/members/healing.hpp"
 #include "synod/actors/role/events.hpp"
+#include "synod/actors/role/registry.hpp"
 
 #include <caf/all.hpp>
 
@@ -33,9 +34,10 @@ struct node_actor_options {
   std::filesystem::path directory;     ///< the data directory
   node_id self = 0;
   std::vector<local_role> roles;
-  bool connects = true;      ///< false if all nodes are in this process (see `process::introduce`)
-  uint64_t seed = 1;         ///< for jitter
-  bool has_previous = false; ///< the data directory holds data that was set aside
+  const registry* definitions = nullptr; ///< of the roles; required, must outlive the node
+  bool connects = true;                  ///< false if all nodes are in this process (see `process::introduce`)
+  uint64_t seed = 1;                     ///< for jitter
+  bool has_previous = false;             ///< the data directory holds data that was set aside
   link_table::transport links;
   std::shared_ptr<peer_identities> known;
   release own_release;         ///< the versions and commands of this program

@@ -24,7 +24,7 @@ public:
 /// The actions that a viewer can take. The functions may block, and must be thread-safe.
 struct cluster_controls {
   std::function<caf::error(const std::string& node, bool runs)> set_running;
-  std::function<std::optional<endpoint>(const std::string& node)> clients_at;
+  std::function<std::optional<endpoint>(const std::string& node, const std::string& key)> clients_at;
 };
 
 /// Creates the pages of HTTP ports.

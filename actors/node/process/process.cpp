@@ -87,13 +87,13 @@ caf::error process::load_credentials(const std::string& node, bool connects) {
   if (credentials_)
     return caf::none;
   auto needs_users = false, needs_certificate = !connects && config_->http_tls;
-  // With open metrics, only the page needs the users, so a node without a gateway may lack their file.
+  // With open metrics, only the page needs the users, so a node without clients may lack their file.
   auto has_http_logins = !config_->metrics_open || ::access(config_->users_file.c_str(), R_OK) == 0;
   for (auto& hosted : config_->nodes) {
     if (connects && hosted.name != node)
       continue;
-    needs_users |= hosted.has("gateway") || (hosted.http && !is_loopback(hosted.http->host) && has_http_logins);
-    needs_certificate |= hosted.has("gateway") || (hosted.http && config_->http_tls);
+    needs_users |= hosted.serves_clients() || (hosted.http && !is_loopback(hosted.http->host) && has_http_logins);
+    needs_certificate |= hosted.serves_clients() || (hosted.http && config_->http_tls);
   }
   credentials_.emplace(config_, options_.make_log(node));
   if (auto problem = credentials_->load(needs_users, needs_certificate)) {
@@ -133,10 +133,10 @@ caf::expected<endpoint> process::open_dev_http(uint16_t port, bool in_container)
     names.push_back(node.name);
   page_factory::observing_page page;
   if (known_.page())
-    page = known_.page()->for_all_nodes(
-      config_, loop_scheduler::of(system_),
-      {[this](auto& node, bool runs) { return set_running(node, runs); }, [this](auto& node) { return clients_at(node); }},
-      options_.make_log("steps"));
+    page = known_.page()->for_all_nodes(config_, loop_scheduler::of(system_),
+                                        {[this](auto& node, bool runs) { return set_running(node, runs); },
+                                         [this](auto& node, auto& key) { return clients_at(node, key); }},
+                                        options_.make_log("steps"));
   observer_ = page.observer;
   return open_http({in_container ? "0.0.0.0" : "127.0.0.1", port}, names, false, page.source, in_container);
 }
@@ -235,11 +235,11 @@ caf::error process::introduce(const std::function<bool(const hosted_node&)>& is_
 
 // -- running --------------------------------------------------------------------
 
-std::optional<endpoint> process::clients_at(const std::string& node) const {
+std::optional<endpoint> process::clients_at(const std::string& node, const std::string& key) const {
   std::lock_guard guard{mutex_};
   for (auto& hosted : nodes_)
     if (hosted->self().name == node)
-      return hosted->clients_at();
+      return hosted->clients_at(key);
   return std::nullopt;
 }
 

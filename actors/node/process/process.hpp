@@ -53,8 +53,8 @@ public:
   void await_roles();
   /// Gives the nodes of this process each other's role handles. Fails if a data directory is an older copy.
   caf::error introduce();
-  /// Returns the address of the node's gateway with the port actually bound, or `nullopt` if no gateway runs there.
-  std::optional<endpoint> clients_at(const std::string& node) const;
+  /// Returns the address of the node's port `key` with the number actually bound, or `nullopt` if that port is not open.
+  std::optional<endpoint> clients_at(const std::string& node, const std::string& key) const;
   /// Stops a node as a crash would, or starts it again. Requires that all nodes are in this process. Safe from any thread but the
   /// loop's.
   caf::error set_running(const std::string& node, bool runs);

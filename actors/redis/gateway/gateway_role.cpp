@@ -13,8 +13,9 @@ namespace {
 
 /// Replaces a wildcard host, to which no client can connect, and the port 0.
 endpoint address_for_clients(const node_description& node, uint16_t bound_port) {
-  auto is_wildcard = node.resp->host == "0.0.0.0" || node.resp->host == "::";
-  return {is_wildcard ? node.address.host : node.resp->host, node.resp->port != 0 ? node.resp->port : bound_port};
+  auto& resp = node.port("resp")->address;
+  auto is_wildcard = resp.host == "0.0.0.0" || resp.host == "::";
+  return {is_wildcard ? node.address.host : resp.host, resp.port != 0 ? resp.port : bound_port};
 }
 
 std::vector<std::string> split_master_names(const std::string& text) {
@@ -111,6 +112,8 @@ role_definition gateway_role() {
     spawn_gateway<gateway>,
     check_gateway_limits};
   role.drains = true;
+  role.ports = {{.key = "resp"}};
+  role.wants_health = true;
   return role;
 }
 

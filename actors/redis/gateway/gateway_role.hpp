@@ -17,7 +17,7 @@ caf::error shadowed_command(const machine_traits& machine);
 /// Opens the client port and spawns a `Gateway`, which is `gateway` or a class derived from it.
 template <class Gateway>
 caf::expected<caf::actor> spawn_gateway(const role_context& context) {
-  auto clients = context.environment->listen(context.self.self().client_port());
+  auto clients = context.listen("resp");
   if (!clients)
     return clients.error();
   auto options = gateway_options(context, (*clients)->port());

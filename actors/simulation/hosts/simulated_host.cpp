@@ -99,7 +99,9 @@ public:
   uint64_t random() override { return host_.random_.next(); }
   synod::disk& files() override { return *files_; }
   const std::filesystem::path& data_directory() const override { return directory_; }
-  caf::expected<std::shared_ptr<sockets>> listen(const endpoint&) override {
+  caf::expected<std::shared_ptr<sockets>> listen(const client_port& port) override {
+    if (port.key != "resp") // Simulated clients speak no other protocol.
+      return host_.context_.connections->listen_without_clients(host_.index_, host_.main_);
     return host_.context_.connections->listen(host_.index_, host_.main_);
   }
   std::unique_ptr<state_machine> make_state_machine() override {
@@ -291,6 +293,7 @@ void simulated_host::spawn_node() {
   auto options = start_->node_options(*environment_);
   for (auto& role : roles_)
     options.roles.push_back({role.name, caf::actor_cast<caf::actor>(context_.net->local_handle(index_, role.handle))});
+  options.definitions = &context_.known;
   options.links = transport_of(context_, *this);
   options.log = log_;
   options.tamper_with_healing = context_.drawn.options.tamper_with_healing;

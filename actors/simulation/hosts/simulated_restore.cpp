@@ -12,7 +12,7 @@ simulated_restore::simulated_restore(const run_context& context, std::span<const
   file.nodes = {{"restored", 1000, {"127.0.0.9", 7000}, {}, {"replica", "leader", "acceptor"}}};
   if (has_gateway) {
     file.nodes.front().roles.push_back("gateway");
-    file.nodes.front().resp = {"127.0.0.9", 6000};
+    file.nodes.front().ports.push_back({"resp", "gateway", {"127.0.0.9", 6000}});
   }
   file_ = std::make_shared<const cluster>(std::move(file));
   survivor_options options{{}, past_gaps};

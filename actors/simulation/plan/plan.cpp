@@ -131,7 +131,18 @@ void assign_roles(const workload& user, uint64_t seed, std::vector<std::vector<s
   }
 }
 
-std::string write_cluster(random_stream& random, const plan& plan, const std::vector<std::vector<std::string>>& nodes) {
+/// Returns the keys for the ports that the roles of the node with that index require.
+std::string write_ports(const registry& known, const std::vector<std::string>& roles, size_t index) {
+  std::string text;
+  for (auto& [name, role] : known.roles())
+    for (auto& port : role.ports)
+      if (!port.is_optional && std::ranges::count(roles, name) > 0)
+        text += fmt::format("{} = \"127.0.0.1:{}\"\n", port.key, port.key == "resp" ? 6001 + index : 0);
+  return text;
+}
+
+std::string write_cluster(random_stream& random, const plan& plan, const registry& known,
+                          const std::vector<std::vector<std::string>>& nodes) {
   std::string text = "cluster = \"simulated\"\n";
   auto add_option = [&](const char* what, auto value, const char* unit = "") {
     auto quote = *unit ? "\"" : "";
@@ -186,8 +197,7 @@ std::string write_cluster(random_stream& random, const plan& plan, const std::ve
       roles += (roles.empty() ? "\"" : ", \"") + node + "\"";
     text += fmt::format("\n[[node]]\nname = \"{}\"\naddress = \"127.0.0.1:{}\"\nroles = [{}]\n", static_cast<char>('a' + i),
                         7001 + i, roles);
-    if (std::find(nodes[i].begin(), nodes[i].end(), "gateway") != nodes[i].end())
-      text += fmt::format("resp = \"127.0.0.1:{}\"\n", 6001 + i);
+    text += write_ports(known, nodes[i], i);
   }
   return text;
 }
@@ -286,7 +296,7 @@ plan draw(const run_options& options, const registry& known) {
     assign_roles(*options.user_workload, options.seed, layout);
   else
     assign_roles({{}, {}, users_roles(known), {}, {}}, options.seed, layout);
-  plan.cluster_file = write_cluster(shape, plan, layout);
+  plan.cluster_file = write_cluster(shape, plan, known, layout);
   auto config = parse_cluster(plan.cluster_file, "simulated cluster", known);
   if (!config) { // The generated text or the user's options are invalid.
     std::fputs((text_of(config.error()) + "\n" + plan.cluster_file).c_str(), stderr);

@@ -100,6 +100,10 @@ std::shared_ptr<sockets> tcp::listen(uint32_t node, strand& on) {
   return listeners_[node] = std::make_shared<listener>(*this, node, on);
 }
 
+std::shared_ptr<sockets> tcp::listen_without_clients(uint32_t node, strand& on) {
+  return std::make_shared<listener>(*this, node, on);
+}
+
 void tcp::on_stop(uint32_t node, bool silently) {
   auto found = listeners_.find(node);
   if (found == listeners_.end())

@@ -30,6 +30,8 @@ public:
 
   /// Returns the sockets for the gateway of `node`. Their callbacks run on the strand `on`.
   std::shared_ptr<sockets> listen(uint32_t node, strand& on);
+  /// Returns sockets to which no client connects.
+  std::shared_ptr<sockets> listen_without_clients(uint32_t node, strand& on);
   /// Closes the connections of a stopped process. With `silently`, the clients are not notified.
   void on_stop(uint32_t node, bool silently);
 

@@ -179,7 +179,7 @@ public:
   uint64_t random() override { return real_->random(); }
   Disk& files() override { return files_; }
   const std::filesystem::path& data_directory() const override { return real_->data_directory(); }
-  caf::expected<std::shared_ptr<sockets>> listen(const endpoint& where) override { return real_->listen(where); }
+  caf::expected<std::shared_ptr<sockets>> listen(const client_port& where) override { return real_->listen(where); }
   std::unique_ptr<state_machine> make_state_machine() override { return real_->make_state_machine(); }
   spdlog::logger& log() override { return real_->log(); }
   void fatal(const std::string& why) override { real_->fatal(why); }

@@ -50,12 +50,25 @@ struct fixture {
   test::actor_world in;
   test::probe any_role{in};
   configuration members = test::nodes_of({1, 2, 3, 4, 5});
-  health_probes subject{{"node-1", 1, {}, {}, {"acceptor", "leader", "replica", "gateway"}}, 500ms, 500ms};
+  health_probes subject{
+    {"node-1", 1, {}, {client_port{"resp", "gateway", {}}}, {"acceptor", "leader", "replica", "gateway"}}, 500ms, 500ms};
   health_probes::time_point now{1h};
   uint64_t round = 0, read = 0;
 };
 
 } // namespace
+
+TEST_CASE_FIXTURE(fixture, "a role's obstacle makes the node unready, but not busy, until that role withdraws it") {
+  probe();
+  answer({1, 2, 3});
+  answer_read();
+  subject.on_readiness({"tally", "drained"});
+  subject.on_readiness({"other", ""});
+  CHECK(no_reads() == "role tally: drained");
+  CHECK_FALSE(health()->getIsBusy());
+  subject.on_readiness({"tally", ""});
+  CHECK(no_reads().empty());
+}
 
 TEST_CASE_FIXTURE(fixture, "a node is ready only after a majority and its replica have answered") {
   probe();

@@ -24,6 +24,7 @@ struct fixture {
     for (auto& [id, seen] : voters) {
       builder<schema::NodeStatus> status;
       status->setId(id);
+      status->setClientRoles({"gateway", "tally"});
       status->setNode(nodes[id - 1].name);
       write(configuration{0, nodes}, status->initMembers());
       status->initHealth().setVoters(kj::arrayPtr(seen.data(), seen.size()));
@@ -62,6 +63,11 @@ TEST_CASE("a node may not stop if the others reach each other only through it") 
   three.voters[3] = {1, 3};
   CHECK(three.answer("a").starts_with("no other ready leader reaches a majority"));
   CHECK(three.answer("b") == "yes");
+}
+
+TEST_CASE("the only node with the port of a user's role may not stop") {
+  CHECK(fixture{{every_role, every_role, {"acceptor", "tally"}}}.answer("c").starts_with("no other tally is ready"));
+  CHECK(fixture{{every_role, {"acceptor", "tally"}, {"acceptor", "tally"}}}.answer("c") == "yes");
 }
 
 TEST_CASE("the only replica and the only gateway may not stop") {

@@ -29,8 +29,8 @@ address = "127.0.0.1:7302"
 roles = ["acceptor"]
 )";
 
-std::string error_of(const std::string& text) {
-  auto found = parse_cluster(text, "file.conf", test::with_redis());
+std::string error_of(const std::string& text, const registry& known = test::with_redis()) {
+  auto found = parse_cluster(text, "file.conf", known);
   if (found)
     return "no error";
   return text_of(found.error());
@@ -38,6 +38,19 @@ std::string error_of(const std::string& text) {
 
 std::string replaced(std::string text, const std::string& from, const std::string& to) {
   return text.replace(text.find(from), from.size(), to);
+}
+
+registry with_tally(std::vector<port_spec> ports = {{.key = "lines"}, {.key = "spare", .is_optional = true}}) {
+  auto known = test::with_redis();
+  role_definition tally{"tally", "", {}, {}};
+  tally.ports = std::move(ports);
+  known.add(tally);
+  return known;
+}
+
+/// Returns a file in which node a also has the role tally, with `keys` from line 7 on.
+std::string tally_file(const std::string& keys) {
+  return replaced(valid, "\"gateway\"]", "\"gateway\", \"tally\"]\n" + keys);
 }
 
 #define CHECK_ERROR(text, part) CHECK_MESSAGE(error_of(text).find(part) != std::string::npos, error_of(text))
@@ -49,7 +62,7 @@ TEST_CASE("a valid cluster file is read, with defaults for omitted options") {
                              "file.conf", test::with_redis());
   REQUIRE(found);
   CHECK(found->nodes.size() == 2);
-  CHECK(to_string(*found->nodes[0].resp) == "127.0.0.1:7201");
+  CHECK(to_string(found->nodes[0].port("resp")->address) == "127.0.0.1:7201");
   CHECK(found->options_of("replica").number("window") == 7);
   CHECK(found->options_of("replica").bytes("batch-limit") == 65536);
   CHECK(found->options_of("leader").duration("ping-interval").count() == 50);
@@ -236,7 +249,7 @@ TEST_CASE("the client address may be a host name") {
 TEST_CASE("localhost as a client address means 127.0.0.1") {
   auto found = parse_cluster(replaced(valid, "\"7201\"", "\"localhost:7201\""), "file.conf", test::with_redis());
   REQUIRE(found);
-  CHECK(to_string(*found->nodes[0].resp) == "127.0.0.1:7201");
+  CHECK(to_string(found->nodes[0].port("resp")->address) == "127.0.0.1:7201");
 }
 
 TEST_CASE("an empty cluster file is reported as empty") {
@@ -270,6 +283,51 @@ TEST_CASE("a cluster file must be a regular file of at most 1 MiB") {
 TEST_CASE("the example cluster files are valid") {
   for (auto* name : {"three-nodes.conf", "separate-acceptors.conf"})
     CHECK(read_cluster(test::config_directory / name, test::with_redis()));
+}
+
+TEST_CASE("a user's role has its own port next to the gateway's, and may omit an optional one") {
+  auto found = parse_cluster(tally_file("lines = '7501'\nlines-listen = '127.0.0.2'"), "file.conf", with_tally());
+  REQUIRE(found);
+  auto& node = found->nodes[0];
+  REQUIRE(node.ports.size() == 2);
+  CHECK(node.port("lines")->role == "tally");
+  CHECK(to_string(node.port("lines")->to_bind()) == "127.0.0.2:7501");
+  CHECK_FALSE(node.port("spare"));
+  CHECK_FALSE(found->nodes[1].serves_clients());
+}
+
+TEST_CASE("the port of a user's role is checked like the gateway's") {
+  const std::pair<std::string, const char*> cases[] = {
+    {tally_file(""), "node 'a' has a tally and no 'lines'"},
+    {tally_file("lines = 'x'"), "file.conf:7: key 'lines': expected \"HOST:PORT\""},
+    {tally_file("lines = '7201'"), "key 'lines': node 'a' has the resp of node 'a'"},
+    {tally_file("lines = '192.0.2.5:7501'"), "others can reach 192.0.2.5:7501, and clients need no password"},
+    {tally_file("lines = '7501'\nspare-listen = '::1'"), "key 'spare-listen': expected also the key 'spare'"},
+    {tally_file("line = '7501'"), "unknown key 'line' in [[node]]"},
+    {valid + "lines = '7501'", "key 'lines': expected also the role 'tally' on node 'b'"},
+  };
+  for (auto& entry : cases) {
+    auto problem = error_of(entry.first, with_tally());
+    CHECK_MESSAGE(problem.find(entry.second) != std::string::npos, problem);
+  }
+}
+
+TEST_CASE("a role cannot ask for a key that is in use") {
+  for (auto* key : {"resp", "http"})
+    CHECK(error_of(valid, with_tally({{.key = key}})).ends_with("which is in use; rename its port"));
+}
+
+TEST_CASE("a tool accepts unknown keys only on a node with an unknown role") {
+  auto known = test::with_redis();
+  known.accept_unknown();
+  CHECK(error_of(tally_file("lines = '7501'"), known) == "no error");
+  CHECK(error_of(valid + "lines = '7501'", known) != "no error");
+}
+
+TEST_CASE("a program without the gateway accepts the key resp, and opens no port") {
+  auto found = parse_cluster(replaced(valid, ", \"gateway\"", ""), "file.conf", with_store());
+  REQUIRE(found);
+  CHECK_FALSE(found->nodes[0].serves_clients());
 }
 
 } // namespace synod::cluster_file_test

@@ -25,7 +25,7 @@ using handles = std::vector<caf::strong_actor_ptr>;
 /// Node c; the test plays nodes a and b, which connect to it.
 struct fixture {
   fixture() {
-    auto known = test::with_redis();
+    static const auto known = test::with_redis();
     auto read = read_cluster(test::config_directory / "three-nodes.conf", known);
     REQUIRE(read);
     config = std::make_shared<const cluster>(*read);
@@ -35,6 +35,7 @@ struct fixture {
     REQUIRE(!identities->open(*files, "/c"));
     node_manager::options options;
     options.file = config;
+    options.definitions = &known;
     options.members.begin(config->members(), config->find("c")->id);
     options.self = config->find("c")->id;
     options.roles = {{"acceptor", role.as<caf::actor>(), true}, {"auditor", auditor.as<caf::actor>()}};

@@ -78,7 +78,7 @@ TEST_CASE_FIXTURE(fixture, "peers come from the decided configuration, the local
   REQUIRE(now.find("d"));
   CHECK(to_string(now.find("d")->address) == "host-d:7309");
   CHECK_FALSE(now.find("c"));
-  CHECK(now.find("a")->resp);
+  CHECK(now.find("a")->port("resp"));
   CHECK(now.members() == later());
   CHECK(now.initial_members() == file.members());
   CHECK(subject.now(file, id("c")).find("c")); // A removed node still finds itself.
