@@ -14,8 +14,8 @@ from isolation import own_mounts, own_network, own_processes
 
 STARTED = pytest.StashKey()
 
-# The script `installed` builds the bank.
-collect_ignore = [] if "BANK_BIN" in os.environ else ["extension_test.py"]
+# The script `installed` builds the bank and the tally.
+collect_ignore = [file for file, folder in (("extension_test.py", "BANK_BIN"), ("own_port_test.py", "TALLY_BIN")) if folder not in os.environ]
 
 # Several cases open thousands of connections.
 resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)

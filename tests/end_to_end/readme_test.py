@@ -46,6 +46,7 @@ covered = {
     (EXAMPLE, "The counter"),  # tests/end_to_end/installed
     (EXAMPLE, "Redis clients for the counter"),
     ("apps/examples/roles.md", "A whole role"),  # tests/end_to_end/installed
+    ("apps/examples/roles.md", "A role with a port"),  # tests/end_to_end/installed
     (EXAMPLE, "The scheduler"),  # tests/end_to_end/installed
     (EXAMPLE, "The bank"),  # tests/package/check and tests/end_to_end/installed
     (EXAMPLE, "The reference"),  # tests/end_to_end/installed
