@@ -137,6 +137,7 @@ struct Health {
   lastLeader @14 :UInt32;    # the node of the highest ballot that is known to be adopted, or 0
   round @15 :ProbeRound;     # the round that has just ended; not set in a report between two rounds
   acceptQuorum @16 :UInt8;   # how many acceptors have synced a write when it is acknowledged
+  awaitsRole @17 :Bool;      # the node is unready only because a role reports an obstacle
 }
 
 struct ProbeRound {

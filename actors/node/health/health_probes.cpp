@@ -305,7 +305,8 @@ message<schema::Health> health_probes::judge(const configuration& members, const
 void health_probes::write_health(schema::Health::Builder health, const configuration& members, const node_set& linked,
                                  time_point now) const {
   auto no_reads = why_no_reads(members, now);
-  if (no_reads.empty() && !obstacles_.empty())
+  health.setAwaitsRole(no_reads.empty() && !obstacles_.empty());
+  if (health.getAwaitsRole())
     no_reads = fmt::format("role {}: {}", obstacles_.begin()->first, obstacles_.begin()->second);
   health.setNoReads(no_reads);
   health.setIsCutOff(is_cut_off(members, now));

@@ -65,6 +65,7 @@ TEST_CASE_FIXTURE(fixture, "a role's obstacle makes the node unready, but not bu
   subject.on_readiness({"tally", "drained"});
   subject.on_readiness({"other", ""});
   CHECK(no_reads() == "role tally: drained");
+  CHECK(health()->getAwaitsRole());
   CHECK_FALSE(health()->getIsBusy());
   subject.on_readiness({"tally", ""});
   CHECK(no_reads().empty());
