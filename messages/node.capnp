@@ -50,6 +50,13 @@ struct Hello {
   isSelfSufficient @22 :Bool; # the latest configuration needs no data of removed nodes
 }
 
+struct LastRecord {
+  # Node to its peers, every second while its acceptor's log grows. They store the number, which later reveals an older copy of
+  # the sender's data directory.
+  node @0 :UInt32;
+  record @1 :UInt64;         # number of the last durable record of the log
+}
+
 struct Change {
   # synod-ctl to node: a goal. Repeated until it is reached or refused. The node keeps nothing between two repetitions.
   union {

@@ -120,13 +120,13 @@ struct Learned {
 
 struct Durable {
   # Replica to every acceptor: reports durable snapshots, which allow log truncation (PMMC section 4.2).
+  # Its node passes the report on to all nodes, so that a removed node knows when it may leave.
   node @0 :UInt32;           # of the replica
   below @1 :UInt64;          # a durable snapshot covers all lower slots
   keepFrom @2 :UInt64;       # asks to keep the slots from here on, because the replica will need them to catch up; or 0
   configurations @3 :Configurations; # the latest known configurations, which determine whose reports count
   latest @4 :UInt64;         # slot_out of the latest snapshot, which may exceed `below`; 0 without a snapshot
-  record @5 :UInt64;         # only between nodes, together with `node`: the last durable record of the sender's log
-  cannotSnapshot @6 :Bool;   # the latest attempt to write a snapshot has failed
+  cannotSnapshot @5 :Bool;   # the latest attempt to write a snapshot has failed
 }
 
 struct AskSnapshot {

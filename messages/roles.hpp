@@ -126,6 +126,7 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::QueryReplies>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Ping>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Pong>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Hello>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::LastRecord>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::RoleStatus>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::NodeStatus>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Change>) )
@@ -266,6 +267,7 @@ using node_actor =
                      message<schema::Hello>, std::vector<caf::strong_actor_ptr>>, // from the node at the other end
                    caf::reacts_to<message<schema::Performed>>,                    // from its replica; from a node that joins
                    caf::reacts_to<message<schema::Durable>>,                      // from its replica or another node
+                   caf::reacts_to<message<schema::LastRecord>>,                   // from another node
                    caf::replies_to<message<schema::Change>>::with<message<schema::ChangeState>>, // from synod-ctl
                    caf::reacts_to<message<schema::Query>>,                                       // from synod-ctl, to its replica
                    caf::reacts_to<message<schema::Request>>,                    // from a client that is no member, to its replica

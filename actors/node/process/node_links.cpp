@@ -479,19 +479,20 @@ void node_links::send_record_number() {
         if (record_number <= options_.known->own.record_number)
           return;
         options_.known->own.record_number = record_number;
-        builder<schema::Durable> durable;
-        durable->setNode(options_.self);
-        durable->setRecord(record_number);
-        send_to_peers(durable.finish());
+        builder<schema::LastRecord> last;
+        last->setNode(options_.self);
+        last->setRecord(record_number);
+        send_to_peers(last.finish());
       },
       [](const caf::error&) {}); // The next tick asks again.
 }
 
-void node_links::on_last_record(node_id from, uint64_t record_number) {
+void node_links::on_last_record(schema::LastRecord::Reader reported) {
+  auto from = reported.getNode();
   if (links_.leads_to(from, actor_.current_sender()))
-    options_.known->note_record(from, {links_.connection_to(from)->start, record_number});
+    options_.known->note_record(from, {links_.connection_to(from)->start, reported.getRecord()});
   else
-    events_.ignored("durable", "the sender is not the connected peer", {{"peer", node_ref{from}}});
+    events_.ignored("LastRecord", "the sender is not the connected peer", {{"peer", node_ref{from}}});
 }
 
 void node_links::store_record_numbers() {

@@ -57,7 +57,7 @@ public:
   /// Returns false if the actor that has stopped is no connected peer.
   bool on_down(const caf::down_msg& down);
   void on_progress_of_peer(schema::Performed::Reader reported);
-  void on_last_record(node_id from, uint64_t record_number);
+  void on_last_record(schema::LastRecord::Reader reported);
   /// Sends the current configurations and identities to all connected peers.
   void repeat_hellos();
 

@@ -57,6 +57,7 @@ node_manager::behavior_type node_manager::make_behavior() {
     [](const io_completed& completion) { completion.then(completion.failure); },
     [this](const message<schema::Performed>& reported) { on_performed(reported); },
     [this](const message<schema::Durable>& reported) { on_durable(reported); },
+    [this](const message<schema::LastRecord>& reported) { links_.on_last_record(*reported); },
     [this](const message<schema::Change>& requested) { return members_.on_change(requested, knowledge()); },
     [this](const message<schema::Query>& query) { forward_to_replica(caf::make_message(query)); },
     [this](const message<schema::Request>& request) { forward_to_replica(caf::make_message(request)); },
@@ -174,11 +175,8 @@ void node_manager::on_performed(const message<schema::Performed>& reported) {
     links_.send_to_peers(reported);
 }
 
-// Durable comes from a peer with the last durable record of its log, or from a replica with its latest snapshot. The local
-// replica's report is forwarded to the peers, so that every node knows whether the data of removed nodes is still needed.
+// The local replica's report is forwarded, so that every node knows whether the data of removed nodes is still needed.
 void node_manager::on_durable(const message<schema::Durable>& reported) {
-  if (reported->getRecord() > 0)
-    return links_.on_last_record(reported->getNode(), reported->getRecord());
   if (reported->getNode() == options_.self && members().number() > 0)
     links_.send_to_peers(reported);
   members_.on_durable(*reported);
