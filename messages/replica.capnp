@@ -60,8 +60,13 @@ struct Raise {
 
 struct Compare {
   # synod-ctl to a replica, through its node, and on to the proposing replica: mark the next batch for a comparison of states.
-  # An acceptor with a damaged log sends it too, because the snapshots of two comparisons truncate that log.
   above @0 :UInt64;          # a comparison at a higher slot_out makes another one unnecessary
+}
+
+struct RepairLog {
+  # Acceptor with a damaged log to a replica, in reply to Durable: new snapshots are needed to truncate the doubted slots.
+  # The replica requests a comparison, because every replica then writes a snapshot.
+  above @0 :UInt64;          # snapshots at a higher slot_out make further ones unnecessary
 }
 
 struct StateDigest {

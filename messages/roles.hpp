@@ -107,6 +107,7 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::DecideAgain>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Performed>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Raise>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Compare>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::RepairLog>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::StateDigest>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::AskHighest>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Highest>) )
@@ -221,7 +222,8 @@ using replica_actor =
                      caf::reacts_to<message<schema::AskSnapshot>>,   // from a lagging replica
                      caf::reacts_to<message<schema::SnapshotChunk>>, // from the replica that it asked
                      caf::reacts_to<message<schema::Raise>>,         // from its node or another replica
-                     caf::reacts_to<message<schema::Compare>>,       // from synod-ctl, a replica or an acceptor
+                     caf::reacts_to<message<schema::Compare>>,       // from synod-ctl or another replica
+                     caf::reacts_to<message<schema::RepairLog>>,     // from an acceptor
                      caf::reacts_to<message<schema::StateDigest>>,   // from another replica
                      caf::reacts_to<io_completed>,                   // from the disk, for snapshots
                      caf::reacts_to<wake_atom>,                      // from itself

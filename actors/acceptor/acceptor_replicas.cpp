@@ -47,9 +47,9 @@ void acceptor::on_durable(const message<schema::Durable>& report) {
     truncation_.note_working(report->getNode(), clock().now());
   auto lost = accepted_.lost();
   if (auto above = repair_.on_report(lost, report->getNode(), report->getBelow(), report->getLatest(), clock().now())) {
-    builder<schema::Compare> compare;
-    compare->setAbove(*above);
-    send(caf::actor_cast<replica_actor>(current_sender()), compare.finish());
+    builder<schema::RepairLog> repair;
+    repair->setAbove(*above);
+    send(caf::actor_cast<replica_actor>(current_sender()), repair.finish());
   }
   auto first_kept = first_to_keep();
   if (first_kept <= accepted_.first_kept())

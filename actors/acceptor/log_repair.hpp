@@ -15,7 +15,7 @@ namespace synod {
 /// Bounds: one entry for each replica. A request is repeated with backoff, because it may abort a snapshot in progress.
 class log_repair {
 public:
-  /// Returns `Compare.above` for a replica that has sent `Durable` with `below` and `latest`, or `nullopt` if no request is due.
+  /// Returns `RepairLog.above` for a replica that sent `Durable` with `below` and `latest`, or `nullopt` if no request is due.
   std::optional<slot_number> on_report(const doubt& lost, node_id replica, slot_number below, slot_number latest,
                                        backoff::time_point now) {
     if (!lost || below > lost.max_slot)

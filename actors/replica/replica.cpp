@@ -44,6 +44,7 @@ replica::behavior_type replica::make_behavior() {
     [this](const message<schema::SnapshotChunk>& chunk) { on_snapshot_chunk(chunk); },
     [this](const message<schema::Raise>& raise) { on_operator_request("Raise", raise); },
     [this](const message<schema::Compare>& request) { on_operator_request("Compare", request); },
+    [this](const message<schema::RepairLog>& request) { on_repair_log(request); },
     [this](const message<schema::StateDigest>& report) { on_state_digest(report); },
     [](const io_completed& completion) { completion.then(completion.failure); },
     [this](wake_atom) { on_wake(); },
@@ -263,6 +264,13 @@ void replica::on_operator_request(const char* subject, const message<Schema>& co
   } else {
     events_.ignored(subject, "this replica does not propose, and cannot forward it");
   }
+}
+
+// RepairLog: a comparison makes every replica write a snapshot. The acceptor repeats its request until its log is truncated.
+void replica::on_repair_log(const message<schema::RepairLog>& request) {
+  builder<schema::Compare> compare;
+  compare->setAbove(request->getAbove());
+  on_operator_request("RepairLog", compare.finish());
 }
 
 /// Returns why `send_requests` has left requests in the queue, or `nullopt` if there are none or they only wait for the next

@@ -123,6 +123,7 @@ private:
   void on_configuration(const request& request);
   template <class Schema>
   void on_operator_request(const char* subject, const message<Schema>& content);
+  void on_repair_log(const message<schema::RepairLog>& request);
   std::optional<std::string_view> cannot_send_requests_now();
 
   // -- decisions

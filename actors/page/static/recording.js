@@ -68,7 +68,7 @@ const layers = new Map(Object.entries({
   heartbeats: "ping, pong, leading, ask lease, lease, leased, connected, disconnected",
   housekeeping: "decide again, open, opened",
   details: `alive, begin, branch, close, compare, credit, decided, down msg, durable, error, exit msg, explain, follow, health, health sample, io completed, last record, later,
-    learn, learned, message, peer, peer view, perform, performed, probe, query, received, record, role status, send blocked, state digest, status, sync, tick, wake`,
+    learn, learned, message, peer, peer view, perform, performed, probe, query, received, record, repair log, role status, send blocked, state digest, status, sync, tick, wake`,
 }).flatMap(([layer, kinds]) => kinds.split(/,\s+/).map((kind) => [kind, layer])));
 const receivers = { "p1a": "acceptor", "p2a": "acceptor", "learn": "acceptor", "p1b": "leader", "p2b": "leader", "propose": "leader" };
 const learningRoundUs = 2000;
