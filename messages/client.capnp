@@ -57,10 +57,19 @@ struct Query {
   operations @1 :Operations; # commands and versions
   streams @2 :List(UInt32);  # for each command, such as its connection; a client's reads stay in order only within a stream.
                              # Without this list, all operations belong to stream 0.
-  isProbe @3 :Bool;          # a node checks its readiness; the replica also sends Performed, without delay
-  first @4 :UInt32;          # index of the first operation that the client awaits; the replica skips earlier ones
-  isCheck @5 :Bool;          # has no operations. The replica drops this client's reads before <number, first>, and replies
-                             # only if it is busy.
+  first @3 :UInt32;          # index of the first operation that the client awaits; the replica skips earlier ones
+}
+
+struct Awaiting {
+  # Client to replica: names the first read that the client still awaits. The replica drops this client's earlier reads.
+  # A busy replica replies with QueryReplies.busy, so that the client does not take it for dead.
+  number @0 :UInt64;         # of a Query
+  first @1 :UInt32;          # index of an operation in that query
+}
+
+struct Probe {
+  # Node to replica, to check its readiness. The replica sends Performed at once, and QueryReplies after an empty read.
+  number @0 :UInt64;         # repeated in QueryReplies
 }
 
 struct Reply {
@@ -120,13 +129,13 @@ struct CommandReplies {
 
 struct QueryReplies {
   # Replica to client: replies to the operations of a query, starting at index `first`. Streams may overtake each other.
-  number @0 :UInt64;         # from the Query
+  number @0 :UInt64;         # from the Query or Probe
   first @1 :UInt32;
   replies @2 :List(Reply);
   replyCount @3 :UInt32;     # number of valid entries at the front of `replies`; the rest follows in another message
   refused @4 :Bool;          # nothing was read, because too many reads wait at the replica
   ackOffset @5 :UInt64;      # flow control; the client returns it in Received
-  busy @6 :Busy;             # only in the reply to a check
+  busy @6 :Busy;             # only in the reply to Awaiting
   enum Busy {
     no @0;
     reading @1;              # the client's reads wait for their turn

@@ -121,6 +121,8 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Operations>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Replies>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Request>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Query>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Awaiting>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Probe>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Opened>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::CommandReplies>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::QueryReplies>) )
@@ -210,6 +212,8 @@ using replica_actor =
   slot_actor::extend<caf::reacts_to<message<schema::Request>>,                         // from a client
                      caf::reacts_to<forward_atom, message<schema::Request>, uint64_t>, // from another replica
                      caf::reacts_to<message<schema::Query>>,                           // from a client: read-only
+                     caf::reacts_to<message<schema::Awaiting>>,                        // from a client
+                     caf::reacts_to<message<schema::Probe>>,                           // from a node
                      caf::reacts_to<message<schema::Alive>>,                           // from a gateway, or through its replica
                      caf::reacts_to<message<schema::Health>>,                          // from its node, in each round
                      caf::reacts_to<message<schema::Subscribe>>,                       // from a client
@@ -274,6 +278,7 @@ using node_actor =
                    caf::reacts_to<message<schema::Query>>,                                       // from synod-ctl, to its replica
                    caf::reacts_to<message<schema::Request>>,                    // from a client that is no member, to its replica
                    caf::reacts_to<message<schema::Subscribe>>,                  // likewise
+                   caf::reacts_to<message<schema::Awaiting>>,                   // likewise
                    caf::reacts_to<message<schema::AskSnapshot>>,                // from synod-ctl, to its replica: a backup
                    caf::reacts_to<message<schema::Compare>>,                    // from synod-ctl, to its replica
                    caf::reacts_to<tick_atom>,                                   // from itself, every second

@@ -198,10 +198,9 @@ client_session::read_position client_session::first_awaited() const {
   return {queries_.begin()->first, queries_.begin()->second.first_awaited()};
 }
 
-message<schema::Query> client_session::make_check(bool leaves) {
+message<schema::Awaiting> client_session::make_check(bool leaves) {
   checked_ = leaves ? read_position{next_query_, 0} : first_awaited();
-  builder<schema::Query> check;
-  check->setIsCheck(true);
+  builder<schema::Awaiting> check;
   check->setNumber(checked_.first);
   check->setFirst(checked_.second);
   return check.finish();

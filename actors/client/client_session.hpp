@@ -126,8 +126,8 @@ public:
   /// Returns the request that frees the session at the replicas, or `nullopt` if no session is open. Call it after `end`.
   std::optional<message<schema::Request>> closing_request();
 
-  /// Returns a check (client.capnp) that names the first awaited read. If the client `leaves` the replica, it awaits none.
-  message<schema::Query> make_check(bool leaves = false);
+  /// Returns the message that names the first awaited read. If the client `leaves` the replica, it awaits none.
+  message<schema::Awaiting> make_check(bool leaves = false);
   /// Returns whether a check may save the replica some reads that were withdrawn, or that an earlier replica has answered.
   bool needs_check() const { return checked_.first < doubtful_below_ && checked_ != first_awaited(); }
 

@@ -31,6 +31,8 @@ replica::behavior_type replica::make_behavior() {
     [this](const request& request) { on_request(request); },
     [this](forward_atom, const request& request, uint64_t ack_offset) { on_forward(request, ack_offset); },
     [this](const message<schema::Query>& query) { on_query(query); },
+    [this](const message<schema::Awaiting>& awaiting) { on_awaiting(awaiting); },
+    [this](const message<schema::Probe>& probe) { on_probe(probe); },
     [this](const message<schema::Alive>& alive) { on_alive(alive); },
     [this](const message<schema::Health>& health) { on_health(health); },
     [this](const message<schema::Subscribe>& request) { on_subscribe(request); },

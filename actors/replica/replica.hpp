@@ -35,7 +35,7 @@ namespace synod {
 ///     proposer          `slot_in`, `proposals`, batching; `batch_stamps` adds log time and version
 ///     decisions         `decisions` that are not performed
 ///     state/            `state`, `slot_out`; performs each command once and in order
-///     reads/            linearizable reads without a slot (section 4.5): Query, AskHighest, Highest, Leased
+///     reads/            linearizable reads without a slot (section 4.5): Query, Awaiting, Probe, AskHighest, Highest, Leased
 ///     catch_up/         obtains missed decisions: Learn, Learned, DecideAgain
 ///     snapshots/        takes, serves and fetches snapshots (section 4.2): AskSnapshot, SnapshotChunk, Durable
 ///     comparison/       quarantines a replica whose state differs: StateDigest
@@ -148,6 +148,8 @@ private:
   void on_alive(const message<schema::Alive>& alive);
   void on_health(const message<schema::Health>& health);
   void on_query(const message<schema::Query>& query);
+  void on_awaiting(const message<schema::Awaiting>& awaiting);
+  void on_probe(const message<schema::Probe>& probe);
   void on_highest(const message<schema::Highest>& highest);
   void on_leased(const message<schema::Leased>& lease);
   void serve_reads();

@@ -61,16 +61,32 @@ void replica::on_query(const message<schema::Query>& query) {
   auto client = current_sender();
   if (!client)
     return events_.ignored("Query", "it has no sender", {{"number", query->getNumber()}});
-  if (query->getIsCheck()) {
-    auto is_working = waits_for_turn() || snapshot_service_.holds_writes();
-    reads_.on_check(*query, client, is_working && !is_catching_up(clock().now()));
-    return send_replies();
-  }
-  if (query->getIsProbe() && !execution_->members().empty())
-    send(caf::actor_cast<node_actor>(client), progress_report());
   if (!reads_.on_query(query, client))
     return send_replies();
   serve_reads();
+}
+
+void replica::on_awaiting(const message<schema::Awaiting>& awaiting) {
+  auto client = current_sender();
+  if (!client)
+    return events_.ignored("Awaiting", "it has no sender");
+  auto is_working = waits_for_turn() || snapshot_service_.holds_writes();
+  reads_.on_awaiting(*awaiting, client, is_working && !is_catching_up(clock().now()));
+  send_replies();
+}
+
+// Probe: an empty read takes the same path as the reads of clients, so its answer shows that they are served.
+void replica::on_probe(const message<schema::Probe>& probe) {
+  if (!current_sender())
+    return events_.ignored("Probe", "it has no sender");
+  if (!execution_->members().empty())
+    send(caf::actor_cast<node_actor>(current_sender()), progress_report());
+  builder<schema::Query> query;
+  query->setNumber(probe->getNumber());
+  operation_writer no_keys;
+  no_keys.versions({});
+  no_keys.write(query->initOperations());
+  on_query(query.finish());
 }
 
 void replica::on_highest(const message<schema::Highest>& highest) {

@@ -1,6 +1,5 @@
 #include "synod/actors/node/health/health_probes.hpp"
 
-#include "synod/messages/operations.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -26,14 +25,10 @@ message<schema::AskHighest> acceptor_probe(health_probes::time_point now) {
   return ask.finish();
 }
 
-message<schema::Query> replica_probe(uint64_t number) {
-  builder<schema::Query> query;
-  query->setNumber(number);
-  query->setIsProbe(true);
-  operation_writer no_keys;
-  no_keys.versions({});
-  no_keys.write(query->initOperations());
-  return query.finish();
+message<schema::Probe> replica_probe(uint64_t number) {
+  builder<schema::Probe> probe;
+  probe->setNumber(number);
+  return probe.finish();
 }
 
 node_set select_nodes(const auto& nodes, auto test) {

@@ -60,6 +60,7 @@ node_manager::behavior_type node_manager::make_behavior() {
     [this](const message<schema::LastRecord>& reported) { links_.on_last_record(*reported); },
     [this](const message<schema::Change>& requested) { return members_.on_change(requested, knowledge()); },
     [this](const message<schema::Query>& query) { forward_to_replica(caf::make_message(query)); },
+    [this](const message<schema::Awaiting>& awaiting) { forward_to_replica(caf::make_message(awaiting)); },
     [this](const message<schema::Request>& request) { forward_to_replica(caf::make_message(request)); },
     [this](const message<schema::Subscribe>& request) { forward_to_replica(caf::make_message(request)); },
     [this](const message<schema::AskSnapshot>& request) { forward_to_replica(caf::make_message(request)); },

@@ -67,7 +67,7 @@ const layers = new Map(Object.entries({
   reads: "read, ask highest, highest, query replies",
   heartbeats: "ping, pong, leading, ask lease, lease, leased, connected, disconnected",
   housekeeping: "decide again, open, opened",
-  details: `alive, begin, branch, close, compare, credit, decided, down msg, durable, error, exit msg, explain, follow, health, health sample, io completed, last record, later,
+  details: `alive, awaiting, begin, branch, close, compare, credit, decided, down msg, durable, error, exit msg, explain, follow, health, health sample, io completed, last record, later,
     learn, learned, message, peer, peer view, perform, performed, probe, query, received, record, repair log, role status, send blocked, state digest, status, sync, tick, wake`,
 }).flatMap(([layer, kinds]) => kinds.split(/,\s+/).map((kind) => [kind, layer])));
 const receivers = { "p1a": "acceptor", "p2a": "acceptor", "learn": "acceptor", "p1b": "leader", "p2b": "leader", "propose": "leader" };

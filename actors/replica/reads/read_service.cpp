@@ -38,9 +38,9 @@ bool read_service::on_query(const message<schema::Query>& query, const caf::stro
   return false;
 }
 
-void read_service::on_check(schema::Query::Reader check, const caf::strong_actor_ptr& client, bool is_performing) {
+void read_service::on_awaiting(schema::Awaiting::Reader awaiting, const caf::strong_actor_ptr& client, bool is_performing) {
   using busy = schema::QueryReplies::Busy;
-  rounds_.drop_before(client, check.getNumber(), check.getFirst());
+  rounds_.drop_before(client, awaiting.getNumber(), awaiting.getFirst());
   auto is_reading = !execution_.can_read() && rounds_.holds(client);
   if (!(is_performing || is_reading) || comparison_.is_quarantined() || !outbox_.can_refuse(client))
     return;

@@ -292,7 +292,7 @@ message_facts facts_of(const caf::message& content) {
   });
   with_element<message<schema::Request>>(content, [&](auto& request) { facts.text = request_text(*request); });
   with_element<message<schema::Query>>(content, [&](auto& query) {
-    facts.kind = query->getIsProbe() ? "probe" : "read";
+    facts.kind = "read";
     facts.text = commands_text(query->getOperations());
   });
   auto add_replies = [&](auto& replies) {

@@ -17,6 +17,7 @@ constexpr milliseconds max_silence{3700};
 /// Returns whether this is a client message, which needs ordered and reliable delivery.
 bool needs_order(const caf::message& content) {
   return content.match_elements<message<schema::Request>>() || content.match_elements<message<schema::Query>>()
+         || content.match_elements<message<schema::Awaiting>>() || content.match_elements<message<schema::Probe>>()
          || content.match_elements<message<schema::Opened>>() || content.match_elements<message<schema::CommandReplies>>()
          || content.match_elements<message<schema::QueryReplies>>();
 }

@@ -83,7 +83,7 @@ void probes_take_no_slot(scripted_cluster& cluster) {
   auto before = cluster.host(a).inspect().slot_out();
   size_t asked = 0;
   cluster.on_message = [&](node from, const caf::message& content) {
-    asked += from == a && content.match_elements<message<schema::Query>>();
+    asked += from == a && content.match_elements<message<schema::Probe>>();
   };
   for (int i = 0; i < 1000; ++i) {
     expect_readiness(cluster, a, "ok", true);

@@ -22,8 +22,8 @@ struct fixture {
   size_t probe() {
     size_t reads = 0;
     for (auto& [to, content] : subject.due(now))
-      if (content.match_elements<message<schema::Query>>()) {
-        read = content.get_as<message<schema::Query>>(0)->getNumber();
+      if (content.match_elements<message<schema::Probe>>()) {
+        read = content.get_as<message<schema::Probe>>(0)->getNumber();
         ++reads;
       } else {
         round = content.get_as<message<schema::AskHighest>>(0)->getRound();
