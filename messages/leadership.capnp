@@ -16,10 +16,9 @@ struct Ping {
   # Leader to leader, every ping interval. The receiver answers with a Pong.
   node @0 :UInt32;
   wallClock @1 :Int64;       # milliseconds since 1970
-  requestsElection @2 :Bool; # asks the receiver to start an election
-  ballot @3 :Paxos.Ballot;   # the sender's ballot if it is active, otherwise the ballot that it watches
-  clusterTime @4 :ClusterTime; # set only by the active leader
-  wasPlanned @5 :Bool;       # the sender became active in a planned election, which does not count as a conflict
+  ballot @2 :Paxos.Ballot;   # the sender's ballot if it is active, otherwise the ballot that it watches
+  clusterTime @3 :ClusterTime; # set only by the active leader
+  wasPlanned @4 :Bool;       # the sender became active in a planned election, which does not count as a conflict
 }
 
 struct Pong {
@@ -32,4 +31,9 @@ struct Pong {
   decidedBelow @5 :UInt64;   # all lower slots are decided
   clusterTime @6 :ClusterTime;
   performedBelow @7 :UInt64; # slot_out of the sender's local replica; 0 if unknown
+}
+
+struct TakeOver {
+  # Leader to leader: start an election. The sender transfers its leadership, or cannot reach the active leader.
+  ping @0 :Ping;             # the sender's state; the receiver notes it before it decides, and answers with a Pong
 }

@@ -128,6 +128,7 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::CommandReplies>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::QueryReplies>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Ping>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Pong>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::TakeOver>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Hello>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::LastRecord>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::RoleStatus>) )
@@ -152,6 +153,7 @@ CAF_ADD_ATOM(synod, synod, explain_atom, "explain")
 CAF_ADD_ATOM(synod, synod, health_atom, "health")
 CAF_ADD_ATOM(synod, synod, peers_atom, "peers")       // the page to its node
 CAF_ADD_ATOM(synod, synod, record_atom, "record")     // node to its acceptor
+CAF_ADD_ATOM(synod, synod, lead_atom, "lead")         // node to its leader: start an election
 CAF_ADD_ATOM(synod, synod, stopping_atom, "stopping") // process to its node; node to its peers
 CAF_ADD_ATOM(synod, synod, backup_atom, "backup")     // synod-ctl to a node
 CAF_ADD_ATOM(synod, synod, tick_atom, "tick")         // a role's periodic timer
@@ -201,7 +203,9 @@ using leader_actor =
                      caf::reacts_to<message<schema::Performed>>,                      // from a replica
                      caf::reacts_to<message<schema::Received>>,            // from a replica or leader, for flow control
                      caf::reacts_to<message<schema::HigherBallot>>,        // from a replica that knows of another active leader
-                     caf::reacts_to<message<schema::Ping>>,                // from another leader; from its node, for an operator
+                     caf::reacts_to<message<schema::Ping>>,                // from another leader
+                     caf::reacts_to<message<schema::TakeOver>>,            // from another leader
+                     caf::reacts_to<lead_atom>,                            // from its node, for an operator
                      caf::reacts_to<message<schema::Pong>>,                // from another leader
                      caf::replies_to<caf::close_atom>::with<caf::ok_atom>, // from its node, before a clean stop
                      caf::reacts_to<later_atom>,                           // from itself

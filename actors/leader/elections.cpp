@@ -28,18 +28,19 @@ std::optional<elections::cause> elections::timeout(const node_set& connected, ti
   return cause{trigger::timeout, fmt::format("the leader on node {} {}", node_name(watched->leader), state)};
 }
 
-std::optional<elections::cause> elections::on_request(schema::Ping::Reader ping, const caf::strong_actor_ptr& sender,
-                                                      time_point now) const {
+bool elections::accepts_request(time_point now) const {
   if (!detector_.watched_is_alive(now)) {
     events_.ignored("request to lead", "this leader has no contact with the active leader");
-    return std::nullopt;
+    return false;
   }
   if (!may_lead()) {
     events_.ignored("request to lead", "this leader is stopping, or is not in the latest configuration");
-    return std::nullopt;
+    return false;
   }
-  if (!sender)
-    return cause{trigger::plan, "an operator asked this node to lead"};
+  return true;
+}
+
+elections::cause elections::cause_of_take_over(schema::Ping::Reader ping) const {
   auto name = node_name(ping.getNode());
   if (ballot_of(ping.getBallot()).leader == ping.getNode())
     return cause{trigger::plan, fmt::format("node {} transfers its leadership", name)};

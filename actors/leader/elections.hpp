@@ -44,8 +44,10 @@ public:
 
   /// Returns the cause for an election if the watched leader has timed out, or `nullopt`.
   std::optional<cause> timeout(const node_set& connected, time_point now) const;
-  /// Returns the cause for the election that `ping` requests, or `nullopt` if this leader declines. An operator has no `sender`.
-  std::optional<cause> on_request(schema::Ping::Reader ping, const caf::strong_actor_ptr& sender, time_point now) const;
+  /// Returns whether this passive leader may start an election that another leader or an operator requests.
+  bool accepts_request(time_point now) const;
+  cause cause_of_take_over(schema::Ping::Reader ping) const;
+  static cause cause_of_move() { return {trigger::plan, "an operator asked this node to lead"}; }
   cause repetition() const { return {trigger_, "the configuration changed during the previous election"}; }
   /// Returns the ballot for a new election, which is higher than all known ones.
   ballot start(const cause& why, time_point now);

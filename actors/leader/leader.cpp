@@ -62,6 +62,8 @@ leader::behavior_type leader::make_behavior() {
     [this](const message<schema::HigherBallot>& report) { on_higher_ballot(report); },
     [this](const message<schema::Ping>& ping) { on_ping(ping); },
     [this](const message<schema::Pong>& pong) { on_pong(pong); },
+    [this](const message<schema::TakeOver>& request) { on_take_over(request); },
+    [this](lead_atom) { on_lead(); },
     [this](caf::close_atom) { return on_retire(); },
     [this](later_atom) { on_deferral_timer(); },
     [this](tick_atom) { on_tick(); },
@@ -133,7 +135,7 @@ void leader::on_adopted(adopted& result) {
   update_full_acceptors(leading); // Before the heartbeat, or replicas would accept writes that cannot be decided.
   send_heartbeat(leading);
   for (auto& other : leaders_) // An idle predecessor would otherwise learn of this ballot only from the next periodic ping.
-    send(other.handle, make_ping(ping_purpose::probe));
+    send(other.handle, make_ping());
   send_ask_lease(leading.lease.renew(peers_->members));
   if (elections_.is_retiring())
     ask_to_lead(elections_.successor(leading.decided.below(), leaders_.nodes(), clock().now()));

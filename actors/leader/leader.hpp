@@ -83,7 +83,6 @@ private:
   static constexpr std::chrono::milliseconds tick_interval{50};
 
   enum class ping_targets { watched, all };
-  enum class ping_purpose { probe, request_election };
   enum class open_requests { keep, repeat }; // the unanswered p1a's and p2a's
 
   struct running_scout {
@@ -189,8 +188,14 @@ private:
   caf::result<caf::ok_atom> on_retire();
   void finish_handover();
   void send_pings(ping_targets targets);
-  message<schema::Ping> make_ping(ping_purpose purpose);
+  message<schema::Ping> make_ping();
+  message<schema::TakeOver> make_take_over();
   void on_ping(const message<schema::Ping>& ping);
+  void on_take_over(const message<schema::TakeOver>& request);
+  void on_lead();
+  bool accepts_request_to_lead() const;
+  void note_ping(schema::Ping::Reader ping);
+  void answer_ping(node_id from, bool leader_alive);
   void on_pong(const message<schema::Pong>& pong);
 
   // -- unresponsive, full and slow acceptors (leader_peers.cpp) -----------

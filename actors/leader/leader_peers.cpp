@@ -20,7 +20,7 @@ void leader::start_election_if_due(time_point now) {
 
 void leader::ask_to_lead(std::optional<node_id> successor) {
   if (successor)
-    send(leaders_.handle_of(*successor), make_ping(ping_purpose::request_election));
+    send(leaders_.handle_of(*successor), make_take_over());
 }
 
 // HigherBallot: an idle leader sends no p2a, so no acceptor preempts it. A replica reports the higher ballot instead.
@@ -58,14 +58,13 @@ void leader::send_pings(ping_targets targets) {
   auto& watched = detector_.watched();
   for (auto& to : leaders_)
     if (targets == ping_targets::all || (watched && to.node == watched->leader))
-      send(to.handle, make_ping(ping_purpose::probe));
+      send(to.handle, make_ping());
 }
 
-message<schema::Ping> leader::make_ping(ping_purpose purpose) {
+message<schema::Ping> leader::make_ping() {
   builder<schema::Ping> ping;
   ping->setNode(options_.node);
   ping->setWallClock(environment_->wall_clock_ms());
-  ping->setRequestsElection(purpose == ping_purpose::request_election);
   write(leads() ? ballot_ : detector_.watched().value_or(ballot{}), ping->initBallot());
   ping->setWasPlanned(leads() && elections_.was_planned());
   if (leads())
@@ -73,31 +72,59 @@ message<schema::Ping> leader::make_ping(ping_purpose purpose) {
   return ping.finish();
 }
 
+message<schema::TakeOver> leader::make_take_over() {
+  builder<schema::TakeOver> request;
+  request->setPing(*make_ping());
+  return request.finish();
+}
+
 void leader::on_ping(const message<schema::Ping>& ping) {
-  clock_.note(ping->getNode(), ping->getWallClock(), clock().now());
+  note_ping(*ping);
+  answer_ping(ping->getNode(), detector_.watched_is_alive(clock().now()));
+}
+
+void leader::on_take_over(const message<schema::TakeOver>& request) {
+  auto ping = request->getPing();
+  note_ping(ping);
+  auto leader_alive = detector_.watched_is_alive(clock().now()); // The pong reports the contact before the election.
+  if (accepts_request_to_lead())
+    start_election(elections_.cause_of_take_over(ping));
+  answer_ping(ping.getNode(), leader_alive);
+}
+
+void leader::on_lead() {
+  if (accepts_request_to_lead())
+    start_election(elections::cause_of_move());
+}
+
+bool leader::accepts_request_to_lead() const {
+  if (std::holds_alternative<passive>(state_))
+    return elections_.accepts_request(clock().now());
+  events_.ignored("request to lead", "this leader is already a candidate or active");
+  return false;
+}
+
+void leader::note_ping(schema::Ping::Reader ping) {
+  clock_.note(ping.getNode(), ping.getWallClock(), clock().now());
   if (!leads()) // The active leader computes the cluster time itself, and ignores reports from former leaders.
-    clock_.on_report(ping->getClusterTime(), clock().now());
-  auto reported = ballot_of(ping->getBallot());
+    clock_.on_report(ping.getClusterTime(), clock().now());
+  auto reported = ballot_of(ping.getBallot());
   if (leads() && reported > ballot_) // An idle leader sends no p2a, so no acceptor preempts it.
     on_preempted(reported);
-  if (reported > ballot_ && reported.leader == ping->getNode() && reported.round <= max_round) {
+  if (reported > ballot_ && reported.leader == ping.getNode() && reported.round <= max_round) {
     // The sender has won an election. A leader that still watched the previous ballot would start another one.
     if (std::holds_alternative<passive>(state_))
       detector_.on_higher_ballot(reported, clock().now());
     finish_handover();
   }
-  if (ping->getWasPlanned())
+  if (ping.getWasPlanned())
     detector_.on_planned(reported);
-  auto leader_alive = detector_.watched_is_alive(clock().now());
-  if (ping->getRequestsElection()) {
-    if (!std::holds_alternative<passive>(state_))
-      events_.ignored("request to lead", "this leader is already a candidate or active");
-    else if (auto cause = elections_.on_request(*ping, current_sender(), clock().now()))
-      start_election(*cause);
-  }
-  auto* leading = std::get_if<active>(&state_);
+}
+
+void leader::answer_ping(node_id from, bool leader_alive) {
   if (!current_sender())
-    return; // The local node sent the ping for an operator, and expects no pong.
+    return events_.ignored("Ping", "it has no sender");
+  auto* leading = std::get_if<active>(&state_);
   // A passive leader omits its own ballot, which it may never have used. Other leaders would start to watch that ballot.
   auto own = std::holds_alternative<passive>(state_) ? ballot{} : ballot_;
   builder<schema::Pong> pong;
@@ -112,7 +139,7 @@ void leader::on_ping(const message<schema::Ping>& ping) {
     write(cluster_time(), pong->initClusterTime());
   send(caf::actor_cast<leader_actor>(current_sender()), pong.finish());
   // The sender has probably noticed the same loss a moment later than this leader, and so may others. Ask again now.
-  if (std::holds_alternative<passive>(state_) && detector_.take_doubted_relay(ping->getNode()))
+  if (std::holds_alternative<passive>(state_) && detector_.take_doubted_relay(from))
     send_pings(ping_targets::all);
 }
 
@@ -253,7 +280,7 @@ void leader::on_leader_peer(const peer& change) {
   if (change.handle) {
     detector_.on_connected(change.node, clock().now());
     if (!leads())
-      send(leaders_.handle_of(change.node), make_ping(ping_purpose::probe));
+      send(leaders_.handle_of(change.node), make_ping());
   } else if (detector_.on_disconnected(change.node) && !leads()) {
     send_pings(ping_targets::all);
   }

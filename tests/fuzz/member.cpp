@@ -105,7 +105,7 @@ caf::message any_message(FuzzedDataProvider& input) {
     return caf::make_message(forward_atom_v, any<Request>(input), any_number(input));
   return any_of<P1a, P1b, P2b, AskLease, Lease, Leading, Received, HigherBallot, DecideAgain, Performed, AskHighest, Highest,
                 Leased, Learn, Learned, Durable, AskSnapshot, SnapshotChunk, Raise, Compare, StateDigest, Alive, Request, Query,
-                Ping, Pong, RepairLog, Probe, Awaiting>(input);
+                Ping, Pong, RepairLog, Probe, Awaiting, TakeOver>(input);
 }
 
 const registry known = with_gateway(with_store());

@@ -266,10 +266,7 @@ void change_answer::move_leader() {
     return finish(outcome::REFUSED, "this node has no leader");
   if (auto missing = node_.report ? node_.report->getMissing() : 0; missing >= node_.window())
     return wait(fmt::format("the replica of this node is {} slots behind: it has to catch up first", missing));
-  builder<schema::Ping> ping;
-  ping->setNode(node_.self.id);
-  ping->setRequestsElection(true);
-  to_send_ = caf::make_message(ping.finish());
+  to_send_ = caf::make_message(lead_atom_v);
   finish(outcome::DONE, "the leader of this node is starting an election");
 }
 

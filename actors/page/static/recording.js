@@ -65,7 +65,7 @@ function withoutPrefixes(text) {
 
 const layers = new Map(Object.entries({
   reads: "read, ask highest, highest, query replies",
-  heartbeats: "ping, pong, leading, ask lease, lease, leased, connected, disconnected",
+  heartbeats: "ping, pong, take over, lead, leading, ask lease, lease, leased, connected, disconnected",
   housekeeping: "decide again, open, opened",
   details: `alive, awaiting, begin, branch, close, compare, credit, decided, down msg, durable, error, exit msg, explain, follow, health, health sample, io completed, last record, later,
     learn, learned, message, peer, peer view, perform, performed, probe, query, received, record, repair log, role status, send blocked, state digest, status, sync, tick, wake`,

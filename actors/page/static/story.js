@@ -180,6 +180,7 @@ const stories = {
   "highest": ({ sender, to }) => [`${capital(nameOf(sender))} reports its highest slot to ${to}.`, `The read needs ${majority()} of ${voters().length} answers.`],
   "query replies": ({ sender, text }) => [`${capital(nameOf(sender))} answers the read${text ? ` with ${text}` : ""}.`, "The answer reflects every write that was acknowledged before the read started."],
   "ping": ({ sender, to }) => sender && [`${capital(sender)} pings ${to}.`, "Leaders watch each other. A long silence of the active leader starts an election."],
+  "take over": ({ sender, to }) => sender && [`${capital(sender)} asks ${to} to take over.`, "The sender hands its leadership over, or cannot reach the active leader."],
   "pong": ({ sender, to }) => [`${capital(nameOf(sender))} answers the ping of ${to}.`, "While the active leader answers, the others stay passive."],
   "leading": ({ sender, to }) => [`${capital(nameOf(sender))} sends a heartbeat to ${to}.`, "The heartbeat tells the replica who leads and which slots are decided."],
 };

@@ -142,7 +142,8 @@ struct as_promise {
 /// Drops reports of higher ballots, so that an idle leader does not notice that it was preempted.
 struct ignores_higher_ballots {
   std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto higher = part<message<schema::HigherBallot>>(content) || (self.leads() && part<message<schema::Ping>>(content));
+    auto has_ping = part<message<schema::Ping>>(content) || part<message<schema::TakeOver>>(content);
+    auto higher = part<message<schema::HigherBallot>>(content) || (self.leads() && has_ping);
     return higher ? std::nullopt : std::optional{content};
   }
 };

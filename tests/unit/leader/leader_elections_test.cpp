@@ -33,8 +33,11 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader that times out asks a relay to lead 
   for (int i = 0; i < 100 && !asked_to_lead; ++i) {
     pass(std::chrono::milliseconds{50});
     REQUIRE_FALSE(acceptors[0]->has<message<schema::P1a>>());
-    while (third->has<message<schema::Ping>>()) {
-      asked_to_lead |= std::get<0>(third->take<message<schema::Ping>>())->getRequestsElection();
+    asked_to_lead = take_requests_to_lead(third);
+    auto pongs = asked_to_lead ? 1 : 0;
+    for (; third->has<message<schema::Ping>>(); ++pongs)
+      third->take<message<schema::Ping>>();
+    for (; pongs > 0; --pongs) {
       builder<schema::Pong> pong;
       pong->setNode(2);
       write({4, 1, 1}, pong->initBallot());
@@ -250,10 +253,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader whose replica lags asks a leader wit
       pong({}, 1, 10'000);
       pass(std::chrono::milliseconds{100});
     }
-    while (other->has<message<schema::Ping>>())
-      if (std::get<0>(other->take<message<schema::Ping>>())->getRequestsElection())
-        return true;
-    return false;
+    return take_requests_to_lead(other);
   };
   report_progress(100);
   CHECK(asked_to_lead());

@@ -124,10 +124,23 @@ struct leader_fixture : actor_world {
     builder<schema::Ping> ping;
     ping->setNode(1);
     ping->setWallClock(outside->wall_clock_ms);
-    ping->setRequestsElection(asks_to_lead);
     write(reported, ping->initBallot());
-    other.send(subject, ping.finish());
+    if (asks_to_lead) {
+      builder<schema::TakeOver> request;
+      request->setPing(*ping.finish());
+      other.send(subject, request.finish());
+    } else {
+      other.send(subject, ping.finish());
+    }
     run();
+  }
+
+  /// Removes the requests to take over that `receiver` has got. Returns whether there was one.
+  static bool take_requests_to_lead(probe& receiver) {
+    auto found = receiver->has<message<schema::TakeOver>>();
+    while (receiver->has<message<schema::TakeOver>>())
+      receiver->take<message<schema::TakeOver>>();
+    return found;
   }
 
   /// Sends a pong in which the leader of node 1 claims to be active.

@@ -105,12 +105,7 @@ TEST_CASE_FIXTURE(fixture, "if no quorum has disk space, a change of members is 
 }
 
 TEST_CASE_FIXTURE(fixture, "a leader blocked by full disks asks for a successor only if some quorum may have space") {
-  auto asks = [this] {
-    auto found = false;
-    while (other->has<message<schema::Ping>>())
-      found |= std::get<0>(other->take<message<schema::Ping>>())->getRequestsElection();
-    return found;
-  };
+  auto asks = [this] { return take_requests_to_lead(other); };
   report_disk(2, true);
   SUBCASE("an acceptor is disconnected") {
     caf::anon_send(subject, peer{1, "acceptor", nullptr});

@@ -80,10 +80,7 @@ TEST_CASE_FIXTURE(fixture, "a leader blocked by full disks asks for a successor 
   report->setFull(true);
   acceptors[2].send(subject, report.finish());
   pass(milliseconds{2500});
-  auto asks = false;
-  while (other->has<message<schema::Ping>>())
-    asks |= std::get<0>(other->take<message<schema::Ping>>())->getRequestsElection();
-  CHECK(asks);
+  CHECK(take_requests_to_lead(other));
 }
 
 TEST_CASE_FIXTURE(fixture, "an acceptor outside the configuration gets no p1a or p2a") {
@@ -188,10 +185,7 @@ TEST_CASE_FIXTURE(fixture, "a removed leader asks for a successor, stays active 
   propose(value(300, 1)); // The new configuration has not promised.
   CHECK_FALSE(fourth_has_p2a());
   pass(milliseconds{150});
-  auto asks = false;
-  while (other->has<message<schema::Ping>>())
-    asks |= std::get<0>(other->take<message<schema::Ping>>())->getRequestsElection();
-  CHECK(asks);
+  CHECK(take_requests_to_lead(other));
   ping({5, 1, 1}); // The successor has started an election.
   CHECK_FALSE(active());
   forget_messages();
