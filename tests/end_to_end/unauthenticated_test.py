@@ -170,6 +170,7 @@ def random_frames(cluster):
 def other_version(cluster):
     assert talk(cluster.address["c"], name="a", version="synod/999") == b"", "another version is accepted"
     wait_until(lambda: cluster.logged("c", "it has no protocol version in common"), "another version is not logged")
+    assert talk(cluster.address["c"], name="a", version="synod/11") == b"", "a node of 0.9.0 is accepted"
     assert b"\nc\n" in talk(cluster.address["c"], bytes(100), version="synod/13,synod/12"), "the next release is refused"
 
 
