@@ -10,9 +10,7 @@ configuration::configuration(uint64_t number, std::vector<member> nodes, std::ve
     removed_{std::move(removed)},
     replicas_{with("replica")},
     leaders_{with("leader")},
-    acceptors_{with("acceptor")},
-    promises_needed_{acceptors_.size() / 2 + 1},
-    accepts_needed_{promises_needed_} {}
+    acceptors_{with("acceptor")} {}
 
 node_set configuration::with(std::string_view role) const {
   node_set found;
@@ -102,13 +100,11 @@ const configuration* configurations::find(uint64_t number) const {
 }
 
 bool configurations::promised(slot_number first, slot_number end, const node_set& answered) const {
-  return first >= first_slot()
-         && !any(first, end, [&](auto& config) { return !config.quorum(phase::promise).satisfied_by(answered); });
+  return first >= first_slot() && !any(first, end, [&](auto& config) { return !config.quorum().satisfied_by(answered); });
 }
 
 bool configurations::promises_need_one_of(const node_set& subset, slot_number first) const {
-  return first >= first_slot()
-         && !any(first, no_end, [&](auto& config) { return !config.quorum(phase::promise).needs_one_of(subset); });
+  return first >= first_slot() && !any(first, no_end, [&](auto& config) { return !config.quorum().needs_one_of(subset); });
 }
 
 node_set configurations::acceptors(slot_number first, slot_number end) const {

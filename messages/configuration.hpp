@@ -45,12 +45,6 @@ private:
   std::vector<node_id> nodes_;
 };
 
-/// The two phases of the Synod protocol. Every promise quorum intersects every accept quorum.
-enum class phase : uint8_t {
-  promise, ///< p1a and p1b: a ballot is adopted. Reads use this quorum, too, because it has seen every chosen slot.
-  accept,  ///< p2a and p2b: a pvalue is chosen
-};
-
 /// Tests whether a set of acceptors is a quorum. Keeps a reference to `acceptors`.
 class quorum {
 public:
@@ -101,20 +95,7 @@ public:
   configuration(uint64_t number, std::vector<member> nodes, std::vector<node_id> removed = {});
   /// Creates a configuration from ids only. `nodes()` is empty.
   configuration(node_set replicas, node_set leaders, node_set acceptors, uint64_t number = 0)
-    : number_{number},
-      replicas_{std::move(replicas)},
-      leaders_{std::move(leaders)},
-      acceptors_{std::move(acceptors)},
-      promises_needed_{acceptors_.size() / 2 + 1},
-      accepts_needed_{promises_needed_} {}
-
-  /// Returns a copy with other quorum sizes. Only tests and mutants use it: the sizes are neither stored nor sent.
-  configuration with_quorums(size_t promises_needed, size_t accepts_needed) const {
-    auto copy = *this;
-    copy.promises_needed_ = promises_needed;
-    copy.accepts_needed_ = accepts_needed;
-    return copy;
-  }
+    : number_{number}, replicas_{std::move(replicas)}, leaders_{std::move(leaders)}, acceptors_{std::move(acceptors)} {}
 
   uint64_t number() const { return number_; }
   const std::vector<member>& nodes() const { return nodes_; }
@@ -129,10 +110,9 @@ public:
   const node_set& leaders() const { return leaders_; }
   const node_set& acceptors() const { return acceptors_; }
 
-  /// The result refers to this configuration and must not outlive it.
-  synod::quorum quorum(phase of_phase) const {
-    return {acceptors_, of_phase == phase::promise ? promises_needed_ : accepts_needed_};
-  }
+  /// Both phases and reads use majorities, so any two quorums intersect. The result refers to this configuration and must not
+  /// outlive it.
+  synod::quorum quorum() const { return {acceptors_, acceptors_.size() / 2 + 1}; }
 
   /// Returns how many replicas need a durable snapshot of a slot before the slot may be truncated (PMMC section 4.2). The number
   /// equals a majority of the acceptors, so that a snapshot survives all tolerated failures, but is at most the number of
@@ -150,8 +130,6 @@ private:
   node_set replicas_;
   node_set leaders_;
   node_set acceptors_;
-  size_t promises_needed_ = 1;
-  size_t accepts_needed_ = 1;
 };
 
 /// Returns why `next` cannot follow `current`, or `nullopt` if it can.
@@ -175,7 +153,7 @@ public:
   bool empty() const { return all_.empty(); }
   /// Returns the configuration that applies to `slot`, or the oldest one for a slot before `first_slot()`. Requires `!empty()`.
   const configuration& for_slot(slot_number slot) const;
-  synod::quorum quorum(phase of_phase, slot_number slot) const { return for_slot(slot).quorum(of_phase); }
+  synod::quorum quorum(slot_number slot) const { return for_slot(slot).quorum(); }
   /// Returns the first slot whose configuration is known.
   slot_number first_slot() const { return all_.empty() ? no_end : all_.front().from; }
 

@@ -44,7 +44,7 @@ std::optional<cluster_clock::interval> cluster_clock::median(int64_t local_ms, t
       sources.insert(node);
       offsets.push_back(reading.offset);
     }
-  if (members_.quorum(phase::promise).satisfied_by(sources)) {
+  if (members_.quorum().satisfied_by(sources)) {
     std::sort(offsets.begin(), offsets.end());
     estimate_ = estimate{{offsets[(offsets.size() - 1) / 2], offsets[offsets.size() / 2]}, now};
   }

@@ -61,7 +61,7 @@ void commander::on_p2b(const vote& p2b) {
   if (events_.enabled() && answered_.contains(p2b.acceptor))
     events_.ignored("p2b", "the vote is a duplicate", {{"acceptor", node_ref{p2b.acceptor}}, {"slot", pvalue_->getSlot()}});
   answered_.insert(p2b.acceptor);
-  if (!members().quorum(phase::accept).satisfied_by(answered_))
+  if (!members().quorum().satisfied_by(answered_))
     return;
   send_decision();
   send(leader_, decided{pvalue_->getSlot(), p2b.under});

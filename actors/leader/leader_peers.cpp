@@ -315,7 +315,7 @@ bool leader::active::is_stalled(time_point now) const {
 
 bool leader::has_majority(const active& leading) const {
   return !leading.is_stalled(clock().now())
-         && peers_->members.quorum(phase::accept, leading.free_slot()).satisfied_by(peers_->acceptors.nodes());
+         && peers_->members.quorum(leading.free_slot()).satisfied_by(peers_->acceptors.nodes());
 }
 
 void leader::log_majority_change(active& leading) {
@@ -340,7 +340,7 @@ void leader::note_disk_state(node_id acceptor, bool full) {
 }
 
 void leader::update_full_acceptors(active& leading) {
-  auto accept = peers_->members.quorum(phase::accept, leading.free_slot());
+  auto accept = peers_->members.quorum(leading.free_slot());
   auto disks = full_.assess(peers_->acceptors.nodes(), accept, leading.is_stalled(clock().now()), clock().now());
   if (disks.skipped != peers_->skipped) {
     events_.changed(disks.skipped.empty() ? "skipping no acceptors" : "skipping full acceptors",
@@ -374,7 +374,7 @@ void leader::update_full_acceptors(active& leading) {
 void leader::transfer_if_disks_full(active& leading) {
   auto slot = leading.free_slot();
   if (!leading.blocking.empty()
-      && full_.quorum_may_have_space(peers_->members.for_slot(slot).acceptors(), peers_->members.quorum(phase::accept, slot)))
+      && full_.quorum_may_have_space(peers_->members.for_slot(slot).acceptors(), peers_->members.quorum(slot)))
     ask_to_lead(elections_.successor_for_full_disks(leaders_.nodes(), clock().now()));
 }
 
@@ -386,8 +386,7 @@ void leader::update_thrifty_quorum(active& leading) {
   auto waits = leading.proposals.empty() ? time_point::duration{0} : now - leading.proposals.begin()->second.since;
   if (!peers_->skipped.empty() || current.number() != peers_->members.latest().number())
     leading.thrifty.reset(now);
-  auto& deferred =
-    leading.thrifty.update(current.acceptors(), peers_->acceptors.nodes(), current.quorum(phase::accept), waits, now);
+  auto& deferred = leading.thrifty.update(current.acceptors(), peers_->acceptors.nodes(), current.quorum(), waits, now);
   if (deferred == peers_->deferred)
     return;
   if (deferred.empty())

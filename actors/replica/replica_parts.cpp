@@ -537,7 +537,7 @@ void replica::resume_work() {
 
 void replica::step_in_background() {
   auto is_in_command = execution_->is_paused() && !snapshots_.delays_writes();
-  if (!resumes_at_ && !is_in_command && execution_->state().machine.background_step())
+  if (!resumes_at_ && !is_in_command && execution_->background_step())
     yield();
 }
 

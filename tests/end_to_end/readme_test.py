@@ -270,7 +270,8 @@ def test_a_page_has_no_untested_command_and_no_broken_link(page):
 def test_each_guarantee_names_scenarios_mutants_or_tests_that_exist():
     scenarios = "".join(file.read_text() for file in ROOT.glob("*/simulation/scenarios/*scenarios.cpp"))
     known = {"Scenarios": re.findall(r'^ +\{"([a-z-]+)",', scenarios, re.M),
-             "Mutants": re.findall(r"^\| `(.*?)`", (ROOT / "tests/simulation/mutants.md").read_text(), re.M),
+             "Mutants": re.findall(r"^\| `(.*?)`", (ROOT / "tests/simulation/mutants.md").read_text(), re.M)
+             + re.findall(r"^([\w-]+)\n(?:  .*\n)*  simulate:", (ROOT / "tests/tools/edits.txt").read_text(), re.M),
              "Tests": [file.name for file in ROOT.glob("tests/**/*_test.*")]}
     promises = {title: text for title, text in sections(GUARANTEES).items() if title not in ("Guarantees", "Assumptions")}
     assert promises

@@ -49,11 +49,11 @@ public:
       replica_.begin_turn();
       replica_.perform(decided, *this);
     } while (replica_.is_in_batch());
-    results_.push_back(fmt::format("slot {} => {}", decided->getSlot(), describe_state(replica_.state())));
+    results_.push_back(fmt::format("slot {} => {}", decided->getSlot(), describe_state(own_state())));
   }
 
   replicated_state finish() {
-    auto& state = replica_.state();
+    auto& state = own_state();
     std::string missing;
     for (auto& command : state.machine.traits().commands)
       if (command.since <= state.version.machine && !succeeded_.contains(command.name))
@@ -93,6 +93,9 @@ private:
 
   std::vector<std::string>& results_;
   execution replica_;
+  /// A snapshot registers with its state, and `finish` takes the state over.
+  replicated_state& own_state() { return const_cast<replicated_state&>(replica_.state()); }
+
   message<schema::Pvalue> decided_;
   std::set<std::string> succeeded_; // names of commands and subcommands
 };

@@ -34,6 +34,7 @@ constexpr const char* table_head =
   R"(Each row is a role with a deliberate bug (see `mutants/`), the simulator's checks that should detect it, and a seed with which one
 of them does. The failure of any other check does not count. The test `mutants` fails if a mutant survives 600 runs.
 A mutant runs with random faults, unless it names its faults or a scenario in `mutants/`.
+A bug that would need a hook in the sources is a row of `tests/tools/edits.txt` instead, with the key `simulate`.
 
 The seeds change with the roles and the simulator. The test tries the recorded seed first, so it is much faster with a
 current table. To update the table:
@@ -64,8 +65,6 @@ uint64_t find(const mutant& variant, uint64_t first_seed) {
   options.user_workload = variant.runs_scheduler ? &workload : nullptr;
   options.tamper = variant.tamper;
   options.tamper_with_waiting = variant.tamper_with_waiting;
-  options.tamper_with_restore = variant.tamper_with_restore;
-  options.tamper_with_healing = variant.tamper_with_healing;
   for (auto& story : simulation::all_scenarios())
     if (variant.scenario && std::string_view{story.name} == variant.scenario)
       options.story = &story;

@@ -7,8 +7,6 @@
 #include <vector>
 
 namespace synod {
-struct successor_facts;
-struct survivor_options;
 struct waiting_options;
 } // namespace synod
 
@@ -16,16 +14,14 @@ namespace synod::test {
 
 struct mutant {
   const char* name;
-  const char* what;                                         ///< describes the bug
-  const char* found_by;                                     ///< the checks that should fail, as in "A1, A3"
-  std::function<role_definition()> role;                    ///< replaces the built-in role of the same name
-  const char* faults = nullptr;                             ///< the faults needed to expose the bug quickly; null: drawn as usual
-  void (*tamper)(caf::message&) = nullptr;                  ///< instead of `role`: changes what node actors send to each other
-  const char* scenario = nullptr;                           ///< runs instead of random faults; may be null
-  void (*tamper_with_restore)(survivor_options&) = nullptr; ///< instead of `role`
-  bool runs_scheduler = false;                              ///< simulates the example in apps/examples/scheduler
-  void (*tamper_with_waiting)(waiting_options&) = nullptr;  ///< instead of `role`
-  void (*tamper_with_healing)(successor_facts&) = nullptr;  ///< instead of `role`
+  const char* what;                                        ///< describes the bug
+  const char* found_by;                                    ///< the checks that should fail, as in "A1, A3"
+  std::function<role_definition()> role;                   ///< replaces the built-in role of the same name
+  const char* faults = nullptr;                            ///< the faults needed to expose the bug quickly; null: drawn as usual
+  void (*tamper)(caf::message&) = nullptr;                 ///< instead of `role`: changes what node actors send to each other
+  const char* scenario = nullptr;                          ///< runs instead of random faults; may be null
+  bool runs_scheduler = false;                             ///< simulates the example in apps/examples/scheduler
+  void (*tamper_with_waiting)(waiting_options&) = nullptr; ///< instead of `role`
 };
 
 const std::vector<mutant>& mutants();
@@ -36,7 +32,6 @@ std::vector<mutant> wrong_leaders();
 std::vector<mutant> wrong_replicas();
 std::vector<mutant> wrong_gateways();
 std::vector<mutant> wrong_nodes();
-std::vector<mutant> wrong_restores();
 std::vector<mutant> wrong_library();
 
 /// Returns the built-in roles, with one replaced by the mutant.

@@ -145,7 +145,7 @@ void add_member_problems(std::vector<cluster_problem>& all, reports_ref reports)
   if (!joiners.empty())
     all.push_back(
       {"not-a-member", "", fmt::format("{} joined, and must still be added; run synod-ctl apply", nodes_text(joiners))});
-  if (!lost.empty() && members.quorum(phase::promise).needs_one_of(lost_ids) && !failures_tolerated(reports))
+  if (!lost.empty() && members.quorum().needs_one_of(lost_ids) && !failures_tolerated(reports))
     all.push_back(
       {"data-lost", "",
        fmt::format("no majority is left, because the data of {} is missing or outdated; mount any missing volume, or else "

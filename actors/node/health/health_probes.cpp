@@ -101,7 +101,7 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
   auto round = health->initRound();
   round.setNode(self_.id);
   write_nodes(active, round.initActiveNodes(static_cast<unsigned>(active.size())));
-  round.setHasMajority(members.quorum(phase::promise).satisfied_by(active));
+  round.setHasMajority(members.quorum().satisfied_by(active));
   round.setMaxSilentRounds(links_.max_silent_rounds());
   count_pauses(active, *health, now);
   return health.finish();
@@ -185,7 +185,7 @@ node_set health_probes::voters(const configuration& members, time_point now) con
 bool health_probes::is_usable(const replica_state& replica, const configuration& members, time_point now) const {
   if (!replica.confirmed || is_quarantined(replica) || now - *replica.confirmed >= read_lifetime_)
     return false;
-  return is_recent(replica.confirmed, now) || members.quorum(phase::promise).satisfied_by(answering(members, now));
+  return is_recent(replica.confirmed, now) || members.quorum().satisfied_by(answering(members, now));
 }
 
 /// Returns whether the replica answers reads and can pass writes on.
@@ -196,7 +196,7 @@ bool health_probes::serves(const replica_state& replica, time_point now) {
 /// A node without a replica needs no link to acceptors while another node's replica serves it.
 bool health_probes::is_cut_off(const configuration& members, time_point now) const {
   auto linked = select_nodes(members.acceptors(), [this](node_id node) { return !links_.is_lost(node); });
-  return !members.quorum(phase::promise).satisfied_by(linked) && (self_.has("replica") || !serving_replica(members, now));
+  return !members.quorum().satisfied_by(linked) && (self_.has("replica") || !serving_replica(members, now));
 }
 
 /// Requires that the node is unready.
@@ -228,7 +228,7 @@ std::string health_probes::why_no_reads(const configuration& members, time_point
   auto* replica = serving_replica(members, now);
   if (!self_.has("replica") && replica)
     return {};
-  if (auto answered = answering(members, now); !members.quorum(phase::promise).satisfied_by(answered))
+  if (auto answered = answering(members, now); !members.quorum().satisfied_by(answered))
     return fmt::format("no majority: {} of {} acceptors answer", answered.size(), members.acceptors().size());
   if (!replica)
     return "no replica: no replica has answered a recent read";
@@ -247,7 +247,7 @@ std::string health_probes::why_no_writes(const configuration& members, time_poin
   if (!replica)
     return !self_.has("acceptor") || can_vote.contains(self_.id) ? "" : "disk full: the disk of the acceptor is full or stalled";
   auto report = replica->report ? *replica->report : schema::Performed::Reader{};
-  if (report.getDisksAreFull() || !members.quorum(phase::accept).satisfied_by(can_vote))
+  if (report.getDisksAreFull() || !members.quorum().satisfied_by(can_vote))
     return fmt::format("disks full: {} of {} acceptors can vote; the others have full or stalled disks, or do not answer",
                        can_vote.size(), members.acceptors().size());
   if (!report.getHasLeader())
@@ -263,7 +263,7 @@ size_t health_probes::failures_tolerated(const configuration& members, const nod
     return !stopping_.contains(node) && (members.acceptors().contains(node) ? answered : linked).contains(node);
   };
   auto spare = [&](const node_set& nodes, size_t needed) { return std::max(select_nodes(nodes, stays).size(), needed) - needed; };
-  auto quorum_size = std::max(members.quorum(phase::promise).needed(), members.quorum(phase::accept).needed());
+  auto quorum_size = std::max(members.quorum().needed(), members.quorum().needed());
   auto replicas = select_nodes(members.replicas(), [this](node_id node) {
     auto found = replicas_.find(node);
     return found == replicas_.end() || !found->second.report
@@ -308,8 +308,7 @@ void health_probes::write_health(schema::Health::Builder health, const configura
   health.setIsBusy(!no_reads.empty() && is_busy(members, now));
   health.setNoWrites(no_reads.empty() ? why_no_writes(members, now) : no_reads);
   auto* replica = serving_replica(members, now);
-  health.setHasMajority(members.quorum(phase::promise).satisfied_by(answering(members, now))
-                        || (replica && !self_.has("replica")));
+  health.setHasMajority(members.quorum().satisfied_by(answering(members, now)) || (replica && !self_.has("replica")));
   if (replica && replica->report) {
     health.setLastLeader(replica->report->getLeader());
     health.setMissingSlots(replica->report->getMissing());
@@ -317,7 +316,7 @@ void health_probes::write_health(schema::Health::Builder health, const configura
       health.setLeader(name_or_id(replica->report->getLeader(), &members));
   }
   health.setFailuresTolerated(static_cast<uint32_t>(failures_tolerated(members, linked, now)));
-  health.setAcceptQuorum(static_cast<uint8_t>(members.quorum(phase::accept).needed()));
+  health.setAcceptQuorum(static_cast<uint8_t>(members.quorum().needed()));
   health.setIsStopping(is_stopping());
   auto staying = select_nodes(voters(members, now), [this](node_id node) { return !stopping_.contains(node); });
   write_nodes(staying, health.initVoters(static_cast<unsigned>(staying.size())));

@@ -95,7 +95,7 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
     else
       usable.insert(status->getId());
   }
-  auto quorum = members.quorum(phase::accept);
+  auto quorum = members.quorum();
   auto voters_seen_by = [&](const node_status& viewer) {
     node_set seen;
     for (auto& status : remaining)

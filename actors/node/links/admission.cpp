@@ -129,7 +129,7 @@ std::optional<std::string> admission::check_serving(schema::Hello::Reader hello,
     voters.insert(voter);
   if (voters.contains(id) || health.getLastLeader() == id)
     return "it still works with another process of node " + own_.name;
-  if (!latest.quorum(phase::accept).satisfied_by(voters) || health.getLeader().size() == 0)
+  if (!latest.quorum().satisfied_by(voters) || health.getLeader().size() == 0)
     return "it cannot write";
   if (latest.has_removed(id) && !own_.has_left && !hello.getIsSelfSufficient())
     return "it may still need the data of removed nodes";

@@ -144,7 +144,7 @@ const node_description* link_table::next_to_ask(const cluster& file, time_point 
     if (link.connection() || (link.connector && link.found_instead == 0)) // A second connection would close the link's own.
       skipped.insert(link.name);
   }
-  if (members_.all().latest().quorum(phase::promise).satisfied_by(present))
+  if (members_.all().latest().quorum().satisfied_by(present))
     return nullptr;
   for (size_t tried = 0; tried < file.nodes.size(); ++tried)
     if (auto& node = file.nodes[file_position_++ % file.nodes.size()]; !skipped.contains(node.name))

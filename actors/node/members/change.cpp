@@ -70,7 +70,7 @@ std::optional<std::string> missing_quorum(const configuration& next, const node_
     return static_cast<size_t>(
       std::count_if(members.begin(), members.end(), [&](auto member) { return reachable.contains(member); }));
   };
-  auto needed = next.quorum(phase::accept).needed();
+  auto needed = next.quorum().needed();
   if (auto alive = among(next.acceptors()); alive < needed)
     return fmt::format("{} of {} acceptors are reachable, but {} are needed", alive, next.acceptors().size(), needed);
   if (among(next.leaders()) == 0)

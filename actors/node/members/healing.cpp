@@ -29,33 +29,24 @@ healing::step healing::on_tick(const change_context& node) {
 }
 
 std::optional<healing::delay> healing::delay_of(const member& old, const member& successor, const change_context& node) const {
+  if (node.has_voted_as_copy(old.id)) // A replacement would end the alarm older-copy-voted.
+    return delay{true, voting_copy_error(old.name)};
+  if (!has_same_address(old, successor) || !has_same_roles(old, successor))
+    return delay{true, "it has another address or other roles; run synod-ctl apply, or stop the new node"};
+  if (!node.config.self_healing)
+    return delay{true, "self-healing is off; run synod-ctl apply"};
+  if (replaced_at_.contains(old.name) && node.now - replaced_at_.at(old.name) < node.config.healing_interval)
+    return delay{true, "the previous replacement was less than healing-interval ago; check that its volume is mounted, and run "
+                       "synod-ctl apply"};
+  if (node.links.found_instead_of(old.id) != successor.id) // Any process can announce an address.
+    return delay{false, fmt::format("it must first answer at {}:{}; if it runs elsewhere, stop it", old.host, old.port)};
+  if (auto obstacle = obstacle_to(with_member(node.latest(), successor), node, node.now - max_silence_for_healing))
+    return delay{obstacle->what != change_obstacle::kind::lag, obstacle->text};
   node_set lost; // These replicas report no snapshot, so waiting for them could block every replacement.
   for (auto replica : node.latest().replicas())
     if (!node.reachable().contains(replica))
       lost.insert(replica);
-  successor_facts found{
-    .is_alike = has_same_address(old, successor) && has_same_roles(old, successor),
-    .was_dialled = node.links.found_instead_of(old.id) == successor.id,
-    .has_voted_as_copy = node.has_voted_as_copy(old.id),
-    .is_too_soon = replaced_at_.contains(old.name) && node.now - replaced_at_.at(old.name) < node.config.healing_interval,
-    .awaits_snapshots = node.awaits_snapshots(lost),
-  };
-  if (tamper_)
-    tamper_(found);
-  if (found.has_voted_as_copy)
-    return delay{true, voting_copy_error(old.name)};
-  if (!found.is_alike)
-    return delay{true, "it has another address or other roles; run synod-ctl apply, or stop the new node"};
-  if (!node.config.self_healing)
-    return delay{true, "self-healing is off; run synod-ctl apply"};
-  if (found.is_too_soon)
-    return delay{true, "the previous replacement was less than healing-interval ago; check that its volume is mounted, and run "
-                       "synod-ctl apply"};
-  if (!found.was_dialled)
-    return delay{false, fmt::format("it must first answer at {}:{}; if it runs elsewhere, stop it", old.host, old.port)};
-  if (auto obstacle = obstacle_to(with_member(node.latest(), successor), node, node.now - max_silence_for_healing))
-    return delay{obstacle->what != change_obstacle::kind::lag, obstacle->text};
-  if (found.awaits_snapshots)
+  if (node.awaits_snapshots(lost))
     return delay{false, "the replicas must first take snapshots of the previous change"};
   return std::nullopt;
 }

@@ -45,7 +45,7 @@ private:
   std::function<void()> on_stored_;
   membership known_ = options_.members;
   std::shared_ptr<const cluster> config_ = std::make_shared<const cluster>(known_.now(*options_.file, options_.self));
-  healing healing_{*options_.log, options_.tamper_with_healing};
+  healing healing_{*options_.log};
   caf::actor_clock::time_point awaited_until_{};             // synod-ctl may ask again until then, so a removed node stays
   message<schema::Performed> last_report_;                   // the local replica's latest report
   caf::actor_clock::time_point learned_at_{};                // when this node learned the latest configuration

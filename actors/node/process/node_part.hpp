@@ -52,8 +52,7 @@ struct node_actor_options {
   service_hooks service;
   /// Adds memory, credentials and the entries of the process to a status. May be empty.
   std::function<void(schema::NodeStatus::Builder, status_entries&)> describe_process;
-  int64_t last_backup_ms = 0;                              ///< as stored in `last_backup_file`
-  void (*tamper_with_healing)(successor_facts&) = nullptr; ///< for tests only
+  int64_t last_backup_ms = 0; ///< as stored in `last_backup_file`
 };
 
 /// A part of the node actor. Each part owns the state of one concept, and holds its conversations in the actor's name.

@@ -36,7 +36,7 @@ caf::error find_lost_file(disk& files, const data_directory& directory) {
 bool may_have_taken_part(const membership& members, const peer_identities& accepted, node_id self) {
   if (!accepted.all().empty() || members.was_removed(self))
     return true;
-  return members.is_member(self) && (members.number() > 0 || members.all().latest().quorum(phase::accept).satisfied_by({self}));
+  return members.is_member(self) && (members.number() > 0 || members.all().latest().quorum().satisfied_by({self}));
 }
 
 } // namespace

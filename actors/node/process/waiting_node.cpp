@@ -73,7 +73,7 @@ private:
     answers_[peer_name] = std::move(received);
     if (answers_.size() < connectors_.size())
       return;
-    if (auto found = options_.judge(rule_, std::exchange(answers_, {}))) {
+    if (auto found = rule_.on_poll(std::exchange(answers_, {}))) {
       has_found_ = true;
       options_.service.report_status("the cluster is found");
       return options_.on_found(*found);

@@ -13,8 +13,6 @@ struct waiting_options {
   environment_ptr host;
   service_hooks service;
   std::function<void(const found_cluster&)> on_found; ///< called at most once; the caller then stops the actor
-  /// Mutants replace this function.
-  std::function<std::optional<found_cluster>(admission&, const admission::answers&)> judge = &admission::on_poll;
 };
 
 /// Spawns an actor that polls the peers of `rule`, all at once, with pauses of up to half a second. In place of the node actor,

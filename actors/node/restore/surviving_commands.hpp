@@ -50,10 +50,9 @@ public:
   };
 
   explicit surviving_commands(const start& state);
-  virtual ~surviving_commands() = default;
 
   /// Adds the next slot that has a pvalue.
-  virtual void add(const surviving_slot& slot);
+  void add(const surviving_slot& slot);
   /// Call it once, after all slots of `slots` were added.
   selection select(const surviving_slots& slots);
 

@@ -153,17 +153,17 @@ private:
     report_.warnings.insert(report_.warnings.end(), slots_.harmless_damage().begin(), slots_.harmless_damage().end());
     surviving_commands::start start{state_.sessions, state_.slot_out, state_.log_time,
                                     file_.options_of("replica").duration("session-lifetime").count()};
-    auto commands = options_.make_selection ? options_.make_selection(start) : std::make_unique<surviving_commands>(start);
+    surviving_commands commands{start};
     std::set<slot_number> failed_slots; // includes those of --fail-slot in an earlier restore
     auto add = [&](const surviving_slot& slot) {
       if (slot.number == options_.failed_slot || slot.values.front()->getValue().getFailed())
         failed_slots.insert(slot.number);
-      commands->add(slot);
+      commands.add(slot);
       return caf::error{};
     };
     if (auto failure = slots_.for_each(add, tools_.progress_of("selecting the commands")))
       return failure;
-    auto selected = commands->select(slots_);
+    auto selected = commands.select(slots_);
     pieces_ = std::move(selected.pieces);
     report_.slot_out = state_.slot_out;
     report_.accepted = slots_.size();

@@ -4,17 +4,12 @@
 #include "synod/actors/node/restore/restore.hpp"
 #include "synod/actors/node/restore/surviving_commands.hpp"
 
-#include <memory>
-
 namespace synod {
 
 struct survivor_options {
   std::vector<std::filesystem::path> directories; ///< of stopped nodes of one cluster
   bool past_gaps = false;                         ///< continue after gaps, instead of refusing
   std::optional<slot_number> failed_slot{};       ///< the commands of this slot count as failed
-  /// Optional. Creates a variant of the selection, for mutants.
-  using selection_factory = std::unique_ptr<surviving_commands> (*)(const surviving_commands::start&);
-  selection_factory make_selection = nullptr;
 };
 
 /// The contents of the surviving directories, and what the new cluster will do with them.

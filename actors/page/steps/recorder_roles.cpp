@@ -69,7 +69,7 @@ void recorder::implementation::read_commander(const commander& child, const know
   auto under = ballot_of(child.pvalue()->getBallot());
   auto& members = child.members();
   auto value = value_text(child.pvalue()->getValue());
-  auto needed = members.quorum(phase::accept).needed();
+  auto needed = members.quorum().needed();
   auto [proposed, is_new] = proposals.try_emplace({slot, under}, proposal{value, members.acceptors()});
   if (is_new) {
     auto batch = child.pvalue()->getValue();

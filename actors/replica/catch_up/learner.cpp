@@ -32,7 +32,7 @@ bool learner::is_inconclusive(const node_set& nodes, bool is_decided) const {
       accepted[found->second].insert(node);
   }
   return std::none_of(accepted.begin(), accepted.end(),
-                      [&](auto& entry) { return members_.quorum(phase::accept, first_).satisfied_by(entry.second); });
+                      [&](auto& entry) { return members_.quorum(first_).satisfied_by(entry.second); });
 }
 
 void learner::on_learned(const message<schema::Learned>& learned) {
@@ -59,7 +59,7 @@ std::vector<message<schema::Pvalue>> learner::chosen() const {
     for (auto& [acceptor, report] : reports_)
       if (auto found = report.ballots.find(slot); found != report.ballots.end() && found->second == under)
         same.insert(acceptor);
-    if (members_.quorum(phase::accept, slot).satisfied_by(same))
+    if (members_.quorum(slot).satisfied_by(same))
       chosen.push_back(pvalue);
   }
   return chosen;

@@ -42,7 +42,7 @@ std::optional<disk_work> snapshot_service::next_write(time_point now) {
   local_.expire_pins(now);
   mark_rare<"replica: a snapshot is due within a batch">(execution_.is_in_batch() && local_.due(execution_.slot_out(), now));
   if (local_.due(execution_.slot_out(), now) && !hold_.is_draining() && !execution_.is_in_batch()) {
-    local_.begin(std::make_unique<state_snapshot>(execution_.state(), origin_, std::max<uint64_t>(1, host_.random())));
+    local_.begin(execution_.begin_snapshot<state_snapshot>(origin_, std::max<uint64_t>(1, host_.random())));
     events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested",
                     {{"slot_out", execution_.slot_out()}});
   }

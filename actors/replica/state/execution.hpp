@@ -82,11 +82,10 @@ public:
   };
 
   explicit execution(replicated_state initial);
-  virtual ~execution() = default;
 
   /// Performs the batch that is decided for slot_out (R2, R3) and increments slot_out. Returns the outcomes in request order.
   /// If the turn's work is used up before the end, returns nothing. Call it again with the same arguments after `begin_turn`.
-  virtual std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to);
+  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to);
 
   /// Returns whether `perform` has stopped within a batch. Reads, snapshots and subscribers must then wait.
   bool is_in_batch() const { return batch_.has_value(); }
@@ -112,11 +111,19 @@ public:
   /// state.
   unsigned answer(schema::Query::Reader query, unsigned first, reply_sink<query_format>& sink);
 
+  /// Returns a new `Snapshot` of the state, which must not outlive it. The type is a parameter, because snapshots/ depends on
+  /// this folder.
+  template <class Snapshot>
+  std::unique_ptr<Snapshot> begin_snapshot(const auto&... further) {
+    return std::make_unique<Snapshot>(state_, further...);
+  }
+  /// See `machine_work::background_step`.
+  bool background_step() { return state_.machine.background_step(); }
+
   /// Replaces the state by that of a snapshot. Returns the previous state.
   replicated_state install(replicated_state later);
 
   const replicated_state& state() const { return state_; }
-  replicated_state& state() { return state_; }
   slot_number slot_out() const { return state_.slot_out; }
   const session_table& sessions() const { return state_.sessions; }
 
@@ -133,10 +140,6 @@ public:
   uint64_t commands_performed() const { return performed_; }
   uint64_t commands_skipped() const { return skipped_; }
   uint64_t reads() const { return reads_; }
-
-protected:
-  /// Returns whether the token of a `synod.fenced` is current.
-  virtual bool passes_fence(arguments command) const;
 
 private:
   static constexpr auto& work_per_turn = shrinkable<"replica: work per turn", machine_work::work_per_turn, 500>();
@@ -171,6 +174,8 @@ private:
   void apply_transaction(const operation& requested, reply result);
   void apply_command(arguments command, reply result);
   void apply_reserved(arguments command, reply result);
+  /// Returns whether the token of a `synod.fenced` is current.
+  bool passes_fence(arguments command) const;
   void apply_to_machine(arguments command, reply result);
   std::string describe_exception(arguments command) const;
   void fail_command(arguments command, reply result, size_t taken) const;

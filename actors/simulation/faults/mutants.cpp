@@ -21,17 +21,23 @@ role_definition forgetful_acceptor() {
   return role;
 }
 
-role_definition hasty_leader() {
-  auto role = leader_role();
-  role.spawn = [](const role_context& context) -> caf::expected<caf::actor> {
-    auto options = leader_options(context);
-    auto& members = options.members.latest();
-    auto votes = std::max<size_t>(1, members.quorum(phase::accept).needed() - 1);
-    options.members = configurations{members.with_quorums(members.quorum(phase::promise).needed(), votes)};
-    return caf::actor_cast<caf::actor>(context.environment->system().spawn<leader>(context.environment, options));
-  };
-  return role;
-}
+/// Delivers each p2b a second time, as the vote of the next acceptor.
+struct with_doubled_votes {
+  std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
+    auto* p2b = part<message<schema::P2b>>(content);
+    if (!p2b)
+      return content;
+    auto& acceptors = self.limits().members.latest().acceptors();
+    auto next = std::upper_bound(acceptors.begin(), acceptors.end(), (*p2b)->getAcceptor());
+    builder<schema::P2b> doubled;
+    doubled->setAcceptor(next == acceptors.end() ? *acceptors.begin() : *next);
+    doubled->setBallot((*p2b)->getBallot());
+    doubled->setSlots((*p2b)->getSlots());
+    doubled->setWallClock((*p2b)->getWallClock());
+    self.leader::enqueue(caf::make_mailbox_element(sender, caf::make_message_id(), {}, doubled.finish()), nullptr);
+    return content;
+  }
+};
 
 struct without_reported_votes {
   std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -45,19 +51,21 @@ struct without_reported_votes {
   }
 };
 
-role_definition ignorant_leader() {
+template <class Filter>
+role_definition filtered_leader() {
   auto role = leader_role();
   role.spawn = [](const role_context& context) -> caf::expected<caf::actor> {
-    return caf::actor_cast<caf::actor>(context.environment->system().spawn<rewriting<leader, without_reported_votes>>(
-      context.environment, leader_options(context)));
+    return caf::actor_cast<caf::actor>(
+      context.environment->system().spawn<rewriting<leader, Filter>>(context.environment, leader_options(context)));
   };
   return role;
 }
 
 constexpr mutant_role all_mutant_roles[] = {
   {"forgets-ballot", "an acceptor forgets its ballot on restart", "A1", forgetful_acceptor, "replica-catches-up"},
-  {"ignores-adopted", "a leader ignores the pvalues it adopted", "C2", ignorant_leader, "chosen-value-stays-chosen"},
-  {"commander-minority", "a commander decides with one vote too few", "R1", hasty_leader, "first-write"},
+  {"ignores-adopted", "a leader ignores the pvalues it adopted", "C2", filtered_leader<without_reported_votes>,
+   "chosen-value-stays-chosen"},
+  {"commander-minority", "a commander counts each vote twice", "R1", filtered_leader<with_doubled_votes>, "first-write"},
 };
 
 } // namespace

@@ -296,7 +296,6 @@ void simulated_host::spawn_node() {
   options.definitions = &context_.known;
   options.links = transport_of(context_, *this);
   options.log = log_;
-  options.tamper_with_healing = context_.drawn.options.tamper_with_healing;
   options.fatal = [this](const std::string& why) { die(why); };
   options.refuse_directory = [this](const std::string& why, bool) {
     if (members().has_left() && !heals_copy)

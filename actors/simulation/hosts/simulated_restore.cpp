@@ -16,8 +16,6 @@ simulated_restore::simulated_restore(const run_context& context, std::span<const
   }
   file_ = std::make_shared<const cluster>(std::move(file));
   survivor_options options{{}, past_gaps};
-  if (auto& tamper = context.drawn.options.tamper_with_restore)
-    tamper(options);
   simulated_disk::image all;
   for (auto& files : survivors) {
     auto mount = fmt::format("/{}", options.directories.size());

@@ -22,8 +22,6 @@ class message;
 namespace synod {
 class registry;
 struct waiting_options;
-struct successor_facts;
-struct survivor_options;
 } // namespace synod
 
 namespace synod::simulation {
@@ -91,12 +89,10 @@ struct run_options {
   /// For tests only: makes `fault::drift` exceed the configured bound. The active leader's lease clock is slower by this factor,
   /// and all others are faster by it. With 0, clocks stay within the bound.
   unsigned drift_beyond = 0;
-  std::function<void(caf::message&)> tamper{};              ///< for tests only: changes the messages between node actors
-  void (*tamper_with_restore)(survivor_options&) = nullptr; ///< for tests only
-  void (*tamper_with_waiting)(waiting_options&) = nullptr;  ///< for tests only
-  void (*tamper_with_healing)(successor_facts&) = nullptr;  ///< for tests only
-  std::vector<intervention> interventions{};                ///< for a recorded scenario, in order; the first one ends its script
-  std::chrono::seconds virtual_time{60};                    ///< length of the phase with faults and load
+  std::function<void(caf::message&)> tamper{};             ///< for tests only: changes the messages between node actors
+  void (*tamper_with_waiting)(waiting_options&) = nullptr; ///< for tests only
+  std::vector<intervention> interventions{};               ///< for a recorded scenario, in order; the first one ends its script
+  std::chrono::seconds virtual_time{60};                   ///< length of the phase with faults and load
 };
 
 /// All parameters of one run. Nodes are identified by their index in `config`.

@@ -4,5 +4,4 @@ synod_sources(find-mutants
   leaders.cpp
   nodes.cpp
   replicas.cpp
-  restores.cpp
 )

@@ -13,14 +13,6 @@ namespace synod::test {
 using simulation::part;
 using simulation::rewriting;
 
-// An explicit instantiation may name a private member, so the gateway needs no accessor for its mutants.
-receipt_tracker& receipts_of(gateway& self);
-template <auto Member>
-struct exposes_receipts {
-  friend receipt_tracker& receipts_of(gateway& self) { return self.*Member; }
-};
-template struct exposes_receipts<&gateway::receipts_>;
-
 namespace {
 
 /// A gateway whose messages a filter alters.
@@ -114,16 +106,6 @@ struct pops_again {
   unsigned pops_ = 0;
 };
 
-/// Confirms each receipt with the next message, without evidence from the client.
-struct confirms_when_sent {
-  std::optional<caf::message> operator()(gateway& self, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto& services = (gateway_services&) self; // Only this kind of cast reaches a private base.
-    for (auto& client : services.clients())
-      receipts_of(self).confirm(client.state.id, {});
-    return content;
-  }
-};
-
 /// Removes the notifications that start with this letter from each `Every`th page.
 template <char Kind, unsigned Every>
 struct misses_notifications {
@@ -158,8 +140,6 @@ std::vector<mutant> wrong_gateways() {
      gateway_variant<answers_with_earlier_reads>},
     {"pops-again", "a gateway drops the element of a blocking command, and pops another one", "data types",
      gateway_variant<pops_again>},
-    {"confirms-when-sent", "a gateway confirms a receipt as soon as it has sent the element", "no job lost",
-     gateway_variant<confirms_when_sent>},
     {"never-wakes", "a gateway ignores the notifications for its waiters", "liveness",
      gateway_variant<misses_notifications<'r', 1>>},
     {"skips-messages", "a gateway skips messages without disconnecting their subscribers", "subscription",

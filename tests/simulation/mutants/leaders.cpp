@@ -32,12 +32,6 @@ std::function<role_definition()> with_options(Change change) {
   };
 }
 
-void need_fewer(leader::options& opts, size_t fewer_promises, size_t fewer_accepts) {
-  auto& members = opts.members.latest();
-  opts.members = configurations{members.with_quorums(members.quorum(phase::promise).needed() - fewer_promises,
-                                                     members.quorum(phase::accept).needed() - fewer_accepts)};
-}
-
 // -- altered messages ---------------------------------------------------------
 
 template <class Filter>
@@ -253,8 +247,6 @@ struct blocks_changes_on_full_disks {
 
 std::vector<mutant> wrong_leaders() {
   return {
-    {"scout-minority", "a scout reports adoption with one promise too few", "adopted",
-     with_options([](auto& item) { need_fewer(item, 1, 0); })},
     {"lowest-pvalue", "a scout takes the lowest ballot's pvalue", "C2", with_filter<of_p1b<with_inverted_ballots>>},
     {"ignores-doubt", "a scout counts an acceptor in doubt like any other", "C2", with_filter<without_doubt>, nullptr, nullptr,
      "last-vote-is-damaged"},

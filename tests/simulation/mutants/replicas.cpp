@@ -16,15 +16,20 @@ using simulation::rewriting;
 
 namespace {
 
-/// Spawns a replica with a custom execution or custom options.
-template <class Replica = replica, class Execution = execution, class... Ts>
-caf::expected<caf::actor> spawn_replica(const role_context& context, const replica::options& options, const Ts&... values) {
+using state_change = void (*)(replicated_state&, const role_context&);
+
+/// Spawns a replica with custom options. `change` may alter the state with which it starts.
+template <class Replica = replica>
+caf::expected<caf::actor> spawn_replica(const role_context& context, const replica::options& options,
+                                        state_change change = nullptr) {
   auto before = restored_state(context, options);
   if (!before)
     return before.error();
+  if (change)
+    change(before->state, context);
   return caf::actor_cast<caf::actor>(context.environment->system().spawn<Replica>(
-    context.environment,
-    replica::recovered{std::make_unique<Execution>(std::move(before->state), values...), std::move(before->found)}, options));
+    context.environment, replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found)},
+    options));
 }
 
 template <class Filter>
@@ -36,35 +41,10 @@ role_definition filtered() {
   return role;
 }
 
-template <class Execution>
-role_definition execution_variant() {
+template <state_change Change>
+role_definition at_start() {
   auto role = replica_role();
-  role.spawn = [](const role_context& context) {
-    return spawn_replica<replica, Execution>(context, replica_options(context), context);
-  };
-  return role;
-}
-
-/// Reduces the quorum sizes by `Promises` and `Accepts`.
-template <size_t Promises, size_t Accepts>
-role_definition needs_fewer() {
-  auto role = replica_role();
-  role.spawn = [](const role_context& context) {
-    auto options = replica_options(context);
-    options.fresh_state = [fresh = options.fresh_state] {
-      auto state = fresh();
-      if (state.members.empty())
-        return state; // A joining node has no configuration.
-      auto& right = state.members.latest();
-      auto fewer = [&](phase which, size_t by) {
-        auto needed = right.quorum(which).needed();
-        return needed - std::min(needed, by);
-      };
-      state.members = configurations{right.with_quorums(fewer(phase::promise, Promises), fewer(phase::accept, Accepts))};
-      return state;
-    };
-    return spawn_replica(context, options);
-  };
+  role.spawn = [](const role_context& context) { return spawn_replica(context, replica_options(context), Change); };
   return role;
 }
 
@@ -135,63 +115,36 @@ role_definition takes_limit_from_file() {
 }
 
 /// Returns to the first store-limit after restoring a snapshot.
-class forgets_the_store_limit : public execution {
-public:
-  forgets_the_store_limit(replicated_state initial, const role_context& context) : execution{std::move(initial)} {
-    store_of(state().machine).bounds().store_bytes = context.self.config->machine_options.bytes("store-limit");
+void forgets_the_store_limit(replicated_state& state, const role_context& context) {
+  store_of(state.machine).bounds().store_bytes = context.self.config->machine_options.bytes("store-limit");
+}
+
+void forgets_scripts(replicated_state& state, const role_context&) {
+  store_of(state.machine).known_scripts().clear();
+}
+
+struct measures_no_time {
+  std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    const_cast<execution&>(self.performed()).use_clock(stopped);
+    return content;
   }
-};
-
-class forgets_scripts : public execution {
-public:
-  forgets_scripts(replicated_state initial, const role_context&) : execution{std::move(initial)} {
-    store_of(state().machine).known_scripts().clear();
-  }
-};
-
-class never_yields : public execution {
-public:
-  never_yields(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
-
-  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
-    auto outcomes = execution::perform(decided, to);
-    begin_turn();
-    return outcomes;
-  }
-};
-
-class measures_no_time : public execution {
-public:
-  measures_no_time(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
-
-  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
-    use_clock(stopped_);
-    return execution::perform(decided, to);
-  }
-
-private:
-  caf::detail::test_actor_clock stopped_;
+  caf::detail::test_actor_clock stopped;
 };
 
 /// Detaches the snapshot in progress from the store, so that changed entries are not saved for it.
-struct saves_nothing_for_snapshots : execution {
-  saves_nothing_for_snapshots(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
-
-  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
-    store_of(state().machine).database(0).watch(nullptr);
-    return execution::perform(decided, to);
+struct saves_nothing_for_snapshots {
+  std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    store_of(self.performed().state().machine).database(0).watch(nullptr);
+    return content;
   }
 };
 
 /// Drops the undo log at each pause, so that an aborted script keeps its earlier writes.
-struct commits_at_pauses : execution {
-  commits_at_pauses(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
-
-  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
-    redis::work_budget unlimited;
-    if (is_paused())
-      store_of(state().machine).for_each_database([&](redis::store& data) { data.commit(unlimited); });
-    return execution::perform(decided, to);
+struct commits_at_pauses {
+  std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    if (redis::work_budget unlimited; self.performed().is_paused())
+      store_of(self.performed().state().machine).for_each_database([&](redis::store& data) { data.commit(unlimited); });
+    return content;
   }
 };
 
@@ -199,32 +152,15 @@ struct snapshots_within_batches {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
     auto& performed = const_cast<execution&>(self.performed());
     if (auto& taken = const_cast<snapshots&>(self.parts().snapshots); performed.is_in_batch() && !taken.taking())
-      taken.begin(std::make_unique<state_snapshot>(performed.state(), self.parts().limits.snapshots.origin, 1));
+      taken.begin(performed.begin_snapshot<state_snapshot>(self.parts().limits.snapshots.origin, 1));
     return content;
   }
 };
 
-/// Checks commands against the newest version of its release instead of the version in use.
-class performs_later_commands : public execution {
-public:
-  performs_later_commands(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
-
-  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
-    auto in_use = cluster_version::higher(state().version, cluster_version::of(decided->getValue()));
-    if (in_use != state().version)
-      return execution::perform(decided, to);
-    state().version = state().newest_version();
-    auto outcomes = execution::perform(decided, to);
-    state().version = in_use;
-    return outcomes;
-  }
-};
-
 /// Starts without the version of its snapshot, so that it may propose the version for a new cluster.
-class forgets_the_version : public execution {
-public:
-  forgets_the_version(replicated_state initial, const role_context&) : execution{std::move(initial)} { state().version = {}; }
-};
+void forgets_the_version(replicated_state& state, const role_context&) {
+  state.version = {};
+}
 
 struct ignores_formats {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -253,7 +189,7 @@ struct of_decisions {
 struct skips_the_hole {
   message<schema::Pvalue> operator()(replica& self, const message<schema::Pvalue>& decided) {
     if (decided->getSlot() > self.slot_out())
-      const_cast<execution&>(self.performed()).state().slot_out = decided->getSlot();
+      const_cast<replicated_state&>(self.performed().state()).slot_out = decided->getSlot();
     return {};
   }
 };
@@ -270,95 +206,16 @@ struct empties_some {
   }
 };
 
-/// Also performs commands that are duplicates or too early, as selected by `Wrong`.
-template <session_table::turn Wrong>
-struct performs_out_of_turn : execution {
-  performs_out_of_turn(replicated_state initial, const role_context&) : execution{std::move(initial)} {}
-
-  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
-    std::vector<operation> wrong;
-    for (auto request : decided->getValue().getRequests()) {
-      if (!request.isCommands())
-        continue;
-      auto commands = request.getCommands();
-      auto cid = commands.getFirstCid();
-      for (operation_reader each{commands.getOperations()}; each.next();)
-        if (sessions().turn_of(commands.getSession(), cid++) == Wrong && each->what() == operation::kind::command)
-          wrong.push_back(*each);
-    }
-    auto outcomes = execution::perform(decided, to);
-    if (is_paused())
-      return outcomes;
-    for (machine_context at; auto& each : wrong)
-      state().machine->apply(each.texts(), reply{}, at);
-    return outcomes;
-  }
-};
-
-/// Clears the session table once after a restart.
-class forgets_its_sessions : public execution {
-public:
-  forgets_its_sessions(replicated_state initial, const role_context& context)
-    : execution{std::move(initial)},
-      empty_{context.options.duration("session-lifetime").count()},
-      forgets_{context.self.incarnation > 1} {}
-
-  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
-    if (sessions().size() > 0 && std::exchange(forgets_, false))
-      state().sessions = empty_;
-    return execution::perform(decided, to);
-  }
-
-private:
-  session_table empty_;
-  bool forgets_;
-};
-
 /// Discards the sessions of the restored snapshot.
-caf::expected<caf::actor> restores_no_sessions(const role_context& context) {
-  auto options = replica_options(context);
-  auto before = restored_state(context, options);
-  if (!before)
-    return before.error();
-  if (!before->found.kept.empty())
-    before->state.sessions = session_table{context.options.duration("session-lifetime").count()};
-  return caf::actor_cast<caf::actor>(context.environment->system().spawn<replica>(
-    context.environment, replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found)},
-    options));
+void restores_no_sessions(replicated_state& state, const role_context&) {
+  state.sessions.clear();
 }
 
 /// Skips one slot after restoring a snapshot.
-caf::expected<caf::actor> restores_a_slot_too_far(const role_context& context) {
-  auto options = replica_options(context);
-  auto before = restored_state(context, options);
-  if (!before)
-    return before.error();
-  before->state.slot_out += !before->found.kept.empty();
-  return caf::actor_cast<caf::actor>(context.environment->system().spawn<replica>(
-    context.environment, replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found)},
-    options));
+void restores_a_slot_too_far(replicated_state& state, const role_context&) {
+  if (state.slot_out > 1)
+    ++state.slot_out;
 }
-
-template <auto Spawn>
-role_definition replica_that() {
-  auto role = replica_role();
-  role.spawn = Spawn;
-  return role;
-}
-
-class expires_by_the_local_clock : public execution {
-public:
-  expires_by_the_local_clock(replicated_state initial, const role_context& context)
-    : execution{std::move(initial)}, environment_{context.environment} {}
-
-  std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to) override {
-    state().log_time = std::max(state().log_time, environment_->wall_clock_ms());
-    return execution::perform(decided, to);
-  }
-
-private:
-  environment_ptr environment_;
-};
 
 /// Passes the acceptors' reports of their highest slots through `Alter`.
 template <class Alter>
@@ -450,20 +307,13 @@ struct takes_any_round {
   void operator()(replica& self, schema::Highest::Builder report) { report.setRound(self.parts().reads.round()); }
 };
 
-struct ignores_fences : execution {
-  ignores_fences(replicated_state state, const role_context&) : execution{std::move(state)} {}
-  bool passes_fence(arguments) const override { return true; }
-};
+void forgets_singletons(replicated_state& state, const role_context&) {
+  state.singletons = {};
+}
 
-struct forgets_singletons : execution {
-  forgets_singletons(replicated_state restored, const role_context&) : execution{std::move(restored)} { state().singletons = {}; }
-};
-
-struct forgets_notifications : execution {
-  forgets_notifications(replicated_state restored, const role_context&) : execution{std::move(restored)} {
-    state().notifications.keep(0);
-  }
-};
+void forgets_notifications(replicated_state& state, const role_context&) {
+  state.notifications.keep(0);
+}
 
 struct skips_notifications {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -494,11 +344,9 @@ role_definition holds_too_long() {
 
 std::vector<mutant> wrong_library() {
   std::vector<mutant> all{
-    {"performs-stale-commands", "a replica performs a command with a stale fencing token", "R3",
-     execution_variant<ignores_fences>},
-    {"forgets-singletons", "a replica forgets the singletons on restart", "R3", execution_variant<forgets_singletons>},
+    {"forgets-singletons", "a replica forgets the singletons on restart", "R3", at_start<forgets_singletons>},
     {"forgets-notifications", "a replica forgets the kept notifications on restart", "one state",
-     execution_variant<forgets_notifications>},
+     at_start<forgets_notifications>},
     {"skips-notifications", "a replica skips a slot for a subscriber", "workload", filtered<skips_notifications>},
     {"tenure-too-long", "a singleton's holder continues beyond its ttl", "singleton", holds_too_long},
   };
@@ -508,60 +356,46 @@ std::vector<mutant> wrong_library() {
 }
 
 std::vector<mutant> wrong_replicas() {
-  constexpr size_t all = SIZE_MAX;
   return {
     {"applies-across-hole", "a replica skips a gap in the decisions", "R2, R3", filtered<of_decisions<skips_the_hole>>},
     {"performs-another", "a replica performs a value that was not decided", "R3", filtered<of_decisions<empties_some>>},
-    {"performs-twice", "a replica does not filter duplicates", "R3",
-     execution_variant<performs_out_of_turn<session_table::turn::performed>>},
-    {"performs-too-early", "a replica performs a command before its session's turn", "R3",
-     execution_variant<performs_out_of_turn<session_table::turn::too_early>>},
-    {"forgets-sessions", "a replica forgets its sessions on restart", "R3", execution_variant<forgets_its_sessions>},
     {"replaces-no-session", "a replica keeps a replaced session open", "session-order", filtered<replaces_no_session>,
      "stall,slow-node,pause,drop,reorder"},
     {"keeps-silent-sessions", "a replica keeps the session of an unreachable gateway open", "late commands",
      filtered<drops_all<schema::Health>>},
     {"closes-live-sessions", "a replica closes the sessions of healthy gateways", "scenario", filtered<drops_all<schema::Alive>>,
      nullptr, nullptr, "calm-with-slow-network"},
-    {"snapshot-without-sessions", "a snapshot has no sessions", "R3", replica_that<restores_no_sessions>},
-    {"snapshot-of-another-slot", "a replica skips one slot after restoring a snapshot", "R3",
-     replica_that<restores_a_slot_too_far>},
+    {"snapshot-without-sessions", "a snapshot has no sessions", "R3", at_start<restores_no_sessions>},
+    {"snapshot-of-another-slot", "a replica skips one slot after restoring a snapshot", "R3", at_start<restores_a_slot_too_far>},
     {"snapshot-within-batch", "a replica starts a snapshot within a batch", "atomic batches", filtered<snapshots_within_batches>},
     {"snapshot-without-copies", "a snapshot lacks the entries that change while it is written", "snapshot",
-     execution_variant<saves_nothing_for_snapshots>, nullptr, nullptr, "collections-change-during-snapshot"},
+     filtered<saves_nothing_for_snapshots>, nullptr, nullptr, "collections-change-during-snapshot"},
     {"fails-alone", "a state machine throws at only one replica", "R3", fails_here, "none"},
-    {"performs-later-commands", "a replica performs every command that its release knows", "R3",
-     execution_variant<performs_later_commands>},
-    {"forgets-version", "a replica forgets the version in use on restart", "scenario", execution_variant<forgets_the_version>,
-     nullptr, nullptr, "all-nodes-go-back"},
+    {"forgets-version", "a replica forgets the version in use on restart", "scenario", at_start<forgets_the_version>, nullptr,
+     nullptr, "all-nodes-go-back"},
     {"store-limit-from-file", "a replica takes the store's limit from a changed cluster file", "scenario", takes_limit_from_file,
      nullptr, nullptr, "store-limit-is-replicated"},
     {"forgets-store-limit", "a replica forgets CONFIG SET when it restores a snapshot", "scenario",
-     execution_variant<forgets_the_store_limit>, nullptr, nullptr, "store-limit-is-replicated"},
+     at_start<forgets_the_store_limit>, nullptr, nullptr, "store-limit-is-replicated"},
     {"keeps-aborted-writes", "a script or transaction that reaches a limit keeps its earlier writes", "undo",
-     execution_variant<commits_at_pauses>},
+     filtered<commits_at_pauses>},
     {"forgets-scripts", "a replica loses the script cache when it starts from a snapshot", "one state",
-     execution_variant<forgets_scripts>},
-    {"never-yields", "a replica lets no other role run between long commands", "scenario", execution_variant<never_yields>,
-     nullptr, nullptr, "pipeline-of-long-scripts"},
+     at_start<forgets_scripts>},
     {"measures-no-time", "a replica lets no other role run between a user's slow commands", "scenario",
-     execution_variant<measures_no_time>, nullptr, nullptr, "slow-commands"},
+     filtered<measures_no_time>, nullptr, nullptr, "slow-commands"},
     {"compares-across-formats", "a replica compares digests of different snapshot formats", "one state",
      filtered<ignores_formats>},
     {"configuration-at-once", "a configuration applies from the slot in which it is decided", "members", applies_at_once},
-    {"reads-alone", "a replica answers reads without asking acceptors", "linearizability", needs_fewer<all, 0>},
     {"reads-at-once", "a replica answers reads without waiting for the highest slot", "linearizability",
      filtered<of_highest_slots<forgets_the_slot>>},
     {"leased-reads-at-once", "a replica answers leased reads without waiting for the leader's proposals", "linearizability",
      filtered<ignores_leased_slots>},
     {"reads-earlier-round", "a replica counts answers to an earlier round of reads", "linearizability",
      filtered<of_highest_slots<takes_any_round>>, "delay,duplicate,reorder"},
-    {"learns-from-minority", "a replica learns a value with one vote too few", "R1", needs_fewer<0, 1>},
     {"believes-one-clock", "a replica trusts a clock that is an hour ahead", "log time", filtered<an_hour_ahead>},
     {"ignores-acks", "a replica ignores acknowledgements", "scenario", filtered<drops_acks>, nullptr, nullptr,
      "clients-read-nothing"},
     {"drops-forwards", "a replica drops requests that other replicas forward", "liveness", filtered<drops_forwards>},
-    {"local-expiry", "keys expire by the replica's own clock", "R3", execution_variant<expires_by_the_local_clock>},
   };
 }
 

@@ -69,12 +69,13 @@ TEST_CASE_FIXTURE(leader_fixture, "the unacknowledged bytes of a silent acceptor
 
 TEST_CASE_FIXTURE(leader_fixture, "a commander counts votes as the configuration says") {
   auto options = initial();
-  options.members = configurations{three_members().latest().with_quorums(1, 3)};
+  options.members = configurations{configuration{node_set{0, 1, 2}, node_set{0, 1, 2}, node_set{0, 1, 2, 3, 4}}};
   start(options);
   pass(std::chrono::milliseconds{60});
   auto request = asked(0);
   mine = ballot_of(request->getBallot());
-  promise(0, request);
+  for (node_id acceptor : {0, 1, 2})
+    promise(acceptor, request);
   REQUIRE(active());
   propose(value_of(mine, 1, 10));
   vote(0, mine, {1});

@@ -157,7 +157,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a scout ignores a p1b with a lower ballot") {
 
 TEST_CASE_FIXTURE(leader_fixture, "a scout counts promises as the configuration says") {
   auto options = initial();
-  options.members = configurations{three_members().latest().with_quorums(3, 1)};
+  options.members = configurations{configuration{node_set{0, 1, 2}, node_set{0, 1, 2}, node_set{0, 1, 2, 3, 4}}};
   start(options);
   pass(std::chrono::milliseconds{60});
   auto request = asked(0);

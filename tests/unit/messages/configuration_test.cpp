@@ -21,29 +21,19 @@ TEST_CASE("a set of nodes is sorted and holds each once") {
 
 TEST_CASE("a quorum is a majority of the acceptors, and other nodes do not count") {
   configuration three{{1, 2, 3}, {1, 2}, {10, 20, 30}};
-  for (auto which : {phase::promise, phase::accept}) {
-    auto subject = three.quorum(which);
-    CHECK(subject.needed() == 2);
-    CHECK_FALSE(subject.satisfied_by({}));
-    CHECK_FALSE(subject.satisfied_by({20}));
-    CHECK_FALSE(subject.satisfied_by({1, 2, 3, 20}));
-    CHECK(subject.satisfied_by({10, 30}));
-    CHECK(subject.satisfied_by({10, 20, 30}));
-  }
-  CHECK(configuration{node_set{}, node_set{}, node_set{1, 2, 3, 4}}.quorum(phase::accept).needed() == 3);
-  CHECK(configuration{node_set{}, node_set{}, node_set{7}}.quorum(phase::accept).needed() == 1);
+  auto subject = three.quorum();
+  CHECK(subject.needed() == 2);
+  CHECK_FALSE(subject.satisfied_by({}));
+  CHECK_FALSE(subject.satisfied_by({20}));
+  CHECK_FALSE(subject.satisfied_by({1, 2, 3, 20}));
+  CHECK(subject.satisfied_by({10, 30}));
+  CHECK(subject.satisfied_by({10, 20, 30}));
+  CHECK(configuration{node_set{}, node_set{}, node_set{1, 2, 3, 4}}.quorum().needed() == 3);
+  CHECK(configuration{node_set{}, node_set{}, node_set{7}}.quorum().needed() == 1);
 }
 
 TEST_CASE("a configuration without acceptors has no quorum") {
-  CHECK_FALSE(configuration{}.quorum(phase::promise).satisfied_by({1, 2, 3}));
-}
-
-TEST_CASE("the two phases may have different quorum sizes") {
-  auto five = configuration{node_set{1}, node_set{1}, node_set{1, 2, 3, 4, 5}}.with_quorums(4, 2);
-  CHECK_FALSE(five.quorum(phase::promise).satisfied_by({1, 2, 3}));
-  CHECK(five.quorum(phase::promise).satisfied_by({1, 2, 3, 5}));
-  CHECK_FALSE(five.quorum(phase::accept).satisfied_by({4}));
-  CHECK(five.quorum(phase::accept).satisfied_by({4, 5}));
+  CHECK_FALSE(configuration{}.quorum().satisfied_by({1, 2, 3}));
 }
 
 TEST_CASE("a single configuration applies to all slots") {
@@ -52,7 +42,7 @@ TEST_CASE("a single configuration applies to all slots") {
     CHECK(subject.for_slot(slot).replicas() == node_set{1, 2});
     CHECK(subject.for_slot(slot).leaders() == node_set{3});
     CHECK(subject.for_slot(slot).acceptors() == node_set{4, 5, 6});
-    CHECK(subject.quorum(phase::accept, slot).satisfied_by({4, 6}));
+    CHECK(subject.quorum(slot).satisfied_by({4, 6}));
   }
 }
 
@@ -127,12 +117,9 @@ TEST_CASE("an invalid next configuration is refused with the reason") {
 
 TEST_CASE("a set of acceptors intersects every quorum if the other acceptors are too few") {
   configuration five{{0, 1}, {0}, {0, 1, 2, 3, 4}};
-  CHECK_FALSE(five.quorum(phase::promise).needs_one_of({0, 1}));
-  CHECK(five.quorum(phase::promise).needs_one_of({0, 1, 2}));
-  CHECK_FALSE(five.quorum(phase::promise).needs_one_of({0, 1, 7, 8}));
-  auto flexible = five.with_quorums(4, 2);
-  CHECK(flexible.quorum(phase::promise).needs_one_of({0, 1}));
-  CHECK_FALSE(flexible.quorum(phase::accept).needs_one_of({0, 1}));
+  CHECK_FALSE(five.quorum().needs_one_of({0, 1}));
+  CHECK(five.quorum().needs_one_of({0, 1, 2}));
+  CHECK_FALSE(five.quorum().needs_one_of({0, 1, 7, 8}));
 }
 
 TEST_CASE("a set of acceptors blocks elections only if it intersects the promise quorums of every configuration") {

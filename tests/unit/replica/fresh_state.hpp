@@ -26,4 +26,9 @@ inline replicated_state fresh_with_orders(bool is_later_release) {
   return state;
 }
 
+/// Lets a test set up a state without performing batches.
+inline replicated_state& state_of(execution& owner) {
+  return const_cast<replicated_state&>(owner.state());
+}
+
 } // namespace synod::test

@@ -13,7 +13,7 @@ namespace {
 
 struct fixture {
   explicit fixture(proposer::limits bounds = {4, 1024, 3}) : subject{bounds, requests} {
-    performed.state().sessions.open(7, 70, false, 0);
+    test::state_of(performed).sessions.open(7, 70, false, 0);
   }
 
   message<schema::Request> add(uint64_t cid) {
@@ -26,7 +26,7 @@ struct fixture {
   message<schema::Pvalue> propose(bool even_empty = false) {
     return subject.propose({{2, 1, 1}, decided_below, decisions, performed, 1234, now, 6}, even_empty);
   }
-  void perform_below(slot_number slot) { performed.state().slot_out = slot; }
+  void perform_below(slot_number slot) { test::state_of(performed).slot_out = slot; }
 
   execution performed{fresh()};
   request_table requests{performed, 1 << 20};
@@ -55,7 +55,7 @@ TEST_CASE_FIXTURE(fixture, "a proposal puts the queued requests into the first f
 }
 
 TEST_CASE_FIXTURE(fixture, "a proposer that knows no version in use waits for the earlier slots") {
-  performed.state().version = {};
+  test::state_of(performed).version = {};
   add(1);
   decided_below = 2;
   CHECK_FALSE(propose());

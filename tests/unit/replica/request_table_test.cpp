@@ -19,7 +19,7 @@ struct fixture : actor_world {
     sessions().open(8, 80, false, 0);
   }
 
-  session_table& sessions() { return performed.state().sessions; }
+  session_table& sessions() { return test::state_of(performed).sessions; }
   static message<schema::Request> commands(uint64_t cid, uint64_t session = 70, unsigned count = 1) {
     return request_of(session, cid, std::vector<std::vector<std::string>>(count, {"INCR", "n"}));
   }
@@ -234,7 +234,7 @@ TEST_CASE_FIXTURE(fixture, "a new proposer gets the requests of this replica's c
 }
 
 TEST_CASE_FIXTURE(fixture, "after a snapshot, queue_all returns the performed requests and those of ended sessions") {
-  performed.state().slot_out = 5;
+  test::state_of(performed).slot_out = 5;
   auto ended = commands(1, 4 * max_requests), opened_later = commands(1, 5 * max_requests);
   add(ended);
   add(opened_later);

@@ -248,7 +248,7 @@ TEST_CASE("requests under unsupported rules are not performed, but a no-op needs
   auto before = set_violation_handler([](auto invariant, auto&) { throw std::runtime_error{std::string{invariant}}; });
   for (auto rules : {rules_versions.oldest - 1, rules_versions.newest + 1}) {
     fixture x;
-    x.subject.state().version = {};
+    test::state_of(x.subject).version = {};
     x.perform({}, 0, 0);
     CHECK_THROWS_WITH(x.perform({open_request(5)}, 0, static_cast<uint16_t>(rules)), "version");
     CHECK(x.subject.slot_out() == 2);
