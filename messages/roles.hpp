@@ -92,8 +92,9 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::decided)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::send_blocked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::io_completed)
 
-// CAF sends the names of types as spelled below, so renaming one changes the protocol.
-CAF_BEGIN_TYPE_ID_BLOCK(synod, first_custom_type_id)
+// CAF sends the names of types as spelled below, so renaming one changes the protocol. The ids exist only at compile time, and
+// leave the usual range to applications.
+CAF_BEGIN_TYPE_ID_BLOCK(synod, 30000)
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::P1a>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::P1b>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Pvalue>) )

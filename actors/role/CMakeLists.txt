@@ -38,6 +38,7 @@ synod_headers(synod
   never_destroyed.hpp
   options.hpp
   peers.hpp
+  pinned.hpp
   progress.hpp
   registry.hpp
   remote_actors.hpp

@@ -33,8 +33,8 @@ public:
   void set_page(std::shared_ptr<const page_factory> page) { page_ = std::move(page); }
   const page_factory* page() const { return page_.get(); }
 
-  /// Lets the types of a `CAF_BEGIN_TYPE_ID_BLOCK` travel between hosts. The block's ids must start at
-  /// `caf::id_block::synod::end` or later. Each type needs an `inspect` function, and must be registered on every node that sends
+  /// Lets the types of a `CAF_BEGIN_TYPE_ID_BLOCK` travel between hosts. The ids from 30000 to 30999 are reserved
+  /// for Synod. Each type needs an `inspect` function, and must be registered on every node that sends
   /// or receives it.
   template <class IdBlock>
   void add_messages() {

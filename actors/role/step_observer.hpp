@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/loop_activity.hpp"
+#include "synod/actors/role/pinned.hpp"
 
 #include <caf/mailbox_element.hpp>
 #include <caf/scheduled_actor.hpp>
@@ -38,22 +39,22 @@ bool refuse_wait(caf::abstract_actor& requester, caf::message_id response);
 /// such as `acceptor_actor::base`. Users' roles get this class from `spawn_role`, so they must not have a member named
 /// `initialize`.
 template <class Base>
-class observed : public Base {
+class observed : public pinned<Base> {
 public:
   template <class... Ts>
-  explicit observed(caf::actor_config& config, Ts&&... args) : Base{config, std::forward<Ts>(args)...} {
+  explicit observed(caf::actor_config& config, Ts&&... args) : pinned<Base>{config, std::forward<Ts>(args)...} {
     if (auto* observer = step_observer::current) [[unlikely]]
       observer->on_spawn(*this);
   }
 
-  using Base::enqueue;
+  using pinned<Base>::enqueue;
   void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override {
     if (element->mid.is_request() && element->sender && refuse_wait(*element->sender->get(), element->mid.response_id()))
       [[unlikely]]
       return;
     if (auto* observer = step_observer::current) [[unlikely]]
       observer->on_enqueue(*this, *element);
-    Base::enqueue(std::move(element), unit);
+    pinned<Base>::enqueue(std::move(element), unit);
   }
 
   caf::resumable::resume_result resume(caf::execution_unit* unit, size_t max_messages) override {

@@ -2,6 +2,7 @@
 
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
+#include "synod/actors/role/pinned.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <spdlog/spdlog.h>
@@ -167,7 +168,7 @@ private:
 
 caf::actor spawn_actor_directory(const registry& known, environment_ptr environment, node_id own) {
   auto& system = environment->system();
-  return system.spawn<actor_directory>(&known, std::move(environment), own);
+  return system.spawn<pinned<actor_directory>>(&known, std::move(environment), own);
 }
 
 } // namespace synod

@@ -41,6 +41,16 @@ void drain_counter(int descriptor) {
   std::ignore = ::read(descriptor, &times, sizeof times);
 }
 
+/// Passes an actor of another system, such as that of the embedding program, to its own scheduler. Returns whether it did.
+bool send_home(caf::resumable* actor, const caf::actor_system& here) {
+  if (actor->subtype() != caf::resumable::scheduled_actor)
+    return false;
+  auto& home = static_cast<caf::scheduled_actor*>(actor)->home_system();
+  if (&home != &here)
+    home.scheduler().enqueue(actor);
+  return &home != &here;
+}
+
 } // namespace
 
 /// CAF's execution context for the actors in the loop.
@@ -49,7 +59,10 @@ public:
   explicit loop_unit(loop_scheduler& of) : execution_unit{&of.system()}, ready_{of.ready_} {}
 
   /// Called when the running actor sends a message to an idle actor.
-  void exec_later(caf::resumable* actor) override { ready_.push_back(actor); }
+  void exec_later(caf::resumable* actor) override {
+    if (!send_home(actor, system()))
+      ready_.push_back(actor);
+  }
 
 private:
   std::vector<caf::resumable*>& ready_;
@@ -210,6 +223,8 @@ void loop_scheduler::resume_actors() {
 // -- other threads ------------------------------------------------------------
 
 void loop_scheduler::enqueue(caf::resumable* actor) {
+  if (send_home(actor, system()))
+    return;
   if (in_loop())
     ready_.push_back(actor);
   else

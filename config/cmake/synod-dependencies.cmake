@@ -21,6 +21,12 @@ find_dependency(absl)
 synod_import(synod::boost_context boost_context boost/context/fiber.hpp)
 synod_import(synod::caf_core caf_core caf/all.hpp)
 synod_import(synod::caf_io caf_io caf/io/all.hpp)
+# The transport derives from CAF's internal classes, which differ between versions.
+file(STRINGS ${SYNOD_caf_core_INCLUDE}/caf/config.hpp synod_caf_version REGEX "^#define CAF_VERSION 1706$")
+if(NOT synod_caf_version)
+  message(FATAL_ERROR "Synod needs the C++ Actor Framework 0.17.6, but ${SYNOD_caf_core_INCLUDE}/caf has another version. "
+    "Install Debian's libcaf-dev, or name that version's prefix in CMAKE_PREFIX_PATH, and use a new build directory.")
+endif()
 # Cap'n Proto's own CMake package can be loaded only once, so it is left to the user's project.
 synod_import(synod::capnp capnp capnp/message.h)
 synod_import(synod::kj kj kj/common.h)

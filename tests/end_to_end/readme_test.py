@@ -300,3 +300,9 @@ def test_the_role_is_printed_completely_in_20_lines(file, language):
 @pytest.mark.main_use
 def test_the_role_in_the_readme_is_that_of_the_example():
     assert blocks("README.md", "A replicated counter", language="cpp")[1] in (ROOT / "apps/examples/learner/learner.cpp").read_text()
+
+
+@pytest.mark.main_use
+def test_the_actor_and_the_coroutine_of_the_guide_are_those_of_a_unit_test():
+    source = (ROOT / "tests/unit/library/embedding/own_threads_test.cpp").read_text()
+    assert [block in source for block in blocks(EXAMPLE, "Your own actors and coroutines", language="cpp")] == [True, True]

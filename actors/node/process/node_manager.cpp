@@ -27,7 +27,7 @@ void write_client_roles(const registry& definitions, schema::NodeStatus::Builder
 } // namespace
 
 node_manager::node_manager(caf::actor_config& config, options opts)
-  : node_actor::base{config},
+  : pinned{config},
     options_{std::move(opts)},
     events_{*options_.host, "node"},
     members_{*this, options_, [this] { links_.repeat_hellos(); }},

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/process/node_health.hpp"
+#include "synod/actors/role/pinned.hpp"
 
 namespace synod {
 
@@ -10,7 +11,7 @@ namespace synod {
 ///
 /// The actor passes most messages on to three parts: `node_members`, `node_links` and `node_health`. Each part reads only the
 /// earlier ones. The actor itself handles the events that concern several parts, and collects the status.
-class node_manager : public node_actor::base {
+class node_manager : public pinned<node_actor::base> {
 public:
   struct role_replies {
     std::vector<message<schema::RoleStatus>> received;

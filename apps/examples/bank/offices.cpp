@@ -25,7 +25,7 @@ typename Inspector::result_type inspect(Inspector& f, statement_order& order) {
 
 } // namespace bank
 
-CAF_BEGIN_TYPE_ID_BLOCK(offices, id_block::synod::end)
+CAF_BEGIN_TYPE_ID_BLOCK(offices, first_custom_type_id)
 CAF_ADD_TYPE_ID(offices, (bank::statement_order))
 CAF_END_TYPE_ID_BLOCK(offices)
 

@@ -3,6 +3,7 @@ synod_sources(unit-tests
   calls_test.cpp
   changed_types_test.cpp
   node_test.cpp
+  own_threads_test.cpp
   roles_test.cpp
   run_test.cpp
 )

@@ -18,7 +18,7 @@ typename Inspector::result_type inspect(Inspector& visit, unreadable&) {
 
 } // namespace synod::embedding_test
 
-CAF_BEGIN_TYPE_ID_BLOCK(embedding_test, caf::id_block::synod::end + 200)
+CAF_BEGIN_TYPE_ID_BLOCK(embedding_test, first_custom_type_id)
 CAF_ADD_TYPE_ID(embedding_test, (synod::embedding_test::unreadable))
 CAF_END_TYPE_ID_BLOCK(embedding_test)
 
