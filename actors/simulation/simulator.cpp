@@ -160,6 +160,12 @@ int run_scenarios(const program_options& given, const registry& known) {
 int simulate(const registry& known, program_options given, int argc, char** argv) {
   if (auto problem = parse_options(given, argc, argv))
     return report_error(problem);
+  if (auto& first = given.first_run;
+      first.user_workload && !first.user_workload->earlier && first.faults.test(static_cast<size_t>(fault::releases))) {
+    if (!first.draws_faults)
+      return bad_arguments("the fault 'releases' needs an earlier release; set workload::earlier");
+    std::cerr << "note: upgrades are not simulated, because workload::earlier names no release" << std::endl;
+  }
   if (given.views)
     return serve_view(given.first_run, known, given.known_stories, given.http_port);
   if (!given.trace_file.empty())
@@ -191,6 +197,8 @@ int run_simulator(const registry& known, const workload& user_workload, int argc
     return bad_arguments("the registry has no state machine '" + user_workload.machine + "'");
   if (!user_workload.next)
     return bad_arguments("the workload has no 'next' function to generate commands");
+  if (auto& earlier = user_workload.earlier; earlier && (earlier->machine.name != user_workload.machine || !earlier->next))
+    return bad_arguments("the earlier release needs a 'next' function, and the state machine '" + user_workload.machine + "'");
   for (auto& role : user_workload.roles)
     if (!known.role(role))
       return bad_arguments("the registry has no role '" + role + "'");

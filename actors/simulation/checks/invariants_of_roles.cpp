@@ -255,6 +255,8 @@ void invariants::compare_state(uint32_t node, slot_number slot_out, uint64_t exp
     : equal_before == last
       ? fmt::format("first after slot {}: {}", last, describe(*slots_[last - 1].values[slots_[last - 1].chosen].pvalue))
       : fmt::format("first after one of the slots {} to {}", equal_before, last);
+  if (reference_.version().is_set() && !reference_.uses_newest_version())
+    where += "; until the version is raised, the later release must set no appended field, and keep the effect of each command";
   fail("one state", fmt::format("the state of replica {} differs from the reference {}", name(node), where));
 }
 

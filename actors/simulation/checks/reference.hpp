@@ -169,6 +169,7 @@ public:
 
   /// Returns the highest version of any chosen batch.
   cluster_version version() const { return version_; }
+  bool uses_newest_version() const { return version_.machine == traits().supported_versions().newest; }
   size_t sessions() const { return sessions_.size(); }
   uint64_t commands_failed() const { return commands_failed_; }
   /// Returns the state. Its `query` ignores the given context, and uses that of the latest batch.

@@ -7,7 +7,10 @@ upgrades::upgrades(run_context& context, std::vector<simulated_host*> hosts, uin
     hosts_{std::move(hosts)},
     client_{client},
     install_{std::move(install)},
-    first_version_{static_cast<uint16_t>(context.checks->expected().traits().supported_versions().newest - 1)} {
+    first_version_{context.drawn.make_machine(context.known, *context.drawn.config, orders_release{}, 0)
+                     ->traits()
+                     .supported_versions()
+                     .newest} {
   random_stream random{context.drawn.options.seed, "upgrades"};
   later_.snapshot_format = static_cast<uint32_t>(random.between(1, 2));
   completes_from_ = random.between(duration{0}, duration{context.drawn.options.virtual_time} * 2 / 3);
@@ -19,7 +22,8 @@ void upgrades::step(random_stream& random) {
                                  "the version has risen although a replica had the earlier release, or without a command");
   if (!context_.checks->expected().version().is_set())
     return; // Upgraded nodes would start a new cluster at the later version.
-  send_order(random);
+  if (!context_.drawn.options.user_workload)
+    send_order(random);
   if (raise_ && raise_->is_waiting())
     return;
   context_.time.now() < completes_from_ ? try_release(random) : complete_upgrade();
@@ -52,7 +56,7 @@ void upgrades::complete_upgrade() {
     if (restarts)
       return;
   }
-  if (is_raised() || !context_.drawn.spared.empty())
+  if (context_.checks->expected().uses_newest_version() || !context_.drawn.spared.empty())
     return;
   may_rise_ = true;
   raise_ = change_command::run(context_, "raise-version", nullptr, [this] {

@@ -5,9 +5,9 @@
 
 namespace synod::simulation {
 
-/// Changes hosts between the two releases of orders.hpp, and sends the later release's command to gateways. Until a random time,
-/// hosts go back and forth, and `raise-version` runs only while a replica must prevent it. Afterwards all hosts are upgraded and
-/// the version is raised.
+/// Changes hosts between the two releases of a workload or of orders.hpp. For the latter, it also sends ORDER to gateways. Until
+/// a random time, hosts go back and forth, and `raise-version` runs only while a replica must prevent it. Afterwards all hosts
+/// are upgraded and the version is raised.
 ///
 /// Checks that the version rises only then, and that a successful `raise-version` has raised it.
 class upgrades : private tcp::client_end {

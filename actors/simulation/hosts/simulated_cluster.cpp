@@ -30,9 +30,8 @@ simulated_cluster::simulated_cluster(plan given, const registry& known, tracing 
   }
   auto& config = *drawn.config;
   auto& replicas = config.options_of("replica");
-  auto machine = known.machine(config.state_machine)->make(config.machine_options, 1);
-  if (drawn.first_release)
-    machine = with_orders(std::move(machine), {.is_later = true});
+  auto latest = drawn.first_release ? std::optional{orders_release{.is_later = true}} : std::nullopt;
+  auto machine = drawn.make_machine(known, config, latest, 1);
   checks =
     std::make_unique<invariants>(time, tracer, host_clocks::start_time_ms, config,
                                  reference{std::move(machine), replicas.duration("session-lifetime"),

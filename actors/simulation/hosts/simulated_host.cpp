@@ -128,9 +128,7 @@ private:
 };
 
 std::unique_ptr<state_machine> simulated_host::make_machine(uint64_t seed) const {
-  auto& config = *start_->config();
-  auto made = context_.known.machine(config.state_machine)->make(config.machine_options, seed);
-  return installed ? with_orders(std::move(made), *installed) : std::move(made);
+  return context_.drawn.make_machine(context_.known, *start_->config(), installed, seed);
 }
 
 void simulated_host::start(std::optional<uint64_t> operations) {

@@ -262,6 +262,14 @@ std::vector<std::string> users_roles(const registry& known) {
   return names;
 }
 
+std::unique_ptr<state_machine> plan::make_machine(const registry& known, const cluster& file,
+                                                  std::optional<orders_release> release, uint64_t seed) const {
+  if (release && !release->is_later && options.user_workload)
+    return options.user_workload->earlier->machine.make(file.machine_options, seed);
+  auto made = known.machine(file.state_machine)->make(file.machine_options, seed);
+  return release && !options.user_workload ? with_orders(std::move(made), *release) : std::move(made);
+}
+
 plan draw(const run_options& options, const registry& known) {
   plan plan;
   plan.options = options;
@@ -287,7 +295,7 @@ plan draw(const run_options& options, const registry& known) {
     plan.faults.reset(static_cast<size_t>(fault::lost_disk)); // Both faults together could destroy the majority.
     plan.faults.reset(static_cast<size_t>(fault::rollback));  // A node that has just joined cannot recognize an older copy.
   }
-  if (options.user_workload) // The user's checks expect their own state machine.
+  if (options.user_workload && !options.user_workload->earlier)
     plan.faults.reset(static_cast<size_t>(fault::releases));
   if (plan.has(fault::releases))
     plan.first_release.emplace();

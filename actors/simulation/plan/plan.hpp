@@ -108,7 +108,7 @@ struct plan {
   /// Nodes that are exempt from faults, as are the links between them. They include a majority of the acceptors, a leader and a
   /// replica. May be empty.
   std::vector<uint32_t> spared;
-  /// If set, the state machine has the commands of orders.hpp, and all hosts start with this release.
+  /// If set, all hosts start with this release. The releases are those of the user's workload, or else those of orders.hpp.
   std::optional<orders_release> first_release;
   unsigned clients = 0;
   bool knows_gateway = true; ///< whether the program has that role
@@ -127,6 +127,9 @@ struct plan {
   unsigned large_value_bytes = 0; ///< maximum padding added to some values
   size_t socket_buffer_bytes = 0; ///< bytes that can be sent to a client that does not read
 
+  /// Returns an empty state machine of that release, with the options of `file`.
+  std::unique_ptr<state_machine> make_machine(const registry& known, const cluster& file, std::optional<orders_release> release,
+                                              uint64_t seed) const;
   bool has(fault kind) const { return faults.test(static_cast<size_t>(kind)); }
   bool joins(uint32_t node) const { return std::find(joiners.begin(), joiners.end(), node) != joiners.end(); }
   bool spares(uint32_t node) const { return std::find(spared.begin(), spared.end(), node) != spared.end(); }

@@ -3,6 +3,7 @@
 
 #include "synod/actors/library/machine.hpp"
 #include "synod/actors/role/cluster.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/disk.hpp"
 #include "synod/actors/role/state_machine.hpp"
 #include "synod/actors/simulation/plan/random_stream.hpp"
@@ -44,13 +45,15 @@ struct running_role {
 /// - the reply to a write is the result of `apply` in the decided order;
 /// - the reply to a read is the result of `query` in some state between the call and the return.
 struct workload {
+  using generator = std::function<std::vector<std::string>(random_stream& random, uint32_t client)>;
+
   std::string machine;                        ///< the state machine's name in the registry
   std::map<std::string, std::string> options; ///< the table [state-machine]; values use the cluster file's syntax
   std::vector<std::string> roles;             ///< names of the user's roles; see `places`
 
   /// Returns the next command of a client. Use only `random` for choices, so that the same seed gives the same run. The command
   /// must match the state machine's command table and have at most `max_command_bytes`.
-  std::function<std::vector<std::string>(random_stream& random, uint32_t client)> next;
+  generator next;
   static constexpr size_t max_command_bytes = 512;
 
   /// An optional check at the end of a run. `state` results from the decided commands. `all` has the clients' commands in the
@@ -67,6 +70,15 @@ struct workload {
   /// An optional check at the end of a run, with the roles of all running nodes. The faults have then ended. While the function
   /// reports a problem, it is called again for up to 30 virtual seconds, so that roles can finish their work.
   std::function<std::optional<std::string>(const state_machine& state, std::span<const running_role> roles)> check_roles{};
+
+  struct release {
+    state_machine_definition machine; ///< has the same name as the later one
+    generator next;                   ///< the commands that clients send until the version is raised
+  };
+  /// The release before the one in the registry, for the fault `releases`. In runs with that fault, nodes start with this
+  /// release, are upgraded and go back. Then all are upgraded, and the version is raised. Roles and checks are always the later
+  /// ones.
+  std::optional<release> earlier{};
 };
 
 /// Returns a workload whose clients send random ones of these commands of a `machine`.

@@ -70,7 +70,10 @@ std::vector<std::pair<unsigned, operation>> workload_client::final_reads() {
 }
 
 operation workload_client::draw_user_operation() {
-  operation op{index_, operation::kind::command, {context_.drawn.options.user_workload->next(random_, index_)}};
+  auto& user = *context_.drawn.options.user_workload;
+  auto& generate =
+    context_.drawn.first_release && !context_.checks->expected().uses_newest_version() ? user.earlier->next : user.next;
+  operation op{index_, operation::kind::command, {generate(random_, index_)}};
   auto& command = op.commands.front();
   const command_table<> known{context_.checks->expected().traits().commands};
   auto found = known.look_up(std::vector<std::string_view>{command.begin(), command.end()});

@@ -1,3 +1,4 @@
+#include "library/releases.hpp"
 #include "synod/actors/acceptor/acceptor_role.hpp"
 #include "synod/actors/simulation/faults/mutants.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
@@ -221,6 +222,40 @@ TEST_CASE("the simulator names the slot at which a replica first differs") {
   auto result = run(options, known);
   REQUIRE(result.broken);
   CHECK(result.broken->text.find("differs from the reference first after slot ") != std::string::npos);
+}
+
+TEST_CASE("the simulator finds an apply that sets an appended field before the version is raised") {
+  using namespace releases;
+  static uint16_t sets_limit_from;
+  struct generous_ledger {
+    std::vector<extended> all;
+    void apply(const extended& opened, step& at) {
+      all.push_back(opened);
+      all.back().limit += at.version >= sets_limit_from;
+      at.emit(opened);
+    }
+  };
+  auto first = machine<ledger<account>>("ledger").command<account>("open").notification<account>();
+  auto second =
+    machine<generous_ledger>("ledger").command<extended>("open").notification<extended>().field<extended>("limit", since{2});
+  auto known = test::with_redis();
+  known.add(second);
+  auto upgrade = examples(second, extended{1, 2, 3});
+  upgrade.earlier = {first, examples(first, account{1, 2}).next};
+  auto has_sent_limit = false;
+  upgrade.check = [&](auto&, auto all) {
+    has_sent_limit = all.back().command.size() == 4;
+    return std::nullopt;
+  };
+  run_options options{
+    .user_workload = &upgrade, .nodes = 3, .clients = 1, .draws_faults = false, .virtual_time = std::chrono::seconds{30}};
+  REQUIRE(!parse_faults("releases", options.faults));
+  sets_limit_from = 2;
+  for (; !has_sent_limit && options.seed < 10; ++options.seed) // Some runs never raise the version.
+    CHECK(run(options, known).broken.value_or(violation{}).text == "");
+  CHECK(has_sent_limit);
+  sets_limit_from = 1;
+  CHECK(run(options, known).broken.value_or(violation{}).text.find("appended field") != std::string::npos);
 }
 
 TEST_CASE("a workload places its roles, sets their options and inspects them") {
