@@ -3,6 +3,7 @@
 
 #include "synod/messages/ballot.hpp"
 #include "synod/messages/facts.capnp.h"
+#include "synod/messages/node.capnp.h"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -27,6 +28,12 @@ inline std::string digest_text(schema::ReplicaFacts::Comparison::Reader comparis
 
 inline std::string digest_format_text(schema::ReplicaFacts::Comparison::Reader comparison) {
   return fmt::format("{}.{}", comparison.getFormat() >> 32, comparison.getFormat() & UINT32_MAX);
+}
+
+/// Returns why clients should avoid the node, as /readyz reports it, or an empty text if the node is ready.
+inline std::string why_unready(schema::Health::Reader health, bool for_writes = false) {
+  auto reason = for_writes ? health.getNoWrites() : health.getNoReads();
+  return (reason.size() > 0 ? reason : health.getRoleObstacle()).cStr();
 }
 
 } // namespace synod

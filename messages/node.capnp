@@ -127,8 +127,8 @@ struct RoleStatus {
 
 struct Health {
   # Node to its HTTP port, its roles and its peers: what the node can serve now, according to its recent probes.
-  noReads @0 :Text;          # why the node is not ready; empty if it is ready
-  noWrites @1 :Text;         # why the node is not ready for writes; empty if it is
+  noReads @0 :Text;          # why the node cannot serve reads; empty if it can
+  noWrites @1 :Text;         # why the node cannot serve writes; empty if it can
   hasMajority @2 :Bool;      # a quorum of acceptors answers
   leader @3 :Text;           # name of the node whose leader is active; empty if no heartbeat arrives
   missingSlots @4 :UInt64;   # the lag of the replica that serves this node
@@ -144,7 +144,7 @@ struct Health {
   lastLeader @14 :UInt32;    # the node of the highest ballot that is known to be adopted, or 0
   round @15 :ProbeRound;     # the round that has just ended; not set in a report between two rounds
   acceptQuorum @16 :UInt8;   # how many acceptors have synced a write when it is acknowledged
-  awaitsRole @17 :Bool;      # the node is unready only because a role reports an obstacle
+  roleObstacle @17 :Text;    # why a role keeps clients away from the node, or empty; Paxos is not affected
 }
 
 struct ProbeRound {
@@ -197,5 +197,5 @@ struct NodeStatus {
     needsOperator @1 :Bool;  # the problem not-replaced has the cause; otherwise the replacement is in progress
     text @2 :Text;           # of the problem
   }
-  clientRoles @15 :List(Text); # the roles of the node's program that have ports, also if this node does not run them
+  clientRoles @15 :List(Text); # the roles of the node's program that need a port, also if this node does not run them
 }

@@ -56,7 +56,7 @@ nlohmann::json json_of(const node_report& got) {
     if (role.hasMachine())
       result["state machine"] = json_of(role.getMachine());
   }
-  result["ready"] = status->getHealth().getNoReads().size() == 0;
+  result["ready"] = why_unready(status->getHealth()).empty();
   result["failures tolerated"] = status->getHealth().getFailuresTolerated();
   for (auto& role : silent_roles(got))
     result["silent"].push_back(role);
@@ -219,10 +219,9 @@ std::string state_of(reports_ref reports, const node_report& report) {
   if (report.status->getStanding() != schema::Standing::RUNNING)
     return "not ready: waiting";
   auto health = report.status->getHealth();
-  auto text =
-    health.getNoWrites().size() == 0
-      ? "ready"
-      : fmt::format("not ready{}: {}", health.getNoReads().size() > 0 ? "" : " for writes", health.getNoWrites().cStr());
+  auto text = why_unready(health, true).empty()
+                ? "ready"
+                : fmt::format("not ready{}: {}", why_unready(health).empty() ? " for writes" : "", why_unready(health, true));
   if (auto facts = report.leader(); report.leads())
     text += fmt::format(", leads under ballot {}{}", ballot_in(reports, ballot_of(facts.getBallot())),
                         facts.getLease() == lease_state::OFF ? "" : ", lease " + lease_text(facts));

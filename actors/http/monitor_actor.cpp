@@ -4,6 +4,7 @@
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/messages/facts.hpp"
 
 #include <openssl/evp.h>
 #include <spdlog/fmt/ranges.h>
@@ -172,7 +173,7 @@ void monitor_actor::start_checks() {
                              : started_.at(name)      ? "stopping: the node does not answer"
                                                       : "stopped: start the node on the page";
         if (found != healths.end())
-          reason = (check.for_writes ? found->second->getNoWrites() : found->second->getNoReads()).cStr();
+          reason = why_unready(*found->second, check.for_writes);
         if (reason.empty())
           continue;
         verdict.status = found != healths.end() && found->second->getIsStopping() ? check.status_when_stopping : 503;

@@ -33,8 +33,8 @@ json node_json(const node_report& from, reports_ref reports) {
     return node;
   auto health = from.status->getHealth();
   node.update({{"uptime_ms", from.status->getUptimeMs()},
-               {"no_reads", health.getNoReads().cStr()},
-               {"no_writes", health.getNoWrites().cStr()},
+               {"no_reads", why_unready(health)},
+               {"no_writes", why_unready(health, true)},
                {"connected", json::array()}});
   for (auto link : from.status->getConnections())
     if (link.getUp())

@@ -110,8 +110,8 @@ struct role_definition {
   /// True if the role needs the other roles to finish its work. Before a clean stop, it then gets an exit message with the reason
   /// `normal`, and must quit with `user_shutdown` within a few seconds.
   bool drains = false;
-  /// The ports that `spawn` opens. A node with a port is ready only while some replica serves it, and `synod-ctl ok-to-stop`
-  /// requires another ready node with the role.
+  /// The ports that `spawn` opens. A node with a port is ready only while some replica serves it. Unless all ports are optional,
+  /// `synod-ctl ok-to-stop` requires another ready node with the role.
   std::vector<port_spec> ports = {};
   /// True if the role gets `message<schema::Health>` from its node, five times a second and after important changes.
   bool wants_health = false;

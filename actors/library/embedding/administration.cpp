@@ -6,6 +6,7 @@
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/error_text.hpp"
+#include "synod/messages/facts.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -98,9 +99,9 @@ node_status status(embedding& host, const std::string& node) {
     return typed;
   }
   auto health = reply->getHealth();
-  typed.is_ready = health.getNoReads().size() == 0;
-  typed.is_ready_for_writes = typed.is_ready && health.getNoWrites().size() == 0;
-  typed.why_not_ready = (typed.is_ready ? health.getNoWrites() : health.getNoReads()).cStr();
+  typed.is_ready = why_unready(health).empty();
+  typed.is_ready_for_writes = typed.is_ready && why_unready(health, true).empty();
+  typed.why_not_ready = why_unready(health, typed.is_ready);
   if (health.getLeader().size() > 0)
     typed.leader = health.getLeader().cStr();
   typed.failures_tolerated = health.getFailuresTolerated();

@@ -1,6 +1,7 @@
 #include "synod/actors/node/health/health_history.hpp"
 
 #include "synod/actors/node/links/link_table.hpp"
+#include "synod/messages/facts.hpp"
 
 namespace synod {
 
@@ -26,8 +27,8 @@ bool health_history::note(schema::Health::Reader health, time_point now) {
 status_entries health_history::describe(schema::Health::Reader health, const configuration& members, size_t answering,
                                         time_point now) const {
   status_entries all;
-  all.flag("ready", health.getNoReads().size() == 0, "Whether this node can serve reads now (/readyz)")
-    .flag("ready for writes", health.getNoWrites().size() == 0, "Whether writes are accepted too (/readyz?write)")
+  all.flag("ready", why_unready(health).empty(), "Whether this node can serve reads now (/readyz)")
+    .flag("ready for writes", why_unready(health, true).empty(), "Whether writes are accepted too (/readyz?write)")
     .flag("stopping", health.getIsStopping(), "Whether this node is about to stop")
     .flag("majority", health.getHasMajority(), "Whether a majority of acceptors answers this node")
     .gauge("failures tolerated", health.getFailuresTolerated(), "How many more nodes may fail before writes stop")

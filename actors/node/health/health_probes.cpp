@@ -263,7 +263,7 @@ size_t health_probes::failures_tolerated(const configuration& members, const nod
     return !stopping_.contains(node) && (members.acceptors().contains(node) ? answered : linked).contains(node);
   };
   auto spare = [&](const node_set& nodes, size_t needed) { return std::max(select_nodes(nodes, stays).size(), needed) - needed; };
-  auto quorum_size = std::max(members.quorum().needed(), members.quorum().needed());
+  auto quorum_size = members.quorum().needed();
   auto replicas = select_nodes(members.replicas(), [this](node_id node) {
     auto found = replicas_.find(node);
     return found == replicas_.end() || !found->second.report
@@ -300,9 +300,8 @@ message<schema::Health> health_probes::judge(const configuration& members, const
 void health_probes::write_health(schema::Health::Builder health, const configuration& members, const node_set& linked,
                                  time_point now) const {
   auto no_reads = why_no_reads(members, now);
-  health.setAwaitsRole(no_reads.empty() && !obstacles_.empty());
-  if (health.getAwaitsRole())
-    no_reads = fmt::format("role {}: {}", obstacles_.begin()->first, obstacles_.begin()->second);
+  if (!obstacles_.empty())
+    health.setRoleObstacle(fmt::format("role {}: {}", obstacles_.begin()->first, obstacles_.begin()->second));
   health.setNoReads(no_reads);
   health.setIsCutOff(is_cut_off(members, now));
   health.setIsBusy(!no_reads.empty() && is_busy(members, now));

@@ -2,6 +2,7 @@
 
 #include "synod/actors/acceptor/disk_latency.hpp"
 #include "synod/messages/configuration.hpp"
+#include "synod/messages/facts.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -110,11 +111,16 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
     if (std::none_of(remaining.begin(), remaining.end(),
                      [&](auto& status) { return runs_role(status, role) && quorum.satisfied_by(voters_seen_by(status)); }))
       return fmt::format("no other ready {} reaches a majority of the remaining acceptors{}", role, causes);
+  // A node that a role keeps unready has no clients to lose. If a bad release does that everywhere, its fix must be able to roll
+  // out.
+  if (std::ranges::any_of(
+        reached, [&](auto& status) { return status->getNode() == name.c_str() && status->getHealth().hasRoleObstacle(); }))
+    return std::nullopt;
   auto* stopping = members.find(name);
   for (auto& role : client_roles(reached)) {
     auto takes_clients = [&](auto& status) {
       return status->getNode() != name.c_str() && runs_role(status, role.c_str()) && status->hasHealth()
-             && status->getHealth().getNoReads().size() == 0;
+             && why_unready(status->getHealth()).empty();
     };
     if (stopping && stopping->has(role) && std::none_of(reached.begin(), reached.end(), takes_clients))
       return fmt::format("no other {} is ready for clients{}", role, causes);

@@ -122,7 +122,7 @@ std::optional<std::string> admission::check_serving(schema::Hello::Reader hello,
   if (!latest.replicas().contains(hello.getId()))
     return "it is not a member with a replica";
   auto health = hello.getHealth();
-  if (health.getNoReads().size() > 0 && !health.getAwaitsRole()) // A user's role must not prevent healing.
+  if (health.getNoReads().size() > 0)
     return health.getNoReads().cStr();
   node_set voters; // A read alone proves too little, because a lease may have served it.
   for (auto voter : health.getVoters())

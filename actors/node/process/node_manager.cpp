@@ -19,7 +19,7 @@ constexpr std::chrono::seconds role_status_timeout{2};
 void write_client_roles(const registry& definitions, schema::NodeStatus::Builder status) {
   std::vector<capnp::Text::Reader> names;
   for (auto& [name, role] : definitions.roles())
-    if (!role.ports.empty())
+    if (!std::ranges::all_of(role.ports, &port_spec::is_optional))
       names.emplace_back(name.c_str());
   status.setClientRoles(kj::arrayPtr(names.data(), names.size()));
 }

@@ -2,6 +2,7 @@
 #include "synod/actors/redis/gateway/gateway.hpp"
 
 #include "synod/actors/redis/protocol/redis_text.hpp"
+#include "synod/messages/facts.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -47,7 +48,7 @@ void add_replication(info_text& to, schema::Health::Reader health) {
   to.line("synod_leader", has_leader ? health.getLeader().cStr() : "-");
   if (has_leader)
     to.line("synod_slots_behind", health.getMissingSlots());
-  to.line("synod_ready", health.getHasMajority() && health.getNoReads().size() == 0 ? "yes" : "no");
+  to.line("synod_ready", health.getHasMajority() && why_unready(health).empty() ? "yes" : "no");
   to.line("synod_failures_tolerated", health.getFailuresTolerated());
 }
 

@@ -1,12 +1,14 @@
 #include "synod/actors/redis/gateway/master_choice.hpp"
 
+#include "synod/messages/facts.hpp"
+
 #include <algorithm>
 #include <utility>
 
 namespace synod {
 
 void master_choice::on_health(schema::Health::Reader health) {
-  auto was_candidate = std::exchange(is_candidate_, health.getNoReads().size() == 0 || (is_candidate_ && health.getIsBusy()));
+  auto was_candidate = std::exchange(is_candidate_, why_unready(health).empty() || (is_candidate_ && health.getIsBusy()));
   if (auto reported = health.getLastLeader(); reported != 0 && std::exchange(leader_, reported) != reported) {
     stable_rounds_ = 0;
     for (auto& [node, other] : others_) // A claim from before the election would bring the old master back without a delay.

@@ -50,7 +50,7 @@ public:
   void shut_down() { is_shutting_down_ = true; }
   action on_health(schema::Health::Reader health) {
     accept_quorum_ = health.getAcceptQuorum();
-    was_ready_ |= health.getNoReads().size() == 0 || health.getAwaitsRole();
+    was_ready_ |= health.getNoReads().size() == 0;
     if (!health.getIsCutOff())
       return std::exchange(cut_off_reports_, 0) > 0 ? action::resume : action::none;
     if (++cut_off_reports_ == 1 || cut_off_reports_ == reports_until_refusal)

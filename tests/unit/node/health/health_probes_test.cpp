@@ -1,6 +1,7 @@
 #include "synod/actors/node/health/health_probes.hpp"
 
 #include "harness.hpp"
+#include "synod/messages/facts.hpp"
 
 #include <doctest/doctest.h>
 
@@ -64,11 +65,11 @@ TEST_CASE_FIXTURE(fixture, "a role's obstacle makes the node unready, but not bu
   answer_read();
   subject.on_readiness({"tally", "drained"});
   subject.on_readiness({"other", ""});
-  CHECK(no_reads() == "role tally: drained");
-  CHECK(health()->getAwaitsRole());
+  CHECK(why_unready(*health()) == "role tally: drained");
+  CHECK(no_reads().empty()); // Healing and quorums still count on the node.
   CHECK_FALSE(health()->getIsBusy());
   subject.on_readiness({"tally", ""});
-  CHECK(no_reads().empty());
+  CHECK(why_unready(*health()).empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "a node is ready only after a majority and its replica have answered") {
