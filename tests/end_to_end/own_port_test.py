@@ -1,12 +1,13 @@
 """A user's role (apps/examples/tally) has a port, TLS, logins and a say in readiness, as the gateway does."""
 
+import contextlib
 import os
 import socket
 import ssl
 
 import pytest
 
-from cluster import EVERY_ROLE, free_ports, wait_until
+from cluster import EVERY_ROLE, ctl, free_ports, wait_until
 from monitoring import get
 from secure_cluster import PASSWORD, SecureCluster
 
@@ -72,11 +73,20 @@ def test_a_client_needs_a_login_that_is_still_valid(nodes):
     wait_until(lambda: writer("COUNT n") == "ERROR log in first", "a deleted user is logged out")
 
 
+def test_strangers_neither_lock_users_out_nor_guess_for_ever(nodes):
+    strangers = [nodes.dial("b") for _ in range(110)]
+    assert nodes.dial("b", "writer")("COUNT n") == "1"
+    assert [strangers[-1]("LOGIN writer wrong") for _ in range(3)] == ["ERROR wrong user or password"] * 3
+    with contextlib.suppress(OSError):
+        assert strangers[-1]("LOGIN writer wrong") == "", "the connection stays open"
+
+
 def test_the_role_makes_its_node_unready(nodes):
     operator = nodes.dial("b", "operator")
     assert operator("DRAIN") == "OK"
     wait_until(lambda: "role tally: drained by an operator" in get(nodes.http["b"], "/readyz")[1], "node b names the role")
     assert get(nodes.http["b"], "/readyz")[0] == 503
+    ctl("--config-file=" + nodes.config, "ok-to-stop", "b")
     assert operator("RESUME") == "OK"
     nodes.wait_for_readiness("b")
 

@@ -48,11 +48,13 @@ public:
 
 private:
   static constexpr size_t max_line_bytes = 1024;
+  static constexpr int max_failed_logins = 3;
 
   struct connection {
     std::string input;
     std::string user;
     std::string password_hash;
+    int failed_logins = 0;
     bool awaits_reply = false;
     bool has_ended = false;
   };
@@ -70,12 +72,13 @@ private:
   // -- sockets ------------------------------------------------------------------
 
   bool on_connect(uint64_t number, std::string, std::string, std::string& refusal) override {
-    if (connections_.size() >= max_clients_) {
+    auto is_stranger = environment_->users() != nullptr;
+    if (!is_stranger && !admit(number)) {
       refusal = "ERROR too many clients\n";
       return false;
     }
     connections_[number] = {};
-    sockets_->set_stranger(number, environment_->users() != nullptr);
+    sockets_->set_stranger(number, is_stranger);
     return true;
   }
 
@@ -91,8 +94,18 @@ private:
   }
 
   void on_sent(uint64_t number) override { wake(number); }
-  void on_close(uint64_t number) override { connections_.erase(number); }
+  void on_close(uint64_t number) override {
+    connections_.erase(number);
+    admitted_.erase(number);
+  }
   void on_turn_end() override {}
+
+  /// Strangers do not count towards the limit, or they could lock everybody out. The node closes the oldest of them.
+  bool admit(uint64_t number) {
+    if (admitted_.size() < max_clients_)
+      admitted_.insert(number);
+    return admitted_.contains(number);
+  }
 
   /// The callbacks of sockets are no message handlers, so they cannot use `client_`.
   void wake(uint64_t number) { caf::anon_send(tally_actor{this}, synod::wake_atom_v, number); }
@@ -104,6 +117,8 @@ private:
     if (found == connections_.end() || found->second.awaits_reply || sockets_->unsent_bytes(number) > 0)
       return;
     auto& from = found->second;
+    if (from.failed_logins == max_failed_logins)
+      return sockets_->close(number);
     if (auto length = from.input.find('\n'); length <= max_line_bytes) {
       auto line = from.input.substr(0, length);
       from.input.erase(0, length + 1);
@@ -122,7 +137,7 @@ private:
     if (verb == "LOGIN")
       return log_in(number, first, second);
     auto rights = rights_of(connections_.at(number));
-    if (!rights)
+    if (!rights || !admitted_.contains(number))
       return reply(number, "ERROR log in first");
     if (verb == "COUNT" && rights->write)
       return count(number, first);
@@ -137,8 +152,12 @@ private:
     auto& from = connections_.at(number);
     from.user = user;
     from.password_hash = synod::user_table::hash(password);
-    if (!rights_of(from))
+    if (!rights_of(from)) {
+      ++from.failed_logins;
       return reply(number, "ERROR wrong user or password");
+    }
+    if (!admit(number))
+      return reply(number, "ERROR too many clients");
     sockets_->set_stranger(number, false);
     reply(number, "OK");
   }
@@ -175,6 +194,7 @@ private:
   synod::role_client<> client_;
   synod::node_actor node_;
   std::map<uint64_t, connection> connections_;
+  std::set<uint64_t> admitted_;
   bool is_cut_off_ = false;
 };
 
@@ -190,7 +210,7 @@ int main(int argc, char** argv) {
   known.add(synod::role_definition{
     .name = "tally",
     .help = "counts over a line protocol",
-    .options = {{"max-clients", synod::option_spec::kind::number, "100", "maximum number of connections", 1}},
+    .options = {{"max-clients", synod::option_spec::kind::number, "100", "maximum number of clients that have logged in", 1}},
     .spawn = spawn_tally,
     .ports = {{.key = "tally"}},
     .wants_health = true,
