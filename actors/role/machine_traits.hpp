@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/machine_context.hpp"
+#include "synod/actors/role/state_preview.hpp"
 #include "synod/messages/operations.hpp"
 #include "synod/messages/versions.hpp"
 
@@ -151,6 +152,7 @@ struct machine_traits {
   machine_expiry* expiry = nullptr;
   machine_work* work = nullptr;
   machine_limits* limits = nullptr;
+  const state_preview* preview = nullptr;
 
   /// Returns `versions`, or else the range from 1 to the highest `command_spec::since`.
   version_range supported_versions() const;

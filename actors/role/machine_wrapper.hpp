@@ -20,8 +20,6 @@ public:
   void begin_batch(context& at) override { inner_->begin_batch(at); }
   void describe(status_entries& to) const override { inner_->describe(to); }
 
-  const state_machine& inner() const { return *inner_; }
-
 private:
   std::unique_ptr<state_machine> inner_;
 };

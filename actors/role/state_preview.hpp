@@ -5,7 +5,7 @@
 
 namespace synod {
 
-/// An optional second base class of a state machine. Only synod-dev and the simulator use it, between two batches. They cannot
+/// An optional interface (`machine_traits::preview`). Only synod-dev and the simulator use it, between two batches. They cannot
 /// use `query`, which counts as work and would change the run.
 class state_preview {
 public:

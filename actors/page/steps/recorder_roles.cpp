@@ -155,7 +155,7 @@ void recorder::implementation::read_replica(const replica& role, known_actor& kn
   auto& frame = step->frame;
   set(frame, known.name, "slot_in", role.parts().proposals.slot_in());
   set(frame, known.name, "slot_out", role.slot_out());
-  auto* machine = dynamic_cast<const state_preview*>(role.performed().state().machine.get());
+  auto* machine = role.performed().state().machine.traits().preview;
   if (machine && !role.performed().is_in_batch() && std::exchange(known.previewed_at, role.slot_out()) != role.slot_out()) {
     auto values = commands.values(*machine, role.slot_out());
     set(frame, known.name, "values", values.empty() ? json{} : json(values));

@@ -11,6 +11,11 @@ class previewed_machine final : public machine, public state_preview {
 public:
   using machine::machine;
 
+  machine_traits traits() override {
+    auto all = machine::traits();
+    all.preview = this;
+    return all;
+  }
   std::vector<named_value> preview(arguments args) const override;
 };
 

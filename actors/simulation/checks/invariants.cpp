@@ -1,8 +1,6 @@
 // Checks of the messages between roles and of the calls to state machines.
 #include "synod/actors/simulation/checks/invariants.hpp"
 
-#include "synod/actors/role/state_preview.hpp"
-
 #include <algorithm>
 
 namespace synod::simulation {
@@ -16,19 +14,6 @@ template <class S>
 const message<S>* as(const caf::message& content, size_t index = 0) {
   return index < content.size() && content.match_element<message<S>>(index) ? &content.get_as<message<S>>(index) : nullptr;
 }
-
-/// Lets the recorder read the values of the wrapped state machine.
-class observed_machine_with_preview final : public observed_machine, public state_preview {
-public:
-  using observed_machine::observed_machine;
-
-  std::vector<named_value> preview(arguments command) const override {
-    return previewed_ ? previewed_->preview(command) : std::vector<named_value>{};
-  }
-
-private:
-  const state_preview* previewed_ = dynamic_cast<const state_preview*>(&inner());
-};
 
 } // namespace
 
@@ -210,8 +195,8 @@ void invariants::lost_disk(uint32_t node) {
 }
 
 std::unique_ptr<state_machine> invariants::observe(uint32_t node, std::unique_ptr<state_machine> machine) {
-  auto observed = std::make_unique<observed_machine_with_preview>(
-    std::move(machine), std::make_shared<machine_observer>(*this, node, ++machine_count_));
+  auto observed =
+    std::make_unique<observed_machine>(std::move(machine), std::make_shared<machine_observer>(*this, node, ++machine_count_));
   auto& view = replicas_[node];
   if (view.role) {
     view.restored_id = machine_count_;

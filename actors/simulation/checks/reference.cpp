@@ -48,28 +48,9 @@ uint64_t digest(const session_table& sessions) {
   return sum;
 }
 
-namespace {
-
-/// Lets the checks of users query a state, although they know no context.
-class machine_with_context final : public machine_wrapper {
-public:
-  using machine_wrapper::machine_wrapper;
-
-  void begin_batch(context& at) override {
-    latest_ = {.now = at.now, .slot = at.slot, .version = at.version};
-    machine_wrapper::begin_batch(at);
-  }
-  void query(arguments command, reply result, const context&) const override { machine_wrapper::query(command, result, latest_); }
-
-private:
-  context latest_;
-};
-
-} // namespace
-
 reference::reference(std::unique_ptr<state_machine> machine, std::chrono::milliseconds session_lifetime,
                      const configurations& members, uint64_t window)
-  : machine_{std::make_unique<machine_with_context>(std::move(machine))},
+  : machine_{std::move(machine)},
     session_lifetime_ms_{session_lifetime.count()},
     members_{{1, members.latest()}},
     window_{window} {}
@@ -156,7 +137,7 @@ void reference::evaluate_read(const std::vector<std::string>& command, std::set<
   builder<schema::Reply> output;
   const std::vector<std::string_view> words{command.begin(), command.end()};
   try {
-    machine_->query(aligned_arguments{words, machine_.traits().needs_aligned_arguments}, reply{*output}, {});
+    machine_->query(aligned_arguments{words, machine_.traits().needs_aligned_arguments}, reply{*output}, context_);
   } catch (const std::exception&) {
     reply{*output}.error(command_failed_error);
   }

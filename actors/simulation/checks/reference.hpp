@@ -172,7 +172,6 @@ public:
   bool uses_newest_version() const { return version_.machine == traits().supported_versions().newest; }
   size_t sessions() const { return sessions_.size(); }
   uint64_t commands_failed() const { return commands_failed_; }
-  /// Returns the state. Its `query` ignores the given context, and uses that of the latest batch.
   const state_machine& machine() const { return *machine_; }
   const machine_traits& traits() const { return machine_.traits(); }
   /// Gives an empty state machine the state that results if all open sessions end now.

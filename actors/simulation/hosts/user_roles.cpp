@@ -48,9 +48,9 @@ void check_singletons(run_context& context, const simulated_host& host) {
 
 } // namespace
 
-reply_value query_words(const state_machine& state, const std::vector<std::string>& words) {
+reply_value query_words(const state_machine& state, const std::vector<std::string>& words, const machine_context& at) {
   builder<schema::Reply> output;
-  state.query(std::vector<std::string_view>{words.begin(), words.end()}, reply{*output}, {});
+  state.query(std::vector<std::string_view>{words.begin(), words.end()}, reply{*output}, at);
   return unless_error(value_of(output->asReader()));
 }
 

@@ -89,8 +89,9 @@ workload examples(const basic_machine& machine, const Commands&... commands) {
   return {machine.name(), {}, {}, [all](random_stream& random, uint32_t) { return all[random.below(all.size())]; }, {}};
 }
 
-/// Answers a read from the state that a check gets.
-reply_value query_words(const state_machine& state, const std::vector<std::string>& words);
+/// Answers a read from the state that a check gets. By default, the read sees the features of all versions.
+reply_value query_words(const state_machine& state, const std::vector<std::string>& words,
+                        const machine_context& at = {.version = UINT16_MAX});
 
 /// The same for a read of a `machine`. Throws `command_error` like a client.
 template <class State, class Command>
