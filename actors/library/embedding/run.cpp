@@ -182,13 +182,14 @@ std::vector<std::string> fit_into_descriptors(cluster& config, const std::vector
     ports.insert(ports.end(), node.ports.begin(), node.ports.end());
   auto for_clients = raise_descriptor_limit(config, hosted.size(), ports.size(), http_ports);
   std::vector<std::string> lowered;
+  auto* name = port_spec::max_clients_option;
   for (auto& port : ports) {
     auto& options = config.role_options.at(port.role);
-    if (!options.all().contains("max-clients") || static_cast<rlim_t>(options.number("max-clients")) <= for_clients)
+    if (!options.all().contains(name) || static_cast<rlim_t>(options.number(name)) <= for_clients)
       continue;
     lowered.push_back(fmt::format("this process is limited to {} open files (ulimit -n): {}.max-clients is {}, not {}",
-                                  ::sysconf(_SC_OPEN_MAX), port.role, for_clients, options.number("max-clients")));
-    options.set("max-clients", static_cast<int64_t>(for_clients));
+                                  ::sysconf(_SC_OPEN_MAX), port.role, for_clients, options.number(name)));
+    options.set(name, static_cast<int64_t>(for_clients));
   }
   return lowered;
 }
@@ -427,10 +428,10 @@ int run_dev(const registry& known, int argc, char** argv) try {
   signal.mark_started(*running, {}); // All nodes stop together, so clients have nowhere else to go.
   print_dev_banner(known, *running, *config, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"),
                    http);
-  for (auto& text :
-       lowered) // Without a cluster file, nobody has asked for that many clients. A gateway warns when it refuses one.
-    make_logger(config->name, options.log_level, options.log_json)
-      ->log(options.config_file.empty() ? spdlog::level::info : spdlog::level::warn, text);
+  // Without a cluster file, nobody has asked for that many clients. A gateway warns when it refuses one.
+  auto level = options.config_file.empty() ? spdlog::level::info : spdlog::level::warn;
+  for (auto& text : lowered)
+    make_logger(config->name, options.log_level, options.log_json)->log(level, text);
   signal.wait();
   nodes.shut_down();
   flush_and_exit(exit_status::clean);
