@@ -8,6 +8,7 @@ synod_sources(synod
   events.cpp
   log_throttle.cpp
   lost_messages.cpp
+  machine_wrapper.cpp
   progress.cpp
   reply.cpp
   second_stack.cpp

@@ -10,24 +10,6 @@ namespace synod::simulation {
 
 namespace {
 
-/// Puts one chunk before those of another snapshot.
-class prefixed_snapshot : public snapshot_source {
-public:
-  prefixed_snapshot(std::string first, std::unique_ptr<snapshot_source> rest, uint32_t format)
-    : first_{std::move(first)}, rest_{std::move(rest)}, format_{format} {}
-
-  output next() override { return std::exchange(has_started_, true) ? rest_->next() : output{first_}; }
-  bool delays_writes() const override { return rest_->delays_writes(); }
-  size_t held_bytes() const override { return rest_->held_bytes(); }
-  uint64_t digest() const override { return hash_for_digest(first_, rest_->digest() + format_); }
-
-private:
-  std::string first_;
-  std::unique_ptr<snapshot_source> rest_;
-  uint32_t format_;
-  bool has_started_ = false;
-};
-
 class orders_machine : public machine_wrapper {
 public:
   orders_machine(std::unique_ptr<state_machine> inner, orders_release release)
@@ -74,13 +56,6 @@ public:
     lower_case(command[0]) == "total" ? result.integer(total_) : machine_wrapper::query(command, result, for_inner(at));
   }
 
-  void snapshot(const chunk_writer& write) const override {
-    write(first_chunk());
-    machine_wrapper::snapshot(write);
-  }
-  std::unique_ptr<snapshot_source> begin_snapshot() override {
-    return std::make_unique<prefixed_snapshot>(first_chunk(), machine_wrapper::begin_snapshot(), release_.snapshot_format);
-  }
   void restore(const chunk_reader& read, uint16_t version) override {
     version_ = version;
     std::istringstream first{read()};
@@ -95,7 +70,9 @@ private:
     return at;
   }
   bool counts() const { return version_ > inner_newest_; }
-  std::string first_chunk() const { return std::to_string(total_) + (counts() ? " " + std::to_string(count_) : ""); }
+  std::optional<std::string> own_state() const override {
+    return std::to_string(total_) + (counts() ? " " + std::to_string(count_) : "");
+  }
 
   orders_release release_;
   uint16_t inner_newest_ = machine_wrapper::traits().supported_versions().newest;
