@@ -13,8 +13,11 @@ future<reply_value> basic_client::query_words(std::vector<std::string> words, co
 }
 
 std::shared_ptr<call_state> basic_client::submit(mode how, std::vector<std::string> words, const call_options& options) const {
-  if (words.empty())
-    throw std::invalid_argument{"a command needs a name"};
+  if (words.empty()) { // The words may come from a client, so an exception would let that client stop a role.
+    auto refused = std::make_shared<call_state>();
+    refused->fail(std::make_exception_ptr(not_performed{"a command needs a name"}));
+    return refused;
+  }
   if (auto* fence = options.fence)
     words.insert(words.begin(), {std::string{reserved::fenced}, fence->name(), std::to_string(fence->fencing_token())});
   if (how == mode::positioned_read)

@@ -277,4 +277,10 @@ TEST_CASE("waits end while a command blocks the node's thread") {
   CHECK_THROWS_AS(sent.get(), outcome_unknown);
 }
 
+TEST_CASE("a command without words fails like any other wrong command") {
+  local_cluster cluster{counting, 1};
+  auto call = cluster[0].client().call_words({});
+  CHECK_THROWS_AS(call.get(), not_performed);
+}
+
 } // namespace synod::embedding_test
