@@ -86,6 +86,7 @@ def test_the_role_makes_its_node_unready(nodes):
     assert operator("DRAIN") == "OK"
     wait_until(lambda: "role tally: drained by an operator" in get(nodes.http["b"], "/readyz")[1], "node b names the role")
     assert get(nodes.http["b"], "/readyz")[0] == 503
+    wait_until(lambda: "role-unready" in nodes.problems(), "status reports the obstacle")
     ctl("--config-file=" + nodes.config, "ok-to-stop", "b")
     assert operator("RESUME") == "OK"
     nodes.wait_for_readiness("b")

@@ -41,6 +41,9 @@ status_entries health_history::describe(schema::Health::Reader health, const con
               "no majority of acceptors answers this node; start or reconnect the missing acceptors");
   all.problem("no-leader", needs_leader_ && health.getLeader().size() == 0 && now - leader_at_ >= absence_warning_delay,
               "this node knows no active leader; check that a majority of acceptors is running and connected");
+  all.problem(
+    "role-unready", health.hasRoleObstacle() && uptime(now) >= absence_warning_delay,
+    fmt::format("this node is unready because of {}; see the documentation of that role", health.getRoleObstacle().cStr()));
   return all;
 }
 

@@ -1,5 +1,6 @@
 #include "synod/actors/node/process/node_health.hpp"
 
+#include "synod/actors/role/internal/message_description.hpp"
 #include "synod/actors/role/peers.hpp"
 
 #include <spdlog/spdlog.h>
@@ -122,7 +123,8 @@ void node_health::log_majority(bool has_quorum) {
 void node_health::on_readiness(const role_readiness& reported) {
   if (!role(reported.role) || !defines(reported.role, &role_definition::reports_readiness))
     return events_.ignored("readiness", "no local role of that name has reports_readiness", {{"role", reported.role}});
-  probes_.on_readiness(reported);
+  constexpr size_t max_obstacle_bytes = 200; // The text travels in each round, and reaches terminals.
+  probes_.on_readiness({reported.role, printable(reported.obstacle, max_obstacle_bytes)});
 }
 
 // The process announces its stop, or a peer passes such an announcement on.
