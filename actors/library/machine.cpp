@@ -221,7 +221,7 @@ void basic_machine::add(command_entry command) {
   if (std::any_of(commands_.begin(), commands_.end(), [&](auto& known) { return known.type == command.type; }))
     throw std::invalid_argument{"the command '" + command.name + "' has the same type as another command"};
   commands_.push_back(std::move(command));
-  if (auto problem = check_commands(adapter::specs_of(*this)))
+  if (auto specs = adapter::specs_of(*this); auto problem = check_commands({specs}))
     throw std::invalid_argument{*problem};
 }
 

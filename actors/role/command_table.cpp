@@ -27,7 +27,10 @@ std::string wrong_arity_error(std::string_view name) {
   return "ERR wrong number of arguments for '" + lower_case(name) + "' command";
 }
 
-std::optional<std::string> check_commands(std::span<const command_spec> commands) {
+std::optional<std::string> check_commands(const machine_traits& machine) {
+  auto versions = machine.supported_versions();
+  if (versions.oldest == 0 || versions.oldest > versions.newest)
+    return "the state machine's versions must satisfy 1 <= oldest <= newest";
   std::set<std::string_view> names;
   auto problem_of = [&](std::string_view name, const command_spec& command) -> const char* {
     if (name.empty() || name.size() > command_table<>::max_name_bytes)
@@ -40,9 +43,11 @@ std::optional<std::string> check_commands(std::span<const command_spec> commands
       return "is listed twice";
     if (command.arity == 0)
       return "has arity 0, but the arity includes the name";
+    if (command.since > versions.newest)
+      return "has a `since` above the newest version in the traits";
     return command.since == 0 ? "has since = 0, but versions start at 1" : nullptr;
   };
-  for (auto& command : commands) {
+  for (auto& command : machine.commands) {
     std::string name = command.name ? command.name : "";
     if (auto* problem = problem_of(command.name ? command.name : "", command))
       return "the state machine's command '" + name + "' " + problem;

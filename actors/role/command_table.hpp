@@ -28,7 +28,7 @@ std::string wrong_arity_error(std::string_view name);
 
 /// Returns why a state machine must not have these commands, or `nullopt`. For example, a name in upper case could never be
 /// called.
-std::optional<std::string> check_commands(std::span<const command_spec> commands);
+std::optional<std::string> check_commands(const machine_traits& machine);
 
 /// An immutable set of commands, sorted by name. `Row` is `command_spec`, or a struct with a `command_spec` named `spec`.
 /// The names are not copied, and must outlive the table. A lookup ignores case and allocates no memory unless it fails.

@@ -203,7 +203,7 @@ int run_simulator(const registry& known, const workload& user_workload, int argc
     if (!known.role(role))
       return bad_arguments("the registry has no role '" + role + "'");
   auto& machine = *known.machine(user_workload.machine);
-  if (auto made = machine.make(option_values{machine.options}, 0); auto problem = check_commands(made->traits().commands))
+  if (auto made = machine.make(option_values{machine.options}, 0); auto problem = check_commands(made->traits()))
     return bad_arguments(*problem);
   return simulate(known, {options}, argc, argv);
 }

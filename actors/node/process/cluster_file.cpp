@@ -373,8 +373,8 @@ private:
     auto* address = table.get(spec.key);
     auto* to_bind = table.get(listen_key);
     if (!address && node.has(role) && !spec.is_optional)
-      refuse(table.source(),
-             fmt::format("node '{0}' has a {1} and no '{2}': expected {2} = \"HOST:PORT\"", node.name, role, spec.key));
+      refuse(table.source(), fmt::format("node '{0}' has the role '{1}', but no key '{2}': expected {2} = \"HOST:PORT\"",
+                                         node.name, role, spec.key));
     if (!address && to_bind)
       refuse(to_bind->source(), fmt::format("key '{}': expected also the key '{}'", listen_key, spec.key));
     if (!address)

@@ -134,7 +134,7 @@ caf::error startup::enter(disk& files, const found_cluster& found) {
 
 caf::error startup::start_roles(const registry& definitions, const environment_ptr& host, const machine_traits& machine,
                                 launcher& steps) {
-  if (auto problem = check_commands(machine.commands))
+  if (auto problem = check_commands(machine))
     return invalid_input(*problem);
   release_ = release{machine};
   if (auto problem = count_start(host->files()))

@@ -147,7 +147,7 @@ private:
     throw;
   } catch (const std::exception& why) {
     if (!failure_) // Without a read error, all chunks so far had valid checksums, so damage is not the cause.
-      failure_ = records_.needs_other_program(why.what());
+      failure_ = records_.needs_other_program(std::string{"the state machine cannot restore it: "} + why.what());
   }
 
   /// Returns the state machine's next chunk, or an empty string at the end or after an error.

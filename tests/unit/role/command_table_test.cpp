@@ -34,4 +34,11 @@ TEST_CASE("a command table is sorted, keeps the first row of a name, and can be 
   CHECK(table.find("get")->arity == 2);
 }
 
+TEST_CASE("the versions of a state machine must include those of its commands") {
+  const command_spec later[] = {{.name = "order", .arity = 1, .access = command_spec::write, .since = 2}};
+  CHECK_FALSE(check_commands({later, version_range{1, 2}}));
+  CHECK(check_commands({later, version_range{1, 1}}));
+  CHECK(check_commands({later, version_range{3, 2}}));
+}
+
 } // namespace synod::command_table_test

@@ -107,7 +107,7 @@ TEST_CASE("an error in a cluster file names file, line, key, what was found and 
   CHECK_ERROR(replaced(valid, "name = \"b\"\n", ""), "a [[node]] without 'name'");
   CHECK_ERROR(replaced(valid, "[\"acceptor\"]", "[\"aceptor\"]"), "unknown role 'aceptor'; expected one of: acceptor");
   CHECK_ERROR(replaced(valid, "[\"acceptor\"]", "[]"), "expected a list of role names");
-  CHECK_ERROR(replaced(valid, "resp = \"7201\"\n", ""), "has a gateway and no 'resp'");
+  CHECK_ERROR(replaced(valid, "resp = \"7201\"\n", ""), "has the role 'gateway', but no key 'resp'");
   CHECK_ERROR("cluster = \"test\"\n", "no node");
   CHECK_ERROR(valid.substr(valid.find("[[node]]")), "key 'cluster' is missing");
   CHECK_ERROR(replaced(replaced(valid, ", \"acceptor\"", ""), "[\"acceptor\"]", "[\"replica\"]"),
@@ -298,7 +298,7 @@ TEST_CASE("a user's role has its own port next to the gateway's, and may omit an
 
 TEST_CASE("the port of a user's role is checked like the gateway's") {
   const std::pair<std::string, const char*> cases[] = {
-    {tally_file(""), "node 'a' has a tally and no 'lines'"},
+    {tally_file(""), "node 'a' has the role 'tally', but no key 'lines'"},
     {tally_file("lines = 'x'"), "file.conf:7: key 'lines': expected \"HOST:PORT\""},
     {tally_file("lines = '7201'"), "key 'lines': node 'a' has the resp of node 'a'"},
     {tally_file("lines = '192.0.2.5:7501'"), "others can reach 192.0.2.5:7501, and clients need no password"},
