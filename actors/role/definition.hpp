@@ -124,8 +124,8 @@ struct state_machine_definition {
   std::string name;
   std::string help;
   std::vector<option_spec> options;
-  /// Creates an empty state machine. `seed` is random and differs between replicas, so the results of `apply` must not depend on
-  /// it.
+  /// Creates an empty state machine, never null. `seed` is random and differs between replicas, so the results of `apply` must
+  /// not depend on it.
   std::function<std::unique_ptr<state_machine>(const option_values&, uint64_t seed)> make;
 };
 

@@ -1,4 +1,4 @@
-// What a state machine knows about the current command, and what it can do in addition to replying.
+// The context that a state machine gets with each call.
 #pragma once
 
 #include "synod/messages/position.hpp"

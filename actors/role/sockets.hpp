@@ -8,7 +8,7 @@
 namespace synod {
 
 /// Callbacks for sockets. They run in the actors' thread, but not as message handlers, so they must not make requests.
-/// `on_close` may also run inside a call of `sockets::close` or `sockets::send`.
+/// `on_close` may also run inside a call of `sockets::close` or `sockets::send`. An exception stops the node.
 class socket_handler {
 public:
   virtual ~socket_handler() = default;
@@ -40,7 +40,8 @@ public:
 
   // Call the remaining functions only in the actors' thread.
   virtual void stop() = 0;
-  /// Sends `bytes` and leaves the string empty. Buffers the part that the socket does not accept immediately.
+  /// Sends `bytes` and leaves the string empty. Buffers the part that the socket does not accept immediately,
+  /// without a limit, so watch `unsent_bytes`. Drops the bytes if the connection is closed.
   virtual void send(uint64_t id, std::string& bytes) = 0;
   /// Returns how many bytes from `send` are still buffered. After `finish`, this includes those that the client's host lacks.
   virtual size_t unsent_bytes(uint64_t id) const = 0;
@@ -56,8 +57,8 @@ public:
   /// closes its side; call `close` if that takes too long. Closing a socket with unread input would reset it, and the client
   /// could lose replies.
   virtual void finish(uint64_t id) { close(id); }
-  /// Marks a client as a stranger from `on_connect` until it has logged in. Strangers may send only a few KiB, and they share a
-  /// budget of memory and processor time (socket_server.hpp).
+  /// Marks a client as a stranger from `on_connect` until it has logged in. Strangers may send only 32 KiB, and they share a
+  /// budget of memory and processor time. They have no timeout, but the oldest of too many is closed.
   virtual void set_stranger(uint64_t /*id*/, bool /*is_stranger*/) {}
   /// Requests a call of `on_turn_end` after the other ready actors have run, so that replies can be sent together.
   virtual void end_turn_soon() = 0;

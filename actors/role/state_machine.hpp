@@ -40,8 +40,8 @@ public:
   virtual void snapshot(const chunk_writer& write) const = 0;
 
   /// Replaces the state with a snapshot that was taken under `version`, or throws a `std::exception` with the reason. `read`
-  /// returns the chunks in order, and then empty strings. If this function takes an empty chunk for the end, it is called again
-  /// without the empty chunks. May run in another thread, before the state machine is used.
+  /// returns the chunks in order, and then empty strings. Reading until the first empty string is always safe: if data
+  /// remains, a second call gets no empty chunks. May run in another thread, before the state machine is used.
   virtual void restore(const chunk_reader& read, uint16_t version) = 0;
 
   /// Starts a snapshot of the current state. At most one `snapshot_source` exists at a time. The default copies the whole output

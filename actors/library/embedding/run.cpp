@@ -428,7 +428,7 @@ int run_dev(const registry& known, int argc, char** argv) try {
   signal.mark_started(*running, {}); // All nodes stop together, so clients have nowhere else to go.
   print_dev_banner(known, *running, *config, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"),
                    http);
-  // Without a cluster file, nobody has asked for that many clients. A gateway warns when it refuses one.
+  // Without a cluster file, the user has not asked for that many clients. A gateway warns when it refuses one.
   auto level = options.config_file.empty() ? spdlog::level::info : spdlog::level::warn;
   for (auto& text : lowered)
     make_logger(config->name, options.log_level, options.log_json)->log(level, text);
