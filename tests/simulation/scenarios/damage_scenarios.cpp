@@ -115,6 +115,8 @@ void only_older_value_survives(scripted_cluster& cluster) {
   damage_last_record(cluster, damaged, [&](record_kind kind, auto& content) {
     return kind == record_kind::pvalue && message<schema::Pvalue>(content)->getSlot() == slot;
   });
+  auto restored = cluster.restore({cluster.host(deposed).disk().copy(), cluster.host(damaged).disk().copy()}, true);
+  cluster.check(restored.has_gap(restore_gap::kind::damage), "a restore does not trust the older value either");
   cluster.repair(deposed, damaged);
   cluster.repair(deposed, intact);
   start(cluster, {deposed, damaged});

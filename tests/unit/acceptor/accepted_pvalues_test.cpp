@@ -209,4 +209,12 @@ TEST_CASE_FIXTURE(fixture, "first_segment returns the first segment with a kept 
   CHECK_FALSE(subject.first_segment());
 }
 
+TEST_CASE_FIXTURE(fixture, "D1: a doubt lasts until its last slot is truncated") {
+  subject.set_lost({high, 5});
+  subject.truncate(5);
+  CHECK(subject.lost().max_slot == 5);
+  subject.truncate(6);
+  CHECK_FALSE(subject.lost());
+}
+
 } // namespace synod::accepted_test

@@ -44,6 +44,13 @@ TEST_CASE_FIXTURE(fixture, "D2: an undamaged majority suffices, but the answers 
   CHECK(blocked({1, 2, 3}) == 5);
 }
 
+TEST_CASE_FIXTURE(fixture, "D2: a smaller doubt in a later chunk does not replace the earlier one") {
+  subject.add(1, {older, 5});
+  pmax[5] = value_of(older, 5, 0);
+  CHECK(blocked({1, 2}) == 5);
+  CHECK(blocked({1, 2}, 6) == 6);
+}
+
 TEST_CASE_FIXTURE(fixture, "D2: each slot needs a quorum of its own configuration") {
   members.add(configuration{{1}, {1}, {1, 4, 5}, 1}, 6);
   CHECK(blocked({1, 2, 3, 4}) == 6);

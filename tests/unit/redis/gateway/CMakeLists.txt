@@ -1,6 +1,7 @@
 synod_sources(unit-tests
   access_control_test.cpp
   blocking_command_test.cpp
+  client_table_test.cpp
   connection_listening_test.cpp
   connection_login_test.cpp
   connection_test.cpp
