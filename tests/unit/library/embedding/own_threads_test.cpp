@@ -43,7 +43,11 @@ struct detached_coroutine {
   };
 };
 
-detached_coroutine await_total(awaitable<int64_t> added, int64_t& total) {
+#ifdef __clang__ // Clang 14 cannot compile a coroutine with this check.
+[[clang::no_sanitize("function")]]
+#endif
+detached_coroutine
+await_total(awaitable<int64_t> added, int64_t& total) {
   total = co_await added;
 }
 
