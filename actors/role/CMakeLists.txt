@@ -50,6 +50,7 @@ synod_headers(synod
   state_machine.hpp
   state_preview.hpp
   step_observer.hpp
+  timing.hpp
   user_table.hpp
 )
 add_subdirectory(internal)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/options.hpp"
+#include "synod/actors/role/timing.hpp"
 #include "synod/messages/configuration.hpp"
 
 #include <filesystem>
@@ -108,6 +109,10 @@ struct cluster {
   const node_description& founder() const;
   /// Throws `std::out_of_range` if the role is not registered.
   const option_values& options_of(const std::string& role) const { return role_options.at(role); }
+  timing times() const {
+    auto& leader = options_of("leader");
+    return {leader.duration("ping-interval"), leader.duration("min-timeout"), leader.duration("max-timeout")};
+  }
   /// Returns the time after which another leader may replace a silent one.
   std::chrono::milliseconds election_time() const {
     return options_of("leader").duration("min-timeout") + options_of("leader").duration("lease");

@@ -53,6 +53,10 @@ public:
   /// (`lease-clock-drift`).
   virtual std::chrono::nanoseconds boot_clock() const = 0;
 
+  /// Returns the total time for which this process was paused or its loop was blocked. A role subtracts it from its clock when it
+  /// measures the silence of others, because it could not receive their messages in that time.
+  virtual std::chrono::nanoseconds frozen_time() const { return {}; }
+
   /// Returns a random number for seeding a generator. In the simulator, the numbers are reproducible.
   virtual uint64_t random() = 0;
 
