@@ -1,5 +1,5 @@
 # Schemas are compiled into build/.../generated/synod/messages.
-set(schemas configuration paxos replica client leadership facts node log snapshot)
+set(schemas configuration paxos replica client leadership reminder facts node log snapshot)
 set(generated_root ${PROJECT_BINARY_DIR}/generated)
 set(out ${generated_root}/synod/messages)
 file(MAKE_DIRECTORY ${out})
@@ -30,6 +30,7 @@ synod_sources(synod_messages
   operations.cpp
   position.cpp
   recent_blocks.cpp
+  reminder.cpp
   roles.cpp
   status.cpp
 )

@@ -14,6 +14,17 @@ bool same_value(schema::Batch::Reader a, schema::Batch::Reader b) {
   return capnp::AnyStruct::Reader{a} == capnp::AnyStruct::Reader{b};
 }
 
+bool has_client_requests(schema::Batch::Reader value) {
+  for (auto request : value.getRequests())
+    if (!request.isConfiguration())
+      return true;
+  return false;
+}
+
+bool is_change_of_members(schema::Batch::Reader value) {
+  return value.getRequests().size() > 0 && !has_client_requests(value);
+}
+
 message<schema::Request> copy_of(schema::Request::Reader source) {
   builder<schema::Request> copy{source.totalSize().wordCount * sizeof(capnp::word) + 64};
   if (source.isCommands())

@@ -8,7 +8,7 @@ using Paxos = import "paxos.capnp";
 $Cxx.namespace("synod::schema");
 
 struct Leading {
-  # The heartbeat. Active leader to every replica, after the election and every ping interval.
+  # Active leader to every replica, after the election and every ping interval. Travels after the decisions that it reports.
   ballot @0 :Paxos.Ballot;
   decidedBelow @1 :UInt64;   # the leader knows that every slot below is decided
   freeSlot @2 :UInt64;       # the first slot after all slots that the leader has proposed or knows to be decided
@@ -20,11 +20,6 @@ struct Received {
   # Flow control: acknowledges messages to their sender.
   node @0 :UInt32;           # the acknowledging node; 0 for a client or a follower
   ackOffset @1 :UInt64;      # the highest ack offset received
-}
-
-struct HigherBallot {
-  # Replica to an outdated active leader: slots were decided under this higher ballot. Preempts the leader.
-  ballot @0 :Paxos.Ballot;
 }
 
 struct DecideAgain {

@@ -8,6 +8,7 @@
 #include "synod/messages/message.hpp"
 #include "synod/messages/node.capnp.h"
 #include "synod/messages/paxos.capnp.h"
+#include "synod/messages/reminder.capnp.h"
 #include "synod/messages/replica.capnp.h"
 #include "synod/messages/versions.hpp"
 
@@ -103,7 +104,6 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::AskLease>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Lease>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Leading>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Received>) )
-CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::HigherBallot>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::DecideAgain>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Performed>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Raise>) )
@@ -130,6 +130,13 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::QueryReplies>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Ping>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Pong>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::TakeOver>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Heartbeat>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::HeartbeatReply>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::AskPreVote>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::PreVote>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Reminder>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Resend>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::AskReceived>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Hello>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::LastRecord>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::RoleStatus>) )
@@ -181,6 +188,10 @@ using acceptor_actor =
   slot_actor::extend<caf::reacts_to<message<schema::P1a>>,                        // from a leader, for its scout
                      caf::reacts_to<p2a_atom, message<schema::Pvalue>, uint64_t>, // from a leader, for a commander
                      caf::reacts_to<message<schema::AskLease>>,                   // from the active leader
+                     caf::reacts_to<message<schema::Reminder>>,                   // from a leader, for a scout or commander
+                     caf::reacts_to<message<schema::AskReceived>>,                // from a leader, for flow control
+                     caf::reacts_to<message<schema::Heartbeat>>,                  // from the active leader or a candidate
+                     caf::reacts_to<message<schema::AskPreVote>>,                 // from a passive leader
                      caf::reacts_to<message<schema::AskHighest>>,                 // from a replica, for reads; from a node
                      caf::reacts_to<message<schema::Learn>>,                      // from a lagging replica
                      caf::reacts_to<message<schema::Durable>>,                    // from a replica, for log truncation
@@ -193,7 +204,7 @@ using acceptor_actor =
 
 /// Gets slots decided under its ballots.
 using leader_actor =
-  slot_actor::extend<caf::reacts_to<propose_atom, message<schema::Pvalue>, uint64_t>, // from a replica; from a passive leader
+  slot_actor::extend<caf::reacts_to<propose_atom, message<schema::Pvalue>, uint64_t>, // from a replica
                      caf::reacts_to<message<schema::P1b>>,                            // from an acceptor, to a scout
                      caf::reacts_to<message<schema::P2b>>,                            // from an acceptor, to commanders
                      caf::reacts_to<message<schema::Lease>>,                          // from an acceptor
@@ -202,14 +213,18 @@ using leader_actor =
                      caf::reacts_to<decided>, caf::reacts_to<send_blocked>,           // from a commander
                      caf::reacts_to<message<schema::DecideAgain>>,                    // from a replica that cannot learn slots
                      caf::reacts_to<message<schema::Performed>>,                      // from a replica
-                     caf::reacts_to<message<schema::Received>>,            // from a replica or leader, for flow control
-                     caf::reacts_to<message<schema::HigherBallot>>,        // from a replica that knows of another active leader
-                     caf::reacts_to<message<schema::Ping>>,                // from another leader
-                     caf::reacts_to<message<schema::TakeOver>>,            // from another leader
-                     caf::reacts_to<lead_atom>,                            // from its node, for an operator
-                     caf::reacts_to<message<schema::Pong>>,                // from another leader
-                     caf::replies_to<caf::close_atom>::with<caf::ok_atom>, // from its node, before a clean stop
-                     caf::reacts_to<later_atom>,                           // from itself
+                     caf::reacts_to<message<schema::Received>>,                       // from a replica, for flow control
+                     caf::reacts_to<message<schema::AskReceived>>,                    // likewise
+                     caf::reacts_to<message<schema::Reminder>>,                       // from a replica, for a proposal
+                     caf::reacts_to<message<schema::Resend>>,                         // from an acceptor, to a scout or commander
+                     caf::reacts_to<message<schema::HeartbeatReply>>,                 // from an acceptor
+                     caf::reacts_to<message<schema::PreVote>>,                        // from an acceptor
+                     caf::reacts_to<message<schema::Ping>>,                           // from another leader
+                     caf::reacts_to<message<schema::TakeOver>>,                       // from another leader
+                     caf::reacts_to<lead_atom>,                                       // from its node, for an operator
+                     caf::reacts_to<message<schema::Pong>>,                           // from another leader
+                     caf::replies_to<caf::close_atom>::with<caf::ok_atom>,            // from its node, before a clean stop
+                     caf::reacts_to<later_atom>,                                      // from itself
                      caf::reacts_to<tick_atom>>;
 
 /// Performs the decided batches and answers clients.
@@ -224,6 +239,10 @@ using replica_actor =
                      caf::reacts_to<message<schema::Subscribe>>,                       // from a client
                      caf::reacts_to<decision_atom, message<schema::Pvalue>, uint64_t>, // from a leader, for a commander
                      caf::reacts_to<message<schema::Leading>>,                         // from the active leader
+                     caf::reacts_to<message<schema::Heartbeat>>,                       // from the active leader or a candidate
+                     caf::reacts_to<message<schema::Reminder>>,      // from a replica that has forwarded a request
+                     caf::reacts_to<message<schema::Resend>>,        // from a leader or the proposing replica
+                     caf::reacts_to<message<schema::AskReceived>>,   // from a replica or leader, for flow control
                      caf::reacts_to<message<schema::Received>>,      // from a replica, leader or client, for flow control
                      caf::reacts_to<message<schema::Highest>>,       // from an acceptor
                      caf::reacts_to<message<schema::Leased>>,        // from the local leader

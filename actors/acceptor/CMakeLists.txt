@@ -2,6 +2,7 @@ synod_sources(synod
   accepted_pvalues.cpp
   acceptor.cpp
   acceptor_disk.cpp
+  acceptor_leaders.cpp
   acceptor_obstacles.cpp
   acceptor_replicas.cpp
   acceptor_role.cpp

@@ -27,12 +27,16 @@ acceptor::behavior_type acceptor::make_behavior() {
   submit_log_work();
   on_tick();
   return {
-    [](const peer&) {}, // Acceptors send only to actors that contacted them, so they need no peer list.
+    [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
     [this](record_atom) { return uint64_t{log_->durable()}; },
     [this](explain_atom, uint64_t slot) { return on_explain(slot); },
     [this](const message<schema::P1a>& request) { on_p1a(request, current_sender()); },
     [this](p2a_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) { on_p2a(pvalue, ack_offset); },
+    [this](const message<schema::Reminder>& reminder) { on_reminder(reminder); },
+    [this](const message<schema::AskReceived>& question) { on_ask_received(question); },
+    [this](const message<schema::Heartbeat>& heartbeat) { on_heartbeat(heartbeat); },
+    [this](const message<schema::AskPreVote>& question) { on_ask_pre_vote(question); },
     [this](const message<schema::AskLease>& request) { on_ask_lease(request); },
     [this](const message<schema::AskHighest>& request) { on_ask_highest(request); },
     [this](const message<schema::Learn>& request) { on_learn(request); },
@@ -49,6 +53,7 @@ void acceptor::on_exit() {
   replies_.clear();
   leader_ = nullptr;
   blocked_.reset();
+  support_.clear();
   auto mark = log_->mark();
   environment_->files().submit(mark.lane, std::move(mark.run), {}); // If this fails, the next start recovers as after a crash.
 }
@@ -60,7 +65,7 @@ void acceptor::on_p1a(const message<schema::P1a>& request, const caf::strong_act
   auto requested = ballot_of(request->getBallot());
   if (requested.round > max_round)
     return events_.ignored("p1a", "the round exceeds the maximum", {{"ballot", requested}});
-  const pending_replies::request_key key{false, request->getScout(), request->getFirstSlot(), request->getEndSlot(), true};
+  auto key = key_of(*request);
   auto is_retransmission = replies_.is_pending(from, key);
   if (requested < ballot_ && !is_retransmission) {
     events_.refused("p1a", "a higher ballot was promised", {{"ballot", requested}, {"promised", ballot_}});
@@ -92,6 +97,10 @@ void acceptor::on_p2a(const message<schema::Pvalue>& pvalue, uint64_t ack_offset
   sync_soon(); // Each branch has queued a p2b, which is sent when its record is durable.
 }
 
+pending_replies::request_key acceptor::key_of(schema::P1a::Reader request) {
+  return {false, request.getScout(), request.getFirstSlot(), request.getEndSlot(), true};
+}
+
 void acceptor::promise(ballot to) {
   report_lease_expiry();
   events_.changed("at a higher ballot", "promised to a leader",
@@ -116,6 +125,7 @@ void acceptor::queue_p1b(ballot requested, const pending_replies::request_key& k
     outgoing.content = accepted_.chunk_of(first, end, accepted_pvalues::detail::values, options_.chunk_bytes);
     outgoing.content.next = outgoing.content.next >= end ? 0 : outgoing.content.next;
     outgoing.lost = accepted_.lost();
+    p1b_bytes_ = outgoing.content.bytes;
   }
   auto promise_waits_for = outgoing.promised == replies_.durable_ballot() ? 0 : replies_.ballot_waits_for();
   auto record = std::max(promise_waits_for, outgoing.content.waits_for);

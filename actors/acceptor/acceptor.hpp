@@ -6,6 +6,7 @@
 #include "synod/actors/acceptor/disk_latency.hpp"
 #include "synod/actors/acceptor/disk_space.hpp"
 #include "synod/actors/acceptor/granted_lease.hpp"
+#include "synod/actors/acceptor/leader_support.hpp"
 #include "synod/actors/acceptor/learn_flow_control.hpp"
 #include "synod/actors/acceptor/log/write_ahead_log.hpp"
 #include "synod/actors/acceptor/log_repair.hpp"
@@ -54,6 +55,7 @@ public:
     uint64_t spare_limit_bytes;         ///< maximum extra log kept for replicas that fetch a snapshot
     uint64_t reserve_bytes;             ///< with less free space, the disk counts as full
     std::chrono::milliseconds lease{0}; ///< duration of a lease; 0 disables leases
+    timing times{};
   };
 
   /// The state recovered from the log.
@@ -108,6 +110,7 @@ private:
 
   void on_p1a(const message<schema::P1a>& request, const caf::strong_actor_ptr& from);
   void on_p2a(const message<schema::Pvalue>& pvalue, uint64_t ack_offset);
+  static pending_replies::request_key key_of(schema::P1a::Reader request);
   void promise(ballot to);
   void queue_p1b(ballot requested, const pending_replies::request_key& key, const caf::strong_actor_ptr& to);
   void accept(const vote_request& p2a, const message<schema::Pvalue>& pvalue);
@@ -122,6 +125,18 @@ private:
   std::optional<obstacle> cannot_vote_now(const vote_request& p2a, size_t pvalue_bytes) const;
   void withhold_promise(const message<schema::P1a>& request, const caf::strong_actor_ptr& from, obstacle reason);
   void withhold_vote(const vote_request& p2a, obstacle reason);
+
+  // -- reminders, heartbeats and the pre-vote (acceptor_leaders.cpp)
+
+  void on_reminder(const message<schema::Reminder>& reminder);
+  void on_p2a_reminder(schema::Reminder::Reader reminder);
+  void on_p1a_reminder(schema::Reminder::Reader reminder);
+  void on_ask_received(const message<schema::AskReceived>& question);
+  void on_heartbeat(const message<schema::Heartbeat>& heartbeat);
+  void on_ask_pre_vote(const message<schema::AskPreVote>& question);
+  void on_peer(const peer& change);
+  void release_pre_vote();
+  void send_pre_vote(const leader_support::question& question);
 
   // -- leases (acceptor_obstacles.cpp)
 
@@ -210,6 +225,8 @@ private:
   options options_;
   environment_ptr environment_;
   event_reporter events_;
+  leader_support support_{options_.times};
+  size_t p1b_bytes_ = 0; // of the latest p1b with a promise
   disk_space disk_space_;
   bool measuring_disk_space_ = false;
   backoff segment_backoff_;      // for creating a segment on a full disk

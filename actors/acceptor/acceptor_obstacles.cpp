@@ -54,7 +54,7 @@ void acceptor::withhold_promise(const message<schema::P1a>& request, const caf::
                     {{"ballot", requested}, {"waiting", blocked_->requested}});
 }
 
-/// Acknowledges the bytes of the p2a without voting. The leader retransmits it.
+/// Acknowledges the bytes of the p2a without voting. The leader sends reminders until the obstacle is gone.
 void acceptor::withhold_vote(const vote_request& p2a, obstacle reason) {
   switch (reason) {
     case obstacle::lease:

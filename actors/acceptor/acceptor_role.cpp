@@ -14,7 +14,8 @@ acceptor::options acceptor_options(const role_context& context) {
           .members = context.self.config->members().latest(),
           .spare_limit_bytes = context.options.bytes("spare-limit"),
           .reserve_bytes = context.options.bytes("disk-reserve"),
-          .lease = context.self.config->options_of("leader").duration("lease")};
+          .lease = context.self.config->options_of("leader").duration("lease"),
+          .times = context.self.config->times()};
 }
 
 namespace {

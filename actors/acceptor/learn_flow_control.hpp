@@ -35,8 +35,8 @@ public:
   }
 
   /// Returns whether `bytes` may be sent to the replica of the last `on_request`. If so, sets the message's `ack_offset`.
-  bool admit(uint64_t bytes, flow_control::time_point now, uint64_t& ack_offset) {
-    return known_.front().flow.admit(bytes, now, ack_offset);
+  bool admit(uint64_t bytes, flow_control::time_point, uint64_t& ack_offset) {
+    return known_.front().flow.admit(bytes, ack_offset);
   }
 
   size_t size() const { return known_.size(); }

@@ -4,6 +4,8 @@ synod_sources(synod
   elections.cpp
   failure_detector.cpp
   leader.cpp
+  leader_deadlines.cpp
+  leader_elections.cpp
   leader_peers.cpp
   leader_role.cpp
   leader_status.cpp

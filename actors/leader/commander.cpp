@@ -1,6 +1,8 @@
 #include "synod/actors/leader/commander.hpp"
 
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/messages/reminder.hpp"
 
 namespace synod {
 
@@ -20,9 +22,10 @@ commander::commander(caf::actor_config& config, environment_ptr environment, lea
 commander::behavior_type commander::make_behavior() {
   return {
     [this](const vote& vote) { on_p2b(vote); },
-    [this](const credit& credit) { on_credit(credit); },
+    [this](const credit& credit) { send_copy(credit.acceptor); },
     [this](const peer_view_ptr& view) { peers_ = view; },
-    [this](tick_atom) { send_p2a_except({}); },
+    [this](const message<schema::Resend>& request) { on_resend(request); },
+    [this](tick_atom) { send_reminders(); },
   };
 }
 
@@ -40,10 +43,10 @@ void commander::send_p2a_except(const node_set& deferred) {
 }
 
 void commander::send_p2a(const peers<acceptor_actor>::entry& to) {
-  if (answered_.contains(to.node) || !peers_->asks(to.node, pvalue_->getSlot()))
+  if (!waits_for(to.node))
     return;
   uint64_t ack_offset = 0;
-  if (to.flow->admit(pvalue_.size_bytes(), clock().now(), ack_offset))
+  if (to.flow->admit(pvalue_.size_bytes(), ack_offset))
     caf::send_as(leader_, to.handle, p2a_atom_v, pvalue_, ack_offset);
   else
     send(leader_, send_blocked{to.node, pvalue_->getSlot()});
@@ -71,7 +74,7 @@ void commander::on_p2b(const vote& p2b) {
 void commander::send_decision() {
   for (auto& to : peers_->replicas) {
     uint64_t ack_offset = 0;
-    if (!to.flow->admit(pvalue_.size_bytes(), clock().now(), ack_offset)) {
+    if (!to.flow->admit(pvalue_.size_bytes(), ack_offset)) {
       events_.delayed("decision", "the replica has too many unacknowledged bytes and must catch up from acceptors",
                       {{"replica", node_ref{to.node}}, {"slot", pvalue_->getSlot()}});
       continue;
@@ -80,12 +83,27 @@ void commander::send_decision() {
   }
 }
 
-// -- flow control -------------------------------------------------------------
+// -- reminders and flow control -----------------------------------------------
 
-void commander::on_credit(const credit& granted) {
-  auto* to = peers_->acceptors.find(granted.acceptor);
+void commander::send_reminders() {
+  for (auto& to : peers_->acceptors)
+    if (waits_for(to.node))
+      caf::send_as(leader_, to.handle, reminder_of(pvalue_, copies_[to.node]));
+}
+
+void commander::on_resend(const message<schema::Resend>& request) {
+  auto sent = copies_.find(request->getNode());
+  if (sent == copies_.end() || sent->second != request->getReminder().getCopy())
+    return events_.ignored("Resend", "another copy is in flight", {{"acceptor", node_ref{request->getNode()}}});
+  mark_rare<"commander: sends a lost p2a again">();
+  send_copy(request->getNode());
+}
+
+void commander::send_copy(node_id acceptor) {
+  auto* to = peers_->acceptors.find(acceptor);
   if (!to)
-    return events_.ignored("credit", "the acceptor is disconnected", {{"acceptor", node_ref{granted.acceptor}}});
+    return events_.delayed("p2a", "the acceptor is disconnected", {{"acceptor", node_ref{acceptor}}});
+  ++copies_[acceptor];
   send_p2a(*to);
 }
 

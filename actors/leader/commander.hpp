@@ -10,8 +10,8 @@ namespace synod {
 /// Runs phase 2 for one slot (PMMC section 2.3, figure 6a). Sends p2a to the acceptors of the slot's configuration. After a
 /// quorum of votes, sends the decision to every replica and stops.
 ///
-/// A commander is spawned for each slot, so it must be cheap. Its leader passes on the votes and triggers retransmissions.
-/// The first p2a goes only to the thrifty quorum (thrifty_quorum.hpp). Retransmissions also go to the other acceptors.
+/// A commander is spawned for each slot, so it must be cheap. Its leader passes on the votes and triggers reminders.
+/// The first p2a goes only to the thrifty quorum (thrifty_quorum.hpp). A p2a is repeated only if an acceptor asks for it.
 ///
 /// If flow control blocks a p2a, the commander notifies its leader and waits for `credit`. A blocked decision is dropped, and
 /// the replica learns the value from the acceptors.
@@ -36,16 +36,20 @@ private:
   void send_p2a(const peers<acceptor_actor>::entry& to);
   void on_p2b(const vote& p2b);
   void send_decision();
+  bool waits_for(node_id acceptor) const { return !answered_.contains(acceptor) && peers_->asks(acceptor, pvalue_->getSlot()); }
 
-  // -- flow control -----------------------------------------------------------
+  // -- reminders and flow control ---------------------------------------------
 
-  void on_credit(const credit& granted);
+  void send_reminders();
+  void on_resend(const message<schema::Resend>& request);
+  void send_copy(node_id acceptor);
 
   event_reporter events_; // points to the environment, which this actor's error handlers keep alive
   leader_actor leader_;
   peer_view_ptr peers_;
   message<schema::Pvalue> pvalue_;
-  node_set answered_; // the complement of the paper's `waitfor`
+  node_set answered_;                  // the complement of the paper's `waitfor`
+  std::map<node_id, uint32_t> copies_; // for `Reminder.copy`; usually empty
 };
 
 } // namespace synod

@@ -7,8 +7,8 @@
 namespace synod {
 
 elections::elections(environment& host, failure_detector& detector, leader_transfer& transfer, ballot first,
-                     const configurations& members, std::chrono::milliseconds min_timeout)
-  : host_{host}, members_{members}, min_timeout_{min_timeout}, detector_{detector}, transfer_{transfer}, latest_{first} {}
+                     const configurations& members, timing times)
+  : host_{host}, members_{members}, detector_{detector}, transfer_{transfer}, takeovers_{times}, latest_{first} {}
 
 void elections::reconfigure(const configurations& members) {
   members_ = members;
@@ -17,15 +17,15 @@ void elections::reconfigure(const configurations& members) {
 
 // -- this leader's elections --------------------------------------------------
 
-std::optional<elections::cause> elections::timeout(const node_set& connected, time_point now) const {
-  if (!may_lead() || !detector_.timed_out(now))
-    return std::nullopt;
+elections::cause elections::cause_of_suspicion(const node_set& connected) const {
   auto& watched = detector_.watched();
   if (!watched || watched->leader == latest_.leader)
-    return cause{trigger::timeout, "no active leader is known"};
+    return {trigger::timeout, "no active leader is known"};
+  if (detector_.watched_is_stalled())
+    return {trigger::stall, fmt::format("the leader on node {} answers, but makes no progress", node_name(watched->leader))};
   auto* state = connected.contains(watched->leader) ? "is connected, but has not confirmed in time that it leads a majority"
                                                     : "is disconnected";
-  return cause{trigger::timeout, fmt::format("the leader on node {} {}", node_name(watched->leader), state)};
+  return {trigger::timeout, fmt::format("the leader on node {} {}", node_name(watched->leader), state)};
 }
 
 bool elections::accepts_request(time_point now) const {
@@ -40,11 +40,26 @@ bool elections::accepts_request(time_point now) const {
   return true;
 }
 
-elections::cause elections::cause_of_take_over(schema::Ping::Reader ping) const {
-  auto name = node_name(ping.getNode());
-  if (ballot_of(ping.getBallot()).leader == ping.getNode())
-    return cause{trigger::plan, fmt::format("node {} transfers its leadership", name)};
-  return cause{trigger::request, fmt::format("node {} cannot reach the active leader and asked this node to lead", name)};
+bool elections::accepts_takeover(schema::TakeOver::Reader request, time_point now) {
+  auto from = request.getPing().getNode();
+  timing::milliseconds silence{std::min<uint64_t>(request.getSilence(), INT32_MAX)};
+  auto objection = detector_.watched() == ballot_of(request.getPing().getBallot())
+                     ? takeovers_.objection(from, silence, takeover_count_, now)
+                     : "the sender watches another ballot";
+  if (objection)
+    events_.ignored("request to lead", *objection, {{"leader", node_ref{from}}});
+  else
+    takeover_for_ = from;
+  return !objection;
+}
+
+elections::cause elections::cause_of_takeover() const {
+  return {trigger::takeover,
+          fmt::format("node {} cannot reach the active leader and asked this node to lead", node_name(takeover_for_))};
+}
+
+elections::cause elections::cause_of_transfer(node_id from) const {
+  return {trigger::plan, fmt::format("node {} transfers its leadership", node_name(from))};
 }
 
 ballot elections::start(const cause& why, time_point now) {
@@ -54,7 +69,11 @@ ballot elections::start(const cause& why, time_point now) {
                   to_string(next));
   latest_ = next;
   trigger_ = why.kind;
-  started_at_ = now;
+  counted_ = next;
+  if (why.kind == trigger::stall && !why.is_repetition)
+    stall_count_.add(now);
+  if (why.kind == trigger::takeover && !why.is_repetition)
+    takeover_count_.add(now);
   ++started_;
   host_.log().info("leader starts an election: {}; candidate={} ballot={}", why.text, node_name(latest_.leader),
                    name_of(latest_));
@@ -86,32 +105,37 @@ std::optional<ballot> elections::on_pong(schema::Pong::Reader pong, const node_s
     events_.ignored("Pong", "the round is out of range", {{"ballot", reported}});
     return std::nullopt;
   }
-  detector_.on_pong(pong, connected, now);
-  if (!pong.getActive() || reported.leader != pong.getNode() || detector_.watched() != reported)
+  detector_.on_pong(pong, now);
+  if (connected.contains(pong.getNode()))
+    takeovers_.on_pong(pong.getNode(), pong.getHasLeaderContact() && detector_.watched() == reported, now);
+  if (pong.getFitness() == schema::Fitness::PASSIVE || reported.leader != pong.getNode() || detector_.watched() != reported)
+    return std::nullopt;
+  if (reported > counted_) {
+    counted_ = reported;
+    stall_count_.read(pong.getStalls(), now);
+    takeover_count_.read(pong.getTakeovers(), now);
+  }
+  if (!pong.getActive())
     return std::nullopt;
   if (std::exchange(logged_winner_, reported) != reported)
     host_.log().info("the active leader is on node {0}; ballot={1} leader={0}", node_name(reported.leader), name_of(reported));
   return reported;
 }
 
-bool elections::yields_to(ballot active, time_point now) const {
-  // A p1a with a higher ballot is already in flight, and will preempt that leader. A candidate that gave up now would leave the
-  // cluster without a leader. So give up only when the acceptors evidently do not promise, for example because of a lease.
-  if (trigger_ != trigger::timeout || (active <= latest_ && now - started_at_ < min_timeout_))
-    return false;
-  host_.log().info("leader cancels its election: the active leader on node {} answers; ballot={}", node_name(active.leader),
-                   name_of(latest_));
-  events_.changed("passive", "the active leader answers", {{"leader", node_ref{active.leader}}});
-  return true;
+void elections::write_counts(schema::Pong::Builder to, time_point now) const {
+  stall_count_.write(to.initStalls(), now);
+  takeover_count_.write(to.initTakeovers(), now);
 }
 
 // -- other leaders' elections -------------------------------------------------
 
-std::optional<node_id> elections::take_relay(const cause& why, const node_set& connected, time_point now) {
-  auto relay = detector_.take_relay(connected, now);
+std::optional<node_id> elections::take_relay(const node_set& connected, time_point now) {
+  auto relay = may_lead() && detector_.timed_out(now) ? takeovers_.take_relay(now) : std::nullopt;
   if (!relay)
     return std::nullopt;
-  host_.log().info("leader asks node {}, which is better connected, to start an election: {}", node_name(*relay), why.text);
+  if (auto lost = detector_.watched().value_or(ballot{}); std::exchange(logged_loss_, lost) != lost)
+    host_.log().info("leader asks node {}, which is better connected, to start an election: {}", node_name(*relay),
+                     cause_of_suspicion(connected).text);
   return chosen(*relay, "the successor still has contact with the active leader");
 }
 

@@ -3,6 +3,7 @@
 
 #include "synod/actors/leader/failure_detector.hpp"
 #include "synod/actors/leader/leader_transfer.hpp"
+#include "synod/actors/leader/takeovers.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/messages/status.hpp"
@@ -18,18 +19,20 @@ public:
   using time_point = caf::actor_clock::time_point;
 
   enum class trigger {
-    timeout, ///< the candidate gives up if the active leader answers again
-    request, ///< after a timeout of another leader; the election continues although the active leader answers here
-    plan,    ///< a request for a transfer or a new configuration; the timeout of the preempted leader does not grow
+    timeout,  ///< the active leader is lost or isolated
+    stall,    ///< the active leader makes no progress
+    takeover, ///< another leader has no contact with the active one
+    plan,     ///< a transfer or a new configuration
   };
   struct cause {
     trigger kind;
     std::string text; ///< for the log
+    bool is_repetition = false;
   };
 
   /// `first` is the ballot <0, leader> of the paper. `host` and the two parts must outlive this object.
   elections(environment& host, failure_detector& detector, leader_transfer& transfer, ballot first, const configurations& members,
-            std::chrono::milliseconds min_timeout);
+            timing times);
 
   /// Returns the first slot for the next scout. An active leader knows more decided slots.
   slot_number decided_below() const { return decided_below_; }
@@ -42,27 +45,32 @@ public:
 
   // -- this leader's elections
 
-  /// Returns the cause for an election if the watched leader has timed out, or `nullopt`.
-  std::optional<cause> timeout(const node_set& connected, time_point now) const;
+  /// Returns why the failure detector suspects the watched leader.
+  cause cause_of_suspicion(const node_set& connected) const;
   /// Returns whether this passive leader may start an election that another leader or an operator requests.
   bool accepts_request(time_point now) const;
-  cause cause_of_take_over(schema::Ping::Reader ping) const;
+  /// Returns whether this leader should take over for a passive leader that has no contact with the active one.
+  bool accepts_takeover(schema::TakeOver::Reader request, time_point now);
+  cause cause_of_takeover() const;
+  cause cause_of_transfer(node_id from) const;
   static cause cause_of_move() { return {trigger::plan, "an operator asked this node to lead"}; }
-  cause repetition() const { return {trigger_, "the configuration changed during the previous election"}; }
+  cause repetition() const { return {trigger_, "the configuration changed during the previous election", true}; }
   /// Returns the ballot for a new election, which is higher than all known ones.
   ballot start(const cause& why, time_point now);
-  bool was_planned() const { return trigger_ == trigger::plan; }
+  bool was_planned() const { return trigger_ == trigger::plan || trigger_ == trigger::stall; }
+  /// Returns how many stalled leaders were replaced recently. All links or disks may be slow, so each one doubles a deadline.
+  unsigned recent_stalls(time_point now) const { return stall_count_.get(now); }
+  void write_counts(schema::Pong::Builder to, time_point now) const;
   void on_won();
   void on_preempted(ballot by, time_point now);
   /// Returns the sender's ballot if the sender is the active leader, or `nullopt`.
   std::optional<ballot> on_pong(schema::Pong::Reader pong, const node_set& connected, time_point now);
-  /// Returns true if a candidate without any promise should give up, because the leader of `active` answers.
-  bool yields_to(ballot active, time_point now) const;
+  void on_disconnected(node_id other) { takeovers_.forget(other); }
 
   // -- other leaders' elections; each function returns the leader to ask for one, or `nullopt`
 
   /// After a timeout, a leader that has contact with both this leader and the active one should lead.
-  std::optional<node_id> take_relay(const cause& why, const node_set& connected, time_point now);
+  std::optional<node_id> take_relay(const node_set& connected, time_point now);
   /// An active leader needs a successor if it was removed, its node is stopping, or its replica lags.
   std::optional<node_id> successor(slot_number decided_below, const node_set& connected, time_point now);
   /// The connected acceptors lack disk space, but another leader may be connected to acceptors that have some.
@@ -87,9 +95,13 @@ private:
   configurations members_;
   configuration initial_members_ = members_.latest();
   slot_number decided_below_ = members_.first_slot();
-  std::chrono::milliseconds min_timeout_;
   failure_detector& detector_;
   leader_transfer& transfer_;
+  takeovers takeovers_;
+  node_id takeover_for_ = 0; // the sender of the latest accepted request
+  election_count takeover_count_{timing::takeover_memory};
+  election_count stall_count_{timing::stall_memory};
+  ballot counted_; // the latest ballot that both counts include
   backoff full_disks_retry_{std::chrono::seconds{2}, std::chrono::seconds{60}};
   size_t transfer_requests_ = 0;
   bool is_retiring_ = false;
@@ -97,10 +109,10 @@ private:
   // The latest election.
   ballot latest_;
   trigger trigger_ = trigger::timeout;
-  time_point started_at_{};
 
   ballot last_won_;
   ballot logged_winner_; // the latest ballot of another leader that was logged as active
+  ballot logged_loss_;   // the latest watched ballot for which a request to take over was logged
   uint64_t started_ = 0;
   uint64_t won_ = 0;
   uint64_t preemptions_ = 0;

@@ -35,8 +35,8 @@ public:
     bool operator==(const assessment&) const = default;
   };
 
-  /// Classifies the connected acceptors. A `stalled` leader gets no quorum from those with space, so it skips none.
-  assessment assess(const node_set& connected, const quorum& accept, bool stalled, time_point now) {
+  /// Classifies the connected acceptors. A leader that `is_slow` may get no quorum from those with space, so it skips none.
+  assessment assess(const node_set& connected, const quorum& accept, bool is_slow, time_point now) {
     std::erase_if(full_until_, [&](auto& entry) { return entry.second <= now; });
     assessment result;
     if (full_until_.empty())
@@ -46,7 +46,7 @@ public:
       (full_until_.contains(node) ? full : others).insert(node);
     if (!accept.satisfied_by(others))
       result.blocking = accept.satisfied_by(connected) ? full : node_set{};
-    else if (!stalled)
+    else if (!is_slow)
       result.skipped = full;
     return result;
   }

@@ -8,14 +8,12 @@
 
 namespace synod {
 
-/// First pause before a p1a or p2a is sent again; pauses double up to `last_retry_pause`.
+/// First pause before the reminder of a p1a or p2a; pauses double up to `last_retry_pause`.
 constexpr std::chrono::milliseconds first_retry_pause{200};
 constexpr std::chrono::milliseconds last_retry_pause{2000};
-/// Large pvalues take longer to transfer, so their pauses grow by 1 ms for this number of bytes.
-constexpr size_t retry_bytes_per_ms = 4096;
 
 /// The `proposals` of figure 7, with one commander for each slot (C1). Unlike in the paper, decided proposals are removed. The
-/// class also tracks when each commander must retransmit, so that one timer serves all commanders.
+/// class also tracks when each commander must send reminders, so that one timer serves all commanders.
 template <class Commander>
 class in_flight_proposals {
 public:
@@ -45,8 +43,7 @@ public:
 
   /// Adds a proposal whose p2a's were just sent. Returns false, and changes nothing, if the slot already has a proposal.
   bool insert(slot_number slot, message<schema::Pvalue> pvalue, Commander commander, time_point now) {
-    auto longer = std::chrono::milliseconds{pvalue.size_bytes() / retry_bytes_per_ms};
-    backoff retry{first_retry_pause + longer, last_retry_pause + longer};
+    backoff retry{first_retry_pause, last_retry_pause};
     auto [entry, fresh] = proposals_.try_emplace(slot, proposal{std::move(pvalue), std::move(commander), now, retry});
     if (!fresh)
       return false;
@@ -58,9 +55,9 @@ public:
   /// Returns false if the slot had no proposal.
   bool erase(slot_number slot) { return proposals_.erase(slot) > 0; }
 
-  /// Calls `notify` for each proposal whose retransmission is due, the lowest slot first. Costs one comparison if none is due.
+  /// Calls `notify` for each proposal whose reminder is due, the lowest slot first. Costs one comparison if none is due.
   template <class Notify>
-  void retransmit(time_point now, Notify notify) {
+  void remind(time_point now, Notify notify) {
     if (now < first_due_)
       return;
     first_due_ = time_point::max();
@@ -75,7 +72,7 @@ public:
 
 private:
   std::map<slot_number, proposal> proposals_;
-  time_point first_due_ = time_point::max(); // no retransmission is due earlier
+  time_point first_due_ = time_point::max(); // no reminder is due earlier
 };
 
 } // namespace synod

@@ -5,6 +5,7 @@
 #include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/batch.hpp"
+#include "synod/messages/reminder.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -31,9 +32,9 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options s
     ballot_{0, options_.node, options_.incarnation},
     peers_{empty_peer_view(options_)},
     leaders_{options_.peer_limit_bytes},
-    detector_{options_.node, options_.leading, environment_->random()},
-    transfer_{options_.window, options_.leading.ping_interval},
-    elections_{*environment_, detector_, transfer_, ballot_, options_.members, options_.leading.min_timeout},
+    detector_{options_.node, options_.times, environment_->random()},
+    transfer_{options_.window, options_.times.ping_interval},
+    elections_{*environment_, detector_, transfer_, ballot_, options_.members, options_.times},
     clock_{options_.node, options_.members.latest(), options_.clock_limit} {
   // The next configuration is decided at `latest_from` at the earliest, and applies WINDOW slots later.
   configured_below_ = options_.members.latest_from() + options_.window;
@@ -41,7 +42,7 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options s
 
 leader::behavior_type leader::make_behavior() {
   install_error_handlers(*this, environment_);
-  detector_.start(options_.first, clock().now());
+  detector_.start(options_.first, running_time());
   delayed_send(this, tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
@@ -59,8 +60,12 @@ leader::behavior_type leader::make_behavior() {
     [this](const message<schema::DecideAgain>& request) { on_decide_again(request); },
     [this](const message<schema::Performed>& report) { on_performed(report); },
     [this](const message<schema::Received>& received) { on_received(received); },
-    [this](const message<schema::HigherBallot>& report) { on_higher_ballot(report); },
-    [this](const message<schema::Ping>& ping) { on_ping(ping); },
+    [this](const message<schema::AskReceived>& question) { note_ack_offset(question->getAckOffset()); },
+    [this](const message<schema::Reminder>& reminder) { on_reminder(reminder); },
+    [this](const message<schema::Resend>& request) { on_resend(request); },
+    [this](const message<schema::HeartbeatReply>& reply) { on_heartbeat_reply(reply); },
+    [this](const message<schema::PreVote>& answer) { on_pre_vote(answer); },
+    [this](const message<schema::Ping>& ping) { on_ping(*ping); },
     [this](const message<schema::Pong>& pong) { on_pong(pong); },
     [this](const message<schema::TakeOver>& request) { on_take_over(request); },
     [this](lead_atom) { on_lead(); },
@@ -85,18 +90,18 @@ void leader::on_exit() {
 void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset) {
   note_ack_offset(ack_offset);
   auto* leading = std::get_if<active>(&state_);
-  if (!leading)
-    return forward_proposal(proposal);
   auto slot = proposal->getSlot();
+  if (!leading)
+    return events_.ignored("propose", "this leader is not active", {{"slot", slot}});
   if (proposal->getValue().getRequests().size() > max_requests || proposal.size_bytes() > pvalue_limit_bytes)
     return events_.ignored("propose", "the batch is too large", {{"slot", slot}, {"bytes", proposal.size_bytes()}});
   if (!leading->disks_block(slot))
     leading->decided.insert_below(proposal->getDecidedBelow()); // R2: the proposer has performed all lower slots.
   if (leading->decided.contains(slot) || leading->proposals.contains(slot))
     return events_.ignored("propose", "the slot is already decided or in flight", {{"slot", slot}});
-  if (auto reason = cannot_propose_now(*leading, proposal))
+  if (auto reason = cannot_propose_now(*leading, slot, proposal->getConfiguration(), is_change_of_members(proposal->getValue())))
     return events_.ignored("propose", *reason, {{"slot", slot}, {"decided_below", leading->decided.below()}});
-  transfer_.on_proposal(clock().now());
+  transfer_.on_proposal(running_time());
   // With full disks, the reserve is only for changes of members. The replica proposes the displaced requests again later.
   auto is_displaced = !leading->blocking.empty() && has_client_requests(proposal->getValue());
   mark_rare<"leader: displaces requests while disks are full">(is_displaced);
@@ -131,14 +136,14 @@ void leader::on_adopted(adopted& result) {
   }
   environment_->log().info("leader is active under ballot {}: node {} won the election; first_slot={}",
                            elections_.name_of(ballot_), elections_.node_name(options_.node), leading.first_slot);
-  transfer_.on_proposal(clock().now());
-  update_full_acceptors(leading); // Before the heartbeat, or replicas would accept writes that cannot be decided.
-  send_heartbeat(leading);
-  for (auto& other : leaders_) // An idle predecessor would otherwise learn of this ballot only from the next periodic ping.
-    send(other.handle, make_ping());
+  transfer_.on_proposal(running_time());
+  update_full_acceptors(leading); // Before `Leading`, or replicas would accept writes that cannot be decided.
+  send_leading(leading);
+  update_fitness();
+  send_pings(); // An idle predecessor would otherwise learn of this ballot only after its next heartbeat.
   send_ask_lease(leading.lease.renew(peers_->members));
   if (elections_.is_retiring())
-    ask_to_lead(elections_.successor(leading.decided.below(), leaders_.nodes(), clock().now()));
+    ask_to_lead(elections_.successor(leading.decided.below(), leaders_.nodes(), running_time()));
 }
 
 // preempted: a higher ballot exists. Become passive. The next election starts when that ballot's leader times out (section 3).
@@ -148,18 +153,17 @@ void leader::on_preempted(ballot by) {
   if (by.round > max_round)
     return events_.ignored("preempted", "the round is out of range", {{"by", by}});
   if (std::holds_alternative<passive>(state_))
-    return detector_.on_higher_ballot(by, clock().now()); // The timeout grows only once for each lost ballot.
-  elections_.on_preempted(by, clock().now());
+    return detector_.on_higher_ballot(by, running_time()); // The timeout grows only once for each lost ballot.
+  elections_.on_preempted(by, running_time());
   step_down();
 }
 
-// All these conditions are temporary, and the replica retransmits its proposal.
-std::optional<std::string_view> leader::cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const {
-  auto slot = proposal->getSlot();
-  auto configuration = peers_->configuration_of(slot);
-  if (leading.disks_block(slot) && !is_change_of_members(proposal->getValue()) && slot >= peers_->members.latest_from())
+// All these conditions are temporary, and the replica sends reminders of its proposal.
+std::optional<std::string_view> leader::cannot_propose_now(const active& leading, slot_number slot, uint64_t configuration,
+                                                           bool changes_members) const {
+  if (leading.disks_block(slot) && !changes_members && slot >= peers_->members.latest_from())
     return "no quorum of acceptors has disk space";
-  if (!leading.is_promised_by(configuration) || proposal->getConfiguration() != configuration)
+  if (!leading.is_promised_by(configuration) || configuration != peers_->configuration_of(slot))
     return "the proposal's configuration has not promised the ballot for this slot";
   if (slot >= leading.decided.below() + options_.window)
     return "the slot is beyond the window (R5)";
@@ -170,8 +174,9 @@ std::optional<std::string_view> leader::cannot_propose_now(const active& leading
 
 void leader::start_election(const elections::cause& why) {
   step_down();
-  ballot_ = elections_.start(why, clock().now());
+  ballot_ = elections_.start(why, running_time());
   state_ = candidate{start_scout(ballot_, elections_.decided_below(), 0)};
+  update_fitness(); // The first heartbeat makes the acceptors refuse the pre-votes of other leaders.
 }
 
 leader::active& leader::become_active(const adopted& result) {
@@ -183,8 +188,7 @@ leader::active& leader::become_active(const adopted& result) {
   }
   events_.changed("active", "a quorum promised the ballot", {{"ballot", ballot_}, {"pvalues", result.pvalues.size()}});
   return state_.emplace<active>(std::max(elections_.decided_below(), result.decided_below), result.configuration,
-                                lease_service{*environment_, options_.leasing, ballot_, result.configuration}, detector_,
-                                clock().now());
+                                lease_service{*environment_, options_.leasing, ballot_, result.configuration}, running_time());
 }
 
 void leader::step_down() {
@@ -195,6 +199,9 @@ void leader::step_down() {
     send_ask_lease(leading->lease.release());
   }
   state_ = passive{};
+  fitness_ = schema::Fitness::PASSIVE;
+  deadlines_ = leader_deadlines{options_.times};
+  pre_vote_.close();
 }
 
 // -- scouts and commanders ----------------------------------------------------
@@ -203,7 +210,8 @@ leader::running_scout leader::start_scout(ballot under, slot_number first, slot_
   running_scout running;
   running.number = ++scouts_;
   running.scout = spawn<scout>(environment_, leader_actor{this}, peers_, scout::task{running.number, under, first, end});
-  running.retry.tried(clock().now());
+  running.progress_at = running_time();
+  running.retry.tried(running.progress_at);
   return running;
 }
 
@@ -213,32 +221,38 @@ void leader::start_commander(active& leading, slot_number slot, const message<sc
   send_leased(leading.lease.raise_limit(slot + 1));
   auto commander = spawn<synod::commander>(environment_, leader_actor{this}, peers_, pvalue);
   defer_p2a(leading, pvalue);
-  auto fresh = leading.proposals.insert(slot, std::move(pvalue), std::move(commander), clock().now());
+  auto fresh = leading.proposals.insert(slot, std::move(pvalue), std::move(commander), running_time());
   check_invariant(fresh, "C1", "slot {} has a commander under ballot {} of leader {} already", slot, ballot_.round,
                   ballot_.leader);
+}
+
+leader::running_scout* leader::find_scout(uint64_t number) {
+  auto* election = std::get_if<candidate>(&state_);
+  auto* leading = std::get_if<active>(&state_);
+  auto* running = election ? &election->adoption : leading ? &leading->recovery_scout : nullptr;
+  return running && running->scout && running->number == number ? running : nullptr;
 }
 
 void leader::on_p1b(const message<schema::P1b>& p1b) {
   clock_.note(p1b->getAcceptor(), p1b->getWallClock(), clock().now());
   note_disk_state(p1b->getAcceptor(), p1b->getFull());
-  auto* election = std::get_if<candidate>(&state_);
-  auto* leading = std::get_if<active>(&state_);
-  auto* running = election ? &election->adoption : leading ? &leading->recovery_scout : nullptr;
-  if (!running || !running->scout || running->number != p1b->getScout())
+  auto* running = find_scout(p1b->getScout());
+  if (!running)
     return events_.ignored("p1b", "its scout has stopped",
                            {{"acceptor", node_ref{p1b->getAcceptor()}}, {"scout", p1b->getScout()}});
-  running->answered = true;
-  if (leading)
-    leading->recovery.answered(clock().now());
+  running->progress_at = running_time();
   send(running->scout, p1b);
 }
 
 // A scout waits for a slot whose vote a damaged log may have lost. An election may skip the slot if it is decided.
 void leader::on_slot_in_doubt(const slot_in_doubt& report) {
   if (auto* election = std::get_if<candidate>(&state_); election && report.slot < elections_.decided_below())
-    send(election->adoption.scout, skip_below{elections_.decided_below()});
-  else if (report.scout == scouts_)
-    blocked_.note(report.slot, leads() ? blocked_slot::task::recovery : blocked_slot::task::election, clock().now());
+    return send(election->adoption.scout, skip_below{elections_.decided_below()});
+  if (report.scout != scouts_)
+    return;
+  if (auto* leading = std::get_if<active>(&state_))
+    leading->recovery.on_slot_in_doubt(running_time());
+  blocked_.note(report.slot, leads() ? blocked_slot::task::recovery : blocked_slot::task::election, running_time());
 }
 
 void leader::on_p2b(const message<schema::P2b>& p2b) {
@@ -256,7 +270,7 @@ void leader::on_p2b(const message<schema::P2b>& p2b) {
                     {{"acceptor", node_ref{p2b->getAcceptor()}}, {"ballot", under}});
   if (under == ballot_)
     for (auto slot : p2b->getSlots()) {
-      leading->thrifty.answered(p2b->getAcceptor(), slot, [this] { return clock().now(); });
+      leading->thrifty.answered(p2b->getAcceptor(), slot, [this] { return running_time(); });
       if (auto* voted = leading->proposals.find(slot)) {
         if (peers_->acceptors.find(p2b->getAcceptor())) // Measure only acceptors that are connected.
           leading->thrifty.voted(p2b->getAcceptor());
@@ -274,7 +288,7 @@ void leader::on_decided(const decided& decision) {
   auto* proposed = leading->proposals.find(decision.slot);
   check_invariant(proposed, "C1", "slot {} is decided under ballot {} of leader {}, and has no proposal", decision.slot,
                   decision.under.round, decision.under.leader);
-  leading->decided_at = clock().now();
+  leading->decided_at = running_time();
   auto took = std::chrono::duration_cast<thrifty_quorum::duration>(leading->decided_at - proposed->since);
   leading->proposals.erase(decision.slot);
   if (!leading->waiting.empty())
@@ -309,24 +323,30 @@ void leader::stop_scouts_and_commanders() {
 void leader::on_decide_again(const message<schema::DecideAgain>& request) {
   auto first = request->getFirstSlot();
   auto* leading = std::get_if<active>(&state_);
-  if (!leading) {
-    auto* to = forwarding_target();
-    if (!to)
-      return events_.ignored("DecideAgain", "this leader is not active and cannot forward", {{"first_slot", first}});
-    return send(to->handle, request);
-  }
+  if (!leading)
+    return forward_decide_again(request);
   if (first < peers_->members.first_slot())
     return events_.ignored("DecideAgain", "the slot precedes all known configurations, so the replica needs a snapshot",
                            {{"first_slot", first}});
   auto limit = std::min(leading->decided.below() + options_.window, configured_below_);
-  auto range =
-    leading->recovery.start(first, request->getEndSlot(), limit, peers_->members, peers_->acceptors.nodes(), clock().now());
+  auto range = leading->recovery.start(first, request->getEndSlot(), limit, peers_->members,
+                                       deadlines_.answering(*peers_, running_time()), running_time());
   if (!range)
     return events_.ignored("DecideAgain", leading->recovery.refusal(), {{"first_slot", first}, {"limit", limit}});
-  if (leading->recovery_scout.scout) // The previous recovery has timed out.
+  if (leading->recovery_scout.scout) // The previous recovery cannot finish.
     send_exit(leading->recovery_scout.scout, caf::exit_reason::user_shutdown);
   events_.changed("recovering slots", "a replica cannot learn them", {{"first_slot", range->first}, {"end_slot", range->second}});
   leading->recovery_scout = start_scout(ballot_, range->first, range->second);
+}
+
+// A request is forwarded only once. Otherwise two leaders that consider each other active would pass it back and forth forever.
+void leader::forward_decide_again(const message<schema::DecideAgain>& request) {
+  auto& watched = detector_.watched();
+  auto* to = watched && !leaders_.has(current_sender()) ? leaders_.find(watched->leader) : nullptr;
+  if (!to)
+    return events_.ignored("DecideAgain", "this leader is not active and cannot forward",
+                           {{"first_slot", request->getFirstSlot()}});
+  send(to->handle, request);
 }
 
 void leader::on_recovered(active& leading, adopted& result) {
@@ -378,7 +398,7 @@ void leader::reconfigure(const configurations& members) {
   view->members = members;
   elections_.reconfigure(members);
   clock_.reconfigure(members.latest());
-  update_peers(std::move(view), open_requests::repeat);
+  update_peers(std::move(view), open_requests::remind);
   auto* leading = std::get_if<active>(&state_);
   if (leading && elections_.may_lead()) {
     start_election({elections::trigger::plan, "the acceptors of the new configuration must promise a ballot"});
@@ -394,24 +414,35 @@ void leader::reconfigure(const configurations& members) {
   }
 }
 
-// -- forwarding and flow control ----------------------------------------------
+// -- reminders and flow control -----------------------------------------------
 
-// Replicas retransmit, so a leader that is not active may drop proposals. The paper's leader stores them.
-void leader::forward_proposal(const message<schema::Pvalue>& proposal) {
-  auto* to = forwarding_target();
-  if (!to)
-    return events_.ignored("propose", "this leader is not active and cannot forward", {{"slot", proposal->getSlot()}});
-  uint64_t own_ack_offset = 0;
-  if (!to->flow->admit(proposal.size_bytes(), clock().now(), own_ack_offset))
-    return events_.ignored("propose", "flow control blocks forwarding",
-                           {{"slot", proposal->getSlot()}, {"leader", node_ref{to->node}}});
-  send(to->handle, propose_atom_v, proposal, own_ack_offset);
+// Reminder: a replica waits for a proposal. Ask for a copy if `on_propose` would start a commander for it.
+void leader::on_reminder(const message<schema::Reminder>& reminder) {
+  auto* leading = std::get_if<active>(&state_);
+  if (!leading || !reminder->isPvalue())
+    return events_.ignored("Reminder", leading ? "it names no proposal" : "this leader is not active");
+  auto name = reminder->getPvalue();
+  auto slot = name.getSlot();
+  if (leading->decided.contains(slot) || leading->proposals.contains(slot))
+    return events_.ignored("Reminder", "the slot is already decided or in flight", {{"slot", slot}});
+  if (auto reason = cannot_propose_now(*leading, slot, name.getConfiguration(), name.getChangesMembers()))
+    return events_.ignored("Reminder", *reason, {{"slot", slot}});
+  send(caf::actor_cast<replica_actor>(current_sender()), resend_for(*reminder, options_.node));
 }
 
-// A message is forwarded only once. Otherwise two leaders that consider each other active would pass it back and forth forever.
-const peers<leader_actor>::entry* leader::forwarding_target() {
-  auto& watched = detector_.watched();
-  return watched && !leaders_.has(current_sender()) ? leaders_.find(watched->leader) : nullptr;
+// Resend: an acceptor answers the reminder of a scout or commander.
+void leader::on_resend(const message<schema::Resend>& request) {
+  auto reminder = request->getReminder();
+  if (auto* running = reminder.isP1a() ? find_scout(reminder.getP1a().getScout()) : nullptr)
+    return send(running->scout, request);
+  auto* leading = std::get_if<active>(&state_);
+  auto is_current = leading && reminder.isPvalue() && ballot_of(reminder.getPvalue().getBallot()) == ballot_;
+  auto* proposal = is_current ? leading->proposals.find(reminder.getPvalue().getSlot()) : nullptr;
+  if (!proposal)
+    return events_.ignored("Resend", "its scout or commander has stopped", {{"acceptor", node_ref{request->getNode()}}});
+  if (leading->waiting.contains(request->getNode(), proposal->pvalue->getSlot()))
+    return send_waiting(*leading, request->getNode()); // The first copy is still here.
+  send(proposal->commander, request);
 }
 
 void leader::note_ack_offset(uint64_t ack_offset) {
@@ -421,17 +452,13 @@ void leader::note_ack_offset(uint64_t ack_offset) {
     send_acks(*this, acks_, options_.node);
 }
 
-// Received: a replica acknowledges decisions, or a leader acknowledges forwarded proposals.
+// Received: a replica acknowledges decisions.
 void leader::on_received(const message<schema::Received>& received) {
   auto node = received->getNode();
   auto ack_offset = received->getAckOffset();
-  auto from_leader = leaders_.has(current_sender());
-  if (events_.enabled() && !(from_leader ? leaders_.awaits(node, ack_offset) : peers_->replicas.awaits(node, ack_offset)))
+  if (events_.enabled() && !peers_->replicas.awaits(node, ack_offset))
     events_.ignored("Received", "it acknowledges no bytes in flight", {{"node", node_ref{node}}, {"ack_offset", ack_offset}});
-  if (from_leader)
-    leaders_.received(node, ack_offset);
-  else
-    peers_->replicas.received(node, ack_offset);
+  peers_->replicas.received(node, ack_offset);
 }
 
 void leader::on_send_blocked(const send_blocked& blocked) {
@@ -446,12 +473,11 @@ void leader::send_waiting(active& leading, node_id acceptor) {
   auto* to = leading.waiting.empty() ? nullptr : peers_->acceptors.find(acceptor);
   if (!to)
     return;
-  auto credit_bytes = options_.peer_limit_bytes - std::min(options_.peer_limit_bytes, to->flow->unacknowledged_bytes());
   auto bytes_of = [&](slot_number slot) {
     auto* proposal = leading.proposals.find(slot);
     return proposal ? proposal->pvalue.size_bytes() : 0;
   };
-  for (auto slot : leading.waiting.take(acceptor, credit_bytes, to->flow->unacknowledged_bytes() == 0, bytes_of))
+  for (auto slot : leading.waiting.take(acceptor, to->flow->credit_bytes(), bytes_of))
     if (auto* proposal = leading.proposals.find(slot))
       send(proposal->commander, credit{acceptor});
 }

@@ -7,7 +7,9 @@
 #include "synod/actors/leader/elections.hpp"
 #include "synod/actors/leader/full_acceptors.hpp"
 #include "synod/actors/leader/in_flight_proposals.hpp"
+#include "synod/actors/leader/leader_deadlines.hpp"
 #include "synod/actors/leader/lease_service.hpp"
+#include "synod/actors/leader/pre_vote.hpp"
 #include "synod/actors/leader/proposal_history.hpp"
 #include "synod/actors/leader/scout.hpp"
 #include "synod/actors/leader/slot_recovery.hpp"
@@ -22,24 +24,25 @@ namespace synod {
 
 /// Gets the replicas' proposals decided, by spawning scouts and commanders (PMMC section 2.4, figure 7).
 ///
-///     passive --timeout or request--> candidate --adopted--> active
-///        ^------------preempted-----------+---------------------+
+///     passive --pre-vote or request--> candidate --adopted--> active
+///        ^------------preempted------------+---------------------+
 ///
-/// A passive leader or candidate stores no proposals, but forwards them to the leader with the highest ballot. A newly active
+/// A passive leader or candidate stores no proposals, because replicas propose again under each new ballot. A newly active
 /// leader skips the slots that acceptors know to be decided, proposes the adopted pvalues, and fills holes with no-ops.
 ///
 /// Additions to the paper:
 /// - `elections` decides when to compete for leadership, and finds a successor if the local replica lags.
+/// - `leader_deadlines` judges whether this leader is fit. `pre_vote` prevents elections while another one is.
 /// - `slot_recovery` decides slots again whose values a replica cannot learn from acceptors.
 /// - Replicas report new configurations (section 2.1). The active leader then starts another election, because it needs promises
 ///   from the new acceptors. A leader that was removed asks another leader to take over.
 /// - `full_acceptors` stops clients' writes while no quorum has disk space. `thrifty_quorum` defers the p2a's to slow acceptors.
 /// - `lease_service` lets the local replica answer reads without asking acceptors.
-/// - `cluster_clock` computes the cluster time, which heartbeats carry to the replicas.
+/// - `cluster_clock` computes the cluster time, which `Leading` carries to the replicas.
 ///
 /// Bounds: `max_proposals()` in flight, each at most `pvalue_limit_bytes`, and less than `window` slots after the first undecided
-/// slot (R5). Other proposals are dropped; replicas retransmit. Each peer may have `peer_limit_bytes` unacknowledged. Above that,
-/// p2a's wait, and decisions and forwarded proposals are dropped.
+/// slot (R5). Other proposals are dropped; replicas send reminders. Each peer may have `peer_limit_bytes` unacknowledged. Above
+/// that, p2a's wait, and decisions are dropped.
 class leader : public observed<leader_actor::base> {
 public:
   struct options {
@@ -49,7 +52,7 @@ public:
     configurations members;    ///< the configurations known at startup
     uint64_t window;           ///< WINDOW of the replicas (R5)
     uint64_t peer_limit_bytes; ///< maximum of unacknowledged bytes for each peer
-    failure_detector::limits leading;
+    timing times;
     std::chrono::milliseconds clock_limit; ///< a larger difference between wall clock and cluster time is logged
     synod::lease::terms leasing{};
 
@@ -82,16 +85,15 @@ private:
 
   static constexpr std::chrono::milliseconds tick_interval{50};
 
-  enum class ping_targets { watched, all };
-  enum class open_requests { keep, repeat }; // the unanswered p1a's and p2a's
+  enum class open_requests { keep, remind }; // the unanswered p1a's and p2a's
 
   struct running_scout {
     scout_actor scout;
     uint64_t number = 0;
     backoff retry{first_retry_pause, last_retry_pause};
-    bool answered = false; // an acceptor has promised this ballot or a higher one
+    time_point progress_at{}; // the start, or the latest p1b
 
-    /// Returns true once for each retransmission that is due.
+    /// Returns true once for each reminder that is due.
     bool take_retry(time_point now) {
       if (!scout || !retry.due(now))
         return false;
@@ -106,10 +108,9 @@ private:
     running_scout adoption;
   };
   struct active {
-    active(slot_number first, uint64_t latest, lease_service leasing, const failure_detector& timeouts, time_point now)
-      : detector{timeouts}, first_slot{first}, configuration{latest}, decided{first}, lease{std::move(leasing)}, thrifty{now} {}
+    active(slot_number first, uint64_t latest, lease_service leasing, time_point now)
+      : first_slot{first}, configuration{latest}, decided{first}, lease{std::move(leasing)}, thrifty{now} {}
 
-    const failure_detector& detector;
     slot_number first_slot; // all lower slots were already decided when the ballot was adopted
     uint64_t configuration; // number of the latest configuration whose acceptors promised the ballot
     in_flight_proposals<commander_actor> proposals;
@@ -118,9 +119,7 @@ private:
     slot_recovery recovery;
     running_scout recovery_scout;
     lease_service lease;
-    time_point last_heartbeat{};
-    time_point decided_at{};  // time of the latest decision
-    bool had_majority = true; // as last logged
+    time_point decided_at{}; // time of the latest decision
     thrifty_quorum thrifty;
     std::vector<message<schema::Pvalue>> deferred; // still to be sent to the acceptors outside the thrifty quorum
     size_t deferred_bytes = 0;
@@ -128,8 +127,10 @@ private:
 
     /// Returns whether the configuration with this number has promised the ballot, so that its slots may be proposed.
     bool is_promised_by(uint64_t number) const { return number <= configuration; }
-    /// Returns whether a proposal has waited for a whole timeout in which no slot was decided.
-    bool is_stalled(time_point now) const;
+    /// Returns since when proposals have waited without any decision, or `nullopt` if there is no proposal.
+    std::optional<time_point> waits_since() const {
+      return proposals.empty() ? std::nullopt : std::optional{std::max(proposals.begin()->second.since, decided_at)};
+    }
     /// Returns the first slot after all slots that are in flight or known to be decided.
     slot_number free_slot() const { return std::max(decided.end(), proposals.end_slot()); }
     /// Returns whether full disks forbid proposing `slot`. Holes are still filled, because reads wait for the slots after them.
@@ -143,7 +144,8 @@ private:
   void on_preempted(ballot by);
   /// Returns why no commander can start for the proposal now, or `nullopt` if one can. The reasons are full disks, a
   /// configuration that has not promised the ballot, a slot beyond the window, and too many proposals in flight.
-  std::optional<std::string_view> cannot_propose_now(const active& leading, const message<schema::Pvalue>& proposal) const;
+  std::optional<std::string_view> cannot_propose_now(const active& leading, slot_number slot, uint64_t configuration,
+                                                     bool changes_members) const;
   void start_election(const elections::cause& why);
   active& become_active(const adopted& result);
   void step_down();
@@ -152,6 +154,8 @@ private:
 
   running_scout start_scout(ballot under, slot_number first, slot_number end);
   void start_commander(active& leading, slot_number slot, const message<schema::Pvalue>& proposal);
+  /// Returns the scout with this number, or null if it has stopped.
+  running_scout* find_scout(uint64_t number);
   void on_p1b(const message<schema::P1b>& p1b);
   void on_slot_in_doubt(const slot_in_doubt& report);
   void on_p2b(const message<schema::P2b>& p2b);
@@ -161,6 +165,7 @@ private:
   // -- slot recovery ----------------------------------------------------------
 
   void on_decide_again(const message<schema::DecideAgain>& request);
+  void forward_decide_again(const message<schema::DecideAgain>& request);
   void on_recovered(active& leading, adopted& result);
 
   // -- configurations ---------------------------------------------------------
@@ -169,40 +174,44 @@ private:
   void skip_decided(slot_number below);
   void reconfigure(const configurations& members);
 
-  // -- forwarding and flow control --------------------------------------------
+  // -- reminders and flow control ---------------------------------------------
 
-  void forward_proposal(const message<schema::Pvalue>& proposal);
-  /// Returns the leader to which the current message should be forwarded, or null if no active leader is connected or the message
-  /// was already forwarded once.
-  const peers<leader_actor>::entry* forwarding_target();
+  void on_reminder(const message<schema::Reminder>& reminder);
+  void on_resend(const message<schema::Resend>& request);
   void note_ack_offset(uint64_t ack_offset);
   void on_received(const message<schema::Received>& received);
   void on_send_blocked(const send_blocked& blocked);
   void send_waiting(active& leading, node_id acceptor);
 
-  // -- elections, transfers and pings (leader_peers.cpp) ----------------------
+  // -- heartbeats and fitness (leader_elections.cpp) ---------------------------
 
-  void start_election_if_due(time_point now);
+  void send_heartbeats();
+  void on_heartbeat_reply(const message<schema::HeartbeatReply>& reply);
+  void update_fitness();
+  void log_fitness(const active& leading);
+  /// Returns whether a quorum of acceptors answers the heartbeats.
+  bool has_majority(const active& leading) const;
+
+  // -- elections, transfers and pings (leader_elections.cpp) -------------------
+
+  void seek_election();
+  void on_pre_vote(const message<schema::PreVote>& answer);
   void ask_to_lead(std::optional<node_id> successor);
-  void on_higher_ballot(const message<schema::HigherBallot>& report);
-  caf::result<caf::ok_atom> on_retire();
-  void finish_handover();
-  void send_pings(ping_targets targets);
-  message<schema::Ping> make_ping();
-  message<schema::TakeOver> make_take_over();
-  void on_ping(const message<schema::Ping>& ping);
   void on_take_over(const message<schema::TakeOver>& request);
   void on_lead();
   bool accepts_request_to_lead() const;
-  void note_ping(schema::Ping::Reader ping);
-  void answer_ping(node_id from, bool leader_alive);
+  caf::result<caf::ok_atom> on_retire();
+  void finish_handover();
+  void send_pings();
+  message<schema::Ping> make_ping();
+  void on_ping(schema::Ping::Reader ping);
+  void answer_ping();
   void on_pong(const message<schema::Pong>& pong);
 
-  // -- unresponsive, full and slow acceptors (leader_peers.cpp) -----------
+  // -- full and slow acceptors (leader_peers.cpp) -----------------------------
 
-  /// Returns whether a quorum of acceptors is connected and the leader is not stalled.
-  bool has_majority(const active& leading) const;
-  void log_majority_change(active& leading);
+  /// Returns whether proposals have waited for a timeout without any decision, whatever their size.
+  bool is_slow(const active& leading) const;
   void note_disk_state(node_id acceptor, bool full);
   void update_full_acceptors(active& leading);
   void transfer_if_disks_full(active& leading);
@@ -225,13 +234,13 @@ private:
 
   // -- peers and timer (leader_peers.cpp) -------------------------------------
 
+  /// Returns the time for all timeouts. It excludes pauses of this process, in which no answer could arrive.
+  time_point running_time() const { return environment_->running_time(clock()); }
   void on_tick();
-  void check_for_pause(time_point now);
+  void on_ping_interval(time_point now);
   void check_wall_clock(time_point now);
   void tick_while_active(active& leading, time_point now);
-  void tick_while_inactive(time_point now);
-  /// Sends `Leading` to all replicas.
-  void send_heartbeat(active& leading);
+  void send_leading(const active& leading);
   void on_peer(const peer& change);
   void on_leader_peer(const peer& change);
   /// Passes a new view to all scouts and commanders.
@@ -248,10 +257,13 @@ private:
   failure_detector detector_;
   leader_transfer transfer_;
   elections elections_;
+  pre_vote pre_vote_{options_.node, options_.times};
+  leader_deadlines deadlines_{options_.times};
+  schema::Fitness fitness_ = schema::Fitness::PASSIVE;
   cluster_clock clock_;
   full_acceptors full_;
   blocked_slot blocked_;
-  time_point last_tick_{};
+  time_point next_pings_{};
   bool deferred_timer_set_ = false; // a timer for `send_deferred` is running
   pending_acks acks_;               // for received proposals
   caf::typed_response_promise<caf::ok_atom> handover_;

@@ -1,4 +1,4 @@
-// Part of class leader: connects the additions to the paper with other leaders, the acceptors and the timer.
+// Part of class leader: connects the additions to the paper with the acceptors, the replicas and the timer.
 #include "synod/actors/leader/leader.hpp"
 
 #include <spdlog/spdlog.h>
@@ -6,161 +6,6 @@
 #include <algorithm>
 
 namespace synod {
-
-// -- elections and transfers --------------------------------------------------
-
-void leader::start_election_if_due(time_point now) {
-  auto cause = elections_.timeout(leaders_.nodes(), now);
-  if (!cause || !peers_->can_reach_promise_quorum(elections_.decided_below()))
-    return;
-  if (auto relay = elections_.take_relay(*cause, leaders_.nodes(), now))
-    return ask_to_lead(relay);
-  start_election(*cause);
-}
-
-void leader::ask_to_lead(std::optional<node_id> successor) {
-  if (successor)
-    send(leaders_.handle_of(*successor), make_take_over());
-}
-
-// HigherBallot: an idle leader sends no p2a, so no acceptor preempts it. A replica reports the higher ballot instead.
-void leader::on_higher_ballot(const message<schema::HigherBallot>& report) {
-  if (!leads())
-    return events_.ignored("HigherBallot", "this leader is not active");
-  on_preempted(ballot_of(report->getBallot()));
-}
-
-// The node is about to stop. Start no further election, and reply when another leader has taken over or none can.
-caf::result<caf::ok_atom> leader::on_retire() {
-  elections_.retire();
-  // A candidate's p1a may have preempted the active leader, so a candidate first finishes its election.
-  if (std::holds_alternative<passive>(state_) || leaders_.empty())
-    return caf::ok_atom::value;
-  environment_->log().info("leader hands over, because this node is stopping; ballot={}", elections_.name_of(ballot_));
-  handover_ = make_response_promise<caf::ok_atom>();
-  if (auto* leading = std::get_if<active>(&state_)) {
-    send_heartbeat(*leading); // The next request to take over then waits for a whole ping interval.
-    ask_to_lead(elections_.successor(leading->decided.below(), leaders_.nodes(), clock().now()));
-  }
-  return handover_;
-}
-
-// The successor may need this node's acceptor, so the node stays until the successor is active.
-void leader::finish_handover() {
-  if (handover_.pending())
-    handover_.deliver(caf::ok_atom::value);
-}
-
-// -- pings --------------------------------------------------------------------
-
-void leader::send_pings(ping_targets targets) {
-  detector_.pinged(clock().now());
-  auto& watched = detector_.watched();
-  for (auto& to : leaders_)
-    if (targets == ping_targets::all || (watched && to.node == watched->leader))
-      send(to.handle, make_ping());
-}
-
-message<schema::Ping> leader::make_ping() {
-  builder<schema::Ping> ping;
-  ping->setNode(options_.node);
-  ping->setWallClock(environment_->wall_clock_ms());
-  write(leads() ? ballot_ : detector_.watched().value_or(ballot{}), ping->initBallot());
-  ping->setWasPlanned(leads() && elections_.was_planned());
-  if (leads())
-    write(cluster_time(), ping->initClusterTime());
-  return ping.finish();
-}
-
-message<schema::TakeOver> leader::make_take_over() {
-  builder<schema::TakeOver> request;
-  request->setPing(*make_ping());
-  return request.finish();
-}
-
-void leader::on_ping(const message<schema::Ping>& ping) {
-  note_ping(*ping);
-  answer_ping(ping->getNode(), detector_.watched_is_alive(clock().now()));
-}
-
-void leader::on_take_over(const message<schema::TakeOver>& request) {
-  auto ping = request->getPing();
-  note_ping(ping);
-  auto leader_alive = detector_.watched_is_alive(clock().now()); // The pong reports the contact before the election.
-  if (accepts_request_to_lead())
-    start_election(elections_.cause_of_take_over(ping));
-  answer_ping(ping.getNode(), leader_alive);
-}
-
-void leader::on_lead() {
-  if (accepts_request_to_lead())
-    start_election(elections::cause_of_move());
-}
-
-bool leader::accepts_request_to_lead() const {
-  if (std::holds_alternative<passive>(state_))
-    return elections_.accepts_request(clock().now());
-  events_.ignored("request to lead", "this leader is already a candidate or active");
-  return false;
-}
-
-void leader::note_ping(schema::Ping::Reader ping) {
-  clock_.note(ping.getNode(), ping.getWallClock(), clock().now());
-  if (!leads()) // The active leader computes the cluster time itself, and ignores reports from former leaders.
-    clock_.on_report(ping.getClusterTime(), clock().now());
-  auto reported = ballot_of(ping.getBallot());
-  if (leads() && reported > ballot_) // An idle leader sends no p2a, so no acceptor preempts it.
-    on_preempted(reported);
-  if (reported > ballot_ && reported.leader == ping.getNode() && reported.round <= max_round) {
-    // The sender has won an election. A leader that still watched the previous ballot would start another one.
-    if (std::holds_alternative<passive>(state_))
-      detector_.on_higher_ballot(reported, clock().now());
-    finish_handover();
-  }
-  if (ping.getWasPlanned())
-    detector_.on_planned(reported);
-}
-
-void leader::answer_ping(node_id from, bool leader_alive) {
-  if (!current_sender())
-    return events_.ignored("Ping", "it has no sender");
-  auto* leading = std::get_if<active>(&state_);
-  // A passive leader omits its own ballot, which it may never have used. Other leaders would start to watch that ballot.
-  auto own = std::holds_alternative<passive>(state_) ? ballot{} : ballot_;
-  builder<schema::Pong> pong;
-  pong->setNode(options_.node);
-  write(std::max(detector_.watched().value_or(ballot{}), own), pong->initBallot());
-  pong->setActive(leading && !leading->is_stalled(clock().now()));
-  pong->setHasLeaderContact(!leading && leader_alive);
-  pong->setWallClock(environment_->wall_clock_ms());
-  pong->setDecidedBelow(leading ? leading->decided.below() : elections_.decided_below());
-  pong->setPerformedBelow(transfer_.local_progress());
-  if (leading)
-    write(cluster_time(), pong->initClusterTime());
-  send(caf::actor_cast<leader_actor>(current_sender()), pong.finish());
-  // The sender has probably noticed the same loss a moment later than this leader, and so may others. Ask again now.
-  if (std::holds_alternative<passive>(state_) && detector_.take_doubted_relay(from))
-    send_pings(ping_targets::all);
-}
-
-void leader::on_pong(const message<schema::Pong>& pong) {
-  clock_.note(pong->getNode(), pong->getWallClock(), clock().now());
-  if (leaders_.find(pong->getNode()))
-    transfer_.set_remote_progress(pong->getNode(), pong->getPerformedBelow(), clock().now());
-  if (leads())
-    return;
-  clock_.on_report(pong->getClusterTime(), clock().now());
-  if (auto winner = elections_.on_pong(*pong, leaders_.nodes(), clock().now())) {
-    auto* election = std::get_if<candidate>(&state_);
-    if (!election || *winner > ballot_)
-      finish_handover();
-    if (election && !election->adoption.answered && elections_.yields_to(*winner, clock().now()))
-      step_down();
-  }
-  skip_decided(pong->getDecidedBelow());
-  if (std::holds_alternative<passive>(state_) && detector_.is_leader_lost(clock().now()))
-    start_election_if_due(clock().now()); // The pong may have confirmed the loss, so do not wait for the tick.
-}
 
 // -- cluster time -------------------------------------------------------------
 
@@ -172,28 +17,31 @@ std::optional<cluster_clock::interval> leader::cluster_time() {
 
 void leader::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
+  auto now = running_time();
   send_acks(*this, acks_, options_.node);
-  auto now = clock().now();
-  check_for_pause(now);
+  peers_->acceptors.ask_for_late_acks(*this, now);
+  peers_->replicas.ask_for_late_acks(*this, now);
   if (leads() || detector_.watched_is_alive(now))
     detector_.on_quiet_time(tick_interval);
-  check_wall_clock(now);
+  check_wall_clock(clock().now());
+  update_fitness();
+  if (auto* running = find_scout(scouts_); running && running->take_retry(now))
+    send(running->scout, tick_atom_v); // A candidate keeps its ballot until it is adopted or preempted.
   if (auto* leading = std::get_if<active>(&state_))
     tick_while_active(*leading, now);
-  else
-    tick_while_inactive(now);
+  if (now >= next_pings_)
+    on_ping_interval(now);
+  seek_election();
 }
 
-void leader::check_for_pause(time_point now) {
-  auto late = last_tick_ == time_point{} ? time_point::duration{0} : now - last_tick_ - tick_interval;
-  if (late > tick_interval)
-    detector_.on_local_pause(std::chrono::duration_cast<std::chrono::milliseconds>(late), now);
-  auto* blocker = loop_activity::current ? loop_activity::current->blocker.exchange(nullptr) : nullptr;
-  if (late > options_.leading.min_timeout)
-    environment_->log().warn(
-      "this process was paused or overloaded for {} ms, which can cause elections; check the host's load and slow commands{}{}",
-      late / std::chrono::milliseconds{1}, blocker ? "; running_role=" : "", blocker ? blocker : "");
-  last_tick_ = now;
+void leader::on_ping_interval(time_point now) {
+  next_pings_ = now + options_.times.ping_interval;
+  send_heartbeats();
+  send_pings();
+  if (auto* leading = std::get_if<active>(&state_)) {
+    send_leading(*leading);
+    ask_to_lead(elections_.successor(leading->decided.below(), leaders_.nodes(), now));
+  }
 }
 
 // Runs on the tick, because clock readings arrive with every p2b.
@@ -207,45 +55,28 @@ void leader::check_wall_clock(time_point now) {
 }
 
 void leader::tick_while_active(active& leading, time_point now) {
-  leading.proposals.retransmit(now, [this](auto& entry) { send(entry.commander, tick_atom_v); });
-  if (leading.recovery_scout.take_retry(now))
-    send(leading.recovery_scout.scout, tick_atom_v);
-  log_majority_change(leading);
+  leading.proposals.remind(now, [this](auto& entry) {
+    send_deferred(); // A reminder must follow its p2a.
+    send(entry.commander, tick_atom_v);
+  });
   update_full_acceptors(leading);
   update_thrifty_quorum(leading);
   transfer_if_disks_full(leading);
   send_ask_lease(leading.lease.renew(peers_->members));
   publish_lease(leading);
-  if (now - leading.last_heartbeat >= options_.leading.ping_interval) {
-    send_heartbeat(leading);
-    send_pings(ping_targets::all);
-    ask_to_lead(elections_.successor(leading.decided.below(), leaders_.nodes(), now));
-  }
 }
 
-void leader::tick_while_inactive(time_point now) {
-  // Without contact to an active leader, ping all leaders to find one.
-  if (detector_.ping_due(now))
-    send_pings(detector_.watched_is_alive(now) ? ping_targets::watched : ping_targets::all);
-  auto* election = std::get_if<candidate>(&state_);
-  if (!election)
-    start_election_if_due(now);
-  else if (election->adoption.take_retry(now)) // A candidate keeps its ballot until it is adopted or preempted.
-    send(election->adoption.scout, tick_atom_v);
-}
-
-void leader::send_heartbeat(active& leading) {
-  leading.last_heartbeat = clock().now();
-  builder<schema::Leading> heartbeat;
-  write(ballot_, heartbeat->initBallot());
-  heartbeat->setDecidedBelow(leading.decided.below());
-  heartbeat->setFreeSlot(leading.free_slot());
-  write(cluster_time(), heartbeat->initClusterTime());
-  auto full = heartbeat->initFull(static_cast<unsigned>(leading.blocking.size()));
+void leader::send_leading(const active& leading) {
+  builder<schema::Leading> built;
+  write(ballot_, built->initBallot());
+  built->setDecidedBelow(leading.decided.below());
+  built->setFreeSlot(leading.free_slot());
+  write(cluster_time(), built->initClusterTime());
+  auto full = built->initFull(static_cast<unsigned>(leading.blocking.size()));
   unsigned i = 0;
   for (auto acceptor : leading.blocking)
     full.set(i++, acceptor);
-  auto report = heartbeat.finish();
+  auto report = built.finish();
   for (auto& to : peers_->replicas)
     send(to.handle, report);
 }
@@ -261,12 +92,17 @@ void leader::on_peer(const peer& change) {
   else
     return;
   // Messages on the previous connection with an acceptor may be lost.
-  update_peers(std::move(view), change.role == "acceptor" && change.handle ? open_requests::repeat : open_requests::keep);
+  update_peers(std::move(view), change.role == "acceptor" && change.handle ? open_requests::remind : open_requests::keep);
+  if (change.role == "acceptor")
+    deadlines_.forget(change.node);
+  update_fitness();
+  if (change.handle) // A restarted acceptor supports no leader until it gets a heartbeat.
+    send_heartbeats();
   if (auto* leading = std::get_if<active>(&state_)) {
     if (change.role == "replica" && change.node == options_.node)
       leading->lease.forget_published();
     publish_lease(*leading);
-    send_heartbeat(*leading);
+    send_leading(*leading);
     update_full_acceptors(*leading);
     update_thrifty_quorum(*leading);
   }
@@ -277,13 +113,11 @@ void leader::on_leader_peer(const peer& change) {
     return;
   leaders_.renew(change);
   transfer_.forget(change.node);
-  if (change.handle) {
-    detector_.on_connected(change.node, clock().now());
-    if (!leads())
-      send(leaders_.handle_of(change.node), make_ping());
-  } else if (detector_.on_disconnected(change.node) && !leads()) {
-    send_pings(ping_targets::all);
-  }
+  if (change.handle)
+    return send(leaders_.handle_of(change.node), make_ping());
+  elections_.on_disconnected(change.node);
+  detector_.on_disconnected(change.node, leaders_.nodes(), running_time());
+  seek_election();
   if (leaders_.empty())
     finish_handover();
 }
@@ -292,7 +126,7 @@ void leader::update_peers(peer_view_ptr view, open_requests unanswered) {
   peers_ = std::move(view);
   auto notify = [&](auto& actor) {
     send(actor, peers_);
-    if (unanswered == open_requests::repeat)
+    if (unanswered == open_requests::remind)
       send(actor, tick_atom_v);
   };
   if (auto* election = std::get_if<candidate>(&state_))
@@ -306,42 +140,22 @@ void leader::update_peers(peer_view_ptr view, open_requests unanswered) {
     notify(leading->recovery_scout.scout);
 }
 
-// -- unresponsive acceptors ---------------------------------------------------
-
-// A stalled leader should be replaced by one with better connections. Slow decisions under load do not count as a stall.
-bool leader::active::is_stalled(time_point now) const {
-  return !proposals.empty() && now - std::max(proposals.begin()->second.since, decided_at) > detector.timeout();
-}
-
-bool leader::has_majority(const active& leading) const {
-  return !leading.is_stalled(clock().now())
-         && peers_->members.quorum(leading.free_slot()).satisfied_by(peers_->acceptors.nodes());
-}
-
-void leader::log_majority_change(active& leading) {
-  auto available = has_majority(leading);
-  if (std::exchange(leading.had_majority, available) == available)
-    return;
-  events_.changed(available ? "able to decide" : "unable to decide", available ? "a majority answers" : "no majority answers");
-  if (available)
-    environment_->log().info("leader: a majority of acceptors answers again");
-  else
-    environment_->log().warn("leader: no majority of acceptors answers, so no commands are performed; check the other nodes and "
-                             "the network; connected_acceptors={}",
-                             peers_->acceptors.nodes().size());
-}
-
 // -- full disks ---------------------------------------------------------------
 
+bool leader::is_slow(const active& leading) const {
+  auto since = leading.waits_since();
+  return since && running_time() - *since > detector_.timeout();
+}
+
 void leader::note_disk_state(node_id acceptor, bool full) {
-  auto is_new = full_.record(acceptor, full, clock().now());
+  auto is_new = full_.record(acceptor, full, running_time());
   if (auto* leading = std::get_if<active>(&state_); leading && is_new)
     update_full_acceptors(*leading);
 }
 
 void leader::update_full_acceptors(active& leading) {
   auto accept = peers_->members.quorum(leading.free_slot());
-  auto disks = full_.assess(peers_->acceptors.nodes(), accept, leading.is_stalled(clock().now()), clock().now());
+  auto disks = full_.assess(peers_->acceptors.nodes(), accept, is_slow(leading), running_time());
   if (disks.skipped != peers_->skipped) {
     events_.changed(disks.skipped.empty() ? "skipping no acceptors" : "skipping full acceptors",
                     "disk space or connectivity changed", {{"skipped", disks.skipped.size()}});
@@ -367,21 +181,21 @@ void leader::update_full_acceptors(active& leading) {
                               names);
   }
   publish_lease(leading);
-  elections_.on_disks_changed(clock().now());
-  send_heartbeat(leading);
+  elections_.on_disks_changed(running_time());
+  send_leading(leading);
 }
 
 void leader::transfer_if_disks_full(active& leading) {
   auto slot = leading.free_slot();
   if (!leading.blocking.empty()
       && full_.quorum_may_have_space(peers_->members.for_slot(slot).acceptors(), peers_->members.quorum(slot)))
-    ask_to_lead(elections_.successor_for_full_disks(leaders_.nodes(), clock().now()));
+    ask_to_lead(elections_.successor_for_full_disks(leaders_.nodes(), running_time()));
 }
 
 // -- thrifty quorum -----------------------------------------------------------
 
 void leader::update_thrifty_quorum(active& leading) {
-  auto now = clock().now();
+  auto now = running_time();
   auto& current = peers_->members.for_slot(leading.free_slot());
   auto waits = leading.proposals.empty() ? time_point::duration{0} : now - leading.proposals.begin()->second.since;
   if (!peers_->skipped.empty() || current.number() != peers_->members.latest().number())
@@ -422,7 +236,7 @@ void leader::send_deferred() {
     return;
   leading->deferred_bytes = 0;
   if (!leading->deferred.empty())
-    leading->thrifty.sent_deferred(leading->deferred.back()->getSlot(), clock().now());
+    leading->thrifty.sent_deferred(leading->deferred.back()->getSlot(), running_time());
   for (auto& pvalue : std::exchange(leading->deferred, {})) {
     auto slot = pvalue->getSlot();
     for (auto node : peers_->deferred) {
@@ -430,7 +244,7 @@ void leader::send_deferred() {
       if (!to || !peers_->asks(node, slot))
         continue;
       uint64_t ack_offset = 0;
-      if (to->flow->admit(pvalue.size_bytes(), clock().now(), ack_offset))
+      if (to->flow->admit(pvalue.size_bytes(), ack_offset))
         send(to->handle, p2a_atom_v, pvalue, ack_offset);
       else
         on_send_blocked({node, slot});
@@ -456,7 +270,7 @@ void leader::on_lease(const message<schema::Lease>& grant) {
 void leader::publish_lease(active& leading) {
   lease_service::undecided_slots slots{peers_->members, leading.decided.below()};
   leading.lease.report_end(slots);
-  auto allows_reads = peers_->replicas.find(options_.node) && leading.blocking.empty() && !leading.is_stalled(clock().now());
+  auto allows_reads = peers_->replicas.find(options_.node) && leading.blocking.empty() && !is_slow(leading);
   send_leased(allows_reads ? leading.lease.publish(slots, leading.free_slot()) : leading.lease.withdraw());
 }
 

@@ -41,7 +41,7 @@ leader::options leader_options(const role_context& context) {
     .members = members,
     .window = static_cast<uint64_t>(config.options_of("replica").number("window")),
     .peer_limit_bytes = own.bytes("peer-limit"),
-    .leading = {own.duration("ping-interval"), own.duration("min-timeout"), own.duration("max-timeout")},
+    .times = config.times(),
     .clock_limit = own.duration("clock-limit"),
     .leasing = {own.duration("lease"), own.number("lease-clock-drift")},
   };
@@ -52,7 +52,7 @@ role_definition leader_role() {
   return {
     "leader",
     "gets proposals decided",
-    {{"ping-interval", kind::duration, "100ms", "interval of pings between leaders, and of heartbeats to replicas", 5, 10'000},
+    {{"ping-interval", kind::duration, "100ms", "interval of pings between leaders, and of a leader's heartbeats", 5, 10'000},
      {"min-timeout", kind::duration, "500ms", "time without a reply from the active leader before an election starts", 20,
       60'000},
      {"max-timeout", kind::duration, "5s", "maximum of that timeout, which grows while leaders preempt each other", 100, 600'000},

@@ -23,7 +23,7 @@ message<schema::RoleStatus> leader::status() const {
   facts.setLease(options_.leasing.length.count() == 0 ? lease_state::OFF : has_lease ? lease_state::HELD : lease_state::NOT_HELD);
   facts.setDecidedBelow(leading ? leading->decided.below() : elections_.decided_below());
   facts.setProposals(proposals());
-  facts.setBlockedSlot(blocked_.get(clock().now()));
+  facts.setBlockedSlot(blocked_.get(running_time()));
   status_entries all;
   all.text("state", state_text(facts), "Passive, candidate or active")
     .flag("active", leading != nullptr, "Whether the ballot of this leader is adopted")
@@ -33,7 +33,7 @@ message<schema::RoleStatus> leader::status() const {
           !leading         ? "-"
           : lacks_majority ? "does not answer"
                            : "answers",
-          "Whether the active leader gets votes")
+          "Whether a majority answers the active leader's heartbeats")
     .gauge("configuration", peers_->members.latest().number(), "Number of the latest known configuration")
     .text("lease", lease_text(facts), "State of the lease")
     .flag("lease held", has_lease, "Whether this leader holds a lease")
@@ -53,6 +53,9 @@ message<schema::RoleStatus> leader::status() const {
              fmt::format("the leader of this node waits for slot {}, because damaged logs may have lost its value; start all "
                          "acceptors, and if all are running, use synod-ctl restore with all data directories",
                          facts.getBlockedSlot()))
+    .problem("leader-stalled", fitness_ == schema::Fitness::STALLED && facts.getBlockedSlot() == 0,
+             "a majority of acceptors answers the leader of this node, but their votes are overdue; check the disks of the "
+             "acceptors and the bandwidth of the links")
     .problem("no-majority", lacks_majority,
              "no majority of acceptors answers the leader of this node, so it cannot decide commands; start or reconnect the "
              "missing acceptors");
@@ -61,8 +64,7 @@ message<schema::RoleStatus> leader::status() const {
 }
 
 uint64_t leader::max_unacknowledged_bytes() const {
-  return std::max({peers_->acceptors.max_unacknowledged_bytes(), peers_->replicas.max_unacknowledged_bytes(),
-                   leaders_.max_unacknowledged_bytes()});
+  return std::max(peers_->acceptors.max_unacknowledged_bytes(), peers_->replicas.max_unacknowledged_bytes());
 }
 
 } // namespace synod

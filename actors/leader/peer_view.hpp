@@ -22,9 +22,9 @@ struct peer_view {
   bool asks(node_id acceptor, slot_number slot) const {
     return members.for_slot(slot).acceptors().contains(acceptor) && !skipped.contains(acceptor);
   }
-  /// Returns whether the connected acceptors can adopt a ballot for all slots from `first` on.
-  bool can_reach_promise_quorum(slot_number first) const {
-    return members.promised(first, configurations::no_end, acceptors.nodes());
+  /// Returns whether `nodes` can adopt a ballot for all slots from `first` on.
+  bool is_promise_quorum(const node_set& nodes, slot_number first) const {
+    return members.promised(first, configurations::no_end, nodes);
   }
 };
 
@@ -47,16 +47,18 @@ struct skip_below {
 };
 
 /// Gets one ballot adopted. All messages come from its leader.
-using scout_actor = caf::typed_actor<caf::reacts_to<message<schema::P1b>>, // an acceptor's answer
-                                     caf::reacts_to<peer_view_ptr>,        // the peers have changed
-                                     caf::reacts_to<skip_below>,           // slots in doubt are decided
-                                     caf::reacts_to<tick_atom>>;           // retransmit
+using scout_actor = caf::typed_actor<caf::reacts_to<message<schema::P1b>>,    // an acceptor's answer
+                                     caf::reacts_to<peer_view_ptr>,           // the peers have changed
+                                     caf::reacts_to<skip_below>,              // slots in doubt are decided
+                                     caf::reacts_to<message<schema::Resend>>, // an acceptor's answer to a reminder
+                                     caf::reacts_to<tick_atom>>;              // send reminders
 
 /// Gets one pvalue decided. All messages come from its leader.
-using commander_actor = caf::typed_actor<caf::reacts_to<vote>,          // an acceptor's answer
-                                         caf::reacts_to<credit>,        // send a blocked p2a
-                                         caf::reacts_to<peer_view_ptr>, // the peers have changed
-                                         caf::reacts_to<tick_atom>>;    // retransmit
+using commander_actor = caf::typed_actor<caf::reacts_to<vote>,                    // an acceptor's answer
+                                         caf::reacts_to<credit>,                  // send a blocked p2a
+                                         caf::reacts_to<peer_view_ptr>,           // the peers have changed
+                                         caf::reacts_to<message<schema::Resend>>, // an acceptor's answer to a reminder
+                                         caf::reacts_to<tick_atom>>;              // send reminders
 
 } // namespace synod
 

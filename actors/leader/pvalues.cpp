@@ -28,15 +28,4 @@ message<schema::Pvalue> under_ballot(ballot under, const message<schema::Pvalue>
   return mine.finish();
 }
 
-bool has_client_requests(schema::Batch::Reader value) {
-  for (auto request : value.getRequests())
-    if (!request.isConfiguration())
-      return true;
-  return false;
-}
-
-bool is_change_of_members(schema::Batch::Reader value) {
-  return value.getRequests().size() > 0 && !has_client_requests(value);
-}
-
 } // namespace synod

@@ -11,9 +11,4 @@ message<schema::Pvalue> no_op(ballot under, slot_number slot, slot_number decide
 /// Returns the proposal with the ballot `under`. A proposal that already has this ballot is returned unchanged.
 message<schema::Pvalue> under_ballot(ballot under, const message<schema::Pvalue>& proposal, slot_number decided_below);
 
-/// Returns whether the batch opens a session or has commands.
-bool has_client_requests(schema::Batch::Reader value);
-/// Returns whether the batch has a new configuration and nothing else.
-bool is_change_of_members(schema::Batch::Reader value);
-
 } // namespace synod

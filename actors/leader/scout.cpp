@@ -1,6 +1,7 @@
 #include "synod/actors/leader/scout.hpp"
 
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/messages/reminder.hpp"
 
 #include <algorithm>
 
@@ -18,7 +19,7 @@ scout::scout(caf::actor_config& config, environment_ptr environment, leader_acto
 }
 
 scout::behavior_type scout::make_behavior() {
-  send_p1a();
+  ask_acceptors();
   return {
     [this](const message<schema::P1b>& p1b) { on_p1b(p1b); },
     [this](const peer_view_ptr& view) { peers_ = view; },
@@ -26,8 +27,9 @@ scout::behavior_type scout::make_behavior() {
       result_.decided_below = std::max(result_.decided_below, known.slot);
       adopt_with_quorum();
     },
+    [this](const message<schema::Resend>& request) { on_resend(request); },
     [this](tick_atom) {
-      send_p1a();
+      ask_acceptors();
       if (task_.end_slot == 0) // Repeats `slot_in_doubt`. A recovery is repeated only while a replica needs it.
         adopt_with_quorum();
     },
@@ -41,23 +43,43 @@ void scout::on_exit() {
 
 // -- the paper's handlers (figure 6b) -----------------------------------------
 
-void scout::send_p1a() {
-  auto request = peers_->members.acceptors(task_.first_slot, end());
-  for (auto& to : peers_->acceptors)
-    if (request.contains(to.node))
-      send_p1a(to);
+// An acceptor gets a p1a first and reminders later, because each p1a causes a large reply.
+void scout::ask_acceptors() {
+  for (auto acceptor : peers_->members.acceptors(task_.first_slot, end())) {
+    auto* to = peers_->acceptors.find(acceptor);
+    if (!copies_.contains(acceptor))
+      send_p1a(acceptor);
+    else if (auto p1a = next_p1a(acceptor); to && p1a)
+      caf::send_as(leader_, to->handle, reminder_of(p1a, copies_[acceptor]));
+  }
 }
 
-void scout::send_p1a(const peers<acceptor_actor>::entry& to) {
-  auto cursor = next_slot_.find(to.node);
+void scout::send_p1a(node_id acceptor) {
+  auto* to = peers_->acceptors.find(acceptor);
+  if (auto p1a = next_p1a(acceptor); to && p1a) {
+    ++copies_[acceptor];
+    caf::send_as(leader_, to->handle, std::move(p1a));
+  }
+}
+
+/// Returns the request for the acceptor's next chunk, or null after its last one.
+message<schema::P1a> scout::next_p1a(node_id acceptor) const {
+  auto cursor = next_slot_.find(acceptor);
   if (cursor != next_slot_.end() && cursor->second == 0)
-    return;
+    return {};
   builder<schema::P1a> request;
   write(task_.candidate, request->initBallot());
   request->setScout(task_.number);
   request->setFirstSlot(cursor != next_slot_.end() ? cursor->second : task_.first_slot);
   request->setEndSlot(task_.end_slot);
-  caf::send_as(leader_, to.handle, request.finish());
+  return request.finish();
+}
+
+void scout::on_resend(const message<schema::Resend>& request) {
+  auto sent = copies_.find(request->getNode());
+  if (sent == copies_.end() || sent->second != request->getReminder().getCopy())
+    return events_.ignored("Resend", "a later p1a is in flight", {{"acceptor", node_ref{request->getNode()}}});
+  send_p1a(request->getNode());
 }
 
 // p1b: gather the pvalues, and report `adopted` when a quorum has sent all its chunks. A higher ballot preempts the leader.
@@ -80,9 +102,7 @@ void scout::on_p1b(const message<schema::P1b>& p1b) {
     limit_recovery();
   if (cursor->second != 0) {
     mark_rare<"scout: requests a further chunk">();
-    if (auto* to = peers_->acceptors.find(cursor->first))
-      send_p1a(*to);
-    return;
+    return send_p1a(cursor->first);
   }
   adopt_with_quorum();
 }

@@ -15,7 +15,7 @@ namespace synod {
 /// pvalues, sends `adopted` or `preempted` to its leader, and stops. Leaders use scouts for elections and for `slot_recovery`.
 ///
 /// A scout needs a quorum of every configuration that applies to the range, because new acceptors know nothing about earlier
-/// slots. Its leader passes on the p1b's and triggers retransmissions. Acceptors with damaged logs count as `doubted_votes`
+/// slots. Its leader passes on the p1b's and triggers reminders. Acceptors with damaged logs count as `doubted_votes`
 /// allows.
 ///
 /// Bound: an acceptor's answer comes in chunks, and the scout requests one chunk at a time from each acceptor. A recovery
@@ -50,8 +50,10 @@ private:
   void gather(const message<schema::P1b>& p1b);
   void limit_recovery();
   void adopt_with_quorum();
-  void send_p1a();
-  void send_p1a(const peers<acceptor_actor>::entry& to);
+  void ask_acceptors();
+  void send_p1a(node_id acceptor);
+  message<schema::P1a> next_p1a(node_id acceptor) const;
+  void on_resend(const message<schema::Resend>& request);
   slot_number end() const { return task_.end_slot != 0 ? task_.end_slot : configurations::no_end; }
 
   event_reporter events_; // points to the environment, which this actor's error handlers keep alive
@@ -59,6 +61,7 @@ private:
   peer_view_ptr peers_;
   task task_;
   std::map<node_id, slot_number> next_slot_; // first slot of each acceptor's next chunk, or 0 after its last chunk
+  std::map<node_id, uint32_t> copies_;       // the p1a's that were sent to each acceptor
   doubted_votes doubts_;
   adopted result_;
 };

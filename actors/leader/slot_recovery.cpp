@@ -5,18 +5,19 @@
 namespace synod {
 
 std::optional<slot_recovery::range> slot_recovery::start(slot_number first, slot_number end, slot_number limit,
-                                                         const configurations& members, const node_set& connected,
+                                                         const configurations& members, const node_set& answering,
                                                          time_point now) {
   end = std::min(end, limit);
-  if (in_progress_ && now < answered_ + timeout)
+  if (in_progress_ && members.promised(first_, end_, answering) && now - in_doubt_since_.value_or(now) < max_doubt_time)
     return refuse("another recovery is in progress");
   if (end <= first || first == 0)
     return refuse("the range is invalid or beyond the limit");
   end = end - first > max_slots ? first + max_slots : end;
-  if (!members.promised(first, end, connected))
-    return refuse("no quorum of acceptors for these slots is connected");
+  if (!members.promised(first, end, answering))
+    return refuse("no quorum of acceptors for these slots answers");
   in_progress_ = true;
-  answered_ = now;
+  in_doubt_since_.reset();
+  first_ = first;
   end_ = end;
   return range{first, end_};
 }

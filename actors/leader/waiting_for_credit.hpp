@@ -16,6 +16,9 @@ class waiting_for_credit {
 public:
   bool empty() const { return slots_.empty(); }
 
+  bool contains(node_id acceptor, slot_number slot) const {
+    return slots_.contains(acceptor) && slots_.at(acceptor).contains(slot);
+  }
   void insert(node_id acceptor, slot_number slot) { slots_[acceptor].insert(slot); }
 
   /// Removes a decided slot for all acceptors.
@@ -26,20 +29,18 @@ public:
     }
   }
 
-  /// Removes and returns the lowest slots that fit into `credit_bytes`. If the acceptor is `idle` (has no unacknowledged bytes),
-  /// the first slot is returned regardless of its size.
+  /// Removes and returns the lowest slots until they use up `credit_bytes`. The last one may exceed the credit.
   template <class SizeOf>
-  std::vector<slot_number> take(node_id acceptor, uint64_t credit_bytes, bool idle, SizeOf bytes_of) {
+  std::vector<slot_number> take(node_id acceptor, uint64_t credit_bytes, SizeOf bytes_of) {
     std::vector<slot_number> fit;
     auto waiting = slots_.find(acceptor);
     if (waiting == slots_.end())
       return fit;
     auto& slots = waiting->second;
     while (!slots.empty()) {
-      uint64_t bytes = bytes_of(*slots.begin());
-      if (bytes > credit_bytes && !(idle && fit.empty()))
+      if (credit_bytes == 0)
         return fit;
-      credit_bytes -= std::min(bytes, credit_bytes);
+      credit_bytes -= std::min<uint64_t>(bytes_of(*slots.begin()), credit_bytes);
       fit.push_back(*slots.begin());
       slots.erase(slots.begin());
     }

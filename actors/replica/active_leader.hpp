@@ -8,8 +8,8 @@
 
 namespace synod {
 
-/// The highest ballot that is known to be adopted, and the latest heartbeat of its leader. The replica refuses writes while that
-/// heartbeat names acceptors with full disks. This report expires, because without heartbeats the problem is the missing leader.
+/// The highest ballot that is known to be adopted, and the latest heartbeat of its leader. The replica refuses writes while
+/// `Leading` names acceptors with full disks. This report expires, because without heartbeats the problem is the missing leader.
 class active_leader {
 public:
   using time_point = caf::actor_clock::time_point;
@@ -30,7 +30,7 @@ public:
   const auto* proposer(const peers<replica_actor>& replicas) const {
     return adopted_ ? replicas.find(adopted_->leader) : nullptr;
   }
-  /// Returns the active leader, or else the local one, which relays messages. Returns null if neither is connected.
+  /// Returns the active leader, or else the local one, which relays DecideAgain. Returns null if neither is connected.
   const auto* route(const peers<leader_actor>& leaders) const {
     auto* direct = adopted_ ? leaders.find(adopted_->leader) : nullptr;
     return direct ? direct : leaders.find(here_);
@@ -47,10 +47,17 @@ public:
     return adopted_ == reported;
   }
 
-  void on_heartbeat(schema::Leading::Reader heartbeat, time_point now) {
+  /// A fit candidate counts too, because its phase 1 may have to move large values.
+  void on_heartbeat(schema::Heartbeat::Reader heartbeat, time_point now) {
+    auto under = ballot_of(heartbeat.getBallot());
+    if (adopted_ && (under == *adopted_ || (under > *adopted_ && heartbeat.getIsFit())))
+      heartbeat_at_ = now;
+  }
+
+  void on_leading(schema::Leading::Reader leading, time_point now) {
     heartbeat_at_ = now;
     full_disks_.clear();
-    for (auto acceptor : heartbeat.getFull())
+    for (auto acceptor : leading.getFull())
       full_disks_.insert(acceptor);
     report_full_disks(now);
   }

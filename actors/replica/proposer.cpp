@@ -2,6 +2,7 @@
 
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/messages/batch.hpp"
+#include "synod/messages/reminder.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -15,7 +16,7 @@ constexpr size_t large_batch_bytes = 24 << 10;
 // The newest sample has a weight of 1/8 in the smoothed decision time.
 constexpr int decision_time_memory = 8;
 
-constexpr std::chrono::milliseconds first_proposal_pause{300}; // until a proposal is sent again
+constexpr std::chrono::milliseconds first_proposal_pause{300}; // until the reminder of a proposal
 constexpr std::chrono::milliseconds last_proposal_pause{1200};
 
 // Estimated overhead of a message, in addition to its requests.
@@ -108,26 +109,34 @@ message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, 
 void proposer::sent(slot_number slot, time_point now) {
   if (auto mine = proposals_.find(slot); mine != proposals_.end()) {
     mine->second.sent = true;
+    mine->second.copy = ++copies_;
     mine->second.since = now; // Measure from the last send, so that a lost message does not distort the decision time.
+    mine->second.retry.reset();
     mine->second.retry.tried(now);
   }
 }
 
-template <class Predicate>
-std::vector<message<schema::Pvalue>> proposer::select_proposals(Predicate matches) const {
+std::vector<message<schema::Pvalue>> proposer::unsent() const {
   std::vector<message<schema::Pvalue>> found;
-  for (auto& [slot, proposal] : proposals_)
-    if (matches(proposal))
-      found.push_back(proposal.pvalue);
+  for (auto& [slot, mine] : proposals_)
+    if (!mine.sent)
+      found.push_back(mine.pvalue);
   return found;
 }
 
-std::vector<message<schema::Pvalue>> proposer::unsent() const {
-  return select_proposals([](auto& pending) { return !pending.sent; });
+std::vector<message<schema::Reminder>> proposer::take_reminders(time_point now) {
+  std::vector<message<schema::Reminder>> due;
+  for (auto& [slot, mine] : proposals_)
+    if (mine.sent && mine.retry.due(now)) {
+      mine.retry.tried(now);
+      due.push_back(reminder_of(mine.pvalue, mine.copy));
+    }
+  return due;
 }
 
-std::vector<message<schema::Pvalue>> proposer::due(time_point now) const {
-  return select_proposals([now](auto& pending) { return pending.retry.due(now); });
+bool proposer::on_resend(schema::Reminder::Reader reminder) {
+  auto mine = reminder.isPvalue() ? proposals_.find(reminder.getPvalue().getSlot()) : proposals_.end();
+  return mine != proposals_.end() && mine->second.copy == reminder.getCopy() && std::exchange(mine->second.sent, false);
 }
 
 void proposer::on_decided(const message<schema::Pvalue>& decided, time_point now) {

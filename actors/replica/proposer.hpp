@@ -56,12 +56,14 @@ public:
   message<schema::Pvalue> propose(const replica_view& current, bool even_empty);
   /// Returns when the batching delay ends, or `nullopt` if no request waits for it.
   std::optional<time_point> next_proposal_time() const;
-  /// Records that the proposal for `slot` was sent, and starts its retransmission timer.
+  /// Records that the proposal for `slot` was sent, and starts the timer for its reminders.
   void sent(slot_number slot, time_point now);
-  /// Returns the proposals that were never sent, in slot order.
+  /// Returns the proposals that must be sent, in slot order.
   std::vector<message<schema::Pvalue>> unsent() const;
-  /// Returns the unsent proposals and those that are due for retransmission, in slot order.
-  std::vector<message<schema::Pvalue>> due(time_point now) const;
+  /// Returns the reminders that are due, in slot order, and schedules the next ones.
+  std::vector<message<schema::Reminder>> take_reminders(time_point now);
+  /// Marks the proposal as unsent. Returns false if it is decided, or was sent again after that reminder.
+  bool on_resend(schema::Reminder::Reader reminder);
 
   /// Removes the proposal for the decided slot. If another value won, its requests return to the front of the queue.
   void on_decided(const message<schema::Pvalue>& decided, time_point now);
@@ -93,13 +95,12 @@ private:
     time_point since;
     backoff retry;
     bool sent = false;
+    uint32_t copy = 0; // for `Reminder.copy`
   };
 
   bool may_propose(time_point now) const;
   std::vector<request> take_batch(time_point now);
   message<schema::Pvalue> form_batch(const std::vector<request>& batch, const replica_view& current) const;
-  template <class Predicate>
-  std::vector<message<schema::Pvalue>> select_proposals(Predicate matches) const;
 
   limits limits_;
   request_table& requests_;
@@ -107,6 +108,7 @@ private:
   std::map<slot_number, proposal> proposals_;  // in flight
   std::chrono::microseconds decision_time_{0}; // smoothed, from propose to decision
   time_point proposed_{};                      // time of the last proposal
+  uint32_t copies_ = 0;
   uint64_t collisions_ = 0;
   std::optional<time_point> waiting_since_; // when `propose` first saw the requests of the next batch
   latency_histogram decision_times_;

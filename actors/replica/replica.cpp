@@ -1,6 +1,7 @@
 #include "synod/actors/replica/replica.hpp"
 
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/messages/reminder.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -38,6 +39,10 @@ replica::behavior_type replica::make_behavior() {
     [this](const message<schema::Subscribe>& request) { on_subscribe(request); },
     [this](decision_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) { on_decision(pvalue, ack_offset); },
     [this](const message<schema::Leading>& leading) { on_leading(leading); },
+    [this](const message<schema::Heartbeat>& heartbeat) { leader_.on_heartbeat(*heartbeat, clock().now()); },
+    [this](const message<schema::Reminder>& reminder) { on_reminder(reminder); },
+    [this](const message<schema::Resend>& request) { on_resend(request); },
+    [this](const message<schema::AskReceived>& question) { note_ack_offset(question->getAckOffset()); },
     [this](const message<schema::Received>& received) { on_received(received); },
     [this](const message<schema::Highest>& highest) { on_highest(highest); },
     [this](const message<schema::Leased>& lease) { on_leased(lease); },
@@ -104,7 +109,7 @@ void replica::propose() {
 // decision: add it to `decisions`, then perform all slots that are ready. A decision is valid under any ballot.
 void replica::on_decision(const message<schema::Pvalue>& pvalue, uint64_t ack_offset) {
   note_ack_offset(ack_offset);
-  on_ballot(ballot_of(pvalue->getBallot()), 0); // A decision may arrive before the first heartbeat of a new leader.
+  on_ballot(ballot_of(pvalue->getBallot()), 0); // A decision may arrive before the first `Leading` of a new leader.
   if (pvalue->getSlot() >= slot_out())
     history_.received(pvalue->getSlot(), environment_->wall_clock_ms());
   store_decision(pvalue);
@@ -198,7 +203,7 @@ void replica::send_proposals(const std::vector<message<schema::Pvalue>>& pvalues
   for (auto& pvalue : pvalues) {
     uint64_t ack_offset = 0;
     auto local = leader && leader->node == options_.node; // A local message only passes a pointer.
-    if (!leader || (!local && !leader->flow->admit(pvalue.size_bytes(), now, ack_offset)))
+    if (!leader || (!local && !leader->flow->admit(pvalue.size_bytes(), ack_offset)))
       return events_.delayed("propose", leader ? "the leader has too many unacknowledged bytes" : "no leader is connected",
                              {{"slot", pvalue->getSlot()}});
     send(leader->handle, propose_atom_v, pvalue, ack_offset);
@@ -210,13 +215,13 @@ void replica::send_proposals(const std::vector<message<schema::Pvalue>>& pvalues
 bool replica::forward(const request& request) {
   auto* to = leader_.proposer(replicas_);
   uint64_t ack_offset = 0;
-  if (!to || !to->flow->admit(request.size_bytes(), clock().now(), ack_offset))
+  if (!to || !to->flow->admit(request.size_bytes(), ack_offset))
     return false;
   send(to->handle, forward_atom_v, request, ack_offset);
   return true;
 }
 
-// A request that another replica has forwarded. That replica sends it again until it is performed, so it may be dropped here.
+// A request that another replica has forwarded. That replica sends reminders until it is performed, so it may be dropped here.
 void replica::on_forward(const request& request, uint64_t ack_offset) {
   note_ack_offset(ack_offset);
   propose_forwarded(request);
@@ -298,6 +303,40 @@ std::optional<std::string_view> replica::cannot_send_requests_now() {
   if (!execution_->state().version.is_set())
     return "the version in use is not known";
   return std::nullopt;
+}
+
+// -- reminders ----------------------------------------------------------------
+
+/// Names the proposals and forwarded requests that are overdue, because they may be lost.
+void replica::send_reminders(time_point now) {
+  leaders_.ask_for_late_acks(*this, now);
+  replicas_.ask_for_late_acks(*this, now);
+  for (auto& reminder : requests_.take_reminders(proposes(), next_cids_known(), now))
+    if (auto* to = leader_.proposer(replicas_))
+      send(to->handle, reminder);
+  if (auto* to = proposes() ? leader_.route(leaders_) : nullptr)
+    for (auto& reminder : proposer_.take_reminders(now))
+      send(to->handle, reminder);
+}
+
+void replica::on_reminder(const message<schema::Reminder>& reminder) {
+  if (!proposes() || !reminder->isRequest())
+    return events_.ignored("Reminder", proposes() ? "it names no request" : "this replica does not propose");
+  if (auto reason = requests_.needs_no_copy(reminder->getRequest(), next_cids_known()))
+    return events_.ignored("Reminder", *reason, {{"session", reminder->getRequest().getNumber()}});
+  send(caf::actor_cast<replica_actor>(current_sender()), resend_for(*reminder, options_.node));
+}
+
+void replica::on_resend(const message<schema::Resend>& request) {
+  if (proposes() && proposer_.on_resend(request->getReminder())) {
+    mark_rare<"replica: sends a lost proposal again">();
+    send_proposals(proposer_.unsent());
+  } else if (!proposes() && requests_.on_resend(request->getReminder(), next_cids_known())) {
+    mark_rare<"replica: forwards a lost request again">();
+    send_requests();
+  } else {
+    events_.ignored("Resend", "the value is decided, or another copy is in flight", {{"node", node_ref{request->getNode()}}});
+  }
 }
 
 // -- decisions ----------------------------------------------------------------
@@ -382,16 +421,9 @@ void replica::announce_configuration() {
 
 void replica::on_leading(const message<schema::Leading>& leading) {
   auto announced = ballot_of(leading->getBallot());
-  if (leader_.adopted() && announced < *leader_.adopted()) {
-    // An idle leader sends nothing to acceptors, so they never preempt it. Its heartbeats would suppress elections forever.
-    if (auto stale = caf::actor_cast<leader_actor>(current_sender())) {
-      builder<schema::HigherBallot> higher;
-      write(*leader_.adopted(), higher->initBallot());
-      send(stale, higher.finish());
-    }
-    return events_.refused("heartbeat", "a higher ballot is active", {{"ballot", announced}, {"active", *leader_.adopted()}});
-  }
-  leader_.on_heartbeat(*leading, clock().now());
+  if (leader_.adopted() && announced < *leader_.adopted())
+    return events_.ignored("Leading", "a higher ballot is active", {{"ballot", announced}, {"active", *leader_.adopted()}});
+  leader_.on_leading(*leading, clock().now());
   catch_up_.note_decided_below(leading->getDecidedBelow());
   if (auto time = leading->getClusterTime(); time.getAtLeast() > 0)
     log_clock_.on_cluster_time(time.getAtLeast(), time.getAtMost(), clock().now());

@@ -126,6 +126,11 @@ private:
   void on_repair_log(const message<schema::RepairLog>& request);
   std::optional<std::string_view> cannot_send_requests_now();
 
+  // -- reminders
+  void send_reminders(time_point now);
+  void on_reminder(const message<schema::Reminder>& reminder);
+  void on_resend(const message<schema::Resend>& request);
+
   // -- decisions
 
   void store_decision(const message<schema::Pvalue>& pvalue);

@@ -453,9 +453,9 @@ void replica::on_tick() {
   reads_.answer_all_held();
   send_replies();
   serve_subscribers();
-  requests_.send_again(proposes(), next_cids_known(), now);
+  send_reminders(now);
   if (proposes())
-    send_proposals(proposer_.due(now));
+    send_proposals(proposer_.unsent());
   send_requests();
   schedule_expiry();
   requests_.forget_unknown();

@@ -149,20 +149,8 @@ request_table::request request_table::take(slot_number slot, time_point now) {
   set_early(waiting);
   waiting.stage = state::sent;
   waiting.slot = slot;
+  ++waiting.copy;
   return waiting.content;
-}
-
-void request_table::send_again(bool proposes, bool next_cids_known, time_point now) {
-  if (bytes_ == 0)
-    return;
-  for (auto& [key, group] : all_) {
-    if (group.entries.empty() || !group.from || !group.retry.due(now))
-      continue;
-    for (auto& [first, waiting] : group.entries)
-      if (waiting.stage == state::sent && !proposes)
-        set_early(waiting);
-    queue_from(key, group, group.entries.begin(), next_cids_known);
-  }
 }
 
 std::vector<std::pair<request_table::request, request_table::client>> request_table::queue_all(bool next_cids_known) {
@@ -187,6 +175,56 @@ std::vector<std::pair<request_table::request, request_table::client>> request_ta
     queue_from(key, group, group.entries.begin(), next_cids_known);
   }
   return performed;
+}
+
+// -- reminders ----------------------------------------------------------------
+
+std::vector<message<schema::Reminder>> request_table::take_reminders(bool proposes, bool next_cids_known, time_point now) {
+  std::vector<message<schema::Reminder>> due;
+  if (bytes_ == 0)
+    return due;
+  for (auto& [key, group] : all_) {
+    if (group.entries.empty() || !group.from || !group.retry.due(now))
+      continue;
+    queue_from(key, group, group.entries.begin(), next_cids_known);
+    if (auto& oldest = group.entries.begin()->second; oldest.stage == state::sent && !proposes) {
+      group.retry.tried(now);
+      due.push_back(reminder_of(oldest.content, oldest.copy));
+    }
+  }
+  return due;
+}
+
+std::optional<std::string_view> request_table::needs_no_copy(schema::RequestName::Reader name, bool next_cids_known) const {
+  using turn = session_table::turn;
+  auto& sessions = performed_.sessions();
+  auto number = name.getNumber(), first = name.getFirstCid();
+  auto is_open = name.getCount() == 0;
+  auto group = all_.find(series_key_of(name));
+  if (group != all_.end() && group->second.entries.contains(first))
+    return "the request is in progress";
+  if (is_open ? sessions.opened_by(number).has_value() : sessions.turn_of(number, first + name.getCount() - 1) == turn::performed)
+    return "the request was already performed";
+  if (!is_open && next_cids_known && sessions.turn_of(number, first) == turn::too_early)
+    return "an earlier request of its session is missing";
+  if (queued_bytes_ + name.getBytes() > limit_bytes_ || (group == all_.end() && all_.size() >= max_series))
+    return "too many requests are waiting";
+  return std::nullopt;
+}
+
+bool request_table::on_resend(schema::Reminder::Reader reminder, bool next_cids_known) {
+  if (!reminder.isRequest())
+    return false;
+  auto key = series_key_of(reminder.getRequest());
+  auto* named = find({key, reminder.getRequest().getFirstCid()});
+  if (!named || named->stage != state::sent || named->copy != reminder.getCopy())
+    return false;
+  auto& group = all_.at(key);
+  for (auto& [first, waiting] : group.entries)
+    set_early(waiting);
+  group.retry.reset();
+  queue_from(key, group, group.entries.begin(), next_cids_known);
+  return true;
 }
 
 // -- outcomes of requests -----------------------------------------------------

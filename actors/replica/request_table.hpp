@@ -3,6 +3,7 @@
 
 #include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/backoff.hpp"
+#include "synod/messages/reminder.hpp"
 
 #include <map>
 #include <utility>
@@ -18,12 +19,12 @@ namespace synod {
 /// - held: it will be queued after a snapshot (`write_hold`), and counts in `queued_bytes`;
 /// - sent: it is in a proposal of this replica, or was forwarded.
 ///
-/// Performed requests leave the table. A request that this replica has forwarded is retried with exponential backoff. Each
+/// Performed requests leave the table. The oldest forwarded request causes reminders, with exponential backoff. Each
 /// session and each open request has its own backoff, which is reset when one of its requests is performed.
 ///
 /// Bounds: `limit_bytes` of clients' requests; further ones are refused. Later requests of the same session are refused too,
 /// until the refused one is repeated, because they could not be performed before it. A request from another replica is dropped
-/// while `limit_bytes` are queued; that replica sends it again. At most `max_series` sessions have requests here.
+/// while `limit_bytes` are queued; that replica sends reminders. At most `max_series` sessions have requests here.
 class request_table {
 public:
   using request = message<schema::Request>;
@@ -83,12 +84,19 @@ public:
   /// requests of other replicas. Removes and returns, with their clients, the requests that have been performed and those whose
   /// session has ended.
   std::vector<std::pair<request, client>> queue_all(bool next_cids_known);
-  /// Queues forwarded requests again when their backoff expires, because they may be lost. If this replica `proposes`, sent
-  /// requests are left to the proposer's retransmission.
-  void send_again(bool proposes, bool next_cids_known, time_point now);
   /// Removes sessions that have no requests here and do not exist in the replicated state.
   void forget_unknown();
   void clear();
+
+  // -- reminders
+
+  /// Returns the reminders that are due for forwarded requests. If this replica `proposes`, the proposer has its own.
+  std::vector<message<schema::Reminder>> take_reminders(bool proposes, bool next_cids_known, time_point now);
+  /// Returns why another replica should not forward the request again, or `nullopt` if `add` would take it.
+  std::optional<std::string_view> needs_no_copy(schema::RequestName::Reader name, bool next_cids_known) const;
+  /// Queues the request again, and also the later ones of its session, which were dropped as early. Returns false if the request
+  /// is performed, or was sent again after that reminder.
+  bool on_resend(schema::Reminder::Reader reminder, bool next_cids_known);
 
   // -- observers
 
@@ -111,6 +119,7 @@ private:
     state stage = state::early;
     slot_number slot = 0; // of its proposal
     int64_t position = 0; // in the queue
+    uint32_t copy = 0;    // for `Reminder.copy`
   };
   struct series {
     client from;                       // null if all requests came from other replicas
@@ -126,6 +135,9 @@ private:
   static constexpr size_t max_series = 2 * session_table::limit;
 
   static series_key series_key_of(schema::Request::Reader request);
+  static series_key series_key_of(schema::RequestName::Reader name) {
+    return {name.getCount() == 0 ? schema::Request::OPEN : schema::Request::COMMANDS, name.getNumber()};
+  }
   static uint64_t first_cid(schema::Request::Reader request) {
     return request.isCommands() ? request.getCommands().getFirstCid() : 0;
   }

@@ -8,6 +8,7 @@
 #include "synod/actors/role/sockets.hpp"
 #include "synod/actors/role/state_machine.hpp"
 
+#include <caf/actor_clock.hpp>
 #include <caf/all.hpp>
 
 #include <chrono>
@@ -56,6 +57,9 @@ public:
   /// Returns the total time for which this process was paused or its loop was blocked. A role subtracts it from its clock when it
   /// measures the silence of others, because it could not receive their messages in that time.
   virtual std::chrono::nanoseconds frozen_time() const { return {}; }
+
+  /// Returns the time of an actor's clock without `frozen_time`.
+  caf::actor_clock::time_point running_time(const caf::actor_clock& clock) const { return clock.now() - frozen_time(); }
 
   /// Returns a random number for seeding a generator. In the simulator, the numbers are reproducible.
   virtual uint64_t random() = 0;

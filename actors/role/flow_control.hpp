@@ -4,9 +4,9 @@
 #include <caf/all.hpp>
 
 #include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -15,66 +15,60 @@ namespace synod {
 /// The sender's side: counts the unacknowledged bytes of one receiver. Each message carries an ack offset, the total number of
 /// bytes sent up to and including that message. The receiver returns the highest offset that it has seen (`pending_acks`).
 ///
-/// Messages are admitted up to `limit_bytes`; a larger message is admitted if nothing else is in flight. Above the limit, one
-/// message per second passes as a probe, so that traffic resumes after lost acknowledgements. Above twice the limit, the pause
-/// between probes doubles each time, so that a stopped receiver costs little memory.
+/// A message of any size is admitted while less than `limit_bytes` are in flight. The last message or its acknowledgement may be
+/// lost, so the sender asks for an acknowledgement after each `question_interval` without one.
 ///
-/// Several senders may share one object.
+/// A leader shares the object with its commanders, which run in its thread.
 class flow_control {
 public:
   using time_point = caf::actor_clock::time_point;
+  static constexpr std::chrono::seconds question_interval{1};
 
   explicit flow_control(uint64_t limit_bytes) : limit_bytes_{limit_bytes} {}
 
   /// Returns whether a message of `bytes` may be sent now. If so, counts the message and sets its `ack_offset`.
-  bool admit(uint64_t bytes, time_point now, uint64_t& ack_offset) {
-    auto in_flight = unacknowledged_bytes();
-    if (in_flight > 0 && in_flight + bytes > limit_bytes_ && !may_probe(in_flight + bytes, now)) {
-      blocked_.store(true, std::memory_order_relaxed);
+  bool admit(uint64_t bytes, uint64_t& ack_offset) {
+    if (credit_bytes() == 0) {
+      blocked_ = true;
       return false;
     }
-    ack_offset = sent_.fetch_add(bytes, std::memory_order_relaxed) + bytes;
+    ack_offset = sent_ += bytes;
     return true;
   }
 
   /// Returns whether `ack_offset` acknowledges bytes in flight. `received` ignores all other offsets.
-  bool awaits(uint64_t ack_offset) const {
-    return ack_offset > received_.load(std::memory_order_relaxed) && ack_offset <= sent_.load(std::memory_order_relaxed);
-  }
+  bool awaits(uint64_t ack_offset) const { return ack_offset > received_ && ack_offset <= sent_; }
 
   /// Records an acknowledgement. Returns true, once, if `admit` has refused a message and there is credit again. The caller
   /// should then resume sending.
   bool received(uint64_t ack_offset) {
     if (awaits(ack_offset)) {
-      received_.store(ack_offset, std::memory_order_relaxed);
-      probe_pause_.store(first_pause, std::memory_order_relaxed);
+      received_ = ack_offset;
+      waits_since_.reset();
     }
-    return unacknowledged_bytes() < limit_bytes_ && blocked_.exchange(false, std::memory_order_relaxed);
+    return credit_bytes() > 0 && std::exchange(blocked_, false);
   }
 
-  uint64_t unacknowledged_bytes() const {
-    return sent_.load(std::memory_order_relaxed) - received_.load(std::memory_order_relaxed);
+  /// Returns the ack offset for an AskReceived, or `nullopt` if none is due. Call periodically.
+  std::optional<uint64_t> take_question(time_point now) {
+    if (unacknowledged_bytes() == 0)
+      return std::nullopt;
+    waits_since_ = waits_since_.value_or(now);
+    if (now - *waits_since_ < question_interval)
+      return std::nullopt;
+    waits_since_ = now;
+    return sent_;
   }
+
+  uint64_t unacknowledged_bytes() const { return sent_ - received_; }
+  uint64_t credit_bytes() const { return limit_bytes_ - std::min(limit_bytes_, unacknowledged_bytes()); }
 
 private:
-  static constexpr time_point::duration first_pause = std::chrono::seconds{1};
-
-  bool may_probe(uint64_t in_flight, time_point now) {
-    auto pause = in_flight > 2 * limit_bytes_ ? probe_pause_.load(std::memory_order_relaxed) : first_pause;
-    auto last = last_probe_.load(std::memory_order_relaxed);
-    if (now.time_since_epoch() - last < pause || !last_probe_.compare_exchange_strong(last, now.time_since_epoch()))
-      return false;
-    if (in_flight > 2 * limit_bytes_)
-      probe_pause_.store(2 * pause, std::memory_order_relaxed);
-    return true;
-  }
-
   uint64_t limit_bytes_;
-  std::atomic<uint64_t> sent_{0};
-  std::atomic<uint64_t> received_{0};
-  std::atomic<time_point::duration> last_probe_{};
-  std::atomic<time_point::duration> probe_pause_{first_pause}; // beyond twice the limit
-  std::atomic<bool> blocked_{false};
+  uint64_t sent_ = 0;
+  uint64_t received_ = 0;
+  std::optional<time_point> waits_since_;
+  bool blocked_ = false;
 };
 
 /// The receiver's side: keeps each sender's highest ack offset until `send_acks` returns it. Holds one entry per living sender.

@@ -89,6 +89,16 @@ public:
     return found && found->flow->received(ack_offset);
   }
 
+  /// Lets the role `self` send AskReceived to each peer whose acknowledgement is late. Call periodically.
+  void ask_for_late_acks(auto& self, flow_control::time_point now) const {
+    for (auto& to : entries_)
+      if (auto ack_offset = to.flow->take_question(now)) {
+        builder<schema::AskReceived> question;
+        question->setAckOffset(*ack_offset);
+        self.send(to.handle, question.finish());
+      }
+  }
+
   /// Returns the maximum over all peers.
   uint64_t max_unacknowledged_bytes() const {
     uint64_t max_bytes = 0;

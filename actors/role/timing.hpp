@@ -1,6 +1,9 @@
 // The times that decide about liveness.
 #pragma once
 
+#include "synod/actors/role/simulator_hooks.hpp"
+
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 
@@ -21,6 +24,23 @@ struct timing {
 
   /// Returns for how long a heartbeat proves that its sender is alive. An acceptor agrees to no election in that time.
   constexpr milliseconds support() const { return 3 * min_timeout / 5; }
+  /// Returns the pause between two pongs that interrupts the contact between two leaders.
+  constexpr milliseconds max_pong_gap() const { return std::max(support(), 3 * ping_interval); }
+  /// Returns for how long a leader must have answered pings before it counts as well connected, whatever happened earlier.
+  constexpr milliseconds steady_contact() const { return 20 * min_timeout; }
+
+  static constexpr auto& allowance_bytes_per_second = shrinkable<"leader: bytes of a second's allowance", 1'000'000, 1000>();
+  /// Returns the time that links and disks may need for `bytes`, in addition to a timeout.
+  static milliseconds allowance(uint64_t bytes) { return milliseconds{bytes * 1000 / allowance_bytes_per_second}; }
+  /// Each replacement of a stalled leader doubles the time for progress, until this time passes without one.
+  static constexpr std::chrono::minutes stall_memory{10};
+
+  /// Returns the least time between takeover number `count`, from 1, and the next one.
+  static constexpr std::chrono::minutes takeover_pause(unsigned count) {
+    return std::chrono::minutes{std::min(1 << (count - 1), 10)};
+  }
+  /// That count restarts after this time without a takeover.
+  static constexpr std::chrono::minutes takeover_memory{20};
 
   // -- nodes and sessions
 

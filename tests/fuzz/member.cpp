@@ -103,9 +103,10 @@ caf::message any_message(FuzzedDataProvider& input) {
     return caf::make_message(with_pvalue[kind], any<Pvalue>(input), any_number(input));
   if (kind == 3)
     return caf::make_message(forward_atom_v, any<Request>(input), any_number(input));
-  return any_of<P1a, P1b, P2b, AskLease, Lease, Leading, Received, HigherBallot, DecideAgain, Performed, AskHighest, Highest,
-                Leased, Learn, Learned, Durable, AskSnapshot, SnapshotChunk, Raise, Compare, StateDigest, Alive, Request, Query,
-                Ping, Pong, RepairLog, Probe, Awaiting, TakeOver>(input);
+  return any_of<P1a, P1b, P2b, AskLease, Lease, Leading, Received, DecideAgain, Performed, AskHighest, Highest, Leased, Learn,
+                Learned, Durable, AskSnapshot, SnapshotChunk, Raise, Compare, StateDigest, Alive, Request, Query, Ping, Pong,
+                RepairLog, Probe, Awaiting, TakeOver, Heartbeat, HeartbeatReply, AskPreVote, PreVote, Reminder, Resend,
+                AskReceived>(input);
 }
 
 const registry known = with_gateway(with_store());

@@ -106,6 +106,8 @@ public:
 
   std::deque<received> inbox;
   caf::strong_actor_ptr last_sender;
+  /// Optional. Returns the reply to a message, which then bypasses the inbox, or returns an empty message.
+  std::function<caf::message(const caf::message&)> responder;
 
 private:
   template <class... Ts, size_t... Is>
@@ -122,7 +124,11 @@ public:
 
   caf::behavior make_behavior() override {
     set_default_handler([this](caf::scheduled_actor*, caf::message_view& view) -> caf::result<caf::message> {
-      state_->inbox.push_back({view.move_content_to_message(), current_sender()});
+      auto content = view.move_content_to_message();
+      if (auto answer = state_->responder ? state_->responder(content) : caf::message{}; !answer.empty())
+        send(caf::actor_cast<caf::actor>(current_sender()), std::move(answer));
+      else
+        state_->inbox.push_back({std::move(content), current_sender()});
       return caf::message{};
     });
     set_exit_handler([this](caf::exit_msg& exit_message) { quit(exit_message.reason); });

@@ -25,6 +25,7 @@ public:
   caf::actor_system& system() override { return system_; }
   int64_t wall_clock_us() const override { return wall_clock_ms * 1000; }
   std::chrono::nanoseconds boot_clock() const override { return boot_time; }
+  std::chrono::nanoseconds frozen_time() const override { return frozen; }
   uint64_t random() override { return ++randoms_; }
   disk& files() override { return *files_; }
   const std::filesystem::path& data_directory() const override { return directory_; }
@@ -49,6 +50,7 @@ public:
   std::string events; ///< one line for each event
   int64_t wall_clock_ms = 1'000'000;
   std::chrono::nanoseconds boot_time = std::chrono::hours{1};
+  std::chrono::nanoseconds frozen{0};
   std::string ended; ///< the reason passed to `fatal`; empty if it was not called
 
 private:

@@ -65,10 +65,10 @@ function withoutPrefixes(text) {
 
 const layers = new Map(Object.entries({
   reads: "read, ask highest, highest, query replies",
-  heartbeats: "ping, pong, take over, lead, leading, ask lease, lease, leased, connected, disconnected",
+  heartbeats: "heartbeat, heartbeat reply, ask pre vote, pre vote, ping, pong, take over, lead, leading, ask lease, lease, leased, connected, disconnected",
   housekeeping: "decide again, open, opened",
-  details: `alive, awaiting, begin, branch, close, compare, credit, decided, down msg, durable, error, exit msg, explain, follow, health, health sample, io completed, last record, later,
-    learn, learned, message, peer, peer view, perform, performed, probe, query, received, record, repair log, role status, send blocked, state digest, status, sync, tick, wake`,
+  details: `alive, ask received, awaiting, begin, branch, close, compare, credit, decided, down msg, durable, error, exit msg, explain, follow, health, health sample, io completed, last record, later,
+    learn, learned, message, peer, peer view, perform, performed, probe, query, received, record, reminder, repair log, resend, role status, send blocked, state digest, status, sync, tick, wake`,
 }).flatMap(([layer, kinds]) => kinds.split(/,\s+/).map((kind) => [kind, layer])));
 const receivers = { "p1a": "acceptor", "p2a": "acceptor", "learn": "acceptor", "p1b": "leader", "p2b": "leader", "propose": "leader" };
 const learningRoundUs = 2000;

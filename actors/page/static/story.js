@@ -169,7 +169,7 @@ const stories = {
   },
   "decision": (frame) => changesOf(frame, `${frame.to} decisions`).length > 0 && [`${capital(frame.to)} receives the decision for slot ${frame.slots[0]}.`,
     html`It must wait, because it lacks slot ${table(frame.to).get("slot_out")}. ${rule("R2")}`],
-  "tick": ({ to }) => children.has(to) && [waiting() ?? `The ${roleOf(to)} still waits for answers.`, `It needs answers from ${majority()} of the ${voters().length} acceptors, because the other nodes might decide differently. The request is repeated.`],
+  "tick": ({ to }) => children.has(to) && [waiting() ?? `The ${roleOf(to)} still waits for answers.`, `It needs answers from ${majority()} of the ${voters().length} acceptors, because the other nodes might decide differently. It sends reminders.`],
   "opened": ({ sender }) => [`${capital(nameOf(sender))} has opened a session.`, "A session lets the replicas perform each command at most once."],
   "command replies": ({ sender, to, text }) => [`${capital(nameOf(sender))} answers ${nameOf(to)}${text ? ` with ${text}` : ""}.`, "A replica confirms a write only after it is on a majority of the disks."],
   "learn": ({ sender, to }) => [`${capital(nameOf(sender))} asks ${to} for its votes.`, "A replica can catch up without the leader."],
@@ -182,7 +182,13 @@ const stories = {
   "ping": ({ sender, to }) => sender && [`${capital(sender)} pings ${to}.`, "Leaders watch each other. A long silence of the active leader starts an election."],
   "take over": ({ sender, to }) => sender && [`${capital(sender)} asks ${to} to take over.`, "The sender hands its leadership over, or cannot reach the active leader."],
   "pong": ({ sender, to }) => [`${capital(nameOf(sender))} answers the ping of ${to}.`, "While the active leader answers, the others stay passive."],
-  "leading": ({ sender, to }) => [`${capital(nameOf(sender))} sends a heartbeat to ${to}.`, "The heartbeat tells the replica who leads and which slots are decided."],
+  "leading": ({ sender, to }) => [`${capital(nameOf(sender))} reports its progress to ${to}.`, "The replica learns who leads and which slots are decided."],
+  "heartbeat": ({ sender, to }) => [`${capital(nameOf(sender))} sends a heartbeat to ${to}.`, "Heartbeats overtake large values, so a slow leader is not taken for a dead one."],
+  "heartbeat reply": ({ sender, to }) => [`${capital(nameOf(sender))} answers the heartbeat of ${to}.`, "A leader that gets no answers from a majority may be replaced."],
+  "ask pre vote": ({ sender, to }) => [`${capital(nameOf(sender))} asks ${to} whether it has lost the active leader too.`, "One bad link must not cause an election, so a majority has to agree first."],
+  "pre vote": ({ sender, to }) => [`${capital(nameOf(sender))} agrees that ${to} may start an election.`, "This is no promise. It only says that no working leader sends heartbeats."],
+  "reminder": ({ sender, to }) => [`${capital(nameOf(sender))} reminds ${to} of an earlier message.`, "A value may be large and only late, so a timer repeats just its name."],
+  "resend": ({ sender, to }) => [`${capital(nameOf(sender))} asks ${to} for another copy.`, "The reminder has arrived without its message, so that message is lost."],
 };
 
 /** Describes any step, also those of users' roles. */

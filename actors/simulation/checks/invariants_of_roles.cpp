@@ -140,7 +140,7 @@ void invariants::check_leader(uint32_t node) {
   auto& view = leaders_[node];
   auto& role = *view.role;
   check_bound(node, "unacknowledged bytes from the leader to a peer", role.max_unacknowledged_bytes(),
-              role.limits().peer_limit_bytes + max_probes * max_message_bytes_);
+              role.limits().peer_limit_bytes + max_message_bytes_);
   check_bound(node, "the leader's proposals", role.proposals(), role.limits().max_proposals());
   if (role.leads() == view.active && role.own_ballot() == view.own)
     return;
@@ -185,7 +185,7 @@ void invariants::check_replica(uint32_t node) {
     fail("R5", fmt::format("replica {} proposes for slot {} with slot_out {} and WINDOW {}", name(node), last_proposed,
                            role.slot_out(), limits.window));
   check_bound(node, "unacknowledged bytes from the replica to a peer", parts.max_unacknowledged_peer_bytes,
-              limits.peer_limit_bytes + max_probes * max_message_bytes_);
+              limits.peer_limit_bytes + max_message_bytes_);
   check_bound(node, "requests of clients, bytes", parts.requests.client_bytes(), limits.waiting_limit_bytes);
   check_bound(node, "requests, bytes", parts.requests.bytes(),
               2 * limits.waiting_limit_bytes + limits.window * std::max(limits.batch_limit_bytes, max_message_bytes_));

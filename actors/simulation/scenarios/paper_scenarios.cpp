@@ -84,9 +84,9 @@ void two_proposals_for_one_slot(scripted_cluster& cluster) {
 // Section 3. On a slow network, the second leader starts its election before it learns of the first one.
 void duelling_leaders(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
-  cluster.set_latency(120ms);
+  cluster.set_latency(180ms);
   cluster.narrate("The network becomes slow.",
-                  "Each message now takes 120 ms. A leader can start an election before it learns of another one.");
+                  "Each message now takes 180 ms. A leader can start an election before it learns of another one.");
   cluster.kill(leader);
   cluster.expect(passive, "SET winner one", "OK", 4s);
   cluster.wait(1s);

@@ -137,8 +137,12 @@ struct as_promise {
 struct ignores_higher_ballots {
   std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr&) {
     auto has_ping = part<message<schema::Ping>>(content) || part<message<schema::TakeOver>>(content);
-    auto higher = part<message<schema::HigherBallot>>(content) || (self.leads() && has_ping);
-    return higher ? std::nullopt : std::optional{content};
+    auto* reply = part<message<schema::HeartbeatReply>>(content);
+    if (!reply)
+      return self.leads() && has_ping ? std::nullopt : std::optional{content};
+    builder<schema::HeartbeatReply> without_ballot;
+    without_ballot->setAcceptor((*reply)->getAcceptor());
+    return caf::make_message(without_ballot.finish());
   }
 };
 
@@ -257,7 +261,7 @@ std::vector<mutant> wrong_leaders() {
     {"time-stands-still", "a leader gives every batch the time of its first one", "log time",
      with_filter<as_if_time_stood_still>},
     {"patient", "a leader takes over only after 40 s of silence", "liveness",
-     with_options([](auto& item) { item.leading.min_timeout = item.leading.max_timeout = std::chrono::seconds{40}; })},
+     with_options([](auto& item) { item.times.min_timeout = item.times.max_timeout = std::chrono::seconds{40}; })},
     {"deaf-leader", "an idle active leader ignores higher ballots", "liveness", with_filter<ignores_higher_ballots>},
     {"first-chunk", "a scout treats the first chunk of a p1b as the whole reply", "adopted", with_filter<of_p1b<as_last_chunk>>},
     {"counts-refusals", "a scout counts an acceptor's higher ballot as a promise", "adopted", with_filter<of_p1b<as_promise>>},

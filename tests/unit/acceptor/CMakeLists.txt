@@ -2,6 +2,7 @@ synod_sources(unit-tests
   accepted_pvalues_test.cpp
   acceptor_explain_test.cpp
   acceptor_full_test.cpp
+  acceptor_leaders_test.cpp
   acceptor_lease_test.cpp
   acceptor_test.cpp
   acceptor_truncation_test.cpp

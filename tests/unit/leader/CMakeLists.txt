@@ -7,6 +7,7 @@ synod_sources(unit-tests
   failure_detector_test.cpp
   full_acceptors_test.cpp
   in_flight_proposals_test.cpp
+  leader_deadlines_test.cpp
   leader_elections_test.cpp
   leader_full_disk_test.cpp
   leader_lease_test.cpp
@@ -16,9 +17,11 @@ synod_sources(unit-tests
   leader_transfer_test.cpp
   lease_service_test.cpp
   lease_test.cpp
+  pre_vote_test.cpp
   pvalues_test.cpp
   scout_test.cpp
   slot_recovery_test.cpp
+  takeovers_test.cpp
   thrifty_quorum_test.cpp
   waiting_for_credit_test.cpp
 )

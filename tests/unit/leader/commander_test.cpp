@@ -18,16 +18,18 @@ TEST_CASE_FIXTURE(leader_fixture, "a commander needs a majority, and sends the d
     CHECK(decision(i)->getSlot() == 1);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a commander retransmits only to acceptors that have not voted") {
+TEST_CASE_FIXTURE(leader_fixture, "a commander reminds the acceptors that have not voted, and queued reminders cause one copy") {
   start();
   become_active();
   propose(value_of(mine, 1, 10));
   vote(0, mine, {1});
   forget_messages();
-  pass(std::chrono::milliseconds{500});
-  CHECK_FALSE(has_p2a(0));
-  CHECK(has_p2a(1));
-  CHECK(has_p2a(2));
+  pass(std::chrono::milliseconds{2000});
+  CHECK(ask_for_copies(acceptors[0], 0) == 0);
+  CHECK(ask_for_copies(acceptors[1], 1) == 3);
+  CHECK(p2a(1)->getSlot() == 1);
+  for (size_t i = 0; i < 3; ++i)
+    CHECK_FALSE(has_p2a(i));
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a vote under an earlier ballot does not count and does not stop the commander") {
@@ -63,7 +65,7 @@ TEST_CASE_FIXTURE(leader_fixture, "the unacknowledged bytes of a silent acceptor
   for (auto& element : acceptors[2]->inbox)
     bytes += element.content.get_as<message<schema::Pvalue>>(1).size_bytes();
   CHECK(bytes > 1500);
-  CHECK(bytes < 2300); // the limit, and a probe
+  CHECK(bytes < 2300); // the limit, and one message
   CHECK(outside->reported("leader delayed p2a"));
 }
 
@@ -86,7 +88,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a commander counts votes as the configuration
   CHECK(has_decision());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "each commander has its own retransmission backoff") {
+TEST_CASE_FIXTURE(leader_fixture, "each commander has its own backoff for reminders") {
   start();
   become_active();
   propose(value_of(mine, 1, 10));
@@ -97,6 +99,7 @@ TEST_CASE_FIXTURE(leader_fixture, "each commander has its own retransmission bac
     propose(value_of(mine, slot, 10));
     vote(0, mine, {slot});
     vote(1, mine, {slot});
+    ask_for_copies(acceptors[2], 2);
     while (has_p2a(2))
       p2a(2)->getSlot() == 1 ? ++first : ++others;
   }
@@ -168,10 +171,28 @@ TEST_CASE_FIXTURE(leader_fixture, "a commander uses the new handles of an accept
   caf::anon_send(subject, peer{2, "acceptor", acceptor.ptr()});
   caf::anon_send(subject, peer{2, "replica", replica.ptr()});
   run();
+  CHECK(ask_for_copies(acceptor, 2) == 1);
   CHECK(acceptor->has<p2a_atom, message<schema::Pvalue>, uint64_t>());
   vote(0, mine, {1});
   vote(1, mine, {1});
   CHECK(replica->has<decision_atom, message<schema::Pvalue>, uint64_t>());
+}
+
+TEST_CASE_FIXTURE(leader_fixture, "a lost acknowledgement causes a question, and a blocked p2a is then sent once") {
+  auto small = initial();
+  small.peer_limit_bytes = 1;
+  start(small);
+  become_active();
+  propose(value_of(mine, 1, 1));
+  vote(2, mine, {1});
+  forget_messages();
+  propose(value_of(mine, 2, 1));
+  pass(std::chrono::milliseconds{1100});
+  CHECK_FALSE(has_p2a(2));
+  vote(2, mine, {}, std::get<0>(acceptors[2]->take<message<schema::AskReceived>>())->getAckOffset());
+  vote(2, mine, {}, std::get<2>(acceptors[2]->take<p2a_atom, message<schema::Pvalue>, uint64_t>()));
+  CHECK(ask_for_copies(acceptors[2], 2) > 0);
+  CHECK_FALSE(has_p2a(2));
 }
 
 } // namespace synod::commander_test

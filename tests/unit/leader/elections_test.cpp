@@ -17,7 +17,7 @@ struct fixture : actor_world {
   test_environment host{system};
   failure_detector detector{0, {100ms, 500ms, 5s}, host.random()};
   leader_transfer transfer{256, 100ms};
-  elections subject{host, detector, transfer, {0, 0, 1}, three_members(), 500ms};
+  elections subject{host, detector, transfer, {0, 0, 1}, three_members(), timing{}};
 };
 
 } // namespace
@@ -28,17 +28,28 @@ TEST_CASE_FIXTURE(fixture, "the first election has round 0, and a later one exce
   CHECK(subject.start({}, start) == ballot{5, 0, 1});
 }
 
-TEST_CASE_FIXTURE(fixture, "only an election after a timeout yields to an active leader that answers") {
-  subject.start({elections::trigger::timeout, ""}, start);
-  CHECK(subject.yields_to({4, 2, 1}, start));
-  subject.start({elections::trigger::request, ""}, start);
-  CHECK_FALSE(subject.yields_to({4, 2, 1}, start));
+TEST_CASE_FIXTURE(fixture, "the count of stalled leaders passes from leader to leader, has a cap, and expires") {
+  builder<schema::Pong> built;
+  built->setNode(2);
+  write({4, 2, 1}, built->initBallot());
+  built->setFitness(schema::Fitness::STALLED);
+  built->initStalls().setCount(2);
+  auto pong = built.finish();
+  subject.on_pong(*pong, {1, 2}, start);
+  subject.start(subject.cause_of_suspicion({1, 2}), start);
+  subject.start(subject.repetition(), start);
+  subject.on_pong(*pong, {1, 2}, start); // The count of an earlier ballot is outdated.
+  CHECK(subject.recent_stalls(start) == 3);
+  for (int i = 0; i < 10; ++i)
+    subject.start({elections::trigger::stall, ""}, start);
+  CHECK(subject.recent_stalls(start + 10min - 1ms) == election_count::max_count);
+  CHECK(subject.recent_stalls(start + 10min) == 0);
 }
 
 TEST_CASE_FIXTURE(fixture, "a retiring leader starts no election, and asks the other leaders in turn") {
-  CHECK(subject.timeout({1, 2}, start).has_value());
+  CHECK(subject.may_lead());
   subject.retire();
-  CHECK_FALSE(subject.timeout({1, 2}, start).has_value());
+  CHECK_FALSE(subject.may_lead());
   CHECK(subject.successor(1, {1, 2}, start) == 1u);
   CHECK(subject.successor(1, {1, 2}, start) == 2u);
 }

@@ -20,7 +20,7 @@ struct fixture {
   }
   std::vector<int> due_at(milliseconds at) {
     std::vector<int> all;
-    subject.retransmit(begin + at, [&](auto& item) { all.push_back(item.commander); });
+    subject.remind(begin + at, [&](auto& item) { all.push_back(item.commander); });
     return all;
   }
 };
@@ -40,7 +40,7 @@ TEST_CASE_FIXTURE(fixture, "C1: a slot has one commander") {
   CHECK(subject.end_slot() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "proposals are retransmitted with separate backoffs, the lowest slot first") {
+TEST_CASE_FIXTURE(fixture, "proposals cause reminders with separate backoffs, the lowest slot first") {
   add(2, 20, milliseconds{0});
   add(1, 10, milliseconds{0});
   add(3, 30, milliseconds{150});
@@ -53,7 +53,7 @@ TEST_CASE_FIXTURE(fixture, "proposals are retransmitted with separate backoffs, 
   CHECK(due_at(milliseconds{750}) == std::vector{30});
 }
 
-TEST_CASE_FIXTURE(fixture, "retransmission pauses double up to the maximum") {
+TEST_CASE_FIXTURE(fixture, "the pauses between reminders double up to the maximum") {
   add(1, 10, milliseconds{0});
   milliseconds at{0};
   std::vector<milliseconds> pauses;

@@ -6,6 +6,7 @@
 namespace synod::leader_elections_test {
 
 using namespace synod::test;
+using namespace std::chrono_literals;
 
 TEST_CASE_FIXTURE(leader_fixture, "a passive leader stays passive while the active leader answers its pings") {
   start();
@@ -22,9 +23,10 @@ TEST_CASE_FIXTURE(leader_fixture, "a passive leader stays passive while the acti
   CHECK(outside->logged().find("the active leader is on node ") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a leader that times out asks a relay to lead before starting its own election") {
+TEST_CASE_FIXTURE(leader_fixture, "a leader that times out asks a relay to lead while the acceptors do not agree") {
   start();
   become_active();
+  mute_acceptors();
   probe third{*this};
   caf::anon_send(subject, peer{2, "leader", third.ptr()});
   vote(1, {4, 1, 1}, {});
@@ -48,8 +50,6 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader that times out asks a relay to lead 
     run();
   }
   CHECK(asked_to_lead);
-  pass(std::chrono::milliseconds{3000});
-  CHECK(acceptors[0]->has<message<schema::P1a>>());
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a leader is not preempted by its own ballot") {
@@ -74,19 +74,19 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader in contact with the active leader st
   become_active();
   vote(1, {4, 1, 1}, {});
   forget_messages();
-  ping({}, true);
+  ping({4, 1, 1}, true);
   CHECK(ballot_of(asked(0)->getBallot()) == ballot{5, 0, 1});
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a stalled leader does not claim to be active in its pongs") {
+TEST_CASE_FIXTURE(leader_fixture, "a stalled leader does not claim to be fit in its pongs") {
   start();
   become_active();
-  auto says_active = [&] {
+  auto says_fit = [&] {
     ping({});
-    return std::get<0>(other->take<message<schema::Pong>>())->getActive();
+    return std::get<0>(other->take<message<schema::Pong>>())->getFitness() == schema::Fitness::FIT;
   };
   propose(value_of(mine, 1, 10));
-  CHECK(says_active());
+  CHECK(says_fit());
   // Slow decisions do not count as a stall.
   for (slot_number slot = 1; slot <= 10; ++slot) {
     propose(value_of(mine, slot + 1, 10));
@@ -94,39 +94,47 @@ TEST_CASE_FIXTURE(leader_fixture, "a stalled leader does not claim to be active 
     vote(0, mine, {slot});
     vote(1, mine, {slot});
     pass(std::chrono::milliseconds{300});
-    CHECK(says_active());
+    CHECK(says_fit());
   }
   pass(std::chrono::milliseconds{800});
-  CHECK_FALSE(says_active());
+  CHECK_FALSE(says_fit());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a candidate cancels its election only if its p1a cannot preempt the active leader") {
-  auto options = initial();
-  options.first = false;
-  start(options);
+TEST_CASE_FIXTURE(leader_fixture, "a leader raises its ballot only when a quorum has agreed to its open question") {
+  start();
+  mute_acceptors();
   pong({5, 1, 1});
-  forget_messages();
-  pass(std::chrono::milliseconds{800});
-  auto request = asked(0);
-  auto is = [&](const char* state) { return std::string{status("state").getText().cStr()} == state; };
-  CHECK(is("candidate"));
-  SUBCASE("the active leader has a higher ballot") {
-    pong({7, 1, 1});
-    CHECK(is("passive"));
+  caf::anon_send(subject, peer{1, "leader", nullptr});
+  run();
+  auto question = caf::make_message(std::get<0>(acceptors[0]->take<message<schema::AskPreVote>>())); // Without a timeout.
+  auto starts_after = [&](node_id acceptor) {
+    acceptors[acceptor].send(subject, answer_of_acceptor(acceptor, question));
+    run();
+    return acceptors[0]->has<message<schema::P1a>>();
+  };
+  CHECK_FALSE(starts_after(0));
+  CHECK_FALSE(starts_after(0));
+  SUBCASE("a second acceptor agrees") {
+    CHECK(starts_after(2));
+    CHECK(std::get<0>(acceptors[1]->take<message<schema::Heartbeat>>())->getIsFit());
   }
-  SUBCASE("no acceptor answers for min-timeout") {
+  SUBCASE("the active leader answers first") {
     pong({5, 1, 1});
-    CHECK(is("candidate")); // The p1a may be in flight.
-    pass(std::chrono::milliseconds{500});
-    pong({5, 1, 1});
-    CHECK(is("passive"));
-    CHECK(outside->reported("leader is now passive: the active leader answers"));
+    CHECK_FALSE(starts_after(2));
   }
-  SUBCASE("an acceptor has promised, which preempts the active leader anyway") {
-    promise(0, request);
-    pong({5, 1, 1});
-    CHECK(is("candidate"));
+  SUBCASE("the question expires first") {
+    pass(500ms);
+    CHECK_FALSE(starts_after(2));
+    CHECK_FALSE(starts_after(1));
   }
+}
+
+TEST_CASE_FIXTURE(leader_fixture, "a leader without a replica asks for no election") {
+  start();
+  for (node_id node : {0, 1, 2})
+    caf::anon_send(subject, peer{node, "replica", nullptr});
+  pass(2s);
+  CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "the timeout grows when preempted and shrinks with decisions") {
@@ -160,26 +168,21 @@ TEST_CASE_FIXTURE(leader_fixture, "the timeout grows when preempted and shrinks 
   CHECK(timeout() == after);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a passive leader forwards messages from replicas, but not from other leaders") {
-  auto options = initial();
-  options.first = false;
-  start(options);
+TEST_CASE_FIXTURE(leader_fixture, "a passive leader forwards DecideAgain from replicas, but not from other leaders") {
+  start();
   pong({5, 1, 1});
-  propose(value_of({5, 1, 1}, 1, 10));
-  CHECK(other->count<propose_atom, message<schema::Pvalue>, uint64_t>() == 1);
-  other.send(subject, propose_atom_v, value_of({5, 1, 1}, 1, 10), uint64_t{0});
-  run();
-  CHECK(other->count<propose_atom, message<schema::Pvalue>, uint64_t>() == 1);
   ask_to_decide_again(1, 2);
-  CHECK(other->count<message<schema::DecideAgain>>() == 1);
+  other.send(subject, std::get<0>(other->take<message<schema::DecideAgain>>()));
+  run();
+  CHECK_FALSE(other->has<message<schema::DecideAgain>>());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "an idle leader learns from a replica that slots were decided under a higher ballot") {
+TEST_CASE_FIXTURE(leader_fixture, "an idle leader learns of a higher ballot from the reply to its heartbeat") {
   start();
   become_active();
-  builder<schema::HigherBallot> reported;
+  builder<schema::HeartbeatReply> reported;
   write(ballot{7, 1, 1}, reported->initBallot());
-  replicas[1].send(subject, reported.finish());
+  acceptors[1].send(subject, reported.finish());
   run();
   CHECK_FALSE(active());
 }
@@ -201,41 +204,6 @@ TEST_CASE_FIXTURE(leader_fixture, "a passive leader's timeout shrinks with the d
   CHECK(status("decided below").getNumber() == 101);
   pong({4, 1, 1}, 101);
   CHECK(status("timeout ms").getNumber() == 650);
-}
-
-TEST_CASE_FIXTURE(leader_fixture, "flow control limits forwarded proposals until they are acknowledged") {
-  auto options = initial();
-  options.first = false;
-  options.peer_limit_bytes = 3 * value_of({5, 1, 1}, 1, 10).size_bytes();
-  start(options);
-  pong({5, 1, 1});
-  for (slot_number slot = 1; slot <= 10; ++slot)
-    propose(value_of({5, 1, 1}, slot, 10));
-  auto forwarded = other->count<propose_atom, message<schema::Pvalue>, uint64_t>();
-  CHECK(forwarded >= 3);
-  CHECK(forwarded <= 4); // the limit, and a probe
-  CHECK(outside->reported("flow control blocks forwarding"));
-  CHECK(status("max unacknowledged peer bytes").getNumber() > 0);
-  builder<schema::Received> received;
-  received->setNode(1);
-  received->setAckOffset(static_cast<uint64_t>(status("max unacknowledged peer bytes").getNumber()));
-  other.send(subject, received.finish());
-  run();
-  CHECK(status("max unacknowledged peer bytes").getNumber() == 0);
-}
-
-TEST_CASE_FIXTURE(leader_fixture, "a connection that is restored within the timeout causes no election") {
-  start();
-  become_active();
-  vote(1, {4, 1, 1}, {});
-  forget_messages();
-  caf::anon_send(subject, peer{1, "leader", nullptr});
-  pass(std::chrono::milliseconds{400});
-  CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
-  caf::anon_send(subject, peer{1, "leader", other.ptr()});
-  pong({4, 1, 1});
-  pass(std::chrono::milliseconds{400});
-  CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a leader whose replica lags asks a leader with an up-to-date replica to take over") {
@@ -310,6 +278,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a pause of the local process causes no electi
   start(options);
   pong({5, 1, 1});
   pass(std::chrono::milliseconds{60});
+  outside->frozen += 3s;
   jump_clock(std::chrono::milliseconds{3000});
   pass(std::chrono::milliseconds{300});
   CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
@@ -326,7 +295,9 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader starts no election until a majority 
   pass(std::chrono::milliseconds{3000});
   CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
   caf::anon_send(subject, peer{1, "acceptor", acceptors[1].ptr()});
-  pass(std::chrono::milliseconds{60});
+  pass(400ms); // The first leader's turn.
+  CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
+  pass(400ms);
   CHECK(acceptors[0]->has<message<schema::P1a>>());
 }
 
@@ -336,13 +307,15 @@ TEST_CASE_FIXTURE(leader_fixture, "the status of an active leader shows whether 
   CHECK(majority() == "-");
   become_active();
   CHECK(majority() == "answers");
-  SUBCASE("a proposal gets no votes") {
+  SUBCASE("only the votes are late") {
     propose(pvalue_of(mine, 1));
-    pass(std::chrono::seconds{10});
-    CHECK(majority() == "does not answer");
-    vote(0, mine, {1});
-    vote(1, mine, {1});
+    pass(10s);
     CHECK(majority() == "answers");
+  }
+  SUBCASE("heartbeats get no reply") {
+    mute_acceptors();
+    pass(650ms);
+    CHECK(majority() == "does not answer");
   }
   SUBCASE("a majority disconnects") {
     for (uint32_t i = 1; i < 3; ++i)

@@ -5,6 +5,7 @@
 #include "test_environment.hpp"
 
 #include "synod/actors/leader/leader_role.hpp"
+#include "synod/messages/reminder.hpp"
 
 #include <stdexcept>
 
@@ -15,7 +16,7 @@ struct leader_fixture : actor_world {
   static leader::options initial(uint32_t incarnation = 1) {
     cluster file;
     file.role_options["replica"].set("window", 256);
-    auto own = option_values{leader_role().options};
+    auto own = file.role_options["leader"] = option_values{leader_role().options};
     identity self{std::make_shared<const cluster>(file), 0, incarnation};
     auto options = leader_options({self, own, nullptr});
     options.members = three_members();
@@ -27,11 +28,40 @@ struct leader_fixture : actor_world {
     subject = spawn<leader>(outside, options);
     run();
     for (uint32_t i = 0; i < 3; ++i) {
+      acceptors[i]->responder = [i](auto& content) { return answer_of_acceptor(i, content); };
       caf::anon_send(subject, peer{i, "acceptor", acceptors[i].ptr()});
       caf::anon_send(subject, peer{i, "replica", replicas[i].ptr()});
     }
     caf::anon_send(subject, peer{1, "leader", other.ptr()});
     run();
+  }
+
+  /// Acceptors answer heartbeats and agree to elections, until a test calls `mute_acceptors`.
+  static caf::message answer_of_acceptor(node_id acceptor, const caf::message& content) {
+    if (content.match_elements<message<schema::Heartbeat>>()) {
+      builder<schema::HeartbeatReply> reply;
+      reply->setAcceptor(acceptor);
+      return caf::make_message(reply.finish());
+    }
+    if (!content.match_elements<message<schema::AskPreVote>>())
+      return {};
+    builder<schema::PreVote> agreement;
+    agreement->setAcceptor(acceptor);
+    agreement->setNumber(content.get_as<message<schema::AskPreVote>>(0)->getNumber());
+    return caf::make_message(agreement.finish());
+  }
+  void mute_acceptors() {
+    for (auto& acceptor : acceptors)
+      acceptor->responder = nullptr;
+  }
+
+  /// Lets an acceptor answer all its reminders with Resend. Returns their number.
+  size_t ask_for_copies(probe& acceptor, node_id node) {
+    auto count = acceptor->count<message<schema::Reminder>>();
+    for (size_t i = 0; i < count; ++i)
+      acceptor.send(subject, resend_for(*std::get<0>(acceptor->take<message<schema::Reminder>>()), node));
+    run();
+    return count;
   }
 
   message<schema::P1a> asked(size_t acceptor) { return std::get<0>(acceptors[acceptor]->take<message<schema::P1a>>()); }
@@ -149,6 +179,7 @@ struct leader_fixture : actor_world {
     pong->setNode(1);
     write(reported, pong->initBallot());
     pong->setActive(true);
+    pong->setFitness(schema::Fitness::FIT);
     pong->setWallClock(outside->wall_clock_ms);
     pong->setDecidedBelow(decided_below);
     pong->setPerformedBelow(performed_below);

@@ -145,11 +145,12 @@ TEST_CASE_FIXTURE(leader_fixture, "slots that a replica cannot learn are decided
   CHECK(decision()->getSlot() == 3);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "C2: after a recovery times out, a leader proposes nothing until a majority reports") {
+TEST_CASE_FIXTURE(leader_fixture, "C2: after a recovery is replaced, a leader proposes nothing until a majority reports") {
   start();
   become_active({}, 10);
   ask_to_decide_again(3, 4);
-  pass(slot_recovery::timeout + std::chrono::milliseconds{100});
+  caf::anon_send(subject, slot_in_doubt{asked(0)->getScout(), 3});
+  pass(slot_recovery::max_doubt_time + std::chrono::milliseconds{100});
   forget_messages();
   ask_to_decide_again(3, 4);
   CHECK_FALSE(has_p2a());
@@ -174,7 +175,7 @@ TEST_CASE_FIXTURE(leader_fixture, "A4: a slot that is decided during its recover
   CHECK_FALSE(has_p2a());
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "heartbeats carry the median of the cluster's wall clocks") {
+TEST_CASE_FIXTURE(leader_fixture, "Leading carries the median of the cluster's wall clocks") {
   start();
   become_active();
   auto reported = [&] {
@@ -198,7 +199,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a scout sends its p1a to the new handle of an
   probe again{*this};
   caf::anon_send(subject, peer{1, "acceptor", again.ptr()});
   run();
-  pass(std::chrono::milliseconds{1000});
+  CHECK(ask_for_copies(again, 1) == 1);
   CHECK(again->has<message<schema::P1a>>());
 }
 
@@ -281,7 +282,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a hole that a replica asks about is filled wi
   }
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "heartbeats carry the first slot after all proposed and decided slots") {
+TEST_CASE_FIXTURE(leader_fixture, "Leading carries the first slot after all proposed and decided slots") {
   start();
   become_active();
   auto free_slot = [&] {
@@ -309,6 +310,21 @@ TEST_CASE_FIXTURE(leader_fixture, "an active leader ignores the cluster time of 
   forget_messages();
   pass(std::chrono::milliseconds{150});
   CHECK(std::get<0>(replicas[0]->take<message<schema::Leading>>())->getClusterTime().getAtLeast() < 2'000'000);
+}
+
+TEST_CASE_FIXTURE(leader_fixture, "a leader asks for a proposal only if it would start a commander") {
+  start();
+  auto wants_copy = [&](slot_number slot) {
+    replicas[0]->inbox.clear();
+    replicas[0].send(subject, reminder_of(value_of(mine, slot, 10), 0));
+    run();
+    return replicas[0]->has<message<schema::Resend>>();
+  };
+  CHECK_FALSE(wants_copy(6));
+  become_active({}, 5);
+  propose(value_of(mine, 5, 10));
+  for (slot_number slot : {4, 5, 6, 1000})
+    CHECK(wants_copy(slot) == (slot == 6));
 }
 
 } // namespace synod::leader_test

@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(leader_fixture, "C1: a candidate ignores the result of a scout
   pass(std::chrono::milliseconds{60});
   auto request = asked(0);
   vote(1, {4, 1, 1}, {});
-  ping({}, true); // Starts another election.
+  ping({4, 1, 1}, true); // Starts another election.
   std::string broken;
   auto before = set_violation_handler([&](std::string_view invariant, const std::string&) {
     broken = invariant;
@@ -108,28 +108,30 @@ TEST_CASE_FIXTURE(leader_fixture, "C1: a candidate ignores the result of a scout
   CHECK(outside->reported("the scout belongs to an earlier election"));
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a recovery scout retransmits to acceptors that have not answered") {
+TEST_CASE_FIXTURE(leader_fixture, "a recovery scout reminds acceptors that have not answered") {
   start();
   become_active({}, 10);
   ask_to_decide_again(3, 5);
   promise(0, asked(0), {}, 10);
   forget_messages();
   pass(std::chrono::milliseconds{500});
-  CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
+  CHECK(ask_for_copies(acceptors[0], 0) == 0);
+  CHECK(ask_for_copies(acceptors[1], 1) == 1);
   CHECK(asked(1)->getFirstSlot() == 3);
 }
 
-TEST_CASE_FIXTURE(leader_fixture, "a scout retransmits with backoff to acceptors that have not answered") {
+TEST_CASE_FIXTURE(leader_fixture, "a scout repeats a p1a only if the answer to its reminder arrives without the p1b") {
   start();
   pass(std::chrono::milliseconds{60});
-  promise(1, asked(1));
-  acceptors[0]->inbox.clear();
-  acceptors[1]->inbox.clear();
-  pass(std::chrono::milliseconds{3000});
-  auto again = acceptors[0]->count<message<schema::P1a>>();
-  CHECK(again >= 2);
-  CHECK(again <= 5);
-  CHECK_FALSE(acceptors[1]->has<message<schema::P1a>>());
+  auto request = asked(0);
+  forget_messages();
+  pass(std::chrono::milliseconds{2000});
+  promise(0, request, {value_of({0, 0, 0}, 1, 10)}, 1, {}, 2);
+  CHECK(asked(0)->getFirstSlot() == 2);
+  for (node_id node : {0, 1}) {
+    CHECK(ask_for_copies(acceptors[node], node) == 3);
+    CHECK(acceptors[node]->count<message<schema::P1a>>() == node);
+  }
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a p1b with a higher ballot preempts a scout") {

@@ -56,13 +56,21 @@ TEST_CASE("only one recovery runs at a time, with a bounded range") {
   CHECK(start_recovery(subject, 5, UINT64_MAX, 50) == slot_recovery::range{5, 50});
 }
 
-TEST_CASE("the next request replaces a recovery that has timed out") {
+TEST_CASE("the next request replaces a recovery that cannot finish, but not a slow one") {
   slot_recovery subject;
-  slot_recovery::time_point start{};
-  REQUIRE(start_recovery(subject, 5, 8, 1000, start));
-  subject.answered(start + slot_recovery::timeout / 2);
-  CHECK_FALSE(start_recovery(subject, 5, 8, 1000, start + slot_recovery::timeout));
-  CHECK(start_recovery(subject, 7, 9, 1000, start + 2 * slot_recovery::timeout) == slot_recovery::range{7, 9});
+  slot_recovery::time_point later{std::chrono::hours{1}};
+  REQUIRE(start_recovery(subject, 5, 8, 1000));
+  CHECK_FALSE(start_recovery(subject, 5, 8, 1000, later));
+  SUBCASE("a slot stays in doubt") {
+    subject.on_slot_in_doubt(later);
+    CHECK_FALSE(start_recovery(subject, 5, 8, 1000, later));
+    CHECK(start_recovery(subject, 7, 9, 1000, later + slot_recovery::max_doubt_time) == slot_recovery::range{7, 9});
+  }
+  SUBCASE("its quorum has left") {
+    auto members = three_members();
+    members.add(configuration{{2, 3, 4}, {2, 3, 4}, {2, 3, 4}, 1}, 100);
+    CHECK(subject.start(100, 101, 1000, members, {2, 3}, later) == slot_recovery::range{100, 101});
+  }
 }
 
 TEST_CASE("no recovery starts for slots whose quorum is not connected") {

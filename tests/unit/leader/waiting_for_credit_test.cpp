@@ -18,10 +18,10 @@ TEST_CASE("waiting slots are released in order, as far as the credit allows") {
   waiting_for_credit subject;
   for (slot_number slot : {4u, 2u, 3u, 1u, 2u})
     subject.insert(1, slot);
-  CHECK(subject.take(2, 100, false, ten_bytes).empty());
-  CHECK(subject.take(1, 9, false, ten_bytes).empty());
-  CHECK(subject.take(1, 29, false, ten_bytes) == slots{1, 2});
-  CHECK(subject.take(1, 100, false, ten_bytes) == slots{3, 4});
+  CHECK(subject.take(2, 100, ten_bytes).empty());
+  CHECK(subject.take(1, 0, ten_bytes).empty());
+  CHECK(subject.take(1, 11, ten_bytes) == slots{1, 2});
+  CHECK(subject.take(1, 100, ten_bytes) == slots{3, 4});
   CHECK(subject.empty());
 }
 
@@ -29,16 +29,7 @@ TEST_CASE("a small p2a does not overtake a large p2a of a lower slot") {
   waiting_for_credit subject;
   subject.insert(1, 1);
   subject.insert(1, 2);
-  CHECK(subject.take(1, 50, false, [](slot_number slot) { return slot == 1 ? 100u : 10u; }).empty());
-}
-
-TEST_CASE("an idle acceptor gets one p2a regardless of its size") {
-  waiting_for_credit subject;
-  subject.insert(1, 1);
-  subject.insert(1, 2);
-  CHECK(subject.take(1, 5, true, ten_bytes) == slots{1});
-  CHECK(subject.take(1, 5, false, ten_bytes).empty());
-  CHECK(subject.take(1, 5, true, ten_bytes) == slots{2});
+  CHECK(subject.take(1, 50, [](slot_number slot) { return slot == 1 ? 100u : 10u; }) == slots{1});
 }
 
 TEST_CASE("a decided slot is removed for all acceptors") {
@@ -47,8 +38,8 @@ TEST_CASE("a decided slot is removed for all acceptors") {
   subject.insert(2, 1);
   subject.insert(2, 2);
   subject.erase(1);
-  CHECK(subject.take(1, 100, false, ten_bytes).empty());
-  CHECK(subject.take(2, 100, false, ten_bytes) == slots{2});
+  CHECK(subject.take(1, 100, ten_bytes).empty());
+  CHECK(subject.take(2, 100, ten_bytes) == slots{2});
   CHECK(subject.empty());
 }
 

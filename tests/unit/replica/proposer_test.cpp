@@ -128,18 +128,17 @@ TEST_CASE_FIXTURE(fixture, "a decision with an equal value in another message is
   CHECK(subject.collisions() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a proposal is retransmitted with backoff, and an unsent proposal is due at once") {
+TEST_CASE_FIXTURE(fixture, "a sent proposal causes reminders with backoff") {
   add(1);
   auto mine = propose();
   CHECK(subject.unsent().size() == 1);
-  CHECK(subject.due(now).size() == 1);
+  CHECK(subject.take_reminders(now).empty());
   subject.sent(mine->getSlot(), now);
+  for (int due_ms : {300, 900, 2100, 3300}) {
+    CHECK(subject.take_reminders(now + std::chrono::milliseconds{due_ms - 1}).empty());
+    CHECK(subject.take_reminders(now + std::chrono::milliseconds{due_ms}).size() == 1);
+  }
   CHECK(subject.unsent().empty());
-  CHECK(subject.due(now + std::chrono::milliseconds{299}).empty());
-  CHECK(subject.due(now + std::chrono::milliseconds{300}).size() == 1);
-  now += std::chrono::milliseconds{300};
-  subject.sent(mine->getSlot(), now);
-  CHECK(subject.due(now + std::chrono::milliseconds{599}).empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "an empty batch is proposed only to advance log time") {
@@ -166,7 +165,7 @@ TEST_CASE_FIXTURE(fixture, "proposals for slots that an installed snapshot cover
     now += proposer::max_wait;
   }
   subject.jump_to(2);
-  auto remaining = subject.due(now);
+  auto remaining = subject.unsent();
   REQUIRE(remaining.size() == 1);
   CHECK(remaining[0]->getSlot() == 2);
 }

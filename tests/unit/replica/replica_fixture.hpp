@@ -69,6 +69,15 @@ struct replica_fixture : actor_world {
   bool has_proposal() { return leader->has<propose_atom, message<schema::Pvalue>, uint64_t>(); }
   message<schema::Pvalue> proposal() { return std::get<1>(leader->take<propose_atom, message<schema::Pvalue>, uint64_t>()); }
 
+  /// Lets a peer answer all its reminders with Resend. Returns their number.
+  size_t ask_for_copies(probe& receiver) {
+    auto count = receiver->count<message<schema::Reminder>>();
+    for (size_t i = 0; i < count; ++i)
+      receiver.send(subject, resend_for(*std::get<0>(receiver->take<message<schema::Reminder>>()), 1));
+    run();
+    return count;
+  }
+
   int64_t number(const char* name) {
     probe asker{*this};
     asker.send(subject, status_atom_v);

@@ -21,7 +21,7 @@ TEST_CASE_FIXTURE(replica_fixture, "colocation: the replica on the active leader
 }
 
 TEST_CASE_FIXTURE(replica_fixture,
-                  "pending requests are forwarded to the new leader's replica in order, and retried with backoff") {
+                  "pending requests are forwarded to the new leader's replica in order, and again only on request") {
   start();
   leads(first_ballot);
   ask(1, {{"INCR", "n"}});
@@ -29,10 +29,10 @@ TEST_CASE_FIXTURE(replica_fixture,
   leads(second_ballot);
   CHECK(std::get<1>(other->take<forward_atom, message<schema::Request>, uint64_t>())->getCommands().getFirstCid() == 1);
   CHECK(std::get<1>(other->take<forward_atom, message<schema::Request>, uint64_t>())->getCommands().getFirstCid() == 2);
-  pass(std::chrono::milliseconds{400});
-  CHECK(other->count<forward_atom, message<schema::Request>, uint64_t>() == 2);
   pass(std::chrono::milliseconds{10000});
-  CHECK(other->count<forward_atom, message<schema::Request>, uint64_t>() <= 14);
+  CHECK_FALSE(other->has<forward_atom, message<schema::Request>, uint64_t>());
+  CHECK(ask_for_copies(other) == 5);
+  CHECK(other->count<forward_atom, message<schema::Request>, uint64_t>() == 2);
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "a decision under a lower ballot does not change the active leader") {
@@ -132,6 +132,7 @@ TEST_CASE_FIXTURE(replica_fixture, "the progress of one session does not postpon
     client.send(subject, request_of(session_of(2), slot - 1, {{"INCR", "m"}}));
     pass(std::chrono::milliseconds{100});
   }
+  ask_for_copies(other);
   size_t again = 0;
   while (other->has<forward_atom, message<schema::Request>, uint64_t>())
     again += std::get<1>(other->take<forward_atom, message<schema::Request>, uint64_t>())->getCommands().getSession() == session;
@@ -218,7 +219,7 @@ TEST_CASE_FIXTURE(replica_fixture, "an ack from a remote leader releases waiting
 
 namespace {
 
-/// Sends a heartbeat which reports that the disks of acceptors 1 and 2 are full, or that none is.
+/// Sends a `Leading` which reports that the disks of acceptors 1 and 2 are full, or that none is.
 void report_full(replica_fixture& fixture, bool full, ballot active = first_ballot) {
   builder<schema::Leading> leading;
   write(active, leading->initBallot());
@@ -295,6 +296,29 @@ TEST_CASE_FIXTURE(replica_fixture, "requests are accepted again when the report 
   }
   ask(1, {{"SET", "k", "1"}});
   CHECK_FALSE(client->has<message<schema::CommandReplies>>());
+}
+
+TEST_CASE_FIXTURE(replica_fixture, "the proposing replica asks for a request only if it lacks it and would take it") {
+  limits.waiting_limit_bytes = 4000;
+  start();
+  leads(first_ballot);
+  open();
+  auto wants_copy = [&](const message<schema::Request>& sent) {
+    other->inbox.clear();
+    other.send(subject, reminder_of(sent, 0));
+    run();
+    return other->has<message<schema::Resend>>();
+  };
+  auto first = request_of(session, 1, {{"INCR", "n"}});
+  CHECK(wants_copy(first));
+  CHECK(wants_copy(open_request(78)));
+  CHECK_FALSE(wants_copy(open_request(77)));
+  CHECK_FALSE(wants_copy(request_of(session, 2, {{"INCR", "n"}})));
+  CHECK_FALSE(wants_copy(request_of(session, 1, {{"SET", "k", std::string(5000, 'x')}})));
+  other.send(subject, forward_atom_v, first, uint64_t{0});
+  CHECK_FALSE(wants_copy(first));
+  decide(proposal());
+  CHECK_FALSE(wants_copy(first));
 }
 
 } // namespace synod::replica_routing_test

@@ -44,15 +44,15 @@ TEST_CASE_FIXTURE(replica_fixture, "a replica batches the requests that arrive w
   CHECK(proposal()->getValue().getRequests().size() == 3);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a proposal without a decision is sent again, but not with each tick") {
+TEST_CASE_FIXTURE(replica_fixture, "a proposal without a decision is sent again only if the leader asks for it") {
   start();
   leads(first_ballot);
   open();
   ask(1, {{"INCR", "n"}});
   auto sent = [&] { return leader->count<propose_atom, message<schema::Pvalue>, uint64_t>(); };
-  pass(std::chrono::milliseconds{200});
+  pass(std::chrono::milliseconds{1000});
   CHECK(sent() == 1);
-  pass(std::chrono::milliseconds{200});
+  CHECK(ask_for_copies(leader) == 2);
   CHECK(sent() == 2);
 }
 
@@ -205,17 +205,6 @@ TEST_CASE_FIXTURE(replica_fixture, "a transaction is performed completely if no 
   auto done = transaction(3, 1);
   REQUIRE(done->getReplies()[0].isArray());
   CHECK(done->getReplies()[0].getArray()[1].getInteger() == 3);
-}
-
-TEST_CASE_FIXTURE(replica_fixture, "a replica answers a stale leader's heartbeat with the higher ballot") {
-  start();
-  leads(first_ballot);
-  CHECK_FALSE(leader->has<message<schema::HigherBallot>>());
-  decide(1, {}, 0, second_ballot);
-  leads(first_ballot);
-  auto [higher] = leader->take<message<schema::HigherBallot>>();
-  CHECK(ballot_of(higher->getBallot()) == second_ballot);
-  CHECK(outside->reported("replica refused heartbeat: a higher ballot is active"));
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "a slot is free again if the new leader has not adopted a proposal for it") {

@@ -42,7 +42,8 @@ struct fixture : actor_world {
     return cids;
   }
   std::vector<uint64_t> again(bool proposes = false) {
-    subject.send_again(proposes, true, now);
+    for (auto& reminder : subject.take_reminders(proposes, true, now))
+      subject.on_resend(*reminder, true);
     return take();
   }
   void perform(uint64_t session, unsigned count = 1) {

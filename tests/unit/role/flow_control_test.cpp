@@ -6,47 +6,34 @@
 
 namespace synod::flow_control_test {
 
-TEST_CASE("above its limit, flow control admits one probe per second until an acknowledgement arrives") {
-  using std::chrono::milliseconds;
+TEST_CASE("flow control admits a message of any size while less than its limit is in flight") {
   flow_control to{100};
-  auto now = caf::actor_clock::time_point{} + std::chrono::hours{1};
   uint64_t ack_offset = 0;
-  CHECK(to.admit(60, now, ack_offset));
-  CHECK(to.admit(40, now, ack_offset));
-  CHECK(ack_offset == 100);
-  CHECK(to.admit(10, now, ack_offset));
-  CHECK_FALSE(to.admit(10, now + milliseconds{999}, ack_offset));
-  CHECK(ack_offset == 110);
-  CHECK(to.admit(10, now + milliseconds{1000}, ack_offset));
-  CHECK_FALSE(to.admit(10, now + milliseconds{1500}, ack_offset));
-  CHECK(to.unacknowledged_bytes() == 120);
+  CHECK(to.admit(99, ack_offset));
+  CHECK(to.admit(500, ack_offset));
+  CHECK_FALSE(to.admit(1, ack_offset));
+  CHECK(ack_offset == 599);
   to.received(1000); // Ignored, because it exceeds the bytes sent.
-  CHECK(to.unacknowledged_bytes() == 120);
+  CHECK(to.unacknowledged_bytes() == 599);
   to.received(ack_offset);
-  to.received(60); // Late.
-  CHECK(to.unacknowledged_bytes() == 0);
-  CHECK(to.admit(100, now + milliseconds{1500}, ack_offset));
+  to.received(99); // Late.
+  CHECK(to.credit_bytes() == 100);
 }
 
-TEST_CASE("above twice the limit, the pause between probes doubles until an acknowledgement arrives") {
-  using std::chrono::seconds;
+TEST_CASE("flow control asks for an acknowledgement after each second without one") {
+  using namespace std::chrono_literals;
   flow_control to{100};
-  auto now = caf::actor_clock::time_point{} + std::chrono::hours{1};
+  flow_control::time_point start{1h};
   uint64_t ack_offset = 0;
-  auto probes = [&](int for_seconds) {
-    int passed = 0;
-    for (int i = 0; i < for_seconds; ++i) {
-      passed += to.admit(100, now, ack_offset);
-      now += seconds{1};
-    }
-    return passed;
-  };
-  CHECK(probes(2) == 2); // One message within the limit, and one probe.
-  CHECK(probes(3600) <= 12);
-  CHECK(to.unacknowledged_bytes() <= 1400);
-  to.received(ack_offset - 150);
-  CHECK(to.unacknowledged_bytes() == 150);
-  CHECK(probes(4) >= 2);
+  to.admit(60, ack_offset);
+  CHECK_FALSE(to.take_question(start));
+  CHECK(to.take_question(start + 1s) == 60u);
+  CHECK_FALSE(to.take_question(start + 1999ms));
+  to.received(30);
+  CHECK_FALSE(to.take_question(start + 2s));
+  to.received(60);
+  CHECK_FALSE(to.take_question(start + 3s));
+  CHECK_FALSE(to.take_question(start + 1h));
 }
 
 TEST_CASE("an ack offset is returned once, and becomes urgent after 1 MiB") {

@@ -13,11 +13,8 @@ namespace {
 struct fixture : actor_world {
   peers<acceptor_actor> subject{100};
   probe first{*this}, second{*this};
-  caf::actor_clock::time_point now = caf::actor_clock::time_point{} + std::chrono::hours{1};
 
-  bool admit(node_id node, uint64_t bytes, uint64_t& ack_offset) {
-    return subject.find(node)->flow->admit(bytes, now, ack_offset);
-  }
+  bool admit(node_id node, uint64_t bytes, uint64_t& ack_offset) { return subject.find(node)->flow->admit(bytes, ack_offset); }
 };
 
 } // namespace
@@ -68,7 +65,7 @@ TEST_CASE_FIXTURE(fixture, "new credit is reported once, and only after a messag
   uint64_t ack_offset = 0;
   CHECK(admit(1, 90, ack_offset));
   CHECK_FALSE(subject.received(1, 0));
-  CHECK(admit(1, 50, ack_offset)); // A probe.
+  CHECK(admit(1, 50, ack_offset));
   CHECK_FALSE(admit(1, 50, ack_offset));
   CHECK_FALSE(subject.received(7, ack_offset));
   CHECK(subject.received(1, ack_offset));
