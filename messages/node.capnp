@@ -151,7 +151,7 @@ struct ProbeRound {
   # The time between two probes of a node. Rounds measure silence, because a paused process counts none.
   node @0 :UInt32;
   activeNodes @1 :List(UInt32); # this node, and the nodes from which bytes have arrived
-  hasMajority @2 :Bool;      # they include a quorum of acceptors
+  countsSilence @2 :Bool;    # they include a quorum of acceptors, so the silence of the others is not this node's fault
   maxSilentRounds @3 :UInt32; # a peer is lost after so many silent rounds
   isReplicaPaused @4 :Bool;  # the replica of this node is within a long command
   pausedMs @5 :UInt32;       # how long the commands of this node's clients have waited for a long command in this round

@@ -148,18 +148,18 @@ std::optional<uint64_t> client::submit(std::span<const std::string> words, bool 
 
 void client::start_timeout(bool is_query, caf::actor_clock::time_point now) {
   if (is_query && !session_.has_pending_reads())
-    query_wait_.resume(now);
+    query_wait_.resume(now - environment_->frozen_time(now));
   if (!is_query && session_.waiting() == 0)
-    request_wait_.resume(now);
+    request_wait_.resume(now - environment_->frozen_time(now));
 }
 
 std::vector<uint64_t> client::withdraw(const std::vector<uint64_t>& numbers) {
   if (numbers.empty())
     return {};
   if (session_.has_pending_reads())
-    query_wait_.pause(clock().now());
+    query_wait_.pause(running_time());
   if (session_.waiting() > 0)
-    request_wait_.pause(clock().now());
+    request_wait_.pause(running_time());
   return session_.withdraw(numbers);
 }
 
@@ -244,9 +244,9 @@ void client::fail(ticket origin, session_failure failure, std::string_view why) 
 void client::on_opened(const message<schema::Opened>& opened) {
   auto now = clock().now();
   if (opened->isLagging()) // The replica is lagging, so shorten the time until the next one is tried.
-    request_wait_.advance_to(options_.session.replica_timeout, now);
+    request_wait_.advance_to(options_.session.replica_timeout, running_time());
   else
-    request_wait_.restart(now);
+    request_wait_.restart(running_time());
   session_.on_opened(opened, now, *this);
   flush();
 }
@@ -263,7 +263,7 @@ void client::on_command_replies(const message<schema::CommandReplies>& replies) 
 void client::on_query_replies(const message<schema::QueryReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
   if (auto busy = replies->getBusy(); busy != schema::QueryReplies::Busy::NO) {
-    busy_at_ = clock().now();
+    busy_at_ = running_time();
     if (busy == schema::QueryReplies::Busy::PERFORMING)
       performing_at_ = busy_at_;
     return events_.delayed("operations", "the replica is busy");
@@ -276,7 +276,7 @@ void client::on_query_replies(const message<schema::QueryReplies>& replies) {
 }
 
 void client::note_reply(reply_stopwatch& wait) {
-  wait.restart(clock().now());
+  wait.restart(running_time());
   replica_timeout_ = options_.session.replica_timeout;
 }
 
@@ -297,7 +297,7 @@ caf::typed_response_promise<message<schema::Notifications>> client::on_subscribe
 }
 
 void client::send_subscription(pending_subscription& pending) {
-  pending.sent_at = clock().now();
+  pending.sent_at = running_time();
   if (replicas_.current())
     send(replicas_.current(), pending.request);
 }
@@ -345,9 +345,8 @@ void client::use_chosen_replica(const char* reason) {
   if (!replicas_.current())
     return events_.delayed("operations", "no replica is connected");
   events_.changed("using a replica", reason, {{"replica", node_ref{replicas_.node()}}});
-  auto now = clock().now();
-  request_wait_.restart(now);
-  query_wait_.restart(now);
+  request_wait_.restart(running_time());
+  query_wait_.restart(running_time());
   session_.begin();
   for (auto& [number, pending] : subscriptions_)
     send_subscription(pending);
@@ -395,7 +394,7 @@ void client::flush() {
 
 /// Returns whether some operation or subscription has had neither a reply nor a report of a busy replica for `length`.
 bool client::has_waited(time_point::duration length) const {
-  auto is_late = [&, now = clock().now()](time_point since, time_point busy) {
+  auto is_late = [&, now = running_time()](time_point since, time_point busy) {
     return now - std::clamp(busy, since, since + options_.session.max_busy_time) >= length;
   };
   return (session_.waiting() > 0 && is_late(request_wait_.started(), performing_at_))
@@ -408,9 +407,6 @@ bool client::has_waited(time_point::duration length) const {
 void client::check_replica() {
   auto now = clock().now();
   auto check_interval = options_.session.replica_timeout / 4;
-  // A long command may have blocked this thread, which then could not receive replies.
-  if (now - std::exchange(last_tick_, now) > client_tick_interval + options_.session.replica_timeout / 2)
-    busy_at_ = performing_at_ = now;
   if (has_waited(replica_timeout_)) {
     replica_timeout_ = std::min(2 * replica_timeout_, std::max(max_replica_timeout, options_.session.replica_timeout));
     leave_replica();
@@ -442,7 +438,9 @@ message<schema::RoleStatus> client::status() const {
 // -- requests and errors ----------------------------------------------------------
 
 client::options client_options_of(const role_context& context) {
-  return {context.self.node, {.lifetime = context.self.config->options_of("replica").duration("session-lifetime")}};
+  return {context.self.node,
+          {.replica_timeout = context.self.config->times().node_silence(),
+           .lifetime = context.self.config->options_of("replica").duration("session-lifetime")}};
 }
 
 message<schema::Operations> packed(const operation_writer& operations) {

@@ -57,7 +57,7 @@ public:
 
   struct session_options {
     /// How long to wait for a replica before trying the next one. Doubles after each timeout, up to 5 s.
-    std::chrono::milliseconds replica_timeout{1000};
+    std::chrono::milliseconds replica_timeout = timing{}.node_silence();
     std::chrono::milliseconds lifetime = std::chrono::hours{1}; ///< `session-lifetime` of [replica]
     size_t outstanding_limit_bytes = 16u << 20;                 ///< at most `waiting-limit` of [replica]
     size_t max_in_flight = 128;                                 ///< operations; a single request may exceed this
@@ -122,6 +122,8 @@ private:
     caf::actor_clock::time_point sent_at{};
   };
 
+  /// Returns the time that measures the silence of a replica.
+  time_point running_time() const { return environment_->running_time(clock()); }
   void start_timeout(bool is_query, caf::actor_clock::time_point now);
   reply_promise on_request(const operations& requested, bool is_query, std::optional<int64_t> timeout_ms = {});
   std::optional<std::string> check_operations(const operations& requested, size_t outstanding_bytes) const;
@@ -159,7 +161,6 @@ private:
   time_point busy_at_{};       // the replica's last report that it is reading or performing
   time_point performing_at_{}; // the same, only for performing
   time_point checked_at_{};
-  time_point last_tick_ = clock().now();
   time_point expires_at_ = time_point::max();
   std::chrono::milliseconds replica_timeout_;
   bool is_exiting_ = false;

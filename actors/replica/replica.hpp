@@ -52,12 +52,13 @@ public:
     uint64_t peer_limit_bytes;
     size_t waiting_limit_bytes; ///< applies separately to requests, reads and stored decisions
     synod::snapshots::options snapshots;
-    uint64_t snapshot_bytes_per_second;                   ///< rate limit for fetching a snapshot
-    size_t snapshot_chunk_bytes;                          ///< chunk size for serving a snapshot
-    std::function<replicated_state()> fresh_state;        ///< creates the state before slot 1
-    std::chrono::milliseconds compare_interval{0};        ///< minimum time between routine comparisons; 0: none
-    std::chrono::milliseconds leader_silence_limit{2000}; ///< without a heartbeat for this time, the replica reports no leader
-    std::map<std::string, int64_t> file_options{};        ///< the cluster file's values for `machine_limits::changeable_options`
+    uint64_t snapshot_bytes_per_second;            ///< rate limit for fetching a snapshot
+    size_t snapshot_chunk_bytes;                   ///< chunk size for serving a snapshot
+    std::function<replicated_state()> fresh_state; ///< creates the state before slot 1
+    std::chrono::milliseconds compare_interval{0}; ///< minimum time between routine comparisons; 0: none
+    timing times{};
+    std::chrono::milliseconds lease{0};            ///< of [leader]; delays elections
+    std::map<std::string, int64_t> file_options{}; ///< the cluster file's values for `machine_limits::changeable_options`
 
     /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.
     decisions::limits decision_limits() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }
@@ -217,7 +218,7 @@ private:
   node_set connected_acceptors_; // the nodes of `acceptors_`
   node_actor node_;
   pending_acks acks_; // to be sent
-  active_leader leader_{options_.node, options_.leader_silence_limit, events_};
+  active_leader leader_{options_.node, options_.times.role_silence() + options_.lease, events_};
   clients clients_{options_.peer_limit_bytes};
   client_outbox outbox_{clock(), clients_, events_};
 

@@ -10,7 +10,6 @@
 namespace synod {
 
 replica::options replica_options(const role_context& context) {
-  constexpr std::chrono::milliseconds election_margin{1500};
   auto& own = context.options;
   auto& config = *context.self.config;
   auto file_options = config.ignored_machine_options;
@@ -31,7 +30,8 @@ replica::options replica_options(const role_context& context) {
             return replicated_state{here.lock()->make_state_machine(), session_table{lifetime.count()}, 0, 1, members, window};
           },
           own.duration("compare-interval"),
-          config.election_time() + election_margin,
+          config.times(),
+          config.options_of("leader").duration("lease"),
           std::move(file_options)};
 }
 

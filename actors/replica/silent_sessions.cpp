@@ -14,7 +14,7 @@ bool silent_sessions::on_alive(schema::Alive::Reader alive) {
 }
 
 std::vector<uint64_t> silent_sessions::end_round(schema::ProbeRound::Reader round, const session_table& sessions) {
-  if (!round.getHasMajority())
+  if (!round.getCountsSilence())
     return {};
   std::set<uint64_t> in_use;
   for (auto& [node, report] : gateways_) {

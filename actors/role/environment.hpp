@@ -55,11 +55,14 @@ public:
   virtual std::chrono::nanoseconds boot_clock() const = 0;
 
   /// Returns the total time for which this process was paused or its loop was blocked. A role subtracts it from its clock when it
-  /// measures the silence of others, because it could not receive their messages in that time.
-  virtual std::chrono::nanoseconds frozen_time() const { return {}; }
+  /// measures the silence of others, because it could not receive their messages in that time. `now` is the actor's time.
+  virtual std::chrono::nanoseconds frozen_time(caf::actor_clock::time_point /*now*/) const { return {}; }
 
-  /// Returns the time of an actor's clock without `frozen_time`.
-  caf::actor_clock::time_point running_time(const caf::actor_clock& clock) const { return clock.now() - frozen_time(); }
+  /// Returns the time of an actor's clock without `frozen_time`. This time never goes back.
+  caf::actor_clock::time_point running_time(const caf::actor_clock& clock) const {
+    auto now = clock.now();
+    return now - frozen_time(now);
+  }
 
   /// Returns a random number for seeding a generator. In the simulator, the numbers are reproducible.
   virtual uint64_t random() = 0;

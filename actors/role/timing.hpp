@@ -44,14 +44,37 @@ struct timing {
 
   // -- nodes and sessions
 
+  /// The length of a round, in which a node probes its peers, and a gateway reports that its session is in use.
+  static constexpr milliseconds probe_interval{200};
+  /// Returns the silence after which a node is lost. The replicas then close its gateway's session, and clients leave its
+  /// replica.
+  constexpr milliseconds node_silence() const { return std::max(2 * min_timeout, 5 * probe_interval); }
+  constexpr unsigned silent_rounds() const { return static_cast<unsigned>(node_silence() / probe_interval); }
+  /// Returns the silence after which a replica has no leader, and a gateway no answering replica. This time covers an election.
+  constexpr milliseconds role_silence() const { return node_silence() + 5 * probe_interval; }
+  /// Returns for how long the answer to a probe keeps a node ready, from the moment when the probe was sent.
+  constexpr milliseconds probe_lifetime() const { return role_silence() + 2 * probe_interval; }
+
+  // A link is closed after these times. They are fixed, because the transport also serves programs without a cluster file.
+  static constexpr milliseconds link_heartbeat{500};            ///< an idle link sends a byte after this time
+  static constexpr std::chrono::seconds link_unacknowledged{3}; ///< the peer's host has acknowledged no byte
+  static constexpr std::chrono::seconds link_silence{20};       ///< the peer's process has sent no byte
+
   /// Returns whether the times have the order that the protocol needs. The check of the cluster file ensures that.
   constexpr bool is_ordered() const {
     return ping_interval < support()  // Support lasts from one heartbeat to the next.
            && support() < min_timeout // Acceptors have lost a dead leader when the first question arrives.
-           && min_timeout <= max_timeout;
+           && min_timeout <= max_timeout
+           && min_timeout < silent_rounds() * probe_interval // A new leader can close the session of the old one's node in time.
+           && node_silence() < role_silence()                // A node notices that it is cut off before it blames a role.
+           && role_silence() + probe_interval < probe_lifetime() // A node stays ready during an election.
+           && link_heartbeat < link_unacknowledged && link_unacknowledged < link_silence;
   }
 };
 
 static_assert(timing{}.is_ordered());
+// The extremes that the cluster file allows.
+static_assert(timing{timing::milliseconds{10}, timing::milliseconds{20}}.is_ordered());
+static_assert(timing{std::chrono::seconds{10}, std::chrono::seconds{60}, std::chrono::seconds{60}}.is_ordered());
 
 } // namespace synod

@@ -1,6 +1,7 @@
 // The bytes of a connection with another process.
 #pragma once
 
+#include "synod/actors/role/timing.hpp"
 #include "synod/actors/transport/loop_scheduler.hpp"
 #include "synod/actors/transport/peer_connection.hpp"
 
@@ -39,9 +40,9 @@ public:
   static constexpr size_t turn_bytes = 1u << 20;
   static constexpr size_t busy_turn_bytes = 64u << 10;
   static constexpr int max_delayed_turns = 8;
-  static constexpr std::chrono::milliseconds heartbeat{500};
-  static constexpr std::chrono::seconds max_silence{20};
-  static constexpr std::chrono::seconds max_unacknowledged{3};
+  static constexpr auto heartbeat = timing::link_heartbeat;
+  static constexpr auto max_silence = timing::link_silence;
+  static constexpr auto max_unacknowledged = timing::link_unacknowledged;
 
   ~link_socket() override;
 

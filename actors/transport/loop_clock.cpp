@@ -67,7 +67,7 @@ void loop_clock::cancel_all() {
 
 // -- expiry -------------------------------------------------------------------
 
-void loop_clock::advance() {
+std::chrono::nanoseconds loop_clock::advance() {
   std::vector<loop_task> taken;
   {
     std::lock_guard guard{mutex_};
@@ -75,11 +75,14 @@ void loop_clock::advance() {
   }
   for (auto& timeout : taken)
     timeout();
-  if (wakes_at_ <= now()) {
+  std::chrono::nanoseconds freeze{0};
+  if (auto woken = now(); wakes_at_ <= woken) {
+    freeze = freezes_.resume(woken);
     wakes_at_ = time_point::max();
     trigger_expired_timeouts();
   }
   wake_when_due();
+  return freeze;
 }
 
 /// Only moves the timer to an earlier time. A cancelled deadline therefore causes one harmless wake-up.
@@ -87,6 +90,7 @@ void loop_clock::wake_when_due() {
   if (schedule_.empty() || schedule_.begin()->first >= wakes_at_)
     return;
   wakes_at_ = schedule_.begin()->first;
+  freezes_.expect(std::max(wakes_at_, now()));
   wake_at_(wakes_at_);
 }
 

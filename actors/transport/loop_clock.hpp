@@ -1,6 +1,8 @@
 // Timeouts and delayed messages of the actors of one loop.
 #pragma once
 
+#include "synod/actors/role/internal/freeze_detector.hpp"
+
 #include <caf/detail/simple_actor_clock.hpp>
 #include <caf/detail/unique_function.hpp>
 
@@ -25,7 +27,12 @@ public:
   /// Drops all timeouts and delayed messages. Call it after the loop has stopped.
   void stop();
   /// Runs the calls queued by other threads, and sends the messages that are due. Call it in the loop's thread.
-  void advance();
+  /// Returns the length of the freeze that has delayed them, or 0.
+  std::chrono::nanoseconds advance();
+  /// See `environment::frozen_time`. Returns 0 in other threads.
+  std::chrono::nanoseconds frozen_time(time_point at) const {
+    return in_loop_() ? freezes_.frozen_time(at) : std::chrono::nanoseconds{0};
+  }
 
   void set_ordinary_timeout(time_point when, caf::abstract_actor* owner, caf::atom_value type, uint64_t id) override;
   void set_request_timeout(time_point when, caf::abstract_actor* owner, caf::message_id id) override;
@@ -50,6 +57,7 @@ private:
 
   // used only by the loop's thread
   time_point wakes_at_ = time_point::max();
+  freeze_detector freezes_;
 
   std::mutex mutex_;
   std::vector<loop_task> queued_; // by other threads

@@ -1,5 +1,7 @@
 #include "synod/actors/transport/loop_scheduler.hpp"
 
+#include <spdlog/fmt/fmt.h>
+
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
@@ -86,7 +88,7 @@ loop_scheduler::loop_scheduler(caf::actor_system& system)
   poll_readable(alarm_, alarm_fd_, [](uv_poll_t* poll, int, int) {
     auto& self = *static_cast<loop_scheduler*>(poll->data);
     drain_counter(self.alarm_fd_); // Reads nothing if the timer was set again in the meantime.
-    self.clock_.advance();
+    self.run_timers();
   });
 }
 
@@ -272,10 +274,21 @@ void loop_scheduler::take_arrived() {
   }
   for (auto& task : posted)
     task();
-  clock_.advance();
+  run_timers();
 }
 
 // -- time -----------------------------------------------------------------------
+
+void loop_scheduler::run_timers() {
+  auto freeze = std::chrono::ceil<std::chrono::milliseconds>(clock_.advance());
+  if (freeze.count() == 0)
+    return;
+  auto* blocker = activity_.blocker.exchange(nullptr);
+  if (freeze > max_quiet_freeze_.load())
+    warn(fmt::format(
+      "this process was paused or overloaded for {} ms, which can cause elections; check the host's load and slow commands{}{}",
+      freeze.count(), blocker ? "; running_role=" : "", blocker ? blocker : ""));
+}
 
 /// Replaces the previous deadline. Uses a relative time, because the actor clock and the timerfd may have different epochs.
 void loop_scheduler::wake_at(caf::actor_clock::time_point when) {

@@ -65,6 +65,8 @@ public:
   /// Sets the receiver of warnings, which must be thread-safe. Earlier warnings are dropped.
   void on_warning(std::function<void(const std::string& warning)> sink);
   void warn(const std::string& warning);
+  /// Makes the loop warn after each freeze that is longer than `limit`.
+  void warn_of_freezes(std::chrono::milliseconds limit) { max_quiet_freeze_ = limit; }
 
   // In the loop:
   uv_loop_t& loop() { return loop_; }
@@ -97,6 +99,7 @@ private:
   /// Returns whether the next turn probably costs less than a poll.
   bool is_next_turn_short() const { return !ready_.empty() && ready_.size() <= short_turn_actors && !is_overloaded_; }
   void take_arrived();
+  void run_timers();
   void wake_at(caf::actor_clock::time_point when);
   void poll_readable(uv_poll_t& handle, int descriptor, uv_poll_cb then);
   template <class Add>
@@ -124,6 +127,7 @@ private:
   bool ended_ = false;
 
   // from other threads
+  std::atomic<std::chrono::milliseconds> max_quiet_freeze_{std::chrono::milliseconds::max()};
   std::mutex mutex_;
   std::function<void(const std::string& warning)> warning_sink_;
   std::vector<caf::resumable*> arrived_;

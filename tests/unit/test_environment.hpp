@@ -25,7 +25,7 @@ public:
   caf::actor_system& system() override { return system_; }
   int64_t wall_clock_us() const override { return wall_clock_ms * 1000; }
   std::chrono::nanoseconds boot_clock() const override { return boot_time; }
-  std::chrono::nanoseconds frozen_time() const override { return frozen; }
+  std::chrono::nanoseconds frozen_time(caf::actor_clock::time_point) const override { return frozen; }
   uint64_t random() override { return ++randoms_; }
   disk& files() override { return *files_; }
   const std::filesystem::path& data_directory() const override { return directory_; }

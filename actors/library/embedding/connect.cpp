@@ -23,6 +23,7 @@ public:
   caf::actor_system& system() override { return system_; }
   uint64_t random() override { return uint64_t{std::random_device{}()} << 32 | std::random_device{}(); }
   spdlog::logger& log() override { return *log_; }
+  std::chrono::nanoseconds frozen_time(caf::actor_clock::time_point now) const override { return clock_.frozen_time(now); }
   /// The actor stops, and its calls fail. The process has no data that could be damaged.
   void fatal(const std::string& why) override { log_->critical("{}; the client has stopped", why); }
 
@@ -37,6 +38,7 @@ private:
   [[noreturn]] static void unsupported() { throw std::logic_error{"a client has no clocks, files, ports or state machine"}; }
 
   caf::actor_system& system_;
+  const loop_clock& clock_ = loop_scheduler::of(system_).clock();
   std::shared_ptr<spdlog::logger> log_;
 };
 

@@ -5,27 +5,20 @@
 
 namespace synod {
 
-void health_history::on_timer(time_point now) {
-  if (now - std::exchange(timer_at_, now) >= health_probes::lifetime - health_probes::interval) {
-    majority_at_ = now;
-    leader_at_ = now;
-  }
-}
-
 bool health_history::note(schema::Health::Reader health, time_point now) {
   if (health.getHasMajority())
     majority_at_ = now;
   if (health.getLeader().size() > 0)
     leader_at_ = now;
   // After a start, the other nodes need some time to connect.
-  auto patience = has_majority_ ? 2 * health_probes::interval : absence_warning_delay;
+  auto patience = has_majority_ ? 2 * timing::probe_interval : absence_warning_delay;
   if (!health.getHasMajority() && now - majority_at_ < patience)
     return false;
   return std::exchange(has_majority_, health.getHasMajority()) != health.getHasMajority();
 }
 
 status_entries health_history::describe(schema::Health::Reader health, const configuration& members, size_t answering,
-                                        time_point now) const {
+                                        std::chrono::milliseconds uptime, time_point now) const {
   status_entries all;
   all.flag("ready", why_unready(health).empty(), "Whether this node can serve reads now (/readyz)")
     .flag("ready for writes", why_unready(health, true).empty(), "Whether writes are accepted too (/readyz?write)")
@@ -36,13 +29,13 @@ status_entries health_history::describe(schema::Health::Reader health, const con
     .gauge("members limit", configuration::max_nodes, "Limit for the nodes of a configuration")
     .gauge("acceptors", members.acceptors().size(), "Acceptors in the latest configuration")
     .gauge("answering acceptors", answering, "Acceptors that have answered a recent probe")
-    .gauge("uptime ms", uptime(now), "Time since the roles have started");
+    .gauge("uptime ms", uptime, "Time since the roles have started");
   all.problem("no-majority", !health.getHasMajority() && now - majority_at_ >= absence_warning_delay,
               "no majority of acceptors answers this node; start or reconnect the missing acceptors");
   all.problem("no-leader", needs_leader_ && health.getLeader().size() == 0 && now - leader_at_ >= absence_warning_delay,
               "this node knows no active leader; check that a majority of acceptors is running and connected");
   all.problem(
-    "role-unready", health.hasRoleObstacle() && uptime(now) >= absence_warning_delay,
+    "role-unready", health.hasRoleObstacle() && uptime >= absence_warning_delay,
     fmt::format("this node is unready because of {}; see the documentation of that role", health.getRoleObstacle().cStr()));
   return all;
 }

@@ -7,31 +7,26 @@
 namespace synod {
 
 /// Decides when the momentary results of `health_probes` have lasted long enough to be logged, or to be reported as problems.
+/// All times are `environment::running_time`, so that a pause of this process does not count as an absence of the others.
 class health_history {
 public:
   using time_point = health_probes::time_point;
 
   health_history(const node_description& self, time_point now)
-    : needs_leader_{self.has("replica") || self.serves_clients()}, started_{now} {}
+    : needs_leader_{self.has("replica") || self.serves_clients()}, majority_at_{now}, leader_at_{now} {}
 
-  /// Call it every `health_probes::interval`, so that a pause of this process does not count as an absence of the others.
-  void on_timer(time_point now);
   /// Returns whether the caller should log that the majority is lost or back.
   bool note(schema::Health::Reader health, time_point now);
 
-  std::chrono::milliseconds uptime(time_point now) const {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(now - started_);
-  }
   /// Returns the node's status entries. `answering` is the number of acceptors that have answered a recent probe.
-  status_entries describe(schema::Health::Reader health, const configuration& members, size_t answering, time_point now) const;
+  status_entries describe(schema::Health::Reader health, const configuration& members, size_t answering,
+                          std::chrono::milliseconds uptime, time_point now) const;
 
 private:
   bool needs_leader_;
-  time_point started_;
-  time_point timer_at_ = started_;
-  time_point majority_at_ = started_; // when a majority last answered, or when the process started or resumed
-  time_point leader_at_ = started_;   // likewise for the heartbeats of a leader
-  std::optional<bool> has_majority_;  // as last logged
+  time_point majority_at_;           // when a majority last answered, or when the process started
+  time_point leader_at_;             // likewise for the heartbeats of a leader
+  std::optional<bool> has_majority_; // as last logged
 };
 
 } // namespace synod

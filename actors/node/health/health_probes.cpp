@@ -11,11 +11,11 @@ namespace synod {
 namespace {
 
 /// The timer may fire slightly less than an interval after the previous probe.
-constexpr auto min_probe_pause = health_probes::interval / 2;
+constexpr auto min_probe_pause = timing::probe_interval / 2;
 
 /// After so many rounds without service from the local replica, the other replicas get probes too.
 constexpr unsigned max_failed_rounds = 3;
-/// Leaving a slow replica costs the commands in flight. With `lifetime`, these rounds exceed the default request-timeout.
+/// Leaving a slow replica costs the commands in flight. With a probe's lifetime, these rounds exceed the default request-timeout.
 constexpr unsigned max_slow_rounds = 15;
 
 /// The round of a probe is the time when it was sent, so a late reply needs no stored state.
@@ -101,7 +101,7 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
   auto round = health->initRound();
   round.setNode(self_.id);
   write_nodes(active, round.initActiveNodes(static_cast<unsigned>(active.size())));
-  round.setHasMajority(members.quorum().satisfied_by(active));
+  round.setCountsSilence(members.quorum().satisfied_by(active));
   round.setMaxSilentRounds(links_.max_silent_rounds());
   count_pauses(active, *health, now);
   return health.finish();
@@ -113,11 +113,11 @@ void health_probes::count_pauses(const node_set& active, schema::Health::Builder
     if (!replica.is_paused || !active.contains(node))
       continue;
     if (replica.confirmed)
-      replica.confirmed = std::min(now, *replica.confirmed + interval);
+      replica.confirmed = std::min(now, *replica.confirmed + timing::probe_interval);
     if (node == self_.id)
       health.getRound().setIsReplicaPaused(true);
     if (node == self_.id || node == health.getLastLeader() || !self_.has("replica"))
-      health.getRound().setPausedMs(interval.count());
+      health.getRound().setPausedMs(timing::probe_interval.count());
   }
 }
 
@@ -130,7 +130,7 @@ void health_probes::on_round_of_peer(schema::ProbeRound::Reader round) {
 void health_probes::on_highest(schema::Highest::Reader highest, time_point now) {
   auto found = acceptors_.find(highest.getAcceptor());
   time_point sent{time_point::duration{static_cast<time_point::rep>(highest.getRound())}};
-  if (found == acceptors_.end() || sent > now || sent < now - lifetime || sent < found->second.confirmed)
+  if (found == acceptors_.end() || sent > now || sent < now - lifetime_ || sent < found->second.confirmed)
     return;
   found->second.confirmed = sent;
   found->second.can_vote = !highest.getCannotVote();
@@ -189,13 +189,13 @@ bool health_probes::is_usable(const replica_state& replica, const configuration&
 }
 
 /// Returns whether the replica answers reads and can pass writes on.
-bool health_probes::serves(const replica_state& replica, time_point now) {
+bool health_probes::serves(const replica_state& replica, time_point now) const {
   return is_recent(replica.confirmed, now) && replica.report && replica.report->getHasLeader() && !is_quarantined(replica);
 }
 
 /// A node without a replica needs no link to acceptors while another node's replica serves it.
 bool health_probes::is_cut_off(const configuration& members, time_point now) const {
-  auto linked = select_nodes(members.acceptors(), [this](node_id node) { return !links_.is_lost(node); });
+  auto linked = links_.reachable(members.acceptors());
   return !members.quorum().satisfied_by(linked) && (self_.has("replica") || !serving_replica(members, now));
 }
 

@@ -14,17 +14,17 @@
 namespace synod {
 
 /// Plans a node's probes, and judges its health from their answers. The state of links would not suffice, because a frozen peer
-/// stays connected for 20 s. Every `interval`, there are two kinds of probes:
+/// stays connected for 20 s. In each round, there are two kinds of probes:
 ///
 /// - AskHighest to each acceptor. The replies show whether a majority answers, and how many acceptors the cluster can spare. A
 ///   read alone would not show that, because it needs only a quorum, and with a lease no acceptor at all.
 /// - A read at the local replica, which shares its read round with the reads of clients. A node with clients also reads at the
 ///   other replicas if it has no replica, or one that does not serve.
 ///
-/// An answer counts for `lifetime` from the moment when its probe was sent. A node therefore turns unready within that time, and
-/// stays ready during pauses of up to `lifetime - interval`, such as an election. If the cluster file makes elections longer, a
-/// read counts for that much longer, but only while a majority answers. A read does not age during a long command, or one
-/// script would make all nodes unready.
+/// An answer counts for `timing::probe_lifetime` from the moment when its probe was sent. A node therefore turns unready within
+/// that time, and stays ready during shorter pauses, such as an election. A lease makes elections longer, so a read counts for
+/// that much longer, but only while a majority answers. A read does not age during a long command or the transfer of large
+/// values, or one command would make all nodes unready.
 ///
 /// Late answers only make the node *busy*. The node is *cut off* if its links to a majority are lost (`link_watch`).
 ///
@@ -34,8 +34,6 @@ class health_probes {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  static constexpr std::chrono::milliseconds interval{200};
-  static constexpr std::chrono::milliseconds lifetime{2400};
   static constexpr std::chrono::seconds retry_pause{10};
 
   struct probe {
@@ -43,19 +41,19 @@ public:
     caf::message content;
   };
 
-  /// `election_time` is the time after which another leader may replace a silent one.
-  /// `min_timeout` is the part of it without a lease. A link may be silent for twice that time, and at least for a second.
-  health_probes(node_description self, std::chrono::milliseconds election_time, std::chrono::milliseconds min_timeout)
+  /// `lease` is the option of [leader], which delays elections.
+  health_probes(node_description self, timing times, std::chrono::milliseconds lease)
     : self_{std::move(self)},
-      read_lifetime_{std::max(lifetime, lifetime - default_election_time + election_time)},
-      links_{static_cast<unsigned>(2 * std::max(min_timeout, default_election_time) / interval)} {}
+      lifetime_{times.probe_lifetime()},
+      read_lifetime_{lifetime_ + lease},
+      links_{times.silent_rounds()} {}
 
   /// Call for each role that becomes reachable or unreachable, including the local ones.
   void on_peer(const peer& change);
-  /// Returns the probes to send now. Call it every `interval`, and after `on_peer` and `on_read`.
+  /// Returns the probes to send now. Call it in each round, and after `on_peer` and `on_read`.
   std::vector<probe> due(time_point now);
 
-  /// Call it every `interval`. `active` has this node, and those from which bytes have arrived since the previous call.
+  /// Call it in each round. `active` has this node, and those from which bytes have arrived since the previous call.
   /// Returns the result of `judge`, with the round.
   message<schema::Health> end_round(const configuration& members, const node_set& active, time_point now);
   void on_round_of_peer(schema::ProbeRound::Reader round);
@@ -75,10 +73,11 @@ public:
     return replicas_.contains(self_.id) ? replicas_.at(self_.id).answered : std::nullopt;
   }
 
+  const link_watch& links() const { return links_; }
   /// Returns the acceptors of `members` that have answered recently.
   node_set answering(const configuration& members, time_point now) const;
 
-  /// `members` is the latest configuration. `linked` has the nodes whose links have carried something recently; it matters only
+  /// `members` is the latest configuration. `linked` has the reachable nodes; it matters only
   /// for nodes without an acceptor.
   message<schema::Health> judge(const configuration& members, const node_set& linked, time_point now) const;
 
@@ -104,12 +103,10 @@ private:
     unsigned slow_rounds = 0;            // the same, while another replica did
   };
 
-  static constexpr std::chrono::milliseconds default_election_time{500};
-
-  static bool is_recent(const std::optional<time_point>& sent, time_point now) { return sent && now - *sent < lifetime; }
+  bool is_recent(const std::optional<time_point>& sent, time_point now) const { return sent && now - *sent < lifetime_; }
   static bool is_quarantined(const replica_state& replica) { return replica.report && replica.report->getQuarantined(); }
   bool is_usable(const replica_state& replica, const configuration& members, time_point now) const;
-  static bool serves(const replica_state& replica, time_point now);
+  bool serves(const replica_state& replica, time_point now) const;
   bool is_cut_off(const configuration& members, time_point now) const;
   bool needs_other_replicas() const;
   void count_pauses(const node_set& active, schema::Health::Builder health, time_point now);
@@ -123,6 +120,7 @@ private:
   void write_health(schema::Health::Builder health, const configuration& members, const node_set& linked, time_point now) const;
 
   node_description self_;
+  std::chrono::milliseconds lifetime_;
   std::chrono::milliseconds read_lifetime_;
   link_watch links_;
   std::map<node_id, acceptor_state> acceptors_;

@@ -45,6 +45,14 @@ public:
       return rounds_ >= startup_rounds;
     return std::max(found->second.silent_rounds, found->second.one_way_rounds) >= max_silent_rounds_;
   }
+  /// Returns those of `nodes` that are not lost.
+  node_set reachable(const node_set& nodes) const {
+    node_set found;
+    for (auto node : nodes)
+      if (!is_lost(node))
+        found.insert(node);
+    return found;
+  }
   unsigned max_silent_rounds() const { return max_silent_rounds_; }
 
 private:

@@ -34,10 +34,10 @@ bool link_table::leads_to(node_id other, const caf::strong_actor_ptr& actor) con
   return connection_to(other) && connection_to(other)->actor == actor;
 }
 
-node_set link_table::reachable(time_point active_since, time_point now) const {
+node_set link_table::active_since(time_point since, time_point now) const {
   node_set found{self_.id};
   for (auto& [other, link] : links_)
-    if (link.connection() && transport_.silence_of(link.connection()->actor) <= now - active_since)
+    if (link.connection() && transport_.silence_of(link.connection()->actor) <= now - since)
       found.insert(other);
   return found;
 }

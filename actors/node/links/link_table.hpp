@@ -46,9 +46,9 @@ public:
   /// Returns null unless the link is up.
   const peer_link::up* connection_to(node_id other) const;
   bool leads_to(node_id other, const caf::strong_actor_ptr& actor) const;
-  /// Returns this node and the connected peers that have sent something since `active_since`. A frozen process stays connected
+  /// Returns this node and the connected peers that have sent something after `since`. A frozen process stays connected
   /// for a while, so a connection alone proves little.
-  node_set reachable(time_point active_since, time_point now) const;
+  node_set active_since(time_point since, time_point now) const;
   /// Returns the node actors of the connected members.
   std::vector<caf::strong_actor_ptr> connected_members() const;
   /// Returns the connected joiners of that name, with the descriptions under which they can become members.

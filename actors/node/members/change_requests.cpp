@@ -100,7 +100,7 @@ private:
   void raise_version();
 
   bool is_patient() const { return waited_ < grace_period; }
-  auto active_since() const { return node_.now - std::min<std::chrono::milliseconds>(waited_, grace_period); }
+  auto active_since() const { return node_.now - waited_; }
   void wait(const std::string& text) { reply_->setText(text); }
   void wait_or_refuse(const std::string& why);
   void finish(outcome result, const std::string& text) {
@@ -158,7 +158,7 @@ void change_answer::apply(const configuration& file) {
     return finish(std::ranges::count(plan, kind::obstacle, &planned_change::what) > 0 ? outcome::REFUSED : outcome::DONE, text);
   node_set lost; // The operator removes these members next, and that command waits for enough snapshots.
   for (auto& entry : node_.latest().nodes())
-    if (!file.find(entry.name) && !node_.reachable().contains(entry.id))
+    if (!file.find(entry.name) && !node_.connected().contains(entry.id))
       lost.insert(entry.id);
   await_snapshots(lost, text);
 }
@@ -190,7 +190,7 @@ void change_answer::admit(const planned_change& step) {
   if (auto* old = node_.latest().find(name)) {
     if (node_.has_voted_as_copy(old->id)) // Scripts repeat apply, so it must not end this alarm.
       return finish(outcome::REFUSED, voting_copy_error(name));
-    if ((is_patient() ? node_.reachable() : node_.reachable(active_since())).contains(old->id))
+    if ((is_patient() ? node_.connected() : node_.reachable()).contains(old->id))
       return wait_or_refuse(fmt::format("the old node {} at {}:{} still answers: stop it, or give the new node another name",
                                         name, old->host, old->port));
   }

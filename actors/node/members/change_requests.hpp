@@ -1,6 +1,7 @@
 // Both sides of a request of synod-ctl, and the checks before every change of members.
 #pragma once
 
+#include "synod/actors/node/health/link_watch.hpp"
 #include "synod/actors/node/links/link_table.hpp"
 #include "synod/actors/node/storage/peer_identities.hpp"
 
@@ -14,13 +15,16 @@ struct change_context {
   const node_description& self;
   const membership& members;
   const link_table& links;
+  const link_watch& watch;
   const peer_identities& known;
   time_point now{};
   message<schema::Performed> report{};   ///< the local replica's latest report; null before the first one
   std::optional<time_point> last_read{}; ///< when the latest read that the local replica has answered was sent
   cluster_version newest{};              ///< the newest version that this program supports
 
-  node_set reachable(time_point active_since = {}) const { return links.reachable(active_since, now); }
+  node_set connected() const { return links.active_since({}, now); }
+  /// Returns the connected nodes that are not lost, and have sent something after `since`.
+  node_set reachable(time_point since = {}) const { return watch.reachable(links.active_since(since, now)); }
   const configuration& latest() const { return members.all().latest(); }
   bool has_voted_as_copy(node_id other) const { return known.find(other) && known.find(other)->has_voted_as_copy; }
   slot_number slot_out() const { return report ? report->getBelow() : 1; }
@@ -43,10 +47,10 @@ struct change_obstacle {
   std::string text;
 };
 
-/// Returns why `next` must not be proposed, or `nullopt`. A connected node may be frozen, so only nodes count that have sent
-/// something since `active_since`.
+/// Returns why `next` must not be proposed, or `nullopt`. Only reachable nodes count. An operator may have just stopped one,
+/// so a request passes its start as `active_since`.
 std::optional<change_obstacle> obstacle_to(const configuration& next, const change_context& node,
-                                           change_context::time_point active_since);
+                                           change_context::time_point active_since = {});
 
 /// Returns the message that makes the local replica propose `next`. The replica may drop it.
 caf::message proposal_of(const configuration& next);

@@ -6,8 +6,6 @@
 
 namespace synod {
 
-constexpr std::chrono::seconds max_silence_for_healing{2}; // Healthy peers send five probes in a second.
-
 healing::step healing::on_tick(const change_context& node) {
   waiting_.clear();
   step next;
@@ -15,7 +13,7 @@ healing::step healing::on_tick(const change_context& node) {
     return next;
   for (auto& old : node.latest().nodes()) {
     auto joiners = node.links.joiners_named(old.name);
-    if (joiners.empty() || node.reachable().contains(old.id))
+    if (joiners.empty() || node.connected().contains(old.id))
       continue;
     next.to_dial.push_back(old.id);
     auto dialled = std::ranges::find(joiners, node.links.found_instead_of(old.id), &member::id);
@@ -40,11 +38,11 @@ std::optional<healing::delay> healing::delay_of(const member& old, const member&
                        "synod-ctl apply"};
   if (node.links.found_instead_of(old.id) != successor.id) // Any process can announce an address.
     return delay{false, fmt::format("it must first answer at {}:{}; if it runs elsewhere, stop it", old.host, old.port)};
-  if (auto obstacle = obstacle_to(with_member(node.latest(), successor), node, node.now - max_silence_for_healing))
+  if (auto obstacle = obstacle_to(with_member(node.latest(), successor), node))
     return delay{obstacle->what != change_obstacle::kind::lag, obstacle->text};
   node_set lost; // These replicas report no snapshot, so waiting for them could block every replacement.
   for (auto replica : node.latest().replicas())
-    if (!node.reachable().contains(replica))
+    if (!node.connected().contains(replica))
       lost.insert(replica);
   if (node.awaits_snapshots(lost))
     return delay{false, "the replicas must first take snapshots of the previous change"};

@@ -129,6 +129,7 @@ public:
   }
 
   std::chrono::nanoseconds boot_clock() const override { return real_boot_clock(); }
+  std::chrono::nanoseconds frozen_time(caf::actor_clock::time_point now) const override { return clock_.frozen_time(now); }
 
   /// Thread-safe.
   uint64_t random() override {
@@ -207,6 +208,7 @@ public:
 
 private:
   options options_;
+  const loop_clock& clock_ = loop_scheduler::of(options_.system).clock();
   std::shared_ptr<spdlog::logger> log_ = options_.log;
   std::mutex lost_mutex_;
   std::string last_loss_;
@@ -235,6 +237,7 @@ caf::error hosted_node::start(std::function<void(const found_cluster&)> on_found
   loop_scheduler::of(options_.system).on_warning([log = options_.log](const std::string& what) { log->warn("{}", what); });
   if (auto problem = claim())
     return problem;
+  loop_scheduler::of(options_.system).warn_of_freezes(start.config()->times().min_timeout);
   if (auto problem = start.open(environment_->files(), random_node_id, environment_->random()))
     return problem;
   if (is_waiting() && !options_.connects)

@@ -12,8 +12,8 @@ node_health::node_health(node_actor::base& actor, const node_actor_options& opti
   : node_part{actor, options},
     members_{members},
     links_{links},
-    probes_{members_.self(), members_.config()->election_time(), members_.config()->options_of("leader").duration("min-timeout")},
-    history_{members_.self(), actor_.clock().now()} {
+    probes_{members_.self(), members_.config()->times(), members_.config()->options_of("leader").duration("lease")},
+    history_{members_.self(), running_time()} {
   for (auto& local : options_.roles)
     if (defines(local.name, &role_definition::reports_readiness))
       probes_.on_readiness({local.name, "starting"});
@@ -28,16 +28,16 @@ bool node_health::defines(const std::string& name, bool role_definition::*flag) 
 message<schema::Health> node_health::judge() const {
   auto now = actor_.clock().now();
   auto& members = members_.known().all().latest();
-  auto linked = links_.table().reachable(now - health_probes::lifetime, now);
+  auto linked = links_.table().active_since({}, now);
   for (auto other : in_process_)
     linked.insert(other);
-  return probes_.judge(members, linked, now);
+  return probes_.judge(members, watch().reachable(linked), now);
 }
 
 status_entries node_health::describe(schema::Health::Reader judged) const {
   auto now = actor_.clock().now();
   auto& latest = members_.known().all().latest();
-  return history_.describe(judged, latest, probes_.answering(latest, now).size(), now);
+  return history_.describe(judged, latest, probes_.answering(latest, now).size(), uptime(), running_time());
 }
 
 void node_health::on_peer(const peer& change) {
@@ -59,18 +59,17 @@ void node_health::on_round_of_peer(schema::ProbeRound::Reader round) {
 }
 
 void node_health::schedule_round() {
-  actor_.delayed_send(&actor_, health_probes::interval, wake_atom_v);
+  actor_.delayed_send(&actor_, timing::probe_interval, wake_atom_v);
 }
 
 void node_health::on_probe_timer() {
   schedule_round();
   auto now = actor_.clock().now();
-  history_.on_timer(now);
   send_probes();
   if (probes_.is_stopping()) // A peer may have connected since the first announcement.
     links_.send_to_peers(stopping_atom_v, options_.self);
   // Links round their silence up, and the answers to probes may arrive in the first millisecond.
-  auto active = links_.table().reachable(std::exchange(round_start_, now) - std::chrono::milliseconds{1}, now);
+  auto active = links_.table().active_since(std::exchange(round_start_, now) - std::chrono::milliseconds{1}, now);
   for (auto other : in_process_)
     active.insert(other);
   auto judged = probes_.end_round(members_.known().all().latest(), active, now);
@@ -99,7 +98,7 @@ void node_health::report(const message<schema::Health>& judged) {
   for (auto& local : options_.roles)
     if (defines(local.name, &role_definition::wants_health))
       caf::anon_send(local.handle, judged);
-  if (history_.note(*judged, actor_.clock().now()) && options_.connects)
+  if (history_.note(*judged, running_time()) && options_.connects)
     log_majority(judged->getHasMajority());
 }
 

@@ -16,7 +16,10 @@ public:
   message<schema::Health> judge() const;
   /// Returns when the latest read that the local replica has answered was sent, or `nullopt` if there is none.
   std::optional<health_probes::time_point> last_read() const { return probes_.last_read(); }
-  std::chrono::milliseconds uptime() const { return history_.uptime(actor_.clock().now()); }
+  std::chrono::milliseconds uptime() const {
+    return std::chrono::floor<std::chrono::milliseconds>(actor_.clock().now() - started_);
+  }
+  const link_watch& watch() const { return probes_.links(); }
   status_entries describe(schema::Health::Reader judged) const;
 
   /// Sets the timer that leads to `on_probe_timer`.
@@ -39,6 +42,7 @@ public:
 
 private:
   bool defines(const std::string& name, bool role_definition::*flag) const;
+  health_probes::time_point running_time() const { return options_.host->running_time(actor_.clock()); }
   void send_probes();
   void report(const message<schema::Health>& judged);
   void log_majority(bool has_quorum);
@@ -48,6 +52,7 @@ private:
   std::set<node_id> in_process_; // the other nodes that run in this process
   health_probes probes_;
   health_probes::time_point round_start_{};
+  health_probes::time_point started_ = actor_.clock().now();
   health_history history_;
 };
 

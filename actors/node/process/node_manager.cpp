@@ -156,6 +156,7 @@ change_context node_manager::knowledge() const {
           .self = members_.self(),
           .members = members(),
           .links = links_.table(),
+          .watch = health_.watch(),
           .known = *options_.known,
           .now = clock().now(),
           .report = members_.last_report(),

@@ -33,7 +33,7 @@ blocking_command::step blocking_command::next_step(const situation& present, wai
     return step::too_much_input;
   if (present.now >= deadline_)
     return step::time_out;
-  if (all.is_woken(client_) && present.now >= next_attempt_ && present.has_majority && present.can_submit)
+  if (all.is_woken(client_) && present.now >= next_attempt_ && present.accepts_commands && present.can_submit)
     return begin_attempt(all);
   return step::wait;
 }
@@ -41,7 +41,7 @@ blocking_command::step blocking_command::next_step(const situation& present, wai
 blocking_command::step blocking_command::first_step(const situation& present, waiters& all) {
   if (present.has_earlier_replies)
     return step::wait;
-  if (!present.has_majority)
+  if (!present.accepts_commands)
     return step::no_majority;
   // The client joins the waiters before its attempt, so that it misses no push after the attempt.
   if (is(phase::starting) && !all.add(client_, database_, condition_))

@@ -36,7 +36,7 @@ public:
   };
   struct situation {
     time_point now;
-    bool has_majority = true;
+    bool accepts_commands = true;
     bool can_submit = true;
     bool has_earlier_replies = false; ///< of the same connection, which are incomplete
     bool has_too_much_input = false;  ///< the connection has stopped reading, and would not notice that the client has gone

@@ -344,7 +344,7 @@ bool connection::continue_blocking(blocking_command& blocked) {
   auto can_submit = services_.can_submit(blocked.way()) && (blocked.way() == route::read || services_.sends_at_once())
                     && (!blocked.may_have_receipt() || shared_.receipts.allows_attempt());
   const blocking_command::situation present{.now = shared_.now,
-                                            .has_majority = services_.has_majority(),
+                                            .accepts_commands = services_.accepts_commands(),
                                             .can_submit = can_submit,
                                             .has_earlier_replies = !replies_.empty(),
                                             .has_too_much_input = !wants_input()};
@@ -452,9 +452,9 @@ connection::plan connection::plan_command(const gateway_command& command, argume
 
 connection::plan connection::plan_submission(const gateway_command& command, arguments args) {
   if (command.how == gateway_command::kind::info
-      && (!services_.has_majority() || shared_.node.is_cut_off() || needs_no_state_machine(args.subspan(1))))
+      && (!services_.accepts_commands() || shared_.node.is_cut_off() || needs_no_state_machine(args.subspan(1))))
     return {action::answer_locally};
-  if (!services_.has_majority())
+  if (!services_.accepts_commands())
     return command.how == gateway_command::kind::settings ? plan{action::answer_settings} : plan::without_majority();
   auto is_read = command.spec.access == command_spec::read;
   if (is_read && !replies_.has_in_flight(route::logged)) {
@@ -477,7 +477,7 @@ connection::plan connection::plan_watch(arguments keys) {
   if (!shared_.profile.can_watch)
     return plan::refusal("the state machine does not support WATCH",
                          "ERR WATCH is not supported: the state machine has no key versions");
-  if (!services_.has_majority())
+  if (!services_.accepts_commands())
     return plan::without_majority();
   if (!transaction_.watch_fits_limit(keys))
     return plan::refusal("the watched keys exceed command-limit", "ERR the watched keys are larger than the limit of "
@@ -494,7 +494,7 @@ connection::plan connection::plan_watch(arguments keys) {
 connection::plan connection::plan_exec() {
   if (!transaction_.open())
     return plan::refusal("no transaction is open", "ERR EXEC without MULTI");
-  if (!services_.has_majority())
+  if (!services_.accepts_commands())
     return plan::without_majority();
   auto bytes = transaction_.queued_bytes() + transaction_.watched_bytes();
   if (transaction_.failed() && bytes > transaction_.limit_bytes()) // Libraries show only the error of EXEC.
@@ -516,17 +516,17 @@ connection::plan connection::plan_subscription(arguments args) const {
   if (transaction_.open())
     return plan::refusal("a transaction is open", "ERR Command not allowed inside a transaction");
   if (!changes_.empty()) { // An error, also that of `give_up`, must not overtake the earlier confirmations.
-    auto may_fail = is_too_large || !services_.has_majority() || !services_.can_submit(route::read);
+    auto may_fail = is_too_large || !services_.accepts_commands() || !services_.can_submit(route::read);
     return {may_fail ? action::defer : action::submit, route::read};
   }
   if (replies_.has_in_flight(route::read) || replies_.has_in_flight(route::logged))
     return {action::defer}; // The barrier must follow the earlier commands.
-  if (ends && (!client_.is_subscribed() || !services_.has_majority()))
+  if (ends && (!client_.is_subscribed() || !services_.accepts_commands()))
     return {action::unsubscribe};
   if (is_too_large)
     return plan::refusal("the names exceed a limit",
                          "ERR one command may subscribe to at most 16384 names of at most 64 KiB each");
-  return services_.has_majority() ? plan{action::submit, route::read} : plan::without_majority();
+  return services_.accepts_commands() ? plan{action::submit, route::read} : plan::without_majority();
 }
 
 // -- actions: one of these runs for each command, once -----------------------------

@@ -10,7 +10,6 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::milliseconds gateway_tick_interval{100};
-constexpr std::chrono::seconds max_reply_pause{2};  // A replica that has replied within this time counts as answering.
 constexpr std::chrono::seconds max_health_delay{1}; // After this time, `Health` shows that the local replica lags.
 
 // The tickets of the gateway's own operations.
@@ -156,7 +155,7 @@ void gateway::on_turn_end() {
 
 // -- commands -------------------------------------------------------------------
 
-bool gateway::has_majority() const {
+bool gateway::accepts_commands() const {
   return !readiness_.refuses_commands() && !(shutdown_ && shutdown_->is_out_of_time);
 }
 
@@ -305,7 +304,7 @@ void gateway::report_subscribers() {
   if (!words)
     return;
   words->insert(words->begin(), {redis::for_gateways::subscribers, std::to_string(options_.node)});
-  if (!has_majority() || !session_.submit({own_connection, subscriber_report}, now, [&](auto& to) { to.command(*words); }))
+  if (!accepts_commands() || !session_.submit({own_connection, subscriber_report}, now, [&](auto& to) { to.command(*words); }))
     subscribed_.on_reported(std::nullopt, now);
 }
 
@@ -415,7 +414,7 @@ void gateway::on_health(const message<schema::Health>& health) {
     send(other, status_atom_v);
   announce_master();
   session_.extend_timeouts(std::chrono::milliseconds{health->getRound().getPausedMs()}); // Celery exits at an error reply.
-  replicas_.on_health(health, now - answered_ < max_reply_pause);
+  replicas_.on_health(health, now - answered_ < options_.times.role_silence());
   for (auto& replica : replicas_.start_latency_probes(now))
     send(replica, replica_selector::make_probe(replica_selector::latency_probe_number));
   if (replicas_.must_leave())
@@ -526,7 +525,7 @@ void gateway::exit_if_drained() {
   }
   if (!lingers_until && (is_out_of_time || clients_.unfinished().empty()))
     lingers_until = now + linger_time;
-  if (!receipts_.is_settled() && has_majority())
+  if (!receipts_.is_settled() && accepts_commands())
     return;
   if (clients_.size() == 0 || (lingers_until && now >= *lingers_until))
     quit(caf::exit_reason::user_shutdown);

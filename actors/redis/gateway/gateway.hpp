@@ -56,6 +56,7 @@ public:
     bool spans_hosts = false;                ///< the loopback addresses of other nodes may be on other hosts
     std::vector<std::string> master_names{}; ///< for SENTINEL MASTERS and +switch-master
     bool has_replica = false;                ///< on the same node
+    timing times{};
   };
 
   static constexpr std::chrono::seconds shutdown_timeout{3};
@@ -98,7 +99,7 @@ private:
   void on_turn_end() override;
 
   // gateway_services
-  bool has_majority() const override;
+  bool accepts_commands() const override;
   bool can_submit(route way) const override { return way == route::read ? session_.can_read() : session_.can_submit(); }
   bool sends_at_once() const override { return session_.session() != 0 && replicas_.current() && !waits_to_leave_; }
   void submit(ticket origin, arguments command, route way) override;

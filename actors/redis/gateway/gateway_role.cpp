@@ -58,6 +58,7 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
     .spans_hosts = !is_loopback(context.self.self().address.host),
     .master_names = split_master_names(given.text("master-names")),
     .has_replica = context.self.self().has("replica"),
+    .times = context.self.config->times(),
   };
 }
 

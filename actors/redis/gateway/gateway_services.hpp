@@ -15,7 +15,7 @@ public:
   virtual ~gateway_services() = default;
 
   /// Returns false if the node is cut off. Connections then refuse commands that need a majority.
-  virtual bool has_majority() const = 0;
+  virtual bool accepts_commands() const = 0;
   /// Returns false if the session has too much in flight. The `submit` functions require true.
   virtual bool can_submit(route way) const = 0;
   /// Returns whether a logged command that is submitted now leaves the gateway in this turn.

@@ -18,7 +18,7 @@ void master_choice::on_health(schema::Health::Reader health) {
   if (health.hasRound())
     count_round(health.getRound());
   // During a cut of this node, and for one round after it, the old master only seems to be gone.
-  if ((was_candidate && has_majority_) || followed_ == 0)
+  if ((was_candidate && counts_silence_) || followed_ == 0)
     follow_leader();
 }
 
@@ -38,7 +38,7 @@ void master_choice::follow_leader() {
     return;
   auto old = others_.find(followed_), next = others_.find(leader_);
   auto old_works =
-    followed_ == self_.node || (old != others_.end() && (old->second.silent_rounds < suspicious_rounds || !has_majority_));
+    followed_ == self_.node || (old != others_.end() && (old->second.silent_rounds < suspicious_rounds || !counts_silence_));
   // If the leader's node is no candidate, each gateway waits by itself.
   auto is_due = next != others_.end() ? next->second.names_itself : stable_rounds_ >= delay_rounds_;
   if (old_works) {
@@ -51,7 +51,7 @@ void master_choice::follow_leader() {
 }
 
 void master_choice::count_round(schema::ProbeRound::Reader round) {
-  has_majority_ = round.getHasMajority();
+  counts_silence_ = round.getCountsSilence();
   if (++stable_rounds_ >= calm_rounds && followed_ == leader_)
     delay_rounds_ = min_delay_rounds;
   for (auto& [node, other] : others_)

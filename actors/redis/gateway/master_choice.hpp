@@ -65,7 +65,7 @@ private:
 
   candidate self_;
   bool is_candidate_ = false;
-  bool has_majority_ = false;    // in the latest round
+  bool counts_silence_ = false;  // in the latest round
   bool may_be_replaced_ = false; // this node was cut off while it was the master
   node_id leader_ = 0;
   node_id followed_ = 0;       // the leader that determines the master

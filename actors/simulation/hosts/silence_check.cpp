@@ -31,7 +31,7 @@ void silence_check::on_round(uint32_t at, schema::Health::Reader health) {
   auto roles = context_.hosts[at]->inspect();
   auto* proposing = roles.find<replica>();
   auto before = std::exchange(observers_[at].sessions, {});
-  if (!proposing || !roles.leads() || health.getLastLeader() != round.getNode() || !round.getHasMajority()
+  if (!proposing || !roles.leads() || health.getLastLeader() != round.getNode() || !round.getCountsSilence()
       || health.getNoWrites().size() > 0)
     return;
   if (context_.hosts[at]->roles().front().on->cost > duration{0})

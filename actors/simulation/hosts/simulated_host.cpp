@@ -96,6 +96,9 @@ public:
   caf::actor_system& system() override { return host_.context_.time.system(); }
   int64_t wall_clock_us() const override { return host_.clocks.wall_clock_us(); }
   std::chrono::nanoseconds boot_clock() const override { return host_.clocks.boot_clock(); }
+  std::chrono::nanoseconds frozen_time(caf::actor_clock::time_point now) const override {
+    return host_.main_.freezes.frozen_time(now);
+  }
   uint64_t random() override { return host_.random_.next(); }
   synod::disk& files() override { return *files_; }
   const std::filesystem::path& data_directory() const override { return directory_; }
@@ -469,7 +472,7 @@ void simulated_host::pause(bool on) {
   if (recorder())
     recorder()->set_frozen(name(), on);
   if (on)
-    main_.held = true;
+    context_.time.hold(main_);
   else
     context_.time.release(main_);
 }

@@ -74,7 +74,13 @@ void timeline::wake(strand& on) {
     schedule_job(std::move(parked));
 }
 
+void timeline::hold(strand& on) {
+  on.held = true;
+  on.freezes.expect(next_turn(on));
+}
+
 void timeline::release(strand& on) {
+  on.freezes.resume(next_turn(on));
   on.held = false;
   wake(on);
 }
@@ -111,6 +117,7 @@ void timeline::occupy_current(duration length) {
 
 void timeline::run_on_strand(job& job) {
   auto start = coordinator_.clock().current_time;
+  job.on->freezes.expect(start);
   as(*job.on, [&] {
     if (job.actor) {
       coordinator_.jobs.push_front(job.actor);
@@ -119,6 +126,8 @@ void timeline::run_on_strand(job& job) {
       job.call();
     }
   });
+  if (!job.on->held)
+    job.on->freezes.resume(next_turn(*job.on));
   coordinator_.clock().current_time = start; // Undoes `occupy_current`, because the other strands run at the same time.
 }
 

@@ -1,6 +1,7 @@
 // Virtual time and the deterministic scheduler.
 #pragma once
 
+#include "synod/actors/role/internal/freeze_detector.hpp"
 #include "synod/actors/role/loop_activity.hpp"
 #include "synod/actors/simulation/plan/random_stream.hpp"
 #include "synod/messages/roles.hpp"
@@ -33,6 +34,7 @@ struct strand {
     std::function<void()> call;
   };
   std::deque<job> parked; // jobs parked while the strand is held or busy
+  freeze_detector freezes;
 };
 
 /// Drives CAF's test coordinator. The seed determines which runnable actor is next, and time advances only when no actor is
@@ -79,6 +81,7 @@ public:
 
   /// Runs the actors of these strands until they are idle, even if the strands are held or busy. Discards queued calls.
   void settle(const std::vector<strand*>& on);
+  void hold(strand& on);
   /// Resumes a held strand.
   void release(strand& on);
   /// Settles the strands of a dead process so that its actors terminate, then forgets those actors.
@@ -109,6 +112,10 @@ private:
 
   using job = strand::job;
 
+  /// Returns when the strand can run its next job, unless it is held.
+  freeze_detector::time_point next_turn(const strand& on) const {
+    return freeze_detector::time_point{std::max(now_, on.free_at)};
+  }
   void claim();
   void schedule_job(job job);
   void park(job job);

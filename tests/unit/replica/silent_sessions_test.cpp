@@ -9,7 +9,7 @@ struct fixture {
   fixture() {
     sessions.open(7, 70, false, 0);
     sessions.open(8, 80, true, 0);
-    round->setHasMajority(true);
+    round->setCountsSilence(true);
     round->setMaxSilentRounds(5);
     report(7);
     pass(1);
@@ -33,9 +33,9 @@ struct fixture {
 };
 
 TEST_CASE_FIXTURE(fixture, "the session of a gateway is closed after five silent rounds with a majority") {
-  round->setHasMajority(false);
+  round->setCountsSilence(false);
   CHECK(pass(20).empty());
-  round->setHasMajority(true);
+  round->setCountsSilence(true);
   CHECK(pass(5) == std::vector<uint64_t>{70});
   report(7);
   CHECK(pass(5).empty());

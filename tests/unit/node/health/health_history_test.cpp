@@ -16,10 +16,4 @@ TEST_CASE("a missing majority is logged once, 5 s after the start") {
   CHECK_FALSE(subject.note(without_majority, start + 6s));
 }
 
-TEST_CASE("a pause of the process does not count as time without a majority") {
-  health_history subject{{}, start};
-  subject.on_timer(start + 1min);
-  CHECK_FALSE(subject.note({}, start + 1min));
-}
-
 } // namespace synod::health_history_test

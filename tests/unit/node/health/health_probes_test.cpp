@@ -52,7 +52,7 @@ struct fixture {
   test::probe any_role{in};
   configuration members = test::nodes_of({1, 2, 3, 4, 5});
   health_probes subject{
-    {"node-1", 1, {}, {client_port{"resp", "gateway", {}}}, {"acceptor", "leader", "replica", "gateway"}}, 500ms, 500ms};
+    {"node-1", 1, {}, {client_port{"resp", "gateway", {}}}, {"acceptor", "leader", "replica", "gateway"}}, timing{}, 0ms};
   health_probes::time_point now{1h};
   uint64_t round = 0, read = 0;
 };
@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(fixture, "a node is ready only after a majority and its replic
 
 TEST_CASE_FIXTURE(fixture, "an answer counts from the time of its probe, so a late one proves nothing") {
   probe();
-  now += health_probes::lifetime - 1ms;
+  now += timing{}.probe_lifetime() - 1ms;
   answer({1, 2, 3});
   answer_read();
   CHECK(no_reads().empty());
@@ -101,7 +101,7 @@ TEST_CASE_FIXTURE(fixture, "an answer counts from the time of its probe, so a la
 
 TEST_CASE_FIXTURE(fixture, "late answers make a node busy, and only silent links cut it off") {
   for (int i = 0; i < 50; ++i)
-    CHECK(subject.end_round(members, {1, 2, 3}, now += health_probes::interval)->getIsBusy());
+    CHECK(subject.end_round(members, {1, 2, 3}, now += timing::probe_interval)->getIsBusy());
   for (int i = 1; i <= 5; ++i)
     CHECK(subject.end_round(members, {1, 2}, now += 1h)->getIsCutOff() == (i == 5));
   CHECK_FALSE(health()->getIsBusy());
@@ -109,7 +109,7 @@ TEST_CASE_FIXTURE(fixture, "late answers make a node busy, and only silent links
 
 TEST_CASE_FIXTURE(fixture, "reads do not pile up at a replica that cannot answer") {
   size_t reads = 0;
-  for (auto end = now + 3 * health_probes::retry_pause; now < end; now += health_probes::interval)
+  for (auto end = now + 3 * health_probes::retry_pause; now < end; now += timing::probe_interval)
     reads += probe();
   CHECK(reads == 3);
 }

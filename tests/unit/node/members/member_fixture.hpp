@@ -52,7 +52,8 @@ struct member_fixture {
   peer_identities known;
   spdlog::logger log{"a"};
   link_table links{*file.find("a"), members, {}, 1, log};
-  change_context node{file, *file.find("a"), members, links, known};
+  link_watch watch{timing{}.silent_rounds()};
+  change_context node{file, *file.find("a"), members, links, watch, known};
 };
 
 } // namespace synod::test

@@ -107,7 +107,7 @@ struct fixture {
   }
   /// Lets time pass while the local acceptor answers the node's probes, and that of node b too if `b_answers`.
   void pass_answering(std::chrono::milliseconds time, bool b_answers) {
-    for (auto step = health_probes::interval / 4; time.count() > 0; time -= step) {
+    for (auto step = timing::probe_interval / 4; time.count() > 0; time -= step) {
       for (auto [acceptor, name] : {std::pair{&role, "c"}, {&b, "b"}})
         while ((*acceptor)->has<message<schema::AskHighest>>() && (acceptor == &role || b_answers)) {
           builder<schema::Highest> highest;

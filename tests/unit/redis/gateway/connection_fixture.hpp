@@ -35,7 +35,7 @@ struct test_services : gateway_services {
     all.push_back({text, origin});
   }
 
-  bool has_majority() const override { return majority; }
+  bool accepts_commands() const override { return majority; }
   bool can_submit(route) const override { return !full; }
   void submit(ticket origin, arguments args, route way) override { take(way == route::read ? "read" : "decide", origin, args); }
   void submit_versions(ticket origin, arguments keys, route way) override {

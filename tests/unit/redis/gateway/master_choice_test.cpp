@@ -38,7 +38,7 @@ TEST_CASE_FIXTURE(fixture, "the master is the node of the leader, or else the ca
 
 TEST_CASE_FIXTURE(fixture, "a master that works follows the leader after a delay, which grows with each move") {
   health->initRound().initActiveNodes(1).set(0, 1);
-  health->getRound().setHasMajority(true);
+  health->getRound().setCountsSilence(true);
   auto rounds_to_move = [&] {
     health->setLastLeader(1);
     report();
