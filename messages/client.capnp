@@ -112,6 +112,7 @@ struct Opened {
     lagging @5 :Void;        # the replica is lagging and fetches a snapshot; try another replica
   }
   reason @4 :Text;           # reason for the refusal; empty if the replica's queue is full
+  continues @6 :Bool;        # the replaced session was open until this one was opened; false if the replica cannot know
 }
 
 struct CommandReplies {

@@ -136,6 +136,10 @@ public:
 
   // -- from the replica
 
+  /// Returns whether `on_opened` would start to use this session.
+  bool accepts(schema::Opened::Reader opened) const {
+    return open_number_ != 0 && opened.getNumber() == open_number_ && opened.isSession();
+  }
   void on_opened(const message<schema::Opened>& opened, time_point now, recipient& to);
   /// Returns false if the session is lost. Another one will be opened.
   bool on_command_replies(const message<schema::CommandReplies>& replies, time_point now, recipient& to);

@@ -5,8 +5,9 @@ namespace synod {
 namespace {
 
 /// `session` is 0 if the session table is full.
-message<schema::Opened> opened_reply(uint64_t number, uint64_t session) {
+message<schema::Opened> opened_reply(uint64_t number, uint64_t session, bool continues) {
   builder<schema::Opened> reply;
+  reply->setContinues(continues);
   reply->setNumber(number);
   session != 0 ? reply->setSession(session) : reply->setTooMany();
   return reply.finish();
@@ -76,11 +77,11 @@ void request_service::perform(const message<schema::Pvalue>& decided, const caf:
     sink_.client = nullptr;
   auto slot = decided->getSlot();
   auto now = clock.now();
-  for (auto& [what, session, number] : outcomes)
+  for (auto& [what, session, number, continues] : outcomes)
     switch (what) {
       case kind::opened:
         if (auto client = table_.on_opened(number))
-          outbox_.add(client, opened_reply(number, session));
+          outbox_.add(client, opened_reply(number, session, continues));
         break;
       case kind::configured:
         table_.on_configured();
@@ -138,7 +139,7 @@ bool request_service::answer_if_performed(const request& request, const caf::str
     return false;
   if (request->isOpen()) {
     auto number = request->getOpen().getNumber();
-    outbox_.add(client, opened_reply(number, *sessions.opened_by(number)));
+    outbox_.add(client, opened_reply(number, *sessions.opened_by(number), false));
     return true;
   }
   if (!outbox_.can_refuse(client)) {

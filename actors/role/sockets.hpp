@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -48,8 +49,9 @@ public:
   /// Returns whether the client's host has acknowledged all output, and has not reset the connection. A host resets it when the
   /// client closes with unread bytes. May cost a system call.
   virtual bool has_delivered(uint64_t id) const { return unsent_bytes(id) == 0; }
-  /// Returns whether connections still wait for `on_connect`, for example in the kernel. May cost a system call.
-  virtual bool has_backlog() const { return false; }
+  /// Resets all connections that wait for `on_connect`, in the kernel or in a handshake. Returns the reason if the port cannot be
+  /// opened again, or `nullopt`.
+  [[nodiscard]] virtual std::optional<std::string> listen_anew() = 0;
   /// Resumes or pauses reading from this client.
   virtual void read(uint64_t id, bool on) = 0;
   virtual void close(uint64_t id) = 0;

@@ -54,8 +54,18 @@ caf::error listener::open(const endpoint& where) {
   auto listening = listen_at(where, listener_backlog);
   if (!listening)
     return listening.error();
-  socket_ = listening->socket;
   bound_ = listening->bound;
+  return accept_from(listening->socket);
+}
+
+caf::error listener::reopen() {
+  failures_ = 0; // The handshakes that `close` has dropped are no flood.
+  auto listening = listen_at(bound_, listener_backlog);
+  return listening ? accept_from(listening->socket) : listening.error();
+}
+
+caf::error listener::accept_from(int socket) {
+  socket_ = socket;
   if ((wake_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) < 0 || (epoll_ = ::epoll_create1(EPOLL_CLOEXEC)) < 0
       || !watch(EPOLL_CTL_ADD, wake_, wake_id, EPOLLIN) || !watch(EPOLL_CTL_ADD, socket_, listening_id, EPOLLIN))
     return runtime_failure(std::strerror(errno));
@@ -71,6 +81,8 @@ void listener::close() {
   while (!pending_.empty())
     drop(pending_.begin()->first);
   warnings_.flush(clock::now() + log_throttle::interval);
+  if (socket_ >= 0)
+    ::shutdown(socket_, SHUT_RDWR); // A forked child of an embedding program would otherwise keep the port.
   for (auto* descriptor : {&socket_, &wake_, &epoll_})
     if (auto number = std::exchange(*descriptor, -1); number >= 0)
       ::close(number);
@@ -81,7 +93,7 @@ void listener::run() {
   auto charged = thread_time();
   for (auto has_callers = false; poll_sockets(has_callers);) {
     read_outcomes();
-    has_work_ = has_callers || queue_.has_ready();
+    auto has_work = has_callers || queue_.has_ready();
     auto has_served = serve_some();
     // A round replaces only a part of the handshakes, so that each can make progress.
     auto has_accepted = has_callers && accept_some(std::clamp<size_t>(options_.max_pending / 8, 1, accepts_per_round));
@@ -89,18 +101,12 @@ void listener::run() {
       refuse(pending_.begin()->first, "it did not complete the handshake in time");
     warnings_.flush(clock::now());
     budget_.charge(thread_time() - charged, clock::now());
-    if (has_work_ && !has_served && !has_accepted && !sleep(blocked_pause))
+    if (has_work && !has_served && !has_accepted && !sleep(blocked_pause))
       return;
     if (!wait_for_budget())
       return;
-    has_work_ = queue_.has_ready();
     charged = thread_time();
   }
-}
-
-bool listener::has_backlog() const {
-  pollfd callers{socket_, POLLIN, 0};
-  return ::poll(&callers, 1, 0) == 1 || has_work_; // In the order in which connections move, so that none is missed.
 }
 
 /// Returns false if the thread must stop.

@@ -76,8 +76,8 @@ public:
   caf::error open(const endpoint& where);
   /// Returns the bound address, after `open`.
   const endpoint& bound() const { return bound_; }
-  /// Returns whether connections wait for this listener, in the kernel or in its queue. Call it in the thread that calls `close`.
-  bool has_backlog() const;
+  /// Accepts connections at the same address again, after `close`.
+  caf::error reopen();
   // These three functions are safe from any thread.
   time_budget& budget() { return budget_; }
   /// Refunds the cost of a connection that has proved who it is, and prefers its host from now on.
@@ -100,6 +100,7 @@ private:
     bool is_answered = false; // this side has sent something
   };
 
+  caf::error accept_from(int socket);
   void run();
   bool wait_for_budget();
   bool sleep(clock::duration time);
@@ -124,7 +125,6 @@ private:
   endpoint bound_;
   time_budget budget_;
   std::atomic<size_t> failures_ = 0;   // since window_start_
-  std::atomic<bool> has_work_ = false; // set before a connection leaves the kernel's backlog
   std::mutex mutex_;                   // for proved_hosts_
   std::set<std::string> proved_hosts_; // not passed to queue_ so far
   std::thread thread_;

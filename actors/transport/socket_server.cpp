@@ -130,6 +130,17 @@ caf::error socket_server::listen(const std::string& host, uint16_t port) {
   return problem ? with_context("cannot listen at " + to_string(endpoint{host, port}), problem) : problem;
 }
 
+/// Emptying the backlog would not suffice, because the kernel also keeps connections whose TCP handshake is incomplete.
+std::optional<std::string> socket_server::listen_anew() {
+  if (stopping_)
+    return std::nullopt;
+  listener_.close();
+  ++generation_;
+  if (auto problem = listener_.reopen())
+    return fmt::format("cannot listen at {} again: {}", to_string(bound()), text_of(problem));
+  return std::nullopt;
+}
+
 void socket_server::stop() {
   if (std::exchange(stopping_, true))
     return;
@@ -156,9 +167,9 @@ void socket_server::pass_to_loop(peer_connection arrived, const listener::arriva
   ++in_transit_;
   auto held = std::make_unique<connection_in_transit>();
   held->content = std::move(arrived);
-  loop_->post(loop_task{[self = shared_from_this(), held = std::move(held), record] {
+  loop_->post(loop_task{[self = shared_from_this(), held = std::move(held), record, generation = generation_] {
     --self->in_transit_;
-    if (self->events_)
+    if (self->events_ && generation == self->generation_)
       self->adopt(std::exchange(held->content, {-1}), record);
   }});
 }

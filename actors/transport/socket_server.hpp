@@ -82,7 +82,7 @@ public:
   void send(uint64_t id, std::string& bytes) override;
   size_t unsent_bytes(uint64_t id) const override;
   bool has_delivered(uint64_t id) const override;
-  bool has_backlog() const override { return listener_.has_backlog() || in_transit_ > 0; }
+  std::optional<std::string> listen_anew() override;
   void read(uint64_t id, bool on) override;
   void close(uint64_t id) override;
   void finish(uint64_t id) override;
@@ -178,6 +178,7 @@ private:
   bool is_timing_ = false;
   std::vector<uint64_t> unverified_; // clients whose certificates must be verified again
 
+  uint64_t generation_ = 0; // of the listening socket; changes only while the listener has no thread
   size_t max_in_transit_;
   std::atomic<size_t> in_transit_; // connections on their way from the listener; at the maximum until the start
   listener listener_;              // declared last, because its thread uses other members

@@ -23,6 +23,10 @@ public:
     auto waits = sent.find(id);
     return unsent + (waits == sent.end() ? 0 : waits->second.size() - std::min(waits->second.size(), buffer_bytes));
   }
+  std::optional<std::string> listen_anew() override {
+    ++renewals;
+    return std::nullopt;
+  }
   void read(uint64_t id, bool on) override { reading[id] = on; }
   void close(uint64_t id) override {
     closed.insert(id);
@@ -65,6 +69,7 @@ public:
   std::set<uint64_t> closed;
   size_t unsent = 0;
   size_t buffer_bytes = SIZE_MAX; // capacity of a socket; further bytes count as unsent
+  unsigned renewals = 0;
   bool stopped = false;
 
 private:

@@ -72,6 +72,7 @@ gateway::behavior_type gateway::make_behavior() {
   set_exit_handler([this](caf::exit_msg& exit_message) { on_exit_message(exit_message); });
   now_ = rate_.since = clock().now();
   readiness_.start(now_);
+  frozen_at_reset_ = environment_->frozen_time(now_);
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
@@ -100,7 +101,6 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
 void gateway::on_tick() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   auto now = now_ = clock().now();
-  readiness_.on_tick(now, sockets_->has_backlog());
   session_.on_tick(now, *this);
   rate_.measure(session_.submitted(), now);
   access_.on_tick();
@@ -135,7 +135,6 @@ void gateway::on_bytes(uint64_t id, std::string_view bytes) {
 }
 
 void gateway::on_end(uint64_t id) {
-  readiness_.on_end_of_input();
   if (auto* client = clients_.touch(id))
     return client->end_input();
   events_.ignored("end of input", "the client is disconnected", {{"client", id}});
@@ -208,6 +207,13 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
   if (opened->isLagging())
     return on_replica_lagging();
   now_ = clock().now();
+  if (session_.accepts(*opened)) {
+    if (may_have_missed_closing(*opened)) {
+      mark_rare<"gateway: learns of a closed session when it opens the next one">();
+      reset_connections();
+    }
+    frozen_at_reset_.reset();
+  }
   session_.on_opened(opened, now_, *this);
   if (opened->isSession() && replicas_.current()) {
     send(replicas_.current(), session_.alive(options_.node)); // Large commands may delay the next one.
@@ -217,19 +223,38 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
   flush();
 }
 
+/// Connections that have had no session need no second reset, unless the node was silent again while it opened this one.
+bool gateway::may_have_missed_closing(schema::Opened::Reader opened) const {
+  if (frozen_at_reset_)
+    return environment_->frozen_time(now_) - *frozen_at_reset_ >= options_.times.node_silence();
+  return !opened.getContinues();
+}
+
+/// Any connection may still deliver a command whose client has given up long ago, because TCP retransmits it.
+void gateway::reset_connections() {
+  if (auto problem = sockets_->listen_anew()) // This comes first, so that clients reconnect to the new socket.
+    environment_->fatal(*problem);
+  events_.changed("without a session", "the replicas have closed it", {{"clients", clients_.size()}});
+  if (clients_.size() > 0)
+    environment_->log().warn("gateway disconnects its clients, so that no late command takes effect: this node was silent, and "
+                             "has lost its session; clients={}",
+                             clients_.size());
+  dropped_connections_ += clients_.close_now(client_table::selection::all);
+  session_.abandon(*this);
+  frozen_at_reset_ = environment_->frozen_time(clock().now());
+}
+
 void gateway::on_command_replies(const message<schema::CommandReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
   if (replies->getReplyCount() > 0)
     answered_ = now_ = clock().now();
-  if (replies->getSessionEnded() && readiness_.is_resuming(clock().now())) // The next Alive gets the same reply.
-    return events_.delayed("opening a session", "the commands from the time of a freeze must go to the closed session");
-  if (replies->getSessionEnded() && replies->getSession() == session_.session())
-    abandon_session(client_table::selection::writers);
-  else if (session_.on_command_replies(replies, clock().now(), *this))
+  if (replies->getSessionEnded() && replies->getSession() == session_.session()) {
+    reset_connections();
+    return flush();
+  }
+  if (session_.on_command_replies(replies, clock().now(), *this))
     return;
-  auto* cause = replies->getRefused()        ? "the replica refused a write because of full disks or overload"
-                : replies->getSessionEnded() ? "the replicas have closed the session"
-                                             : "replies are missing";
+  auto* cause = replies->getRefused() ? "the replica refused a write because of full disks or overload" : "replies are missing";
   events_.changed("without a session", cause);
   environment_->log().warn("gateway opens a new session: {}; the writes in flight fail; replica={}", cause,
                            name_or_id(replicas_.node(), options_.config.get()));

@@ -25,8 +25,11 @@ using redis_gateway_actor = gateway_actor::extend<caf::reacts_to<message<schema:
 /// A switch of the replica costs the session, and with it the outcome of the commands in flight. The gateway therefore waits for
 /// their replies before it follows the advice of the `replica_selector`. It switches at once if the replica is unusable or
 /// lagging. Clients whose writes are lost in this way are disconnected, because libraries handle that better than an error.
-/// The same happens if the replicas have closed the session (replica/silent_sessions.hpp). If the node is cut off, the gateway
-/// gives up its session, disconnects all clients, and refuses commands until the majority is back.
+/// If the node is cut off, the gateway gives up its session, disconnects all clients, and refuses commands until the majority is
+/// back.
+///
+/// No connection outlives a session that the replicas have closed (replica/silent_sessions.hpp). The gateway resets all
+/// connections before it uses another session. Until then its commands carry the closed session, so replicas skip them.
 ///
 /// Shutdown: after an exit message with the reason `normal`, the gateway stops reading, answers every command that it has read,
 /// and exits. Commands without a reply after `shutdown_timeout` get an error. Clients that have received everything have
@@ -119,6 +122,8 @@ private:
   void on_tick();
   void flush();
   void on_opened(const message<schema::Opened>& opened);
+  bool may_have_missed_closing(schema::Opened::Reader opened) const;
+  void reset_connections();
   void on_command_replies(const message<schema::CommandReplies>& replies);
   void on_query_replies(const message<schema::QueryReplies>& replies);
 
@@ -184,6 +189,7 @@ private:
                              .warnings = warnings_,
                              .events = events_};
   client_table clients_;
+  std::optional<std::chrono::nanoseconds> frozen_at_reset_; // set from the start or a reset until a session is open
 
   replica_selector replicas_{options_.node};
   time_point chosen_{};         // when the current replica was chosen

@@ -18,35 +18,12 @@ public:
   using time_point = std::chrono::steady_clock::time_point;
 
   static constexpr std::chrono::milliseconds startup_time{1300};
-  static constexpr std::chrono::milliseconds min_freeze{800}, max_resume_time{3000};
-  static constexpr std::chrono::seconds max_backlog_time{30};
-  static constexpr unsigned resume_ticks = 2; // Ticks count instead of time, because the loop reads its sockets between them.
-
   static constexpr uint64_t reports_until_refusal = 4;
   static constexpr std::chrono::seconds max_refusal_time{2};
 
   enum class action { none, disconnect_all, disconnect_writers, disconnect_refused, resume };
 
-  void start(time_point now) { started_ = ticked_ = now; }
-  /// After a freeze, the gateway resumes until its backlog of connections has been empty once, or for `max_backlog_time`.
-  void on_tick(time_point now, bool has_backlog) {
-    auto was_frozen = now - std::exchange(ticked_, now) >= min_freeze;
-    if (was_frozen)
-      resumed_ = now;
-    if (was_frozen || has_old_backlog_) {
-      has_old_backlog_ = has_backlog && now - resumed_ < max_backlog_time;
-      remaining_ticks_ = resume_ticks;
-    } else if (remaining_ticks_ > 0) {
-      --remaining_ticks_;
-    }
-  }
-  /// Notes that a client has closed its connection. After a freeze, thousands of such connections may wait in the kernel.
-  void on_end_of_input() {
-    if (remaining_ticks_ > 0 && ticked_ - resumed_ < max_resume_time)
-      remaining_ticks_ = resume_ticks + 1;
-  }
-  /// Returns whether the process was frozen until a moment ago. Its sockets may then have commands whose clients have given up.
-  bool is_resuming(time_point now) const { return now - ticked_ >= min_freeze || remaining_ticks_ > 0; }
+  void start(time_point now) { started_ = now; }
   void shut_down() { is_shutting_down_ = true; }
   action on_health(schema::Health::Reader health) {
     accept_quorum_ = health.getAcceptQuorum();
@@ -70,10 +47,6 @@ public:
 
 private:
   time_point started_{};
-  time_point ticked_{};
-  time_point resumed_{};
-  unsigned remaining_ticks_ = 0; // of resuming
-  bool has_old_backlog_ = false; // connections from the time of a freeze may still wait
   int accept_quorum_ = 1;
   bool was_ready_ = false;
   uint64_t cut_off_reports_ = 0; // consecutive ones

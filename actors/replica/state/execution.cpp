@@ -187,12 +187,14 @@ void execution::perform_configuration(schema::Configuration::Reader proposed) {
 /// Closes the replaced session first, so that none of its commands is performed after a command of the new session.
 void execution::open(schema::Open::Reader opening, uint64_t id, std::vector<outcome>& outcomes) {
   auto& sessions = state_.sessions;
-  if (auto before = opening.getReplaces(); sessions.known(before)) {
+  auto before = opening.getReplaces();
+  auto continues = sessions.known(before);
+  if (continues) {
     close(before, sessions.opened_by(opening.getNumber()) ? std::nullopt : std::optional{id});
     outcomes.push_back({outcome::kind::ended, before});
   }
   auto opened = sessions.open(opening.getNumber(), id, opening.getKeepResults(), state_.log_time);
-  outcomes.push_back({outcome::kind::opened, opened.value_or(0), opening.getNumber()});
+  outcomes.push_back({outcome::kind::opened, opened.value_or(0), opening.getNumber(), continues});
 }
 
 void execution::close(uint64_t session, std::optional<uint64_t> successor) {

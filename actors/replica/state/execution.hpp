@@ -77,6 +77,7 @@ public:
     kind what;
     uint64_t session = 0;
     uint64_t number = 0;
+    bool continues = false; ///< the opened session replaces one that was still open
 
     bool operator==(const outcome&) const = default;
   };

@@ -252,8 +252,9 @@ void nemesis::start_process_faults() {
     auto node = random_victim(random);
     if (!hosts_[node]->alive())
       return;
-    context_.tracer.record(context_.time.now(), "{} IS PAUSED", hosts_[node]->name());
-    hosts_[node]->pause(true);
+    auto is_whole_host = random.below(2) == 0;
+    context_.tracer.record(context_.time.now(), "{} IS PAUSED{}", hosts_[node]->name(), is_whole_host ? " with its host" : "");
+    is_whole_host ? hosts_[node]->suspend() : hosts_[node]->pause(true);
     later(random.around(random.template of<milliseconds>({milliseconds{300}, milliseconds{2000}, milliseconds{5000}})),
           [this, node] {
             context_.tracer.record(context_.time.now(), "{} resumes", hosts_[node]->name());

@@ -3,11 +3,24 @@
 namespace synod::simulation {
 
 void silence_check::on_send(uint32_t from, const caf::message& content) {
-  if (content.match_elements<message<schema::Alive>>()) // The gateway is the first sender.
-    hosts_.try_emplace(content.get_as<message<schema::Alive>>(0)->getNumber(), from);
+  if (content.match_elements<message<schema::Alive>>())
+    on_alive(from, *content.get_as<message<schema::Alive>>(0));
   else if (auto now = context_.time.now();
            content.match_elements<message<schema::Health>>() && std::exchange(observers_[from].last_round, now) != now)
     on_round(from, *content.get_as<message<schema::Health>>(0));
+}
+
+/// A gateway names each session before it sends commands in it.
+void silence_check::on_alive(uint32_t from, schema::Alive::Reader alive) {
+  hosts_.try_emplace(alive.getNumber(), from); // The gateway is the first sender.
+  auto& host = *context_.hosts[from];
+  if (alive.getNode() != host.id() || alive.getSession() <= in_use_[from].id)
+    return;
+  auto before = std::exchange(in_use_[from], {host.starts(), alive.getSession()});
+  if (before.start == host.starts() && was_closed(before.id)
+      && context_.connections->has_connection_older_than(before.open_at, from))
+    context_.checks->fail("late commands",
+                          fmt::format("a connection of gateway {} has outlived the closed session {}", host.name(), before.id));
 }
 
 /// The message was delayed, or has come through another replica.
@@ -27,6 +40,9 @@ void silence_check::on_round(uint32_t at, schema::Health::Reader health) {
   constexpr unsigned max_missed_rounds = 2; // The silence starts within a round, and a snapshot empties the queue.
   if (!health.hasRound())
     return;
+  for (auto& [host, session] : in_use_)
+    if (!was_closed(session.id))
+      session.open_at = context_.time.now();
   auto round = health.getRound();
   auto roles = context_.hosts[at]->inspect();
   auto* proposing = roles.find<replica>();

@@ -10,6 +10,8 @@ namespace synod::simulation {
 ///
 /// Faults may delay a decision for any time. The check therefore fails only if the replica has no work left, or has performed
 /// more slots than can precede the closing.
+///
+/// When the gateway uses its next session, its host must have no connection from before the closing.
 class silence_check {
 public:
   explicit silence_check(run_context& context) : context_{context} {}
@@ -30,12 +32,21 @@ private:
     std::map<uint64_t, silence> sessions{}; // by id, because a repeated Open starts another session
   };
 
+  struct gateway_session {
+    uint32_t start = 0; // of the process
+    uint64_t id = 0;
+    duration open_at{0}; // the replicas had not closed it at this time
+  };
+
+  void on_alive(uint32_t from, schema::Alive::Reader alive);
+  bool was_closed(uint64_t session) const { return context_.checks->expected().history_of(session).was_silent; }
   void on_round(uint32_t at, schema::Health::Reader health);
   bool is_unreachable(uint64_t number, uint32_t from) const;
 
   run_context& context_;
-  std::map<uint64_t, uint32_t> hosts_;     // of gateways, by the number of their Open
-  std::map<uint32_t, observer> observers_; // by host
+  std::map<uint64_t, uint32_t> hosts_;         // of gateways, by the number of their Open
+  std::map<uint32_t, observer> observers_;     // by host
+  std::map<uint32_t, gateway_session> in_use_; // by host
 };
 
 } // namespace synod::simulation

@@ -472,9 +472,24 @@ void simulated_host::pause(bool on) {
   if (recorder())
     recorder()->set_frozen(name(), on);
   if (on)
-    context_.time.hold(main_);
-  else
-    context_.time.release(main_);
+    return context_.time.hold(main_);
+  drop_packets(false);
+  context_.time.release(main_);
+}
+
+void simulated_host::suspend() {
+  pause(true);
+  drop_packets(true);
+}
+
+void simulated_host::drop_packets(bool on) {
+  if (std::exchange(drops_packets_, on) == on)
+    return;
+  context_.connections->suspend(index_, on);
+  for (uint32_t other = 0; other < context_.net->participants(); ++other)
+    for (auto [from, to] : {std::pair{index_, other}, {other, index_}})
+      if (from != to)
+        on ? context_.net->cut(from, to, true) : context_.net->repair(from, to);
 }
 
 void simulated_host::slow_down_disk(duration delay) {

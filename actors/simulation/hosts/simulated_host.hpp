@@ -109,6 +109,8 @@ public:
   std::shared_ptr<const bool> retire();
   /// Pauses or resumes the process.
   void pause(bool on);
+  /// Pauses the whole host, like a virtual machine, until `pause(false)`. Its kernel drops all packets.
+  void suspend();
   /// Makes every step of the process take `cost`.
   void slow_down(duration cost);
 
@@ -179,6 +181,7 @@ private:
   remote_actors start_actor_directory() override;
   caf::error start_role(const std::string& name, const spawn_function& spawn) override;
   caf::expected<uint64_t> last_record() override;
+  void drop_packets(bool on);
   void spawn_node();
   void leave();
   void die(const std::string& why);
@@ -204,6 +207,7 @@ private:
   membership last_members_;
   uint64_t start_number_ = 0;
   std::string exit_reason_;
+  bool drops_packets_ = false;
   bool has_left_ = false;
   bool has_started_ = false; // a start with this disk has succeeded, so a full disk must not stop the node
   uint32_t starts_ = 0;

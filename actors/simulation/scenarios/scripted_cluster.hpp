@@ -73,6 +73,8 @@ public:
   std::string reply_to(request sent, duration limit = patience);
   /// Waits for the reply like `reply_to`, and then sends another command on the same connection.
   void send_next(request sent, const std::string& command, duration limit = patience);
+  /// Closes the connection, as a client does after its timeout.
+  void give_up(request sent) { world_.connections->close(sent); }
   /// Returns all bytes that the gateway has sent so far.
   const std::string& received(request sent) const { return client_.at(sent).received; }
   /// Waits until the gateway closes the connection. Returns all bytes that it has sent.

@@ -57,14 +57,15 @@ public:
   }
 
   void close(uint64_t number) override {
-    auto found = tcp_.connections_.find(number);
-    if (found == tcp_.connections_.end() || found->second.server.get() != this)
-      return;
-    found->second.server = nullptr;
-    if (!dead_)
-      tcp_.network_.carry_bytes(node_, found->second.from, [&owner = tcp_, number] { owner.close_client(number); });
-    if (events_)
+    if (disconnect(number) && events_)
       events_->on_close(number);
+  }
+
+  std::optional<std::string> listen_anew() override {
+    for (auto& [number, connection] : tcp_.connections_)
+      if (!connection.is_accepted)
+        disconnect(number);
+    return std::nullopt;
   }
 
   void end_turn_soon() override {
@@ -86,8 +87,20 @@ public:
   }
 
   void die() { dead_ = true; }
+  bool is_paused() const { return strand_.held; }
 
 private:
+  /// Returns false if the connection is not open at this listener.
+  bool disconnect(uint64_t number) {
+    auto found = tcp_.connections_.find(number);
+    if (found == tcp_.connections_.end() || found->second.server.get() != this)
+      return false;
+    found->second.server = nullptr;
+    if (!dead_)
+      tcp_.network_.carry_bytes(node_, found->second.from, [&owner = tcp_, number] { owner.close_client(number); });
+    return true;
+  }
+
   tcp& tcp_;
   uint32_t node_;
   strand& strand_;
@@ -128,8 +141,37 @@ uint64_t tcp::connect(uint32_t from, uint32_t node, client_end& client) {
   connection.from = from;
   connection.node = node;
   connection.client = &client;
-  network_.carry_bytes(from, node, [this, number] { accept(number); });
+  transmit(number, [this, number] { accept(number); });
   return number;
+}
+
+void tcp::suspend(uint32_t node, bool on) {
+  if (on)
+    suspended_.insert(node);
+  else
+    suspended_.erase(node);
+}
+
+/// Sends a packet of the client, after those that wait for their retransmission.
+void tcp::transmit(uint64_t number, std::function<void()> arrive) {
+  auto& connection = connections_.at(number);
+  if (connection.dropped.empty() && !suspended_.contains(connection.node))
+    return network_.carry_bytes(connection.from, connection.node, std::move(arrive));
+  connection.dropped.push_back(std::move(arrive));
+  if (connection.dropped.size() == 1)
+    retransmit_after(first_retransmission, number);
+}
+
+void tcp::retransmit_after(duration pause, uint64_t number) {
+  timeline_.after(pause, [this, pause, number] {
+    auto found = connections_.find(number);
+    if (found == connections_.end())
+      return;
+    if (suspended_.contains(found->second.node))
+      return retransmit_after(std::min<duration>(2 * pause, last_retransmission), number);
+    for (auto& packet : std::exchange(found->second.dropped, {}))
+      transmit(number, std::move(packet));
+  });
 }
 
 void tcp::accept(uint64_t number) {
@@ -142,23 +184,39 @@ void tcp::accept(uint64_t number) {
     return network_.carry_bytes(connection.node, connection.from, [this, number] { close_client(number); });
   auto server = listening->second;
   connection.server = server;
-  server->push([this, number](socket_handler& events) {
-    auto still = connections_.find(number);
-    if (still == connections_.end())
+  connection.established_at = timeline_.now();
+  auto is_in_backlog = server->is_paused(); // The kernel completes the handshake, so the client can send commands.
+  if (is_in_backlog)
+    answer_connect(number, true);
+  server->push([this, number, is_in_backlog](socket_handler& events) {
+    if (!has_server(number))
       return;
-    auto& accepted = still->second;
+    auto& accepted = connections_.at(number);
     std::string refusal;
-    auto taken = events.on_connect(number, "10.0.0." + std::to_string(accepted.from) + ":40000", "10.0.0.1:6379", refusal);
-    network_.carry_bytes(accepted.node, accepted.from, [this, number, taken] {
-      auto entry = connections_.find(number);
-      if (entry == connections_.end() || !entry->second.client)
-        return;
-      if (taken)
-        return entry->second.client->on_connected(number);
-      close_client(number);
-    });
-    if (!taken)
+    accepted.is_accepted =
+      events.on_connect(number, "10.0.0." + std::to_string(accepted.from) + ":40000", "10.0.0.1:6379", refusal);
+    if (!is_in_backlog || !accepted.is_accepted)
+      answer_connect(number, accepted.is_accepted);
+    if (!accepted.is_accepted)
       accepted.server = nullptr;
+  });
+}
+
+void tcp::answer_connect(uint64_t number, bool is_open) {
+  auto& connection = connections_.at(number);
+  network_.carry_bytes(connection.node, connection.from, [this, number, is_open] {
+    auto entry = connections_.find(number);
+    if (entry == connections_.end() || !entry->second.client)
+      return;
+    if (is_open)
+      return entry->second.client->on_connected(number);
+    close_client(number);
+  });
+}
+
+bool tcp::has_connection_older_than(duration time, uint32_t node) const {
+  return std::ranges::any_of(connections_, [&](auto& entry) {
+    return entry.second.node == node && entry.second.server && entry.second.established_at < time;
   });
 }
 
@@ -171,7 +229,7 @@ void tcp::write(uint64_t number, std::string bytes) {
   auto found = connections_.find(number);
   if (found == connections_.end())
     return;
-  network_.carry_bytes(found->second.from, found->second.node, [this, number, sent = std::move(bytes)] { arrive(number, sent); });
+  transmit(number, [this, number, sent = std::move(bytes)] { arrive(number, sent); });
 }
 
 /// Handles bytes that arrive at the gateway's host.
@@ -192,11 +250,14 @@ void tcp::close(uint64_t number) {
   if (found == connections_.end())
     return;
   found->second.client = nullptr;
-  network_.carry_bytes(found->second.from, found->second.node, [this, number] {
+  transmit(number, [this, number] {
     auto closed = connections_.find(number);
-    if (closed != connections_.end() && closed->second.server)
-      closed->second.server->push([number](socket_handler& events) { events.on_close(number); });
-    forget(number);
+    if (closed == connections_.end() || !closed->second.server)
+      return forget(number);
+    closed->second.server->push([this, number](socket_handler& events) { // A connection in the backlog keeps its commands.
+      forget(number);
+      events.on_close(number);
+    });
   });
 }
 
@@ -204,7 +265,7 @@ void tcp::end_writing(uint64_t number) {
   auto found = connections_.find(number);
   if (found == connections_.end())
     return;
-  network_.carry_bytes(found->second.from, found->second.node, [this, number] { arrive_end(number); });
+  transmit(number, [this, number] { arrive_end(number); });
 }
 
 /// Reports end of file to the gateway once it has read all earlier bytes.

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 namespace synod::simulation {
@@ -34,6 +35,10 @@ public:
   std::shared_ptr<sockets> listen_without_clients(uint32_t node, strand& on);
   /// Closes the connections of a stopped process. With `silently`, the clients are not notified.
   void on_stop(uint32_t node, bool silently);
+  /// While `on`, the host drops the packets of its clients. They retransmit with growing pauses, even after they have closed.
+  void suspend(uint32_t node, bool on);
+  /// Returns whether the host has an open connection that was established before `time`. Its backlog counts too.
+  bool has_connection_older_than(duration time, uint32_t node) const;
 
   /// Connects the participant `from` to the gateway of `node`. Returns the connection's number, which is never 0.
   uint64_t connect(uint32_t from, uint32_t node, client_end& client);
@@ -49,20 +54,28 @@ public:
 private:
   class listener;
 
+  static constexpr std::chrono::milliseconds first_retransmission{200}, last_retransmission{3200};
+
   struct connection {
     uint32_t from = 0;
     uint32_t node = 0;
     client_end* client = nullptr;     // null: the client has closed it
-    std::shared_ptr<listener> server; // null: not accepted, or closed
+    std::shared_ptr<listener> server; // null: not established, or closed
+    bool is_accepted = false;         // the gateway knows it
     bool reads_enabled = true;        // the gateway has reading enabled
     std::string held;                 // arrived, not read by the gateway
     bool ended = false;               // end of file follows `held`
     size_t unread_bytes = 0;          // sent to the client, not read by it
     duration read_delay{0};
     duration read_until{0};
+    duration established_at{0};
+    std::vector<std::function<void()>> dropped; // packets that the client will retransmit
   };
 
+  void transmit(uint64_t number, std::function<void()> arrive);
+  void retransmit_after(duration pause, uint64_t number);
   void accept(uint64_t number);
+  void answer_connect(uint64_t number, bool is_open);
   void arrive(uint64_t number, std::string bytes);
   void arrive_end(uint64_t number);
   void deliver(uint64_t number, std::string bytes);
@@ -76,6 +89,7 @@ private:
   size_t socket_buffer_bytes_;
   std::map<uint32_t, std::shared_ptr<listener>> listeners_;
   std::map<uint64_t, connection> connections_;
+  std::set<uint32_t> suspended_;
   uint64_t next_ = 1;
 };
 

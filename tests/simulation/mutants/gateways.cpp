@@ -128,6 +128,20 @@ struct misses_notifications {
   unsigned pages_ = 0;
 };
 
+/// Takes each new session for the continuation of the previous one, so only `sessionEnded` resets the connections.
+struct keeps_connections {
+  std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* opened = part<message<schema::Opened>>(content);
+    if (!opened || !(*opened)->isSession())
+      return content;
+    builder<schema::Opened> continued;
+    continued->setNumber((*opened)->getNumber());
+    continued->setSession((*opened)->getSession());
+    continued->setContinues(true);
+    return caf::make_message(continued.finish());
+  }
+};
+
 } // namespace
 
 std::vector<mutant> wrong_gateways() {
@@ -140,6 +154,8 @@ std::vector<mutant> wrong_gateways() {
      gateway_variant<answers_with_earlier_reads>},
     {"pops-again", "a gateway drops the element of a blocking command, and pops another one", "data types",
      gateway_variant<pops_again>},
+    {"keeps-connections", "a gateway keeps its connections when it replaces a closed session", "late commands",
+     gateway_variant<keeps_connections>},
     {"never-wakes", "a gateway ignores the notifications for its waiters", "liveness",
      gateway_variant<misses_notifications<'r', 1>>},
     {"skips-messages", "a gateway skips messages without disconnecting their subscribers", "subscription",

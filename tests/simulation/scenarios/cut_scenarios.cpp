@@ -118,6 +118,61 @@ void late_pvalues_are_adopted(scripted_cluster& cluster) {
   cluster.check(cluster.host(other).inspect().find<replica>()->performed().commands_skipped() > 0, "late commands are decided");
 }
 
+/// The commands are sent at different times, so their retransmissions arrive up to 3 s after the pause.
+void suspend_with_commands(scripted_cluster& cluster, node victim, duration length) {
+  auto other = (victim + 1) % 3;
+  std::vector<request> clients(4);
+  for (auto& client : clients)
+    cluster.reply_to(client = cluster.send(victim, "PING"));
+  auto& host = cluster.host(victim);
+  auto end = cluster.now() + length;
+  host.suspend();
+  host.clocks.set_wall_clock(0, -1'000'000);
+  for (auto client : clients) {
+    cluster.send_next(client, "SET key old");
+    cluster.wait(400ms);
+    cluster.give_up(client);
+  }
+  cluster.expect(other, "SET key new", "OK", 30ms);
+  cluster.wait(end - cluster.now());
+  host.pause(false);
+  cluster.wait(7s);
+  host.clocks.set_wall_clock(0, 0);
+  cluster.expect(victim, "GET key", "new");
+}
+
+void host_is_suspended(scripted_cluster& cluster) {
+  for (auto length : {2s, 4s}) { // Only the longer pause breaks the links.
+    suspend_with_commands(cluster, cluster.nodes().passive, length);
+    suspend_with_commands(cluster, cluster.nodes().leader, length);
+    suspend_with_commands(cluster, d, length);
+  }
+}
+
+void follower_stalls(scripted_cluster& cluster) {
+  auto victim = cluster.nodes().passive;
+  auto writer = cluster.send(victim, "SET key first");
+  cluster.reply_to(writer);
+  cluster.freeze(victim);
+  cluster.send_next(writer, "INCR late");
+  auto connect_briefly = [&](const char* command) {
+    auto visitor = cluster.send(victim, command);
+    cluster.wait(100ms);
+    cluster.give_up(visitor);
+  };
+  for (int i = 0; i < 15; ++i)
+    connect_briefly("INCR late");
+  cluster.host(victim).pause(false);
+  cluster.check(cluster.reply_to(writer, 1520ms) == closed, "the writer is disconnected");
+  writer = cluster.send(victim, "SET key second");
+  for (int i = 0; i < 15; ++i) {
+    cluster.check(cluster.reply_to(writer, 30ms) == "OK", "one reconnect suffices");
+    connect_briefly("PING");
+    cluster.send_next(writer, "SET key third");
+  }
+  cluster.expect(victim, "EXISTS late", "0");
+}
+
 void sessions_of_killed_gateways(scripted_cluster& cluster) {
   auto expect_sessions = [&](node at, size_t count) {
     cluster.wait(1500ms);
@@ -358,6 +413,10 @@ constexpr scenario all_cut_scenarios[] = {
    with_gateway},
   {"late-commands-one-way", "a node whose links work in one direction counts as cut off within 1.4 s", late_commands_one_way},
   {"late-pvalues-are-adopted", "replicas skip the late commands that a later leader adopts", late_pvalues_are_adopted},
+  {"host-is-suspended", "commands that TCP retransmits after a pause of the host never take effect", host_is_suspended,
+   with_gateway},
+  {"follower-stalls", "after a stall of 1.5 s, writers wait only for one reconnect, although short connections arrive",
+   follower_stalls},
   {"sessions-of-killed-gateways", "the session of a killed gateway ends within 1.5 s, also after a restart of all nodes",
    sessions_of_killed_gateways},
   {"old-opening-is-repeated", "a repeated opening does not revive a closed session", old_opening_is_repeated},

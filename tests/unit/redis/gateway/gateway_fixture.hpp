@@ -47,12 +47,13 @@ struct gateway_fixture {
     in.run();
   }
   /// Answers the request to open a session that the replica received.
-  void open(probe& replica, uint64_t session) {
+  void open(probe& replica, uint64_t session, bool continues = true) {
     auto [request] = replica->take<message<schema::Request>>();
     REQUIRE(request->isOpen());
     builder<schema::Opened> opened;
     opened->setNumber(request->getOpen().getNumber());
     opened->setSession(session);
+    opened->setContinues(continues);
     replica.send(subject, opened.finish());
     in.run();
   }

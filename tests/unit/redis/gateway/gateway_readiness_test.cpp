@@ -94,27 +94,53 @@ TEST_CASE_FIXTURE(fixture, "a node that is cut off disconnects its clients, and 
     CHECK(std::get<0>(local_replica->take<message<schema::Request>>())->isOpen());
 }
 
-TEST_CASE_FIXTURE(fixture, "the loss of the session disconnects only the clients with writes in flight") {
-  report("");
-  reach(local_replica, 1);
-  open(local_replica, 77);
-  CHECK(std::get<0>(local_replica->take<message<schema::Alive>>())->getSession() == 77);
-  clients->connect(5);
-  clients->connect(6);
-  say("SET a 1");
-  receive(6, "GET a\r\n");
-  SUBCASE("the replicas close it") {
-    builder<schema::CommandReplies> ended;
-    ended->setSession(77);
-    ended->setSessionEnded(true);
-    local_replica.send(subject, ended.finish());
+/// Client 5 has a write in flight, and client 6 is idle.
+struct serving_fixture : fixture {
+  serving_fixture() {
+    report("");
+    reach(local_replica, 1);
+    open(local_replica, 77, false);
+    CHECK(std::get<0>(local_replica->take<message<schema::Alive>>())->getSession() == 77);
+    clients->connect(5);
+    clients->connect(6);
+    say("SET a 1");
+    local_replica->take<message<schema::Request>>();
   }
-  SUBCASE("the replica is lost") {
-    caf::anon_send(subject, peer{1, "replica", nullptr});
+};
+
+TEST_CASE("a change of replicas keeps idle clients only if the old session was still open") {
+  for (auto continues : {true, false}) {
+    serving_fixture with;
+    caf::anon_send(with.subject, peer{1, "replica", nullptr});
+    with.reach(with.remote_replica, 2);
+    CHECK(with.clients->take(5).empty());
+    CHECK(with.clients->closed == std::set<uint64_t>{5});
+    with.receive(6, "SET b 1\r\n");
+    with.open(with.remote_replica, 78, continues);
+    with.remote_replica->take<message<schema::Alive>>();
+    CHECK(with.remote_replica->has<message<schema::Request>>() == continues);
+    CHECK(with.clients->closed.contains(6) != continues);
+    CHECK(with.clients->renewals == (continues ? 0 : 1));
   }
+}
+
+TEST_CASE_FIXTURE(serving_fixture, "a closed session resets all connections once for each freeze") {
+  builder<schema::CommandReplies> ended;
+  ended->setSession(77);
+  ended->setSessionEnded(true);
+  local_replica.send(subject, ended.finish());
   in.run();
   CHECK(clients->take(5).empty());
-  CHECK(clients->closed == std::set<uint64_t>{5});
+  CHECK(clients->closed == std::set<uint64_t>{5, 6});
+  SUBCASE("the next session opens at once") {
+    open(local_replica, 78, false);
+    CHECK(clients->renewals == 1);
+  }
+  SUBCASE("the process freezes again") {
+    environment_->frozen += 1s;
+    open(local_replica, 78, false);
+    CHECK(clients->renewals == 2);
+  }
 }
 
 } // namespace synod::gateway_readiness_test

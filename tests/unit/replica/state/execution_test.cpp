@@ -151,7 +151,7 @@ TEST_CASE_FIXTURE(fixture, "no command of a session is performed after the sessi
   perform({open_request(5), open_request(6)});
   auto before = request_of(first_session, 1, {{"INCR", "n"}});
   CHECK(perform({open_request(7, false, first_session), before})
-        == outcomes{{kind::ended, first_session}, {kind::opened, 2 * max_requests, 7}, {kind::ended, first_session, 1}});
+        == outcomes{{kind::ended, first_session}, {kind::opened, 2 * max_requests, 7, true}, {kind::ended, first_session, 1}});
   CHECK(subject.commands_performed() == 0);
   CHECK(subject.sessions().size() == 2);
   // Repeating the open request opens and closes no further session.
@@ -166,7 +166,7 @@ TEST_CASE_FIXTURE(fixture, "a session can be replaced even if the table is full"
     all.push_back(open_request(number));
   perform(all);
   CHECK(perform({open_request(100'000)}) == outcomes{{kind::opened, 0, 100'000}});
-  CHECK(perform({open_request(100'000, false, first_session)}).back() == outcome{kind::opened, 3 * max_requests, 100'000});
+  CHECK(perform({open_request(100'000, false, first_session)}).back() == outcome{kind::opened, 3 * max_requests, 100'000, true});
 }
 
 TEST_CASE_FIXTURE(fixture, "a transaction is performed only if none of its watched keys has changed, not even the last one") {
