@@ -62,9 +62,15 @@ struct Query {
 
 struct Awaiting {
   # Client to replica: names the first read that the client still awaits. The replica drops this client's earlier reads.
-  # A busy replica replies with QueryReplies.busy, so that the client does not take it for dead.
+  # A busy replica replies with Busy, so that the client does not take it for dead. Both messages overtake values.
   number @0 :UInt64;         # of a Query
   first @1 :UInt32;          # index of an operation in that query
+  bytes @2 :UInt64;          # of the client's unanswered requests and queries, which may still be in transit
+}
+
+struct Busy {
+  # Replica to client, in reply to Awaiting: keep waiting, because another replica would not be faster.
+  delaysWrites @0 :Bool;     # everything waits for decided commands or large values; otherwise only reads wait for their turn
 }
 
 struct Probe {
@@ -136,12 +142,6 @@ struct QueryReplies {
   replyCount @3 :UInt32;     # number of valid entries at the front of `replies`; the rest follows in another message
   refused @4 :Bool;          # nothing was read, because too many reads wait at the replica
   ackOffset @5 :UInt64;      # flow control; the client returns it in Received
-  busy @6 :Busy;             # only in the reply to Awaiting
-  enum Busy {
-    no @0;
-    reading @1;              # the client's reads wait for their turn
-    performing @2;           # everything waits for decided commands, which the other replicas must perform too
-  }
 }
 
 struct Position {

@@ -59,6 +59,7 @@ struct Heartbeat {
   # Active leader or candidate to acceptors and replicas, every ping interval. Overtakes values.
   ballot @0 :Paxos.Ballot;
   isFit @1 :Bool;            # acceptors should agree to no other election
+  transitBytes @2 :UInt64;   # for a replica: the undecided values, and the decisions that it has not acknowledged
 }
 
 struct HeartbeatReply {

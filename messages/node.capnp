@@ -135,7 +135,7 @@ struct Health {
   failuresTolerated @5 :UInt32; # how many more nodes may fail before writes stop
   voters @6 :List(UInt32);   # the acceptors that answer, can vote and are not about to stop
   isStopping @7 :Bool;
-  unusableReplicas @8 :List(UInt32); # quarantined, or on a lost node; a gateway leaves them at once
+  unusableReplicas @8 :List(UInt32); # quarantined, on a lost node, or alone without the leader; a gateway leaves them at once
   stoppingReplicas @9 :List(UInt32); # of other nodes; a gateway leaves them when its commands are answered
   slowReplicas @10 :List(UInt32); # have served no probe for seconds, while another replica has
   localReplicaLags @11 :Bool; # a client that has left the local replica should not return now
@@ -153,8 +153,8 @@ struct ProbeRound {
   activeNodes @1 :List(UInt32); # this node, and the nodes from which bytes have arrived
   countsSilence @2 :Bool;    # they include a quorum of acceptors, so the silence of the others is not this node's fault
   maxSilentRounds @3 :UInt32; # a peer is lost after so many silent rounds
-  isReplicaPaused @4 :Bool;  # the replica of this node is within a long command
-  pausedMs @5 :UInt32;       # how long the commands of this node's clients have waited for a long command in this round
+  isReplicaPaused @4 :Bool;  # the replica of this node is within a long command, or waits for large values
+  pausedMs @5 :UInt32;       # how long the commands of this node's clients have waited for such a replica in this round
 }
 
 struct LastBackup {

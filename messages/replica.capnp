@@ -44,6 +44,7 @@ struct Performed {
   isBehind @11 :Bool;        # the replica has lagged for some seconds, and at least WINDOW slots are missing
   isCatchingUp @12 :Bool;    # the replica sends new sessions to other replicas
   isPaused @13 :Bool;        # the replica is within a long command
+  awaitsTransfer @14 :Bool;  # commands wait for large values in transit
 }
 
 struct Raise {

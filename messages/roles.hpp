@@ -123,6 +123,7 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Replies>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Request>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Query>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Awaiting>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Busy>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Probe>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Opened>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::CommandReplies>) )
@@ -260,7 +261,7 @@ using replica_actor =
 
 /// An actor that sends requests and queries to replicas.
 using client_actor = caf::typed_actor<caf::reacts_to<message<schema::Opened>>, caf::reacts_to<message<schema::CommandReplies>>,
-                                      caf::reacts_to<message<schema::QueryReplies>>>;
+                                      caf::reacts_to<message<schema::QueryReplies>>, caf::reacts_to<message<schema::Busy>>>;
 
 /// An actor that sends Subscribe to replicas.
 using subscriber_actor = caf::typed_actor<caf::reacts_to<message<schema::Notifications>>>;
@@ -277,6 +278,7 @@ using session_actor =
                      caf::reacts_to<message<schema::Opened>>,         // from a replica
                      caf::reacts_to<message<schema::CommandReplies>>, // from a replica
                      caf::reacts_to<message<schema::QueryReplies>>,   // from a replica
+                     caf::reacts_to<message<schema::Busy>>,           // from a replica
                      caf::reacts_to<wake_atom>,                       // for timeouts, and for a derived class
                      caf::reacts_to<tick_atom>>;
 

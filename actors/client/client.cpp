@@ -89,6 +89,7 @@ client::behavior_type client::make_behavior() {
     [this](const message<schema::Opened>& opened) { on_opened(opened); },
     [this](const message<schema::CommandReplies>& replies) { on_command_replies(replies); },
     [this](const message<schema::QueryReplies>& replies) { on_query_replies(replies); },
+    [this](const message<schema::Busy>& report) { on_busy(*report); },
     [this](wake_atom) { on_wake(); },
     [this](tick_atom) { on_tick(); },
   };
@@ -262,17 +263,18 @@ void client::on_command_replies(const message<schema::CommandReplies>& replies) 
 
 void client::on_query_replies(const message<schema::QueryReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
-  if (auto busy = replies->getBusy(); busy != schema::QueryReplies::Busy::NO) {
-    busy_at_ = running_time();
-    if (busy == schema::QueryReplies::Busy::PERFORMING)
-      performing_at_ = busy_at_;
-    return events_.delayed("operations", "the replica is busy");
-  }
   if (replies->getReplyCount() > 0)
     note_reply(query_wait_);
   session_.on_query_replies(replies, clock().now(), *this);
   if (session_.needs_check())
     flush();
+}
+
+void client::on_busy(schema::Busy::Reader report) {
+  busy_at_ = running_time();
+  if (report.getDelaysWrites())
+    performing_at_ = busy_at_;
+  events_.delayed("operations", "the replica is busy");
 }
 
 void client::note_reply(reply_stopwatch& wait) {

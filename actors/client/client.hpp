@@ -134,6 +134,7 @@ private:
   caf::typed_response_promise<message<schema::Notifications>> on_subscribe(schema::Subscribe::Reader wanted);
   void send_subscription(pending_subscription& pending);
   void on_notifications(const message<schema::Notifications>& reply);
+  void on_busy(schema::Busy::Reader report);
   void note_reply(reply_stopwatch& wait);
   void on_tick();
   void leave_replica();

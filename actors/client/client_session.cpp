@@ -203,6 +203,7 @@ message<schema::Awaiting> client_session::make_check(bool leaves) {
   builder<schema::Awaiting> check;
   check->setNumber(checked_.first);
   check->setFirst(checked_.second);
+  check->setBytes(leaves ? 0 : sent_bytes_ + query_bytes_);
   return check.finish();
 }
 

@@ -49,7 +49,7 @@ void replica_selector::choose_after_timeout() {
 
 const char* replica_selector::reason_to_leave() const {
   if (must_leave())
-    return "the replica is quarantined or does not answer";
+    return "the replica is quarantined, has lost the leader, or does not answer";
   if (has_healthier())
     return "the node of the replica is about to stop";
   return faster() ? "another replica answers faster" : nullptr;

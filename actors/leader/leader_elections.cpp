@@ -10,17 +10,24 @@ namespace synod {
 void leader::send_heartbeats() {
   if (std::holds_alternative<passive>(state_))
     return;
-  builder<schema::Heartbeat> built;
-  write(ballot_, built->initBallot());
-  // A leader that has to go may be unable to reach a successor, so it must not prevent elections.
-  built->setIsFit(fitness_ == schema::Fitness::FIT && elections_.may_lead());
-  auto heartbeat = built.finish();
+  auto heartbeat = [this](uint64_t transit_bytes) {
+    builder<schema::Heartbeat> built;
+    write(ballot_, built->initBallot());
+    // A leader that has to go may be unable to reach a successor, so it must not prevent elections.
+    built->setIsFit(fitness_ == schema::Fitness::FIT && elections_.may_lead());
+    built->setTransitBytes(transit_bytes);
+    return built.finish();
+  };
   for (auto& to : peers_->acceptors) {
     deadlines_.on_heartbeat_sent(to.node, running_time());
-    send(to.handle, heartbeat);
+    send(to.handle, heartbeat(0));
   }
+  uint64_t undecided_bytes = 0;
+  if (auto* leading = std::get_if<active>(&state_))
+    for (auto& [slot, proposal] : leading->proposals)
+      undecided_bytes += proposal.pvalue.size_bytes();
   for (auto& to : peers_->replicas)
-    send(to.handle, heartbeat);
+    send(to.handle, heartbeat(undecided_bytes + to.flow->unacknowledged_bytes()));
 }
 
 void leader::on_heartbeat_reply(const message<schema::HeartbeatReply>& reply) {

@@ -23,6 +23,8 @@ public:
   const std::optional<ballot>& adopted() const { return adopted_; }
   std::optional<node_id> node() const { return adopted_ ? std::optional{adopted_->leader} : std::nullopt; }
   bool is_alive(time_point now) const { return adopted_ && heartbeat_at_ && now - *heartbeat_at_ < silence_limit_; }
+  /// Returns `Heartbeat.transitBytes`, or `nullopt` if the leader is silent or unfit.
+  std::optional<uint64_t> transit_bytes(time_point now) const { return is_alive(now) ? transit_bytes_ : std::nullopt; }
   const node_set& full_disks() const { return full_disks_; }
   bool refuses_writes(time_point now) const { return !full_disks_.empty() && now - *heartbeat_at_ < full_disks_lifetime; }
 
@@ -50,8 +52,10 @@ public:
   /// A fit candidate counts too, because its phase 1 may have to move large values.
   void on_heartbeat(schema::Heartbeat::Reader heartbeat, time_point now) {
     auto under = ballot_of(heartbeat.getBallot());
-    if (adopted_ && (under == *adopted_ || (under > *adopted_ && heartbeat.getIsFit())))
+    if (adopted_ && (under == *adopted_ || (under > *adopted_ && heartbeat.getIsFit()))) {
       heartbeat_at_ = now;
+      transit_bytes_ = heartbeat.getIsFit() ? std::optional{heartbeat.getTransitBytes()} : std::nullopt;
+    }
   }
 
   void on_leading(schema::Leading::Reader leading, time_point now) {
@@ -76,6 +80,7 @@ private:
   event_reporter events_;
   std::optional<ballot> adopted_;
   std::optional<time_point> heartbeat_at_;
+  std::optional<uint64_t> transit_bytes_;
   node_set full_disks_;
   bool reported_full_ = false; // in the last event
 };

@@ -11,6 +11,7 @@
 #include "synod/actors/replica/reads/read_service.hpp"
 #include "synod/actors/replica/request_service.hpp"
 #include "synod/actors/replica/snapshots/snapshot_service.hpp"
+#include "synod/actors/role/internal/transfer_watch.hpp"
 #include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/step_observer.hpp"
 
@@ -155,6 +156,7 @@ private:
   void on_health(const message<schema::Health>& health);
   void on_query(const message<schema::Query>& query);
   void on_awaiting(const message<schema::Awaiting>& awaiting);
+  uint64_t transit_bytes(uint64_t from_client, time_point now) const;
   void on_probe(const message<schema::Probe>& probe);
   void on_highest(const message<schema::Highest>& highest);
   void on_leased(const message<schema::Leased>& lease);
@@ -218,6 +220,7 @@ private:
   node_set connected_acceptors_; // the nodes of `acceptors_`
   node_actor node_;
   pending_acks acks_; // to be sent
+  transfer_watch transfers_;
   active_leader leader_{options_.node, options_.times.role_silence() + options_.lease, events_};
   clients clients_{options_.peer_limit_bytes};
   client_outbox outbox_{clock(), clients_, events_};

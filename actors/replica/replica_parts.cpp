@@ -52,7 +52,11 @@ void replica::on_alive(const message<schema::Alive>& alive) {
 
 // Health: the local node has completed a round of probes. The silence of sessions is measured in these rounds.
 void replica::on_health(const message<schema::Health>& health) {
-  request_service_.close_silent_sessions(health->getRound(), proposes(), clock().now());
+  auto now = clock().now();
+  transfers_.update(transit_bytes(0, now), slot_out(), now);
+  if (transfers_.excuses_delay(now))
+    progress_.repeat(progress_reports::news::progress); // The node sends no further probe while its read waits.
+  request_service_.close_silent_sessions(health->getRound(), proposes(), now);
   propose();
 }
 
@@ -70,9 +74,18 @@ void replica::on_awaiting(const message<schema::Awaiting>& awaiting) {
   auto client = current_sender();
   if (!client)
     return events_.ignored("Awaiting", "it has no sender");
-  auto is_working = waits_for_turn() || snapshot_service_.holds_writes();
+  auto is_working = waits_for_turn() || snapshot_service_.holds_writes()
+                    || transfer_watch::is_large(transit_bytes(awaiting->getBytes(), clock().now()));
   reads_.on_awaiting(*awaiting, client, is_working && !is_catching_up(clock().now()));
   send_replies();
+}
+
+/// Returns the size of the values for which commands may wait here. Returns 0 if waiting is useless.
+uint64_t replica::transit_bytes(uint64_t from_client, time_point now) const {
+  auto at_leader = leader_.transit_bytes(now);
+  if (!at_leader || is_catching_up(now))
+    return 0;
+  return std::max<uint64_t>({from_client, requests_.bytes(), *at_leader, clients_.max_unacknowledged_bytes()});
 }
 
 // Probe: an empty read takes the same path as the reads of clients, so its answer shows that they are served.
@@ -427,6 +440,7 @@ message<schema::Performed> replica::progress_report() const {
   performed->setIsCatchingUp(is_catching_up(now));
   auto is_working = execution_->is_timed() ? execution_->is_in_batch() : execution_->is_paused();
   performed->setIsPaused(is_working || snapshots_.delays_writes());
+  performed->setAwaitsTransfer(transfers_.excuses_delay(now));
   performed->setIsBehind(catch_up_.is_behind(gap(), now));
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());

@@ -153,7 +153,7 @@ bool health_probes::on_read(schema::QueryReplies::Reader replies) {
 void health_probes::on_report(const message<schema::Performed>& report) {
   if (auto found = replicas_.find(report->getNode()); found != replicas_.end()) {
     found->second.report = report;
-    found->second.is_paused = report->getIsPaused();
+    found->second.is_paused = report->getIsPaused() || report->getAwaitsTransfer();
   }
 }
 
@@ -277,7 +277,9 @@ void health_probes::write_replicas(schema::Health::Builder health, time_point no
   node_set unusable, slow, leaving;
   for (auto& [node, replica] : replicas_) {
     auto is_local = node == self_.id;
-    if (links_.is_lost(node) || (is_quarantined(replica) && (is_local || needs_other_replicas())))
+    // Such a replica may still answer reads, but it cannot pass writes on.
+    auto lacks_leader = replica.slow_rounds >= max_failed_rounds && replica.report && !replica.report->getHasLeader();
+    if (links_.is_lost(node) || lacks_leader || (is_quarantined(replica) && (is_local || needs_other_replicas())))
       unusable.insert(node);
     if (replica.slow_rounds >= max_slow_rounds)
       slow.insert(node);

@@ -297,6 +297,12 @@ void client_table::on_tick() {
   close_inactive(shared_.now);
 }
 
+void client_table::extend_timeouts(std::chrono::milliseconds by) {
+  for (auto& [id, client] : clients_)
+    if (client.waits_since)
+      *client.waits_since += by;
+}
+
 /// Resumes stalled connections, and fails commands that have waited for a full session for longer than `request_timeout`.
 void client_table::give_up_waiting(time_point now) {
   for (auto& [id, client] : clients_) {

@@ -82,6 +82,8 @@ public:
 
   /// Stops reading. Each connection closes after the reply to its last complete command.
   void dismiss_all();
+  /// Gives the commands that wait for a full session more time.
+  void extend_timeouts(std::chrono::milliseconds by);
   enum class selection { all, writers, refused };
   /// Closes connections at once, after the replies that are complete. *Writers* have a command for the log in flight, or input
   /// that waits and may contain one. *Refused* clients have had no majority for `readiness::max_refusal_time`. Returns the number

@@ -438,7 +438,7 @@ void gateway::on_health(const message<schema::Health>& health) {
   for (auto& [node, other] : gateways_)
     send(other, status_atom_v);
   announce_master();
-  session_.extend_timeouts(std::chrono::milliseconds{health->getRound().getPausedMs()}); // Celery exits at an error reply.
+  extend_timeouts(*health);
   replicas_.on_health(health, now - answered_ < options_.times.role_silence());
   for (auto& replica : replicas_.start_latency_probes(now))
     send(replica, replica_selector::make_probe(replica_selector::latency_probe_number));
@@ -448,6 +448,19 @@ void gateway::on_health(const message<schema::Health>& health) {
   flush();
   if (replicas_.current())
     send(replicas_.current(), session_.alive(options_.node));
+}
+
+/// The wait for long commands and large values does not count. After an error, clients would send them again, and Celery exits.
+void gateway::extend_timeouts(schema::Health::Reader health) {
+  if (!health.hasRound())
+    return;
+  auto is_uploading = !replicas_.is_local() && health.getHasMajority();
+  uploads_.update(is_uploading ? session_.bytes_at_replica() : 0, session_.session(), now_);
+  auto excused = uploads_.excuses_delay(now_) ? timing::probe_interval : timing::milliseconds{health.getRound().getPausedMs()};
+  if (excused.count() == 0)
+    return;
+  session_.extend_timeouts(excused);
+  clients_.extend_timeouts(excused);
 }
 
 void gateway::follow_readiness(readiness::action next) {

@@ -4,6 +4,7 @@
 #include "synod/actors/client/replica_selector.hpp"
 #include "synod/actors/redis/gateway/client_table.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/internal/transfer_watch.hpp"
 #include "synod/actors/role/step_observer.hpp"
 
 #include <memory>
@@ -143,6 +144,7 @@ private:
   void abandon_session(client_table::selection closed);
 
   void on_health(const message<schema::Health>& health);
+  void extend_timeouts(schema::Health::Reader health);
   void on_other_gateway(const peer& change);
   void on_gateway_status(const message<schema::RoleStatus>& status);
   void announce_master();
@@ -196,6 +198,7 @@ private:
   time_point answered_{};       // its last reply, except to probes
   bool waits_to_leave_ = false; // another one is better, so it gets no further commands
   backoff lagging_backoff_;     // limits how often the gateway leaves a lagging replica
+  transfer_watch uploads_;      // a remote replica does not know the requests that are in transit to it
 
   node_actor node_;
   std::map<node_id, role_actor> gateways_; // the connected ones of other nodes

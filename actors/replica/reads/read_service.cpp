@@ -39,14 +39,13 @@ bool read_service::on_query(const message<schema::Query>& query, const caf::stro
 }
 
 void read_service::on_awaiting(schema::Awaiting::Reader awaiting, const caf::strong_actor_ptr& client, bool is_performing) {
-  using busy = schema::QueryReplies::Busy;
   rounds_.drop_before(client, awaiting.getNumber(), awaiting.getFirst());
   auto is_reading = !execution_.can_read() && rounds_.holds(client);
-  if (!(is_performing || is_reading) || comparison_.is_quarantined() || !outbox_.can_refuse(client))
+  if (!(is_performing || is_reading) || comparison_.is_quarantined())
     return;
-  builder<schema::QueryReplies> reply;
-  reply->setBusy(is_performing ? busy::PERFORMING : busy::READING);
-  outbox_.add(client, reply);
+  builder<schema::Busy> reply;
+  reply->setDelaysWrites(is_performing);
+  outbox_.add(client, reply.finish());
 }
 
 void read_service::refuse(uint64_t number, const caf::strong_actor_ptr& client, std::string_view reason) {

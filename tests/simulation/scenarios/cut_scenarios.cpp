@@ -288,6 +288,26 @@ void client_leaves_stopping_replica(scripted_cluster& cluster) {
   subject.stop();
 }
 
+// The first cut causes a takeover, so the leaders refuse another one for a minute.
+void gateway_leaves_replica_without_leader(scripted_cluster& cluster) {
+  auto [first, victim, second] = cluster.nodes();
+  cluster.cut(first, victim);
+  cluster.wait(3s);
+  cluster.repair(first, victim);
+  cluster.wait(5s);
+  cluster.check(cluster.nodes().leader == second, "the third node has taken over");
+  cluster.cut(second, victim);
+  for (int i = 0; i < 36; ++i) { // Answered reads must not keep the gateway at its replica.
+    cluster.send(victim, "GET key");
+    cluster.wait(100ms);
+  }
+  for (int i = 0; i < 20; ++i) {
+    cluster.expect(victim, "SET key value", "OK", 30ms);
+    cluster.wait(500ms);
+  }
+  cluster.check(cluster.nodes().leader == second, "the leader stays");
+}
+
 // -- no false alarms ----------------------------------------------------------------
 
 /// Repeats `step` for 20 s. Checks that no session and no connection is closed, and that no node announces more than
@@ -353,6 +373,40 @@ void calm_with_congested_link(scripted_cluster& cluster) {
     cluster.expect(d, set_command("large", 60'000), "OK");
     cluster.expect(leader, "DEL large", "1");
   });
+}
+
+void client_waits_for_large_values(scripted_cluster& cluster) {
+  library_client subject{cluster};
+  subject.expect({"INCR", "n"}, "1", 150ms);
+  cluster.set_bandwidth(2'500'000);
+  const std::string value(4'000'000, 'v');
+  unsigned copies = 0;
+  cluster.on_message = [&, home = cluster.nodes().leader](node from, const caf::message& content) {
+    copies += from == home && content.match_elements<message<schema::Request>>();
+  };
+  subject.expect({"APPEND", "large", value}, "4000000", 7s);
+  subject.expect({"GETDEL", "large"}, '"' + value + '"', 2s);
+  cluster.check(copies == 2, "each request is sent once");
+  cluster.on_message = {};
+  subject.stop();
+}
+
+void gateways_wait_for_large_values(scripted_cluster& cluster) {
+  cluster.set_bandwidth(2'500'000);
+  for (auto at : {cluster.nodes().passive, d}) {
+    std::vector<request> writes(16);
+    for (auto& write : writes)
+      write = cluster.send(at, set_command("large", 1'000'000));
+    for (int i = 0; i < 14; ++i) {
+      cluster.wait(500ms);
+      for (auto other : {a, b, c, d}) {
+        writes.push_back(cluster.send(other, "SET small value"));
+        cluster.check(cluster.readiness(other) == "ok", "all nodes stay ready");
+      }
+    }
+    for (auto write : writes)
+      cluster.check(cluster.reply_to(write, 20s) == "OK", "the write only waits");
+  }
 }
 
 void calm_with_slow_disks(scripted_cluster& cluster) {
@@ -437,6 +491,12 @@ constexpr scenario all_cut_scenarios[] = {
    {.options = "[replica]\nsnapshot-after = \"64KiB\""}},
   {"client-leaves-stopping-replica", "a client actor leaves the replica of a stopping node within 460 ms",
    client_leaves_stopping_replica},
+  {"gateway-leaves-replica-without-leader", "a gateway uses another replica within 3.6 s if only its own has lost the leader",
+   gateway_leaves_replica_without_leader},
+  {"client-waits-for-large-values", "a client actor stays with its replica while a request or a reply needs seconds",
+   client_waits_for_large_values},
+  {"gateways-wait-for-large-values", "no command fails while large values queue for longer than request-timeout",
+   gateways_wait_for_large_values, with_gateway},
   {"calm-with-short-cuts", "repeated cuts of up to 0.8 s close nothing, and move the master at most twice", calm_with_short_cuts,
    with_gateway},
   {"calm-with-slow-network", "a latency of 100 ms closes nothing, and keeps the master", calm_with_slow_network, with_gateway},

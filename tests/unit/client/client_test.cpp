@@ -258,8 +258,7 @@ TEST_CASE_FIXTURE(fixture, "operations that have timed out are not sent, and the
 }
 
 TEST_CASE("a write waits a minute for a replica that performs, but a second for one that only reads") {
-  using busy = schema::QueryReplies::Busy;
-  for (auto [reason, limit] : {std::pair{busy::PERFORMING, 61s}, {busy::READING, 1s}}) {
+  for (auto [delays_writes, limit] : {std::pair{true, 61s}, {false, 1s}}) {
     fixture with;
     with.reach(2, with.b);
     with.reach(3, with.c);
@@ -267,8 +266,8 @@ TEST_CASE("a write waits a minute for a replica that performs, but a second for 
     with.open(with.b, 7);
     auto waited = 0ms;
     for (; !with.c->has<message<schema::Request>>() && waited < 100s; waited += 500ms) {
-      builder<schema::QueryReplies> report;
-      report->setBusy(reason);
+      builder<schema::Busy> report;
+      report->setDelaysWrites(delays_writes);
       with.b.send(with.subject, report.finish());
       with.in.pass(500ms);
     }
