@@ -90,6 +90,9 @@ message<schema::RoleStatus> acceptor::status() const {
     .problem("disk-silent", pending >= silent_disk_time,
              fmt::format("the acceptor of this node has waited {} s for a disk write; check the disk's health and load",
                          pending / std::chrono::seconds{1}))
+    .problem("disk-slow", disk_latency_.is_slow(),
+             fmt::format("the disk of this node needs {} ms for a write; use a faster disk, or write less",
+                         latency / std::chrono::milliseconds{1}))
     .problem("log-damaged", facts.getDoubtedSlot() != 0,
              fmt::format("the log of this node is damaged, and may have lost votes up to slot {}; keep all nodes running until "
                          "it has repaired itself, and check the disk",

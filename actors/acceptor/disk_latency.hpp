@@ -27,6 +27,10 @@ public:
   void add(std::chrono::nanoseconds took, time_point now) {
     auto weight = std::min(1.0, fractional{now - std::exchange(measured_at_, now)} / window);
     mean_ = mean_ ? *mean_ + weight * (took - *mean_) : took;
+    if (*mean_ < min_slow)
+      slow_writes_ = 0;
+    else if (took >= min_slow)
+      slow_writes_ = std::min(slow_writes_ + 1, min_slow_writes);
   }
 
   /// Returns true if a probe must start now. The caller then reports its end with `on_mark_finished`.
@@ -49,6 +53,8 @@ public:
       return {};
     return std::chrono::ceil<std::chrono::microseconds>(std::max({mean_.value_or(pending), pending, fractional{1}}));
   }
+  /// Returns whether the latency has stayed high for several slow writes. A single stall does not count.
+  bool is_slow() const { return slow_writes_ == min_slow_writes; }
 
 private:
   using fractional = std::chrono::duration<double, std::nano>;
@@ -57,8 +63,10 @@ private:
   static constexpr std::chrono::seconds probe_interval{10};
   static constexpr std::chrono::seconds short_probe_interval{1}; // while the latency is unknown or slow
   static constexpr int syncs_per_probe = 2;                      // The mark has two copies.
+  static constexpr int min_slow_writes = 4;
 
   std::optional<fractional> mean_;
+  int slow_writes_ = 0; // since the mean was last low
   time_point measured_at_;
   std::optional<time_point> probe_since_;
 };

@@ -23,6 +23,12 @@ bool explains(const cluster_problem& cause, const cluster_problem& effect) {
     return true;
   if (cause.code == "state-lost" && effect.code == "data-lost")
     return true;
+  if (cause.code == "disk-silent" && effect.code == "disk-slow")
+    return effect.node == cause.node;
+  if (effect.code == "leader-stalled")
+    return has_code(cause, {"disk-slow", "disk-silent", "disk-full"});
+  if (effect.code == "not-performed" && has_code(cause, {"disk-slow", "leader-stalled"}))
+    return true;
   auto lacks_data = has_code(cause, {"data-lost", "different-clusters", "waiting", "replacing", "not-replaced"});
   auto is_absent = lacks_data || has_code(cause, {"not-reached", "not-connected", "node-refused", "role-silent"});
   auto stops_service = is_absent || has_code(cause, {"slot-blocked", "state-lost", "disk-silent"});

@@ -57,4 +57,14 @@ TEST_CASE_FIXTURE(fixture, "a probe that hangs raises the latency") {
   CHECK(latency_ms() == 10'000);
 }
 
+TEST_CASE_FIXTURE(fixture, "a disk is slow after several slow writes, until it has recovered") {
+  write(1, 3000ms);
+  write(10, 1ms);
+  CHECK_FALSE(subject.is_slow());
+  write(3, 200ms);
+  CHECK(subject.is_slow());
+  write(1000, 10ms);
+  CHECK_FALSE(subject.is_slow());
+}
+
 } // namespace synod::disk_latency_test
