@@ -11,9 +11,9 @@
 #include "synod/actors/replica/reads/read_service.hpp"
 #include "synod/actors/replica/request_service.hpp"
 #include "synod/actors/replica/snapshots/snapshot_service.hpp"
-#include "synod/actors/role/internal/transfer_watch.hpp"
 #include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/step_observer.hpp"
+#include "synod/actors/role/transfer_watch.hpp"
 
 #include <spdlog/logger.h>
 

@@ -51,6 +51,7 @@ synod_headers(synod
   state_preview.hpp
   step_observer.hpp
   timing.hpp
+  transfer_watch.hpp
   user_table.hpp
 )
 add_subdirectory(internal)

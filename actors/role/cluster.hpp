@@ -113,10 +113,6 @@ struct cluster {
     auto& leader = options_of("leader");
     return {leader.duration("ping-interval"), leader.duration("min-timeout"), leader.duration("max-timeout")};
   }
-  /// Returns the time after which another leader may replace a silent one.
-  std::chrono::milliseconds election_time() const {
-    return options_of("leader").duration("min-timeout") + options_of("leader").duration("lease");
-  }
 
   /// Returns the latest known configurations: `decided`, or else the nodes of the cluster file.
   configurations members() const;

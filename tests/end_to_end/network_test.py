@@ -7,6 +7,7 @@ The scenarios of regression-sim check how soon service returns, and that leaders
 
 import os
 import random
+import subprocess
 import time
 
 import pytest
@@ -123,6 +124,35 @@ def test_commands_at_a_host_that_is_cut_off_never_take_effect(start_hosts):
     cut(other)
     wait_for(hosts, victim, 30)
     assert (old.llen("jobs"), old.get("lock"), old.get("session")) == (1, b"second", b"new"), "a late command was performed"
+
+
+@pytest.mark.long
+def test_commands_that_tcp_retransmits_after_a_pause_of_the_host_never_take_effect(start_hosts):
+    hosts = start_hosts(extra="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:7201"')
+    ip("address", "add", "10.77.0.9/24", "dev", TAG)
+    for name in HOSTS:
+        wait_for(hosts, name, 30)
+    freeze, resume = hosts.fault("frozen")
+    other = hosts.leader()
+    victim = next(n for n in HOSTS if n != other)
+    old, new = (redis.Redis(HOSTS[name], 7201, socket_timeout=30) for name in (victim, other))
+    late = [old.connection_pool.get_connection("") for _ in range(8)]
+    freeze(victim)
+    hosts.cut(victim)
+    for connection in late:  # The retransmissions then arrive at different times.
+        connection.send_command("SET", "key", "old")
+        time.sleep(0.5)
+        connection.disconnect()
+    wait_until(lambda: new.info("synod")["synod_replica_sessions"] <= 2, "the session is not closed", 30)
+    new.set("key", "new")
+    hosts.heal(victim)
+    resume(victim)
+    wait_for(hosts, victim, 30)
+    unacknowledged = ["ss", "-Htn", "state", "fin-wait-1", "dst", HOSTS[victim]]
+    wait_until(lambda: not subprocess.check_output(unacknowledged), "the retransmissions do not end", 60)
+    wait_for(hosts, victim, 30)
+    assert new.get("key") == b"new", "a late command was performed"
+    assert hosts.logged("this process was paused or overloaded") > 0
 
 
 def test_all_hosts_serve_while_the_leader_is_cut_off_from_one(hosts):

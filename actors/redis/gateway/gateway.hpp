@@ -4,8 +4,8 @@
 #include "synod/actors/client/replica_selector.hpp"
 #include "synod/actors/redis/gateway/client_table.hpp"
 #include "synod/actors/role/environment.hpp"
-#include "synod/actors/role/internal/transfer_watch.hpp"
 #include "synod/actors/role/step_observer.hpp"
+#include "synod/actors/role/transfer_watch.hpp"
 
 #include <memory>
 #include <optional>

@@ -176,6 +176,7 @@ public:
   caf::actor_system& system() override { return real_->system(); }
   int64_t wall_clock_us() const override { return real_->wall_clock_us(); }
   std::chrono::nanoseconds boot_clock() const override { return real_->boot_clock(); }
+  std::chrono::nanoseconds frozen_time(caf::actor_clock::time_point now) const override { return real_->frozen_time(now); }
   uint64_t random() override { return real_->random(); }
   Disk& files() override { return files_; }
   const std::filesystem::path& data_directory() const override { return real_->data_directory(); }

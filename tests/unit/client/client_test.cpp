@@ -279,7 +279,7 @@ TEST_CASE_FIXTURE(fixture, "a client does not blame its replica for a stall of i
   reach(2, b);
   reach(3, c);
   ask(query_atom_v, {"GET", "k"});
-  environment_->frozen += 3s;
+  host->frozen += 3s;
   in.jump_clock(3s);
   CHECK_FALSE(c->has<message<schema::Query>>());
   in.pass(1s);

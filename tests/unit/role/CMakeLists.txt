@@ -10,6 +10,7 @@ synod_sources(unit-tests
   peers_test.cpp
   progress_test.cpp
   second_stack_test.cpp
+  transfer_watch_test.cpp
   user_table_test.cpp
 )
 add_subdirectory(internal)

@@ -10,6 +10,7 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -134,6 +135,24 @@ TEST_CASE("a client that overtakes older strangers in the listener is not evicte
   CHECK(evicted.get() == "127.0.0.5");
   for (auto socket : clients)
     ::close(socket);
+}
+
+TEST_CASE("listen_anew ends the connections that wait in the listener or in the kernel, and keeps the port") {
+  actor_world in;
+  constexpr uint64_t open_files = 32; // The listener then holds four connections.
+  auto subject = socket_server::make(in.system, spdlog::default_logger(), {}, open_files);
+  REQUIRE_FALSE(subject->listen("127.0.0.1", 0));
+  auto port = subject->port();
+  std::vector<int> clients(8);
+  for (auto& socket : clients)
+    socket = connect_from("127.0.0.1", port);
+  CHECK_FALSE(subject->listen_anew());
+  for (auto socket : clients) {
+    pollfd ended{socket, POLLRDHUP, 0};
+    CHECK(::poll(&ended, 1, 30'000) == 1);
+    ::close(socket);
+  }
+  ::close(connect_from("127.0.0.1", port));
 }
 
 TEST_CASE("end_turn_soon ends the turn after all ready actors have run") {

@@ -5,5 +5,4 @@ synod_sources(unit-tests
   recent_slots_test.cpp
   record_test.cpp
   slot_description_test.cpp
-  transfer_watch_test.cpp
 )

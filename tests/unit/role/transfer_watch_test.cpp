@@ -1,4 +1,4 @@
-#include "synod/actors/role/internal/transfer_watch.hpp"
+#include "synod/actors/role/transfer_watch.hpp"
 
 #include <doctest/doctest.h>
 
