@@ -51,7 +51,7 @@ public:
   virtual bool has_delivered(uint64_t id) const { return unsent_bytes(id) == 0; }
   /// Resets all connections that wait for `on_connect`, in the kernel or in a handshake. Returns the reason if the port cannot be
   /// opened again, or `nullopt`.
-  [[nodiscard]] virtual std::optional<std::string> listen_anew() = 0;
+  [[nodiscard]] virtual std::optional<std::string> listen_again() = 0;
   /// Resumes or pauses reading from this client.
   virtual void read(uint64_t id, bool on) = 0;
   virtual void close(uint64_t id) = 0;

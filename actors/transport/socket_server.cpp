@@ -131,7 +131,7 @@ caf::error socket_server::listen(const std::string& host, uint16_t port) {
 }
 
 /// Emptying the backlog would not suffice, because the kernel also keeps connections whose TCP handshake is incomplete.
-std::optional<std::string> socket_server::listen_anew() {
+std::optional<std::string> socket_server::listen_again() {
   if (stopping_)
     return std::nullopt;
   listener_.close();

@@ -23,7 +23,7 @@ public:
     auto waits = sent.find(id);
     return unsent + (waits == sent.end() ? 0 : waits->second.size() - std::min(waits->second.size(), buffer_bytes));
   }
-  std::optional<std::string> listen_anew() override {
+  std::optional<std::string> listen_again() override {
     ++renewals;
     return std::nullopt;
   }

@@ -232,7 +232,7 @@ bool gateway::may_have_missed_closing(schema::Opened::Reader opened) const {
 
 /// Any connection may still deliver a command whose client has given up long ago, because TCP retransmits it.
 void gateway::reset_connections() {
-  if (auto problem = sockets_->listen_anew()) // This comes first, so that clients reconnect to the new socket.
+  if (auto problem = sockets_->listen_again()) // This comes first, so that clients reconnect to the new socket.
     environment_->fatal(*problem);
   events_.changed("without a session", "the replicas have closed it", {{"clients", clients_.size()}});
   if (clients_.size() > 0)

@@ -61,7 +61,7 @@ public:
       events_->on_close(number);
   }
 
-  std::optional<std::string> listen_anew() override {
+  std::optional<std::string> listen_again() override {
     for (auto& [number, connection] : tcp_.connections_)
       if (!connection.is_accepted)
         disconnect(number);

@@ -137,7 +137,7 @@ TEST_CASE("a client that overtakes older strangers in the listener is not evicte
     ::close(socket);
 }
 
-TEST_CASE("listen_anew ends the connections that wait in the listener or in the kernel, and keeps the port") {
+TEST_CASE("listen_again ends the connections that wait in the listener or in the kernel, and keeps the port") {
   actor_world in;
   constexpr uint64_t open_files = 32; // The listener then holds four connections.
   auto subject = socket_server::make(in.system, spdlog::default_logger(), {}, open_files);
@@ -146,7 +146,7 @@ TEST_CASE("listen_anew ends the connections that wait in the listener or in the 
   std::vector<int> clients(8);
   for (auto& socket : clients)
     socket = connect_from("127.0.0.1", port);
-  CHECK_FALSE(subject->listen_anew());
+  CHECK_FALSE(subject->listen_again());
   for (auto socket : clients) {
     pollfd ended{socket, POLLRDHUP, 0};
     CHECK(::poll(&ended, 1, 30'000) == 1);
