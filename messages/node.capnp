@@ -145,6 +145,7 @@ struct Health {
   round @15 :ProbeRound;     # the round that has just ended; not set in a report between two rounds
   acceptQuorum @16 :UInt8;   # how many acceptors have synced a write when it is acknowledged
   roleObstacle @17 :Text;    # why a role keeps clients away from the node, or empty; Paxos is not affected
+  lostNodes @18 :List(UInt32); # with an open but lost link; a replica that catches up does not wait for them
 }
 
 struct ProbeRound {

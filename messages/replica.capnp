@@ -94,12 +94,21 @@ struct Leased {
   configuration @2 :UInt64;  # number of the latest configuration that promised the leader's ballot
 }
 
+enum ReplyKind {
+  # The answer to a reminder has the type of the large reply, so that it travels after that reply.
+  content @0;
+  nothingPending @1;         # a reply that has not arrived before this answer is lost
+  waitsForDisk @2;
+}
+
 struct Learn {
   # Replica to acceptor: report the accepted slots from `firstSlot` on, without making a promise. A value is chosen if a quorum
   # reports the same ballot for its slot.
   firstSlot @0 :UInt64;
   withValues @1 :Bool;       # false requests only the ballots
-  ackOffset @2 :UInt64;      # flow control: the highest ack offset of a Learned from this acceptor, or 0
+  number @2 :UInt64;         # of the request; the reply returns it
+  maxBytes @3 :UInt32;       # of the reply, unless a single pvalue is larger
+  isReminder @4 :Bool;       # only asks whether the reply to request `number` is still to come
 }
 
 struct Accepted {
@@ -115,8 +124,9 @@ struct Learned {
   decidedBelow @3 :UInt64;
   accepted @4 :List(Accepted);
   pvalues @5 :List(Data);    # each an encoded Pvalue, in the order of `accepted`, when values were asked for
-  ackOffset @6 :UInt64;      # flow control; the replica returns it in the next Learn
+  number @6 :UInt64;         # of the request
   firstKept @7 :UInt64;      # lower slots are decided and truncated, so they are not reported
+  kind @8 :ReplyKind;        # the answer to a reminder has only `acceptor` and `number`
 }
 
 struct Durable {
@@ -131,10 +141,13 @@ struct Durable {
 }
 
 struct AskSnapshot {
-  # Lagging replica (or synod-ctl) to replica: requests a snapshot chunk.
+  # Lagging replica (or synod-ctl) to replica: requests a stream of snapshot chunks, or extends that stream.
+  # A request that does neither is a reminder.
   above @0 :UInt64;          # the sender's slot_out; only a later snapshot is useful
   token @1 :UInt64;          # the snapshot to continue; 0 accepts any snapshot
-  offset @2 :UInt64;         # of the chunk in the snapshot file, in bytes
+  offset @2 :UInt64;         # the received bytes of that snapshot; a new stream starts here
+  stream @3 :UInt32;         # changes only if a chunk is lost, or if the download restarts
+  endOffset @4 :UInt64;      # send the chunks that start below this offset
 }
 
 struct SnapshotChunk {
@@ -146,4 +159,6 @@ struct SnapshotChunk {
   offset @4 :UInt64;
   bytes @5 :Data;
   checksum @6 :UInt64;       # XXH3 over the bytes, seeded with token + offset
+  stream @7 :UInt32;         # of the request
+  kind @8 :ReplyKind;        # the answer to a reminder has no bytes, and its offset is that of the stream's next chunk
 }

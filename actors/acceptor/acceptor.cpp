@@ -14,7 +14,6 @@ acceptor::acceptor(caf::actor_config& config, memory recovered, options opts, en
     log_{std::move(recovered.log)},
     replies_{ballot_},
     lease_{opts.lease, ballot_, opts.lease.count() > 0 ? environment->boot_clock() : granted_lease::time{0}},
-    learn_flow_{opts.peer_limit_bytes},
     truncation_{opts.members},
     options_{std::move(opts)},
     environment_{std::move(environment)},

@@ -7,7 +7,6 @@
 #include "synod/actors/acceptor/disk_space.hpp"
 #include "synod/actors/acceptor/granted_lease.hpp"
 #include "synod/actors/acceptor/leader_support.hpp"
-#include "synod/actors/acceptor/learn_flow_control.hpp"
 #include "synod/actors/acceptor/log/write_ahead_log.hpp"
 #include "synod/actors/acceptor/log_repair.hpp"
 #include "synod/actors/acceptor/log_truncation.hpp"
@@ -42,15 +41,15 @@ namespace synod {
 /// highest such ballot, notifies the lease holder, and stops renewing the lease. The waiting p1a is answered when the lease is
 /// released or expires.
 ///
-/// Bounds: see `accepted_pvalues`, `pending_replies`, `learn_flow_control` and `write_ahead_log`.
+/// Bounds: see `accepted_pvalues`, `pending_replies` and `write_ahead_log`.
 class acceptor : public observed<acceptor_actor::base> {
 public:
   // -- setup
 
   struct options {
     node_id node;                       ///< identifies this acceptor in replies
-    size_t chunk_bytes;                 ///< maximum size of a p1b or Learned, unless a single pvalue is larger
-    size_t peer_limit_bytes;            ///< maximum unacknowledged bytes for one replica that catches up
+    size_t chunk_bytes;                 ///< maximum size of a p1b, unless a single pvalue is larger
+    size_t peer_limit_bytes;            ///< the same for a Learned, of which a replica requests one at a time
     configuration members;              ///< the latest configuration known at startup; its replicas control log truncation
     uint64_t spare_limit_bytes;         ///< maximum extra log kept for replicas that fetch a snapshot
     uint64_t reserve_bytes;             ///< with less free space, the disk counts as full
@@ -77,7 +76,6 @@ public:
   const accepted_pvalues& accepted() const { return accepted_; }
   bool is_durable(const accepted_pvalues::entry& pvalue) const { return pvalue.record <= log_->durable(); }
   uint64_t accepts() const { return accepts_; }
-  uint64_t max_unacknowledged_bytes() const { return learn_flow_.max_unacknowledged_bytes(); }
   bool repaired_torn_write() const { return !log_->cut().empty(); }
   const options& limits() const { return options_; }
   bool full() const { return disk_space_.full(); }
@@ -161,6 +159,7 @@ private:
 
   void on_ask_highest(const message<schema::AskHighest>& request);
   void on_learn(const message<schema::Learn>& request);
+  void on_learn_reminder(uint64_t number);
 
   // -- log truncation (acceptor_replicas.cpp)
 
@@ -216,7 +215,6 @@ private:
   granted_lease lease_;
   std::optional<blocked_ballot> blocked_;
   bool lease_timer_pending_ = false; // a lease_atom is scheduled
-  learn_flow_control learn_flow_;
   log_truncation truncation_;
   log_repair repair_;
   record_number marked_ = log_->durable();

@@ -236,7 +236,7 @@ void acceptor::send_learned(pending_replies::chunk_reply& outgoing) {
   reply->setFirstSlot(outgoing.key.first);
   reply->setNextSlot(outgoing.content.next);
   reply->setDecidedBelow(outgoing.decided_below);
-  reply->setAckOffset(outgoing.ack_offset);
+  reply->setNumber(outgoing.learn_number);
   reply->setFirstKept(accepted_.first_kept());
   auto size = static_cast<unsigned>(outgoing.content.items.size());
   auto accepted = reply->initAccepted(size);

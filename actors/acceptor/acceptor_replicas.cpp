@@ -19,21 +19,31 @@ void acceptor::on_ask_highest(const message<schema::AskHighest>& request) {
 
 // Sends accepted pvalues to a lagging replica, which compares the replies of a quorum to find the decided ones.
 void acceptor::on_learn(const message<schema::Learn>& request) {
+  if (request->getIsReminder())
+    return on_learn_reminder(request->getNumber());
   pending_replies::chunk_reply outgoing;
   outgoing.to = current_sender();
   outgoing.key = {true, 0, request->getFirstSlot(), 0, request->getWithValues()};
-  learn_flow_.on_request(caf::actor_cast<caf::actor_addr>(outgoing.to), request->getAckOffset());
+  outgoing.learn_number = request->getNumber();
   if (replies_.is_pending(outgoing.to, outgoing.key))
     return events_.ignored("learn", "the reply to the same request is waiting for the disk",
                            {{"first_slot", outgoing.key.first}});
   auto wanted = outgoing.key.with_values ? accepted_pvalues::detail::values : accepted_pvalues::detail::ballots;
-  outgoing.content = accepted_.durable_chunk_of(outgoing.key.first, no_end, wanted, options_.chunk_bytes);
+  auto max_bytes = std::min<size_t>(request->getMaxBytes(), options_.peer_limit_bytes);
+  outgoing.content = accepted_.durable_chunk_of(outgoing.key.first, no_end, wanted, max_bytes);
   if (outgoing.content.next == no_end) // The chunk must not cover slots that may be accepted later.
     outgoing.content.next = std::max(outgoing.key.first, accepted_.highest() + 1);
-  if (!learn_flow_.admit(chunk_header_bytes + outgoing.content.bytes, clock().now(), outgoing.ack_offset))
-    return events_.ignored("learn", "the replica has too many unacknowledged bytes", {{"first_slot", outgoing.key.first}});
   auto record = outgoing.content.waits_for;
   reply_when_durable(std::move(outgoing), record);
+}
+
+void acceptor::on_learn_reminder(uint64_t number) {
+  builder<schema::Learned> answer;
+  answer->setAcceptor(options_.node);
+  answer->setNumber(number);
+  answer->setKind(replies_.has_chunk_for(current_sender()) ? schema::ReplyKind::WAITS_FOR_DISK
+                                                           : schema::ReplyKind::NOTHING_PENDING);
+  send(caf::actor_cast<replica_actor>(current_sender()), answer.finish());
 }
 
 // -- log truncation -----------------------------------------------------------

@@ -85,8 +85,6 @@ message<schema::RoleStatus> acceptor::status() const {
     .gauge("pending write ms", pending, "Age of the log write in flight")
     .gauge("cached bytes", in_bytes(accepted_.cached_bytes()), "Accepted values in memory")
     .gauge("cached limit bytes", in_bytes(accepted_.cache_limit_bytes()), "Limit for durable values in memory (cache-size)")
-    .gauge("max unacknowledged peer bytes", in_bytes(max_unacknowledged_bytes()), "Most bytes in flight to one replica")
-    .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one replica")
     .problem("disk-silent", pending >= silent_disk_time,
              fmt::format("the acceptor of this node has waited {} s for a disk write; check the disk's health and load",
                          pending / std::chrono::seconds{1}))

@@ -66,6 +66,10 @@ bool pending_replies::is_pending(const requester& from, const request_key& key) 
                      [&](auto& chunk) { return chunk.outgoing.to == from && chunk.outgoing.key == key; });
 }
 
+bool pending_replies::has_chunk_for(const requester& to) const {
+  return std::ranges::any_of(chunks_, [&](auto& chunk) { return chunk.outgoing.to == to; });
+}
+
 std::optional<std::string_view> pending_replies::hold(chunk_reply pending, record_number record,
                                                       std::optional<read>& needed_read) {
   auto earlier = std::find_if(chunks_.begin(), chunks_.end(), [&](auto& chunk) { return chunk.outgoing.to == pending.to; });

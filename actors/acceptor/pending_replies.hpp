@@ -54,7 +54,7 @@ public:
     request_key key;
     ballot promised;
     slot_number decided_below = 1;
-    uint64_t ack_offset = 0;
+    uint64_t learn_number = 0;
     accepted_pvalues::chunk content;
     doubt lost{};
   };
@@ -87,6 +87,7 @@ public:
 
   /// Returns whether the reply to an identical request is pending.
   bool is_pending(const requester& from, const request_key& key) const;
+  bool has_chunk_for(const requester& to) const;
   /// A disk read that a reply needs.
   struct read {
     uint64_t number;

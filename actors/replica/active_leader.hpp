@@ -25,6 +25,8 @@ public:
   bool is_alive(time_point now) const { return adopted_ && heartbeat_at_ && now - *heartbeat_at_ < silence_limit_; }
   /// Returns `Heartbeat.transitBytes`, or `nullopt` if the leader is silent or unfit.
   std::optional<uint64_t> transit_bytes(time_point now) const { return is_alive(now) ? transit_bytes_ : std::nullopt; }
+  /// Returns the ballot of the latest fit heartbeat, or `nullopt` if none has arrived after `start`.
+  std::optional<ballot> fit_after(time_point start) const { return fit_at_ > start ? fit_ : std::nullopt; }
   const node_set& full_disks() const { return full_disks_; }
   bool refuses_writes(time_point now) const { return !full_disks_.empty() && now - *heartbeat_at_ < full_disks_lifetime; }
 
@@ -56,6 +58,10 @@ public:
       heartbeat_at_ = now;
       transit_bytes_ = heartbeat.getIsFit() ? std::optional{heartbeat.getTransitBytes()} : std::nullopt;
     }
+    if (heartbeat.getIsFit() && under >= adopted_.value_or(under)) {
+      fit_ = under;
+      fit_at_ = now;
+    }
   }
 
   void on_leading(schema::Leading::Reader leading, time_point now) {
@@ -81,6 +87,8 @@ private:
   std::optional<ballot> adopted_;
   std::optional<time_point> heartbeat_at_;
   std::optional<uint64_t> transit_bytes_;
+  std::optional<ballot> fit_;
+  time_point fit_at_{};
   node_set full_disks_;
   bool reported_full_ = false; // in the last event
 };

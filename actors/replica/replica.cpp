@@ -424,7 +424,7 @@ void replica::on_leading(const message<schema::Leading>& leading) {
   if (leader_.adopted() && announced < *leader_.adopted())
     return events_.ignored("Leading", "a higher ballot is active", {{"ballot", announced}, {"active", *leader_.adopted()}});
   leader_.on_leading(*leading, clock().now());
-  catch_up_.note_decided_below(leading->getDecidedBelow());
+  catch_up_.on_leading(leading->getDecidedBelow());
   if (auto time = leading->getClusterTime(); time.getAtLeast() > 0)
     log_clock_.on_cluster_time(time.getAtLeast(), time.getAtMost(), clock().now());
   on_ballot(announced, leading->getFreeSlot());

@@ -170,6 +170,7 @@ private:
 
   slot_gap gap() const { return {slot_out(), catch_up_.target(decisions_.all(), read_rounds_.waits_for())}; }
   bool is_catching_up(time_point now) const;
+  void continue_catching_up(time_point now);
   void ask(const catch_up::plan& plan);
   void on_learned(const message<schema::Learned>& learned);
   void perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before);
@@ -181,6 +182,7 @@ private:
   void on_snapshot_written(const caf::error& failure);
   void report_durable();
   void on_ask_snapshot(const message<schema::AskSnapshot>& request);
+  void send_snapshot_chunks(const caf::strong_actor_ptr& to);
   void fetch_snapshot();
   void on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk);
   void on_copied(const caf::error& failure);
@@ -242,9 +244,9 @@ private:
   snapshot_service snapshot_service_{
     *environment_, snapshots_, *execution_, comparison_.digests(),
     snapshot_service::options{options_.node, options_.snapshots.origin, options_.snapshot_chunk_bytes}};
-  snapshot_fetcher fetcher_{
-    *environment_, snapshots_, *execution_, comparison_.digests(),
-    snapshot_copy::options{options_.snapshots.directory, options_.snapshots.origin, options_.snapshot_bytes_per_second}};
+  snapshot_fetcher fetcher_{*environment_, snapshots_, *execution_, comparison_.digests(),
+                            snapshot_copy::options{options_.snapshots.directory, options_.snapshots.origin,
+                                                   options_.snapshot_bytes_per_second, options_.snapshot_chunk_bytes}};
   subscribers subscribers_;
   progress_reports progress_{*environment_, execution_->state(), options_.window, options_.file_options};
 

@@ -53,6 +53,10 @@ void replica::on_alive(const message<schema::Alive>& alive) {
 // Health: the local node has completed a round of probes. The silence of sessions is measured in these rounds.
 void replica::on_health(const message<schema::Health>& health) {
   auto now = clock().now();
+  node_set lost;
+  for (auto node : health->getLostNodes())
+    lost.insert(node);
+  catch_up_.set_lost(std::move(lost));
   transfers_.update(transit_bytes(0, now), slot_out(), now);
   if (transfers_.excuses_delay(now))
     progress_.repeat(progress_reports::news::progress); // The node sends no further probe while its read waits.
@@ -166,6 +170,14 @@ bool replica::is_catching_up(time_point now) const {
   return !replicas_.empty() && (fetcher_.is_catching_up() || catch_up_.is_lagging(now));
 }
 
+void replica::continue_catching_up(time_point now) {
+  if (decisions_.has(slot_out()))
+    catch_up_.note_busy(slot_out());
+  catch_up_.set_fit_leader(leader_.fit_after(now - options_.times.support()));
+  ask(catch_up_.on_tick(slot_out(), gap().target, connected_acceptors_, now));
+  ask(catch_up_.take_reminders(now));
+}
+
 void replica::ask(const catch_up::plan& plan) {
   if (auto* to = plan.leader_below > 0 ? leader_.route(leaders_) : nullptr)
     send(to->handle, catch_up_.decide_again(to->node, plan.leader_below, gap()));
@@ -199,7 +211,9 @@ void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_
   if (slot_out() > before && gap().missing() == 0)
     events_.changed("caught up", "it has learned all missing slots", {{"slot_out", slot_out()}});
   if (catch_up_.needs_snapshot(slot_out()))
-    return fetch_snapshot();
+    fetch_snapshot();
+  if (fetcher_.is_downloading())
+    return; // Values would compete with the snapshot for the link.
   if (has_values && waits_for_turn())
     learned_at_ = learned_at_.value_or(before);
   if (!learned_at_)
@@ -255,25 +269,34 @@ void replica::on_ask_snapshot(const message<schema::AskSnapshot>& request) {
   auto& from = current_sender();
   if (!from)
     return events_.ignored("AskSnapshot", "it has no sender");
-  auto [read, refusal] = snapshot_service_.on_ask(request, from, clock().now());
-  if (read)
-    submit(std::move(*read),
-           [this, from](auto& failure) { send(caf::actor_cast<replica_actor>(from), snapshot_service_.on_read(from, failure)); });
-  else if (refusal)
-    send(caf::actor_cast<replica_actor>(from), refusal);
+  if (auto answer = snapshot_service_.on_ask(request, from, clock().now()))
+    send(caf::actor_cast<replica_actor>(from), answer);
+  send_snapshot_chunks(from);
 }
 
-/// Requests the next snapshot chunk, if the replica can catch up only with a snapshot.
+/// Reads and sends the requested chunks, one after the other.
+void replica::send_snapshot_chunks(const caf::strong_actor_ptr& to) {
+  if (auto read = snapshot_service_.next_read(to))
+    submit(std::move(*read), [this, to](auto& failure) {
+      send(caf::actor_cast<replica_actor>(to), snapshot_service_.on_read(to, failure));
+      send_snapshot_chunks(to);
+    });
+}
+
+/// Requests further snapshot chunks and writes the received ones, if the replica can catch up only with a snapshot.
 void replica::fetch_snapshot() {
-  if (auto [source, ask_snapshot] = fetcher_.next_request(catch_up_, replicas_.nodes(), leader_.node(), clock().now());
+  if (auto [source, ask_snapshot] =
+        fetcher_.next_request(catch_up_, catch_up_.reachable(replicas_.nodes()), leader_.node(), clock().now());
       ask_snapshot)
     send(replicas_.handle_of(source), ask_snapshot);
+  if (auto work = fetcher_.next_write())
+    submit(std::move(*work), [this](auto& failure) { on_copied(failure); });
 }
 
 void replica::on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk) {
   auto fresh = !fetcher_.is_downloading();
-  if (auto work = fetcher_.on_chunk(chunk))
-    submit(std::move(*work), [this](auto& failure) { on_copied(failure); });
+  fetcher_.on_chunk(chunk);
+  fetch_snapshot();
   if (fresh && fetcher_.is_downloading())
     report_durable(); // The acceptors must keep the slots after this snapshot.
 }
@@ -475,12 +498,10 @@ void replica::on_tick() {
   requests_.forget_unknown();
   for (auto& idle : outbox_.forget_idle())
     demonitor(idle->address());
-  if (execution_->is_in_batch()) {
-    catch_up_.note_busy();
+  if (execution_->is_in_batch())
     progress_.repeat(progress_reports::news::progress); // A pause may have started or ended.
-  }
   report_performed(); // The leader needs the new slot_out before it can decide the next range again.
-  ask(catch_up_.on_tick(slot_out(), gap().target, connected_acceptors_, now));
+  continue_catching_up(now);
   take_snapshot();
   fetch_snapshot();
   report_durable();

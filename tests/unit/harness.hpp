@@ -239,13 +239,13 @@ inline message<schema::Pvalue> pvalue_of(ballot under, slot_number slot, std::ve
 
 /// Builds an acceptor's reply to `Learn`.
 inline message<schema::Learned> learned(node_id acceptor, slot_number first, const std::vector<message<schema::Pvalue>>& accepted,
-                                        bool with_values, slot_number decided_below, uint64_t ack_offset = 0) {
+                                        bool with_values, slot_number decided_below, uint64_t number = 0) {
   builder<schema::Learned> reply;
   reply->setAcceptor(acceptor);
   reply->setFirstSlot(first);
   reply->setNextSlot(accepted.empty() ? first : accepted.back()->getSlot() + 1);
   reply->setDecidedBelow(decided_below);
-  reply->setAckOffset(ack_offset);
+  reply->setNumber(number);
   auto list = reply->initAccepted(static_cast<unsigned>(accepted.size()));
   auto values = reply->initPvalues(with_values ? list.size() : 0);
   for (unsigned i = 0; i < list.size(); ++i) {

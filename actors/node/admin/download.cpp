@@ -8,6 +8,8 @@ void download::write(schema::AskSnapshot::Builder request) const {
   request.setAbove(slot_out_ - 1);
   request.setToken(token_);
   request.setOffset(offset_);
+  request.setStream(stream_);
+  request.setEndOffset(offset_ + window_bytes_);
 }
 
 download::outcome download::on_chunk(schema::SnapshotChunk::Reader chunk) {
@@ -17,6 +19,10 @@ download::outcome download::on_chunk(schema::SnapshotChunk::Reader chunk) {
     return has_started() ? outcome::failed : outcome::not_ready;
   if (has_started() && chunk.getToken() != token_)
     return outcome::failed;
+  if (reveals_loss(chunk, stream_, token_, offset_)) {
+    ++stream_;
+    return outcome::lost;
+  }
   auto bytes = chunk.getBytes();
   auto fits = chunk.getSlotOut() >= slot_out_ && chunk.getOffset() == offset_ && bytes.size() > 0
               && bytes.size() <= chunk.getFileBytes() - offset_;

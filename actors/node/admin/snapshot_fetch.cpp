@@ -21,6 +21,7 @@ constexpr seconds read_limit{15};      // for a majority to answer
 constexpr seconds silence_limit{30};   // between two valid replies
 constexpr seconds snapshot_limit{600}; // until the first snapshot chunk arrives
 constexpr milliseconds poll_interval{200};
+constexpr uint64_t max_window_bytes = 4u << 20;
 
 class snapshot_fetch {
 public:
@@ -35,7 +36,7 @@ public:
     auto slot_out = source.replica().getSlotOut();
     if (slot_out == 0)
       return {from_.problem() ? synod::text_of(from_.problem()) : "the replica did not report its status"};
-    return fetch(download{source.status->getId(), slot_out});
+    return fetch(download{source.status->getId(), slot_out, std::min(max_window_bytes, options_.bytes_per_second)});
   }
 
 private:
@@ -76,6 +77,7 @@ private:
   fetch_result fetch(download transfer) {
     auto started = clock::now();
     auto progressed = started; // the last valid reply, with or without bytes
+    auto should_ask = true;
     while (!transfer.complete()) {
       if (options_.is_cancelled())
         return {"the backup was cancelled", true};
@@ -84,7 +86,9 @@ private:
       if (!transfer.has_started() && clock::now() - started > snapshot_limit)
         return {fmt::format("the replica offered no snapshot of slot {} or later within {} min; check the node's log",
                             transfer.slot_out(), std::chrono::duration_cast<std::chrono::minutes>(snapshot_limit).count())};
-      auto got = ask(transfer);
+      if (std::exchange(should_ask, true))
+        ask(transfer);
+      auto got = next_chunk();
       if (!got)
         continue;
       switch (transfer.on_chunk(*got)) {
@@ -101,7 +105,9 @@ private:
           pause(poll_interval);
           break;
         case download::outcome::ignored:
-          pause(poll_interval);
+          should_ask = false; // Each answer to a reminder would cause the next reminder.
+          break;
+        case download::outcome::lost:
           break;
         case download::outcome::failed:
           return {"the snapshot became unavailable during the download; run the backup again"};
@@ -110,10 +116,14 @@ private:
     return {};
   }
 
-  message<schema::SnapshotChunk> ask(const download& transfer) {
+  void ask(const download& transfer) {
     builder<schema::AskSnapshot> request;
     transfer.write(*request);
     send(request);
+  }
+
+  /// Returns null if no chunk arrives within `retry_interval`.
+  message<schema::SnapshotChunk> next_chunk() {
     message<schema::SnapshotChunk> got;
     self_->receive([&](const message<schema::SnapshotChunk>& chunk) { got = chunk; },
                    [](const message<schema::QueryReplies>&) {}, // A late reply to a repeated query.

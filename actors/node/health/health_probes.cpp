@@ -272,7 +272,7 @@ size_t health_probes::failures_tolerated(const configuration& members, const nod
   return std::min({spare(voters(members, now), quorum_size), spare(members.leaders(), 1), spare(replicas, 1)});
 }
 
-/// Writes the advice for the choice of a replica.
+/// Writes the advice for the choice of a replica, and of a source for catching up.
 void health_probes::write_replicas(schema::Health::Builder health, time_point now) const {
   node_set unusable, slow, leaving;
   for (auto& [node, replica] : replicas_) {
@@ -288,6 +288,15 @@ void health_probes::write_replicas(schema::Health::Builder health, time_point no
     else if (stopping_.contains(node))
       leaving.insert(node);
   }
+  node_set lost;
+  auto add_lost = [&](auto& connected) {
+    for (auto& entry : connected)
+      if (links_.is_lost(entry.first))
+        lost.insert(entry.first);
+  };
+  add_lost(acceptors_);
+  add_lost(replicas_);
+  write_nodes(lost, health.initLostNodes(static_cast<unsigned>(lost.size())));
   write_nodes(unusable, health.initUnusableReplicas(static_cast<unsigned>(unusable.size())));
   write_nodes(slow, health.initSlowReplicas(static_cast<unsigned>(slow.size())));
   write_nodes(leaving, health.initStoppingReplicas(static_cast<unsigned>(leaving.size())));

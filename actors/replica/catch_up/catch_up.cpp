@@ -38,6 +38,26 @@ bool catch_up::has_quorum(const node_set& connected, slot_number slot_out) const
   return !connected.empty() && members_.promised(slot_out, slot_out + 1, connected);
 }
 
+void catch_up::on_leading(slot_number decided_below) {
+  note_decided_below(decided_below);
+  announced_below_ = std::max(announced_below_, decided_below);
+  awaits_leading_ = false;
+}
+
+node_set catch_up::reachable(const node_set& nodes) const {
+  node_set found;
+  for (auto node : nodes)
+    if (!lost_.contains(node))
+      found.insert(node);
+  return found;
+}
+
+/// Returns whether the slot needs no request. A vote under the fit leader's ballot proves that this leader has started a
+/// commander. Its decision precedes the Leading that announces the slot.
+bool catch_up::is_coming(slot_number slot) const {
+  return slot == busy_at_ || (fit_leader_ && slot >= announced_below_ && learner_.is_accepted(slot, *fit_leader_));
+}
+
 catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const node_set& connected, time_point now) {
   if (slot_out + in_flight_ >= target)
     lagging_since_.reset();
@@ -45,6 +65,7 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
     lagging_since_ = now;
   if (slot_out != slot_out_) { // The replica has made progress since the last tick.
     slot_out_ = slot_out;
+    learner_.begin(slot_out);
     failed_attempts_ = stranded_ = 0;
     retry_ = backoff{first_learn_pause, last_learn_pause};
     // The leader stops WINDOW slots after the most advanced replica. If that is this one, request the rest in steps of WINDOW.
@@ -52,14 +73,19 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
       stepwise_below_ = std::exchange(leader_asked_below_, slot_out);
     return is_leader_range_done(slot_out) ? continue_with_leader(slot_out, target) : plan{};
   }
-  if ((has_reply_ && slot_out >= target) || !retry_.due(now))
+  if ((has_reply_ && slot_out >= target) || is_coming(slot_out)) {
+    failed_attempts_ = stranded_ = 0;
+    return {};
+  }
+  if (!retry_.due(now) || requests_.awaits_reply(lost_) || (fit_leader_ && awaits_leading_))
     return {};
   retry_.tried(now);
   stranded_ = has_quorum(connected, slot_out) ? 0 : stranded_ + 1;
   if (failed_attempts_ >= max_failed_attempts) // The acceptors that chose the value may have left the cluster.
     stranded_ = max_stranded;
-  ++source_;
-  learner_.forget();
+  reply_bytes_ = min_reply_bytes;
+  if (!has_quorum(connected, slot_out) || !best_source(connected)) // A lost source could not repeat its part of the proof.
+    learner_.forget();
   auto request = ask(slot_out, connected);
   asked_leader_ = false;
   leader_asked_below_ = 0;                   // The earlier request, or some of its decisions, may be lost.
@@ -74,42 +100,51 @@ catch_up::plan catch_up::continue_with_leader(slot_number slot_out, slot_number 
 }
 
 catch_up::plan catch_up::ask_leader(slot_number slot_out, slot_number target) {
-  asked_leader_ = true;
+  asked_leader_ = awaits_leading_ = true;
   leader_asked_from_ = slot_out;
   leader_asked_below_ = std::min(target, slot_out + std::max(in_flight_, slot_out < stepwise_below_ ? 1 : min_leader_range));
   return {leader_asked_below_, {}};
 }
 
 catch_up::plan catch_up::on_acceptor(node_id acceptor, slot_number slot_out, const node_set& connected) {
-  acks_.erase(acceptor);
+  requests_.forget(acceptor);
   failed_attempts_ = stranded_ = 0; // Earlier attempts could not ask this acceptor.
   retry_ = backoff{first_learn_pause, last_learn_pause};
   return has_reply_ ? plan{} : ask(slot_out, connected);
 }
 
+/// Requests the ballots and the value that are missing for `slot_out`, unless they are in flight.
 catch_up::plan catch_up::ask(slot_number slot_out, const node_set& connected) {
-  if (!has_quorum(connected, slot_out))
+  if (!has_quorum(connected, slot_out) || is_coming(slot_out))
     return {};
   learner_.begin(slot_out);
-  slot_out_ = slot_out;
-  // Start with the local acceptor as the source of values. Each retry moves on to the next acceptor.
-  std::vector<node_id> order{connected.begin(), connected.end()};
-  auto local = std::find(order.begin(), order.end(), here_);
-  auto first = local == order.end() ? 0u : static_cast<uint32_t>(local - order.begin());
-  auto source = order[(first + source_) % order.size()];
+  asked_at_ = slot_out_ = slot_out;
   plan plan;
-  for (auto acceptor : order)
-    if (acceptor == source || learner_.needs_ballots(acceptor))
-      plan.acceptors.push_back({acceptor, acceptor == source, acks_[acceptor]});
+  for (auto acceptor : connected)
+    if (!requests_.is_open(acceptor) && learner_.needs_ballots(acceptor)) // Local values cross no link, so they need no proof.
+      plan.acceptors.push_back(requests_.open(acceptor, acceptor == here_ && !learner_.has_value()));
+  if (auto source = best_source(connected); source && !requests_.awaits_values(lost_))
+    plan.acceptors.push_back(requests_.open(*source, true));
   return plan;
 }
 
+/// Prefers the local acceptor, and avoids the leader's node, whose links are the busiest.
+std::optional<node_id> catch_up::best_source(const node_set& connected) const {
+  auto cost = [this](node_id node) { return node == here_ ? 0 : fit_leader_ && node == fit_leader_->leader ? 2 : 1; };
+  std::optional<node_id> best;
+  for (auto node : reachable(learner_.sources()))
+    if (connected.contains(node) && !requests_.is_open(node) && (!best || cost(node) < cost(*best)))
+      best = node;
+  return best;
+}
+
 std::vector<message<schema::Pvalue>> catch_up::on_learned(const message<schema::Learned>& learned) {
+  requests_.on_reply(*learned);
+  if (learned->getKind() != schema::ReplyKind::CONTENT)
+    return {};
   has_reply_ = true;
   note_decided_below(std::max(learned->getDecidedBelow(), learned->getFirstKept()));
   first_kept_ = std::max(first_kept_, learned->getFirstKept());
-  auto& ack_offset = acks_[learned->getAcceptor()];
-  ack_offset = std::max(ack_offset, learned->getAckOffset());
   learner_.on_learned(learned);
   auto chosen = learner_.chosen();
   asked_leader_ &= chosen.empty() || chosen.front()->getSlot() > slot_out_;
@@ -127,27 +162,34 @@ catch_up::plan catch_up::on_progress(slot_number slot_out, slot_number target, c
   if (slot_out >= target)
     return {};
   retry_.tried(now);
+  reply_bytes_ = std::min(2 * reply_bytes_, max_reply_bytes);
   return ask(slot_out, connected);
 }
 
 /// After rapid leader changes, acceptors may hold the decided value under different ballots, and only a leader can resolve that.
 /// In all other cases `on_tick` retries.
 catch_up::plan catch_up::on_no_progress(slot_number slot_out, slot_number target, const node_set& connected) {
-  if (slot_out >= target || slot_out < leader_asked_below_ || inconclusive_at_ == slot_out || !has_quorum(connected, slot_out)
-      || !learner_.is_inconclusive(connected, slot_out < decided_below_))
+  if (slot_out >= target || is_coming(slot_out))
+    return {};
+  if (auto next = slot_out == asked_at_ ? ask(slot_out, connected) : plan{}; !next.acceptors.empty())
+    return next;
+  if (needs_snapshot(slot_out) || slot_out < leader_asked_below_ || inconclusive_at_ == slot_out
+      || !has_quorum(connected, slot_out) || !learner_.is_inconclusive(connected, slot_out < decided_below_))
     return {};
   inconclusive_at_ = slot_out;
   return ask_leader(slot_out, target);
 }
 
-message<schema::Learn> catch_up::learn(const plan::learn_request& request, slot_gap gap) const {
+message<schema::Learn> catch_up::learn(const learn_requests::request& request, slot_gap gap) const {
   if (request.with_values)
     events_.changed("catching up by Learn", gap.missing() > 0 ? "decisions are missing" : "it has just started",
                     {{"values_from", node_ref{request.acceptor}}, {"slot_out", gap.slot_out}, {"target", gap.target}});
   builder<schema::Learn> built;
   built->setFirstSlot(gap.slot_out);
   built->setWithValues(request.with_values);
-  built->setAckOffset(request.ack_offset);
+  built->setNumber(request.number);
+  built->setMaxBytes(static_cast<uint32_t>(reply_bytes_));
+  built->setIsReminder(request.is_reminder);
   return built.finish();
 }
 

@@ -1,11 +1,11 @@
 // Decides how a replica obtains the decisions that it missed.
 #pragma once
 
+#include "synod/actors/replica/catch_up/learn_requests.hpp"
 #include "synod/actors/replica/catch_up/learner.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/events.hpp"
 
-#include <map>
 #include <optional>
 #include <vector>
 
@@ -20,11 +20,15 @@ struct slot_gap {
 
 /// Tracks which slots are known to be decided, and plans the messages that fetch the missing ones. There are three steps:
 ///
-/// 1. Learn: one acceptor sends values and the others send ballots (learner.hpp). Retries back off and rotate the source.
+/// 1. Learn: all acceptors send ballots, and then one sends values, if possible the local one (learner.hpp). Only a reply names
+///    the next slot, so requests cannot overlap. Instead, their size doubles while they bring progress.
 /// 2. DecideAgain: the leader decides a range of slots again. This step starts when the replies show no quorum under one ballot,
 ///    or after one failed attempt for each acceptor. It repeats while more slots are missing than are normally in flight.
 ///    A slot is requested a second time only after a whole tick without progress.
 /// 3. Snapshot: if `needs_snapshot` returns true, the replica fetches one (snapshot_copy.hpp).
+///
+/// Time alone is no failure. An attempt ends only when its replies have arrived, or cannot be expected (learn_requests.hpp).
+/// A value that the leader is still sending is not requested from another node.
 ///
 /// In all functions, `connected` is the set of connected acceptors and `target` is the result of `target()`.
 class catch_up {
@@ -34,12 +38,7 @@ public:
   /// The messages that the replica should send now.
   struct plan {
     slot_number leader_below = 0; ///< send DecideAgain for the slots from slot_out up to this one; 0: send none
-    struct learn_request {
-      node_id acceptor;
-      bool with_values;    ///< false: request ballots only
-      uint64_t ack_offset; ///< of this acceptor's last reply
-    };
-    std::vector<learn_request> acceptors;
+    std::vector<learn_requests::request> acceptors;
   };
 
   catch_up(configurations members, uint64_t window, node_id here, event_reporter events = {});
@@ -67,13 +66,27 @@ public:
   /// Returns the slot_out to reach: all lower slots are decided, precede a decided slot, or are awaited by a read.
   slot_number target(const pvalue_map& decisions, slot_number waited_for) const;
 
+  // -- peers
+
+  /// Sets the ballot of the fit leader whose heartbeats arrive, or `nullopt` if there is none. Call before `on_tick`.
+  void set_fit_leader(std::optional<ballot> leader) { fit_leader_ = leader; }
+  /// Records a Leading. The leader's decisions below `decided_below` have arrived before it, or never will.
+  void on_leading(slot_number decided_below);
+  /// Sets the nodes whose links are open but lost (link_watch.hpp).
+  void set_lost(node_set nodes) { lost_ = std::move(nodes); }
+  /// Returns the nodes that are not lost.
+  node_set reachable(const node_set& nodes) const;
+
   // -- learning
 
-  /// Call periodically. Starts a new attempt if slots are missing, slot_out has not advanced and the backoff has expired.
+  /// Call periodically. Starts a new attempt if slots are missing, slot_out has not advanced, the last attempt has failed
+  /// and the backoff has expired.
   plan on_tick(slot_number slot_out, slot_number target, const node_set& connected, time_point now);
-  /// Call before `on_tick` if the replica is performing a long batch. It then lacks time and not slots, so it is not stranded.
-  void note_busy() { failed_attempts_ = stranded_ = 0; }
-  /// Call when an acceptor connects or disconnects. Resets its ack offset. After a start, asks as soon as a quorum is connected.
+  /// Returns the reminders for late replies. Call periodically.
+  plan take_reminders(time_point now) { return {0, requests_.take_reminders(now)}; }
+  /// Call before `on_tick` if the replica has the decision for `slot_out`. The replica then lacks time and not slots.
+  void note_busy(slot_number slot_out) { busy_at_ = slot_out; }
+  /// Call when an acceptor connects or disconnects. After a start, asks as soon as a quorum is connected.
   plan on_acceptor(node_id acceptor, slot_number slot_out, const node_set& connected);
   /// Records an acceptor's reply. Returns the pvalues that are now known to be chosen, in slot order.
   std::vector<message<schema::Pvalue>> on_learned(const message<schema::Learned>& learned);
@@ -87,12 +100,13 @@ public:
   bool is_leader_range_done(slot_number slot_out) const { return asked_leader_ && slot_out >= leader_asked_below_; }
   /// Requests the next range if the leader was asked before and many slots are still missing.
   plan continue_with_leader(slot_number slot_out, slot_number target);
-  /// Call if a reply did not advance slot_out. Asks the leader, once per slot, if the acceptors cannot prove a value chosen.
+  /// Call if a reply did not advance slot_out. Requests the value if the acceptors prove one chosen. If they cannot, asks the
+  /// leader, once per slot.
   plan on_no_progress(slot_number slot_out, slot_number target, const node_set& connected);
 
   // -- messages
 
-  message<schema::Learn> learn(const plan::learn_request& request, slot_gap gap) const;
+  message<schema::Learn> learn(const learn_requests::request& request, slot_gap gap) const;
   message<schema::DecideAgain> decide_again(node_id leader, slot_number end, slot_gap gap) const;
   /// Reports an event if a reply has only slots below `slot_out`.
   void report_if_late(schema::Learned::Reader learned, slot_number slot_out) const;
@@ -100,8 +114,12 @@ public:
 private:
   static constexpr uint32_t max_stranded = 5; // attempts
   static constexpr std::chrono::seconds min_lag_duration{2};
+  static constexpr auto& min_reply_bytes = shrinkable<"replica: bytes of the first Learned", 256u << 10, 256>();
+  static constexpr size_t max_reply_bytes = 8u << 20;
 
   bool has_quorum(const node_set& connected, slot_number slot_out) const;
+  bool is_coming(slot_number slot) const;
+  std::optional<node_id> best_source(const node_set& connected) const;
   plan ask(slot_number slot_out, const node_set& connected);
   plan ask_leader(slot_number slot_out, slot_number target);
 
@@ -110,6 +128,7 @@ private:
   uint64_t window_;
   event_reporter events_;
   learner learner_;
+  learn_requests requests_;
   slot_number in_flight_; // a gap of up to this many slots may just be in flight
   slot_number decided_below_ = 1;
   slot_number seen_below_ = 1;
@@ -125,8 +144,13 @@ private:
   slot_number leader_asked_below_ = 0; // end of that range
   slot_number stepwise_below_ = 0;     // below this slot, a range has at most WINDOW slots
   slot_number inconclusive_at_ = 0;    // slot_out when `on_no_progress` last asked the leader
-  uint32_t source_ = 0;                // the source of values, as an offset from the local acceptor
-  std::map<node_id, uint64_t> acks_;
+  slot_number asked_at_ = 0;           // slot_out when the acceptors were last asked
+  slot_number busy_at_ = 0;
+  size_t reply_bytes_ = min_reply_bytes;
+  node_set lost_;
+  std::optional<ballot> fit_leader_;
+  slot_number announced_below_ = 1; // by Leading
+  bool awaits_leading_ = false;     // no Leading has arrived since the last DecideAgain, so values may fill the leader's link
 };
 
 } // namespace synod

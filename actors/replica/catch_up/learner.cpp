@@ -11,28 +11,38 @@ void learner::begin(slot_number first) {
   values_.erase(values_.begin(), values_.lower_bound(first_));
 }
 
-void learner::forget() {
-  reports_.clear();
-  values_.clear();
-}
-
 bool learner::needs_ballots(node_id acceptor) const {
   auto found = reports_.find(acceptor);
-  return found == reports_.end() || found->second.next_slot <= first_;
+  return found == reports_.end() || (found->second.next_slot <= first_ && found->second.empty_from != first_);
+}
+
+node_set learner::voters(slot_number slot, ballot under) const {
+  node_set same;
+  for (auto& [acceptor, report] : reports_)
+    if (auto found = report.ballots.find(slot); found != report.ballots.end() && found->second == under)
+      same.insert(acceptor);
+  return same;
+}
+
+/// Returns a ballot under which a quorum has accepted the first wanted slot, or `nullopt` if the reports show none.
+std::optional<ballot> learner::chosen_ballot() const {
+  for (auto& [acceptor, report] : reports_)
+    if (auto found = report.ballots.find(first_);
+        found != report.ballots.end() && members_.quorum(first_).satisfied_by(voters(first_, found->second)))
+      return found->second;
+  return std::nullopt;
+}
+
+node_set learner::sources() const {
+  auto under = chosen_ballot();
+  if (!under || (has_value() && ballot_of(values_.at(first_)->getBallot()) == *under))
+    return {};
+  return voters(first_, *under);
 }
 
 bool learner::is_inconclusive(const node_set& nodes, bool is_decided) const {
-  std::map<ballot, node_set> accepted;
-  for (auto node : nodes) {
-    auto known = reports_.find(node);
-    if (known == reports_.end() || (needs_ballots(node) && !(is_decided && known->second.empty_from == first_)))
-      return false;
-    auto& ballots = known->second.ballots;
-    if (auto found = ballots.find(first_); found != ballots.end())
-      accepted[found->second].insert(node);
-  }
-  return std::none_of(accepted.begin(), accepted.end(),
-                      [&](auto& entry) { return members_.quorum(first_).satisfied_by(entry.second); });
+  auto has_reported = [&](node_id node) { return !needs_ballots(node) && (is_decided || reports_.at(node).next_slot > first_); };
+  return std::all_of(nodes.begin(), nodes.end(), has_reported) && !chosen_ballot();
 }
 
 void learner::on_learned(const message<schema::Learned>& learned) {
@@ -40,6 +50,7 @@ void learner::on_learned(const message<schema::Learned>& learned) {
   from.next_slot = std::max(from.next_slot, learned->getNextSlot());
   if (learned->getNextSlot() <= learned->getFirstSlot())
     from.empty_from = learned->getFirstSlot();
+  from.ballots.erase(learned->getFirstSlot()); // An acceptor that has truncated the slot must not remain its source.
   for (auto vote : learned->getAccepted())
     if (vote.getSlot() >= first_)
       from.ballots[vote.getSlot()] = ballot_of(vote.getBallot());
@@ -54,11 +65,7 @@ std::vector<message<schema::Pvalue>> learner::chosen() const {
     return chosen;
   for (auto next = values_.begin(); next != values_.end() && next->first < first_ + window_; ++next) {
     auto& [slot, pvalue] = *next;
-    auto under = ballot_of(pvalue->getBallot());
-    node_set same;
-    for (auto& [acceptor, report] : reports_)
-      if (auto found = report.ballots.find(slot); found != report.ballots.end() && found->second == under)
-        same.insert(acceptor);
+    auto same = voters(slot, ballot_of(pvalue->getBallot()));
     if (members_.quorum(slot).satisfied_by(same))
       chosen.push_back(pvalue);
   }

@@ -4,14 +4,15 @@
 #include "synod/messages/roles.hpp"
 
 #include <map>
+#include <optional>
 #include <vector>
 
 namespace synod {
 
 /// Compares the pvalues that acceptors report. A value is chosen if a quorum accepted it under the same ballot, at any time.
 ///
-/// To save bandwidth, only one acceptor sends values, a few slots per reply. The others send only ballots, for many slots at
-/// once. `catch_up` decides which acceptors to ask.
+/// To save bandwidth, acceptors first send only ballots, for many slots at once. One acceptor of the quorum then sends values.
+/// `catch_up` decides which acceptors to ask.
 class learner {
 public:
   learner(configurations members, uint64_t window) : members_{std::move(members)}, window_{window} {}
@@ -21,11 +22,18 @@ public:
 
   /// Sets the first wanted slot and drops the reports for lower slots.
   void begin(slot_number first);
-  /// Drops all reports, before a new attempt.
-  void forget();
+  /// Drops the reported ballots before a new attempt, because they may have changed. Keeps the values.
+  void forget() { reports_.clear(); }
 
-  /// Returns true if the acceptor has not reported on the first wanted slot.
+  /// Returns true if the acceptor has reported neither on the first wanted slot, nor that its log ends before that slot.
   bool needs_ballots(node_id acceptor) const;
+  /// Returns whether a value for the first wanted slot has arrived, chosen or not.
+  bool has_value() const { return values_.contains(first_); }
+  /// Returns the acceptors that have the chosen value of the first wanted slot. The set is empty if the reports prove no value
+  /// chosen, or if that value has arrived.
+  node_set sources() const;
+  /// Returns whether any acceptor has reported this ballot for the slot.
+  bool is_accepted(slot_number slot, ballot under) const { return !voters(slot, under).empty(); }
 
   /// Returns true if all of `nodes` have reported on the first wanted slot, and no quorum accepted it under one ballot. Asking
   /// them again would not help. If the slot `is_decided`, no vote is in flight, so a log that ends before it counts as a report.
@@ -42,6 +50,9 @@ private:
     slot_number empty_from = 0; ///< the first slot of its latest reply that covered no slot, because its log ends earlier
     std::map<slot_number, ballot> ballots;
   };
+
+  node_set voters(slot_number slot, ballot under) const;
+  std::optional<ballot> chosen_ballot() const;
 
   configurations members_;
   uint64_t window_;

@@ -18,9 +18,10 @@ void snapshot_copy::reset_download() {
   if (current_.file || current_.state)
     dropped_.push_back(std::exchange(current_, {}));
   info_ = {};
-  offset_ = 0;
-  is_requested_ = false;
-  attempts_ = 0;
+  written_ = received_ = 0;
+  end_offset_ = 1;
+  unwritten_ = std::vector<std::byte>{};
+  useless_reminders_ = 0;
 }
 
 void snapshot_copy::add_credit(time_point now) {
@@ -32,76 +33,100 @@ void snapshot_copy::add_credit(time_point now) {
   credit_bytes_ = std::min(max_bytes, credit_bytes_ + earned);
 }
 
-std::optional<snapshot_copy::chunk_request> snapshot_copy::to_ask(const node_set& connected, std::optional<node_id> leading,
-                                                                  time_point now) {
-  if (!wanted_ || working_ || !after_failure_.due(now) || (info_.token != 0 && offset_ == info_.bytes))
-    return std::nullopt;
+/// Returns whether the disk and the rate limit allow further bytes.
+bool snapshot_copy::extend_window(time_point now) {
   add_credit(now);
-  if (is_requested_ && !retry_.due(now))
+  auto end =
+    std::min({info_.bytes, written_ + window_chunks * options_.chunk_bytes, end_offset_ + static_cast<uint64_t>(credit_bytes_)});
+  if (written_ == 0 || end <= end_offset_) // The first chunk shows whether the disk has space.
+    return false;
+  credit_bytes_ -= static_cast<int64_t>(end - std::exchange(end_offset_, end));
+  return true;
+}
+
+std::optional<snapshot_copy::chunk_request> snapshot_copy::to_ask(const node_set& reachable, std::optional<node_id> leading,
+                                                                  time_point now) {
+  if (!wanted_ || !after_failure_.due(now) || (in_progress() && received_ == info_.bytes))
     return std::nullopt;
-  if (!is_requested_ && (credit_bytes_ <= 0 || (info_.token == 0 && !retry_.due(now))))
+  auto is_reachable = source_ && reachable.contains(*source_);
+  if (!(is_reachable && extend_window(now)) && now < next_request_)
     return std::nullopt;
-  // Keep a disconnected source for a few attempts if it has sent chunks, because another source starts at offset 0.
-  if (source_ && (attempts_ >= max_attempts || (!connected.contains(*source_) && info_.token == 0)))
+  // Keep an unreachable source for some time if it has sent chunks, because another source starts at offset 0.
+  if (source_ && !working_ && (useless_reminders_ >= max_useless_reminders || (!is_reachable && !in_progress())))
     next_source();
   if (!source_) {
-    std::vector<node_id> order{connected.begin(), connected.end()};
+    std::vector<node_id> order{reachable.begin(), reachable.end()};
     std::stable_partition(order.begin(), order.end(), [&](auto node) { return node != leading; });
     if (order.empty())
       return std::nullopt;
     source_ = order[sources_ % order.size()];
+    ++stream_;
   }
-  ++attempts_;
-  if (std::exchange(is_requested_, true) == false)
-    retry_.reset();
-  retry_.tried(now);
-  if (!connected.contains(*source_))
-    return std::nullopt;
-  return chunk_request{*source_, slot_out_, info_.token, offset_};
+  next_request_ = now + reminder_interval;
+  if (reachable.contains(*source_))
+    return chunk_request{*source_, slot_out_, info_.token, received_, stream_, end_offset_};
+  ++useless_reminders_;
+  return std::nullopt;
 }
 
-std::optional<disk_work> snapshot_copy::on_chunk(schema::SnapshotChunk::Reader chunk) {
-  auto ignore = [this](const char* reason) {
-    ignore_reason_ = reason;
-    return std::nullopt;
-  };
-  if (!wanted_ || !is_requested_ || chunk.getNode() != source_ || working_)
-    return ignore("no chunk is expected from this replica");
+std::optional<std::string_view> snapshot_copy::on_chunk(schema::SnapshotChunk::Reader chunk) {
+  if (!wanted_ || chunk.getNode() != source_)
+    return "no chunk is expected from this replica";
+  if (working_ && chunk.getToken() != info_.token)
+    return "a disk job uses the current download";
   if (chunk.getToken() == 0) {
     next_source();
-    return ignore("the replica offers no snapshot, so the next one will be asked");
+    return "the replica offers no snapshot, so the next one will be asked";
   }
+  if (reveals_loss(chunk, stream_, info_.token, received_)) {
+    mark_rare<"replica: notices a lost snapshot chunk">();
+    ++stream_;
+    next_request_ = {};
+    return "an earlier chunk is lost, and will be requested again";
+  }
+  if (chunk.getKind() == schema::ReplyKind::WAITS_FOR_DISK)
+    ++useless_reminders_;
+  return chunk.getKind() == schema::ReplyKind::CONTENT ? store(chunk) : std::nullopt;
+}
+
+std::optional<std::string_view> snapshot_copy::store(schema::SnapshotChunk::Reader chunk) {
   auto bytes = chunk.getBytes();
   auto fits = chunk.getOffset() + bytes.size() <= chunk.getFileBytes() && bytes.size() > 0
               && bytes.size() <= snapshot_serving::max_chunk_bytes;
   if (!fits || chunk.getChecksum() != chunk_checksum(bytes, chunk.getToken(), chunk.getOffset()))
-    return ignore("its size or checksum is wrong, so it will be requested again");
+    return "its size or checksum is wrong, so it will be requested again";
   if (chunk.getToken() != info_.token) {
     if (chunk.getOffset() != 0 || chunk.getSlotOut() <= slot_out_)
-      return ignore("it is not the start of a snapshot above slot_out");
+      return "it is not the start of a snapshot above slot_out";
     reset_download();
     info_ = {chunk.getSlotOut(), chunk.getToken(), chunk.getFileBytes()};
     current_.file = std::make_shared<unfinished_file>(files_, snapshot_path(options_.directory, info_.slot_out), ".fetched");
   }
-  if (chunk.getOffset() != offset_)
-    return ignore("it does not have the requested offset");
-  is_requested_ = false;
-  attempts_ = 0;
+  if (chunk.getOffset() != received_ || received_ >= end_offset_)
+    return "it does not have the requested offset";
+  useless_reminders_ = 0;
+  received_ += bytes.size();
+  auto* first = reinterpret_cast<const std::byte*>(bytes.begin());
+  unwritten_.insert(unwritten_.end(), first, first + bytes.size());
+  return std::nullopt;
+}
+
+std::optional<disk_work> snapshot_copy::next_write() {
+  if (working_ || unwritten_.empty())
+    return std::nullopt;
   working_ = true;
-  writing_bytes_ = bytes.size();
-  credit_bytes_ -= static_cast<int64_t>(bytes.size());
-  auto copy = std::make_shared<std::vector<std::byte>>(bytes.size());
-  std::copy(bytes.begin(), bytes.end(), reinterpret_cast<capnp::byte*>(copy->data()));
-  return disk_work{disk::lane::bulk, [to = current_.file, copy] {
-                     std::span<const std::byte> part{*copy};
+  writing_bytes_ = unwritten_.size();
+  auto bytes = std::make_shared<std::vector<std::byte>>(std::exchange(unwritten_, {}));
+  return disk_work{disk::lane::bulk, [to = current_.file, bytes] {
+                     std::span<const std::byte> part{*bytes};
                      return to->append({&part, 1});
                    }};
 }
 
 snapshot_copy::outcome snapshot_copy::done(const caf::error& failure, time_point now) {
   working_ = false;
-  auto is_first = offset_ == 0;
-  offset_ += std::exchange(writing_bytes_, 0);
+  auto is_first = written_ == 0;
+  written_ += std::exchange(writing_bytes_, 0);
   if (failure) {
     problem_ = text_of(failure);
     lacked_space_ = is_disk_full(failure);
@@ -113,7 +138,7 @@ snapshot_copy::outcome snapshot_copy::done(const caf::error& failure, time_point
   }
   if (current_.state)
     return outcome::restored;
-  return offset_ == info_.bytes ? outcome::complete : outcome::needs_more;
+  return written_ == info_.bytes ? outcome::complete : outcome::needs_more;
 }
 
 disk_work snapshot_copy::restore(replicated_state fresh) {

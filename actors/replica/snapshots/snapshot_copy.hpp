@@ -10,17 +10,17 @@
 
 namespace synod {
 
-/// Downloads a snapshot when the missing slots cannot be learned from the log. Requests one chunk at a time from one replica, at
-/// no more than `bytes_per_second`, and then restores the file like a local snapshot. The caller sends the requests and runs the
-/// disk jobs.
+/// Downloads a snapshot when the missing slots cannot be learned from the log, and then restores the file like a local snapshot.
+/// One replica streams the chunks. That source may run `window_chunks` ahead of the local disk, at no more than
+/// `bytes_per_second`. The caller sends the requests and runs the disk jobs.
 ///
-/// The next replica becomes the source if the current one is silent, has no snapshot, or sends a damaged one. The replica on the
-/// active leader's node is the busiest, so it is asked last.
+/// The next replica becomes the source if the current one is unreachable, has a stuck disk, has no snapshot, or sends a damaged
+/// one. A slow source is kept. The replica on the active leader's node is the busiest, so it is asked last.
 ///
-/// A chunk is accepted only at the expected offset and with a correct checksum. Lost or damaged chunks are requested again, so a
-/// broken connection costs one chunk.
+/// A chunk is accepted only at the expected offset and with a correct checksum. The timer only repeats the last request, as a
+/// reminder. If its answer or a later chunk reveals a loss, a new stream starts at the missing chunk.
 ///
-/// Bounds: one chunk in memory, one file on disk.
+/// Bounds: the window and one further chunk in memory, one file on disk.
 class snapshot_copy {
 public:
   using time_point = backoff::time_point;
@@ -29,13 +29,11 @@ public:
     std::filesystem::path directory;
     snapshot_origin origin;
     uint64_t bytes_per_second;
+    uint64_t chunk_bytes = 256u << 10;
   };
 
   snapshot_copy(disk& files, options opts)
-    : files_{files},
-      options_{std::move(opts)},
-      retry_{first_pause, last_pause},
-      after_failure_{last_pause, max_pause_after_failure} {}
+    : files_{files}, options_{std::move(opts)}, after_failure_{first_pause_after_failure, max_pause_after_failure} {}
 
   /// Starts or continues to look for a snapshot above `slot_out`.
   void want(slot_number slot_out) {
@@ -50,7 +48,7 @@ public:
   bool in_progress() const { return wanted_ && info_.token != 0; }
   /// Returns the slot_out of the snapshot that is being fetched, or 0 if there is none.
   slot_number slot_out() const { return in_progress() ? info_.slot_out : 0; }
-  uint64_t fetched_bytes() const { return offset_; }
+  uint64_t fetched_bytes() const { return received_; }
   uint64_t bytes() const { return info_.bytes; }
 
   struct chunk_request {
@@ -58,17 +56,19 @@ public:
     slot_number above;
     log_token token; ///< identifies the snapshot; 0 requests the latest one
     uint64_t offset;
+    uint32_t stream = 0;
+    uint64_t end_offset = 1;
   };
-  /// Returns the request to send now, or `nullopt` if none is due. Call periodically and after each written chunk.
-  std::optional<chunk_request> to_ask(const node_set& connected, std::optional<node_id> leading, time_point now);
+  /// Returns the request to send now, or `nullopt` if none is due. Call periodically, after `on_chunk` and after `done`.
+  std::optional<chunk_request> to_ask(const node_set& reachable, std::optional<node_id> leading, time_point now);
 
-  /// Returns the disk job that writes the chunk, or `nullopt` if the chunk is ignored.
-  std::optional<disk_work> on_chunk(schema::SnapshotChunk::Reader chunk);
-  /// Returns why `on_chunk` last ignored a chunk.
-  const char* ignore_reason() const { return ignore_reason_; }
-  /// The next step after a disk job of `on_chunk` or `restore`.
+  /// Returns why the chunk is ignored, or `nullopt` if it is accepted.
+  std::optional<std::string_view> on_chunk(schema::SnapshotChunk::Reader chunk);
+  /// Returns the disk job that writes the accepted chunks, or `nullopt` if there are none or a job is in flight.
+  std::optional<disk_work> next_write();
+  /// The next step after a disk job of `next_write` or `restore`.
   enum class outcome {
-    needs_more, ///< request the next chunk
+    needs_more, ///< call `to_ask` and `next_write`
     complete,   ///< call `restore`
     restored,   ///< call `take`
     failed,     ///< see `problem`; the download restarts from the next replica after a pause
@@ -113,10 +113,10 @@ public:
   bool should_report_no_source(time_point now);
 
 private:
-  static constexpr std::chrono::milliseconds first_pause{1000}; // until a chunk is requested again
-  static constexpr std::chrono::milliseconds last_pause{5000};
-  static constexpr std::chrono::milliseconds max_pause_after_failure{300'000};
-  static constexpr uint32_t max_attempts = 3; // per chunk and source
+  static constexpr uint64_t window_chunks = 16;
+  static constexpr std::chrono::seconds reminder_interval{1}; // also the pause after a refusal
+  static constexpr std::chrono::seconds first_pause_after_failure{5}, max_pause_after_failure{300};
+  static constexpr uint32_t max_useless_reminders = 6;
   static constexpr std::chrono::milliseconds max_credit{100};
   static constexpr std::chrono::seconds first_wait{10}, max_wait{60}; // see `should_report_no_source`
 
@@ -128,6 +128,8 @@ private:
 
   void next_source();
   void reset_download();
+  bool extend_window(time_point now);
+  std::optional<std::string_view> store(schema::SnapshotChunk::Reader chunk);
   void add_credit(time_point now);
 
   disk& files_;
@@ -135,12 +137,15 @@ private:
   bool wanted_ = false;
   slot_number slot_out_ = 1;
   std::optional<node_id> source_;
-  uint32_t sources_ = 0; // number of abandoned sources; selects the next one
-  uint32_t attempts_ = 0;
-  backoff retry_;
-  bool is_requested_ = false; // a request is in flight
-  snapshot_info info_;        // the token is 0 before the first chunk
-  uint64_t offset_ = 0;
+  uint32_t sources_ = 0;           // number of abandoned sources; selects the next one
+  uint32_t useless_reminders_ = 0; // since the last chunk: the source was unreachable, or waited for its disk
+  time_point next_request_{};
+  uint32_t stream_ = 0;
+  snapshot_info info_; // the token is 0 before the first chunk
+  uint64_t written_ = 0;
+  uint64_t received_ = 0;
+  uint64_t end_offset_ = 1; // the source may send the chunks that start below this offset
+  std::vector<std::byte> unwritten_;
   bool working_ = false;       // a disk job is in flight
   uint64_t writing_bytes_ = 0; // the bytes that this job writes
   download current_;
@@ -148,7 +153,6 @@ private:
   backoff after_failure_; // delays the next download after a failed one
   std::string problem_;
   bool lacked_space_ = false; // at the latest failure
-  const char* ignore_reason_ = "";
   int64_t credit_bytes_ = 0;
   time_point credited_{};
   bool catching_up_ = false;

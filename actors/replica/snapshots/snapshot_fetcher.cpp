@@ -35,22 +35,21 @@ std::pair<node_id, message<schema::AskSnapshot>> snapshot_fetcher::next_request(
   ask->setAbove(next_chunk->above);
   ask->setToken(next_chunk->token);
   ask->setOffset(next_chunk->offset);
+  ask->setStream(next_chunk->stream);
+  ask->setEndOffset(next_chunk->end_offset);
   return {next_chunk->replica, ask.finish()};
 }
 
-std::optional<disk_work> snapshot_fetcher::on_chunk(const message<schema::SnapshotChunk>& chunk) {
+void snapshot_fetcher::on_chunk(const message<schema::SnapshotChunk>& chunk) {
   auto fresh = !copy_.in_progress();
-  auto work = copy_.on_chunk(*chunk);
-  if (!work)
-    events_.ignored("SnapshotChunk", copy_.ignore_reason(),
-                    {{"replica", node_ref{chunk->getNode()}}, {"offset", chunk->getOffset()}});
+  if (auto reason = copy_.on_chunk(*chunk))
+    events_.ignored("SnapshotChunk", *reason, {{"replica", node_ref{chunk->getNode()}}, {"offset", chunk->getOffset()}});
   if (fresh && copy_.in_progress()) {
     host_.log().info("replica: fetching a snapshot from node {}: bytes={} slot_out={}", execution_.name_of(chunk->getNode()),
                      copy_.bytes(), copy_.slot_out());
     events_.changed("fetching a snapshot", "the first chunk arrived",
                     {{"replica", node_ref{chunk->getNode()}}, {"slot_out", copy_.slot_out()}});
   }
-  return work;
 }
 
 snapshot_copy::outcome snapshot_fetcher::on_job_done(const caf::error& failure, time_point now) {

@@ -26,15 +26,16 @@ public:
                    snapshot_copy::options settings)
     : host_{host}, local_{local}, execution_{state}, comparison_{comparison}, copy_{host.files(), std::move(settings)} {}
 
-  /// Returns a replica and the request for its next chunk. The request is null if none is due, or if the log suffices to catch
+  /// Returns a replica and the request for its next chunks. The request is null if none is due, or if the log suffices to catch
   /// up.
   std::pair<node_id, message<schema::AskSnapshot>> next_request(const catch_up& learning, const node_set& replicas,
                                                                 std::optional<node_id> leading, time_point now);
-  /// Returns the disk job that writes the chunk, or `nullopt` if the chunk is ignored.
-  std::optional<disk_work> on_chunk(const message<schema::SnapshotChunk>& chunk);
+  void on_chunk(const message<schema::SnapshotChunk>& chunk);
+  /// Returns the disk job that writes the received chunks, or `nullopt` if none is due.
+  std::optional<disk_work> next_write() { return copy_.next_write(); }
   /// Returns the disk job that loads the complete file into `fresh`.
   disk_work restore(replicated_state fresh) { return copy_.restore(std::move(fresh)); }
-  /// Call after a job of `on_chunk` or `restore`. Returns the next step, and logs a failure.
+  /// Call after a job of `next_write` or `restore`. Returns the next step, and logs a failure.
   snapshot_copy::outcome on_job_done(const caf::error& failure, time_point now);
   /// Replaces the state by the fetched one, unless the replica has passed that state in the meantime (R4). Returns true if it
   /// did.

@@ -94,23 +94,19 @@ message<schema::Durable> snapshot_service::take_report(snapshot_fetcher::needed_
 
 // -- serving ------------------------------------------------------------------
 
-snapshot_service::answer snapshot_service::on_ask(const message<schema::AskSnapshot>& request, const caf::strong_actor_ptr& from,
-                                                  time_point now) {
+message<schema::SnapshotChunk> snapshot_service::on_ask(const message<schema::AskSnapshot>& request,
+                                                        const caf::strong_actor_ptr& from, time_point now) {
   if (comparison_.is_quarantined()) {
     events_.refused("AskSnapshot", "this replica is quarantined");
-    return {.refusal = serving_.empty_reply()};
+    return serving_.empty_reply();
   }
   auto* latest = local_.latest();
   if (execution_.slot_out() > request->getAbove() && (!latest || latest->slot_out <= request->getAbove()))
     local_.want(request->getAbove() + 1); // No snapshot is recent enough, so take one for the next request.
-  if (auto work = serving_.on_ask(from, *request, local_, now))
-    return {.read = std::move(work)};
-  if (serving_.is_reading_for(from)) {
-    events_.ignored("AskSnapshot", "a chunk is already being read for this sender", {{"offset", request->getOffset()}});
-    return {};
-  }
-  events_.refused("AskSnapshot", serving_.refusal_reason(), {{"above", request->getAbove()}, {"offset", request->getOffset()}});
-  return {.refusal = serving_.empty_reply()};
+  auto answer = serving_.on_ask(from, *request, local_, now);
+  if (answer && answer->getToken() == 0)
+    events_.refused("AskSnapshot", serving_.refusal_reason(), {{"above", request->getAbove()}, {"offset", request->getOffset()}});
+  return answer;
 }
 
 message<schema::SnapshotChunk> snapshot_service::on_read(const caf::strong_actor_ptr& from, const caf::error& failure) {

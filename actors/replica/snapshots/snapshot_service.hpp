@@ -46,12 +46,11 @@ public:
   /// Makes Durable due at once.
   void repeat_report() { next_report_ = {}; }
 
-  /// At most one member is set.
-  struct answer {
-    std::optional<disk_work> read{}; ///< `on_read` returns the reply after this job
-    message<schema::SnapshotChunk> refusal{};
-  };
-  answer on_ask(const message<schema::AskSnapshot>& request, const caf::strong_actor_ptr& from, time_point now);
+  /// Returns a refusal or the answer to a reminder, or null if the request asks for further chunks.
+  message<schema::SnapshotChunk> on_ask(const message<schema::AskSnapshot>& request, const caf::strong_actor_ptr& from,
+                                        time_point now);
+  /// Returns the disk job that reads the next chunk, or `nullopt` if none is due. `on_read` returns the chunk after this job.
+  std::optional<disk_work> next_read(const caf::strong_actor_ptr& to) { return serving_.next_read(to, local_); }
   message<schema::SnapshotChunk> on_read(const caf::strong_actor_ptr& from, const caf::error& failure);
 
   void describe(status_entries& to) const;

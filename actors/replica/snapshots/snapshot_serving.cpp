@@ -21,51 +21,68 @@ uint64_t chunk_checksum(capnp::Data::Reader bytes, log_token token, uint64_t off
   return XXH3_64bits_withSeed(bytes.begin(), bytes.size(), token + offset);
 }
 
-/// Returns the requester's transfer, which is created if necessary, or null if there are too many.
-snapshot_serving::transfer* snapshot_serving::find(const requester& from, time_point now) {
-  std::erase_if(transfers_, [&](auto& transfer) { return transfer.until <= now && !transfer.reading; });
-  auto known = std::find_if(transfers_.begin(), transfers_.end(), [&](auto& transfer) { return transfer.handle == from; });
-  if (known != transfers_.end())
-    return &*known;
-  if (transfers_.size() >= max_transfers)
-    return nullptr;
-  return &transfers_.emplace_back(transfer{from, {}, now, false, 0, nullptr});
+bool reveals_loss(schema::SnapshotChunk::Reader chunk, uint32_t stream, log_token token, uint64_t received_bytes) {
+  return chunk.getStream() == stream && chunk.getOffset() > (chunk.getToken() == token ? received_bytes : 0);
+}
+
+snapshot_serving::transfer* snapshot_serving::find(const requester& from) {
+  auto found = std::find_if(transfers_.begin(), transfers_.end(), [&](auto& transfer) { return transfer.handle == from; });
+  return found == transfers_.end() ? nullptr : &*found;
 }
 
 log_token snapshot_serving::token_for(const requester& to) const {
   auto found = std::find_if(transfers_.begin(), transfers_.end(), [&](auto& transfer) { return transfer.handle == to; });
-  return found == transfers_.end() ? 0 : found->info.token;
+  return found == transfers_.end() ? 0 : found->read.info.token;
 }
 
-bool snapshot_serving::is_reading_for(const requester& from) const {
-  return std::any_of(transfers_.begin(), transfers_.end(),
-                     [&](auto& transfer) { return transfer.handle == from && transfer.reading; });
+message<schema::SnapshotChunk> snapshot_serving::on_ask(const requester& from, schema::AskSnapshot::Reader request,
+                                                        snapshots& available, time_point now) {
+  std::erase_if(transfers_, [&](auto& transfer) { return transfer.until <= now && !transfer.bytes; });
+  auto* to = find(from);
+  if (!to || to->end_offset == 0 || to->next.stream != request.getStream())
+    return start(from, request, available, now);
+  to->until = now + idle_timeout;
+  available.pin(to->next.info, to->until);
+  if (request.getToken() != to->next.info.token || request.getEndOffset() <= to->end_offset)
+    return chunk_at(to->next, to->bytes ? schema::ReplyKind::WAITS_FOR_DISK : schema::ReplyKind::NOTHING_PENDING);
+  to->end_offset = request.getEndOffset();
+  return {};
 }
 
-std::optional<disk_work> snapshot_serving::on_ask(const requester& from, schema::AskSnapshot::Reader request,
-                                                  snapshots& available, time_point now) {
+message<schema::SnapshotChunk> snapshot_serving::start(const requester& from, schema::AskSnapshot::Reader request,
+                                                       snapshots& available, time_point now) {
   auto refuse = [this](const char* reason) {
     refusal_reason_ = reason;
-    return std::nullopt;
+    return empty_reply();
   };
+  // If the requested snapshot is gone, send the first chunk of the latest one.
   auto* wanted = request.getToken() != 0 ? available.find(request.getToken()) : nullptr;
-  auto offset = wanted ? request.getOffset() : 0; // If the requested snapshot is gone, send the latest from its start.
+  auto offset = wanted ? request.getOffset() : 0;
   auto* info = wanted ? wanted : available.latest();
   if (!info || info->slot_out <= request.getAbove() || offset >= info->bytes)
     return refuse(info ? "the snapshot is too old, or the offset is past its end" : "this replica has no snapshot");
-  auto* to = find(from, now);
-  if (!to || to->reading)
-    return refuse(to ? "a chunk is already being read" : "too many transfers are in progress");
-  if (offset == 0 || to->info != *info)
+  auto* to = find(from);
+  if (!to && transfers_.size() >= max_transfers)
+    return refuse("too many transfers are in progress");
+  if (!to)
+    to = &transfers_.emplace_back(transfer{from, now});
+  if (offset == 0 || to->next.info != *info)
     to->checked = std::make_shared<uint64_t>(0);
-  to->info = *info;
+  to->next = {request.getStream(), *info, offset};
+  to->end_offset = wanted ? request.getEndOffset() : 1;
   to->until = now + idle_timeout;
-  to->offset = offset;
-  to->reading = true;
-  to->bytes = std::make_shared<std::vector<std::byte>>(std::min<uint64_t>(chunk_bytes_, info->bytes - offset));
   available.pin(*info, to->until);
-  auto read = [&files = files_, path = available.path_of(*info), token = info->token, offset, into = to->bytes,
-               checked = to->checked]() -> caf::error {
+  return {};
+}
+
+std::optional<disk_work> snapshot_serving::next_read(const requester& to, const snapshots& available) {
+  auto* found = find(to);
+  if (!found || found->bytes || found->next.offset >= std::min(found->end_offset, found->next.info.bytes))
+    return std::nullopt;
+  auto& where = found->read = found->next;
+  found->bytes = std::make_shared<std::vector<std::byte>>(std::min<uint64_t>(chunk_bytes_, where.info.bytes - where.offset));
+  auto read = [&files = files_, path = available.path_of(where.info), token = where.info.token, offset = where.offset,
+               into = found->bytes, checked = found->checked]() -> caf::error {
     auto file = files.open(path);
     if (!file)
       return is_missing(files, path) ? invalid_input(path.string() + ": was deleted") : file.error();
@@ -88,23 +105,33 @@ message<schema::SnapshotChunk> snapshot_serving::empty_reply() const {
 }
 
 message<schema::SnapshotChunk> snapshot_serving::done(const requester& to, const caf::error& failure) {
-  auto found =
-    std::find_if(transfers_.begin(), transfers_.end(), [&](auto& transfer) { return transfer.handle == to && transfer.reading; });
-  if (found == transfers_.end())
+  auto* found = find(to);
+  if (!found || !found->bytes)
     return empty_reply();
-  found->reading = false;
-  auto bytes = std::move(found->bytes);
-  if (failure)
+  auto bytes = std::exchange(found->bytes, nullptr);
+  if (failure) {
+    found->end_offset = 0;
     return empty_reply();
-  capnp::Data::Reader data{reinterpret_cast<const capnp::byte*>(bytes->data()), bytes->size()};
-  builder<schema::SnapshotChunk> chunk{bytes->size() + 128};
+  }
+  if (found->next == found->read) // Otherwise another stream has started during the job.
+    found->next.offset += bytes->size();
+  return chunk_at(found->read, schema::ReplyKind::CONTENT, {reinterpret_cast<const capnp::byte*>(bytes->data()), bytes->size()});
+}
+
+message<schema::SnapshotChunk> snapshot_serving::chunk_at(const position& where, schema::ReplyKind kind,
+                                                          capnp::Data::Reader bytes) const {
+  builder<schema::SnapshotChunk> chunk{bytes.size() + 128};
   chunk->setNode(here_);
-  chunk->setToken(found->info.token);
-  chunk->setSlotOut(found->info.slot_out);
-  chunk->setFileBytes(found->info.bytes);
-  chunk->setOffset(found->offset);
-  chunk->setBytes(data);
-  chunk->setChecksum(chunk_checksum(data, found->info.token, found->offset));
+  chunk->setStream(where.stream);
+  chunk->setKind(kind);
+  chunk->setToken(where.info.token);
+  chunk->setSlotOut(where.info.slot_out);
+  chunk->setFileBytes(where.info.bytes);
+  chunk->setOffset(where.offset);
+  if (kind == schema::ReplyKind::CONTENT) {
+    chunk->setBytes(bytes);
+    chunk->setChecksum(chunk_checksum(bytes, where.info.token, where.offset));
+  }
   return chunk.finish();
 }
 

@@ -10,8 +10,9 @@
 
 namespace synod {
 
-/// Answers each AskSnapshot with one chunk. A transfer starts with the latest snapshot, and pins that file so that newer
-/// snapshots do not interrupt it. The records of each chunk are validated before it is sent, so the source notices damage itself.
+/// Sends each requester a stream of chunks, in order and as far as AskSnapshot allows. A stream has each chunk once, however
+/// often a request is repeated. A transfer starts with the latest snapshot, and pins that file so that newer snapshots do not
+/// interrupt it. The records of each chunk are validated before it is sent, so the source notices damage itself.
 ///
 /// Bounds: `max_transfers` at a time; further requesters get an empty reply. Each transfer holds at most `chunk_bytes` and one
 /// record in memory, and one snapshot on disk. It expires after `idle_timeout` without a request.
@@ -26,34 +27,44 @@ public:
 
   snapshot_serving(disk& files, node_id here, size_t chunk_bytes) : files_{files}, here_{here}, chunk_bytes_{chunk_bytes} {}
 
-  /// Returns the disk job that reads the chunk, or `nullopt` if the request cannot be served. In that case, send `empty_reply`
-  /// unless `is_reading_for(from)`.
-  std::optional<disk_work> on_ask(const requester& from, schema::AskSnapshot::Reader request, snapshots& available,
-                                  time_point now);
-  /// Returns why `on_ask` last returned `nullopt`.
+  /// Returns `empty_reply` if the request cannot be served, the answer if it is a reminder, and otherwise null.
+  message<schema::SnapshotChunk> on_ask(const requester& from, schema::AskSnapshot::Reader request, snapshots& available,
+                                        time_point now);
+  /// Returns why `on_ask` last returned `empty_reply`.
   const char* refusal_reason() const { return refusal_reason_; }
   message<schema::SnapshotChunk> empty_reply() const;
 
+  /// Returns the disk job that reads the next chunk, or `nullopt` if none is due. Call after `on_ask` and after `done`.
+  std::optional<disk_work> next_read(const requester& to, const snapshots& available);
   /// Call when the disk job has finished or failed. Returns the reply to send.
   message<schema::SnapshotChunk> done(const requester& to, const caf::error& failure);
 
-  /// Returns the token of the snapshot that is sent to this requester, or 0 if there is none.
+  /// Returns the token of the snapshot that was last read for this requester, or 0 if there is none.
   log_token token_for(const requester& to) const;
-  bool is_reading_for(const requester& from) const;
   void clear() { transfers_.clear(); }
 
 private:
+  struct position {
+    uint32_t stream = 0;
+    snapshot_info info{};
+    uint64_t offset = 0;
+
+    bool operator==(const position&) const = default;
+  };
   struct transfer {
     requester handle;
-    snapshot_info info;
     time_point until;
-    bool reading = false;
-    uint64_t offset = 0;
-    std::shared_ptr<std::vector<std::byte>> bytes;
-    std::shared_ptr<uint64_t> checked{}; // the offset of the first record that no disk job has validated
+    position next{};                                 // of the first chunk that was not sent
+    uint64_t end_offset = 0;                         // 0: the transfer has no stream
+    position read{};                                 // of the latest disk job
+    std::shared_ptr<std::vector<std::byte>> bytes{}; // set while that job is in flight
+    std::shared_ptr<uint64_t> checked{};             // the offset of the first record that no disk job has validated
   };
 
-  transfer* find(const requester& from, time_point now);
+  transfer* find(const requester& from);
+  message<schema::SnapshotChunk> start(const requester& from, schema::AskSnapshot::Reader request, snapshots& available,
+                                       time_point now);
+  message<schema::SnapshotChunk> chunk_at(const position& where, schema::ReplyKind kind, capnp::Data::Reader bytes = {}) const;
 
   disk& files_;
   node_id here_;
@@ -64,5 +75,9 @@ private:
 
 /// Returns a checksum over a chunk's bytes, its snapshot's token and its offset.
 uint64_t chunk_checksum(capnp::Data::Reader bytes, log_token token, uint64_t offset);
+
+/// Returns whether `chunk` shows that an earlier chunk of `stream` is lost. The receiver has `received_bytes` of snapshot
+/// `token`.
+bool reveals_loss(schema::SnapshotChunk::Reader chunk, uint32_t stream, log_token token, uint64_t received_bytes);
 
 } // namespace synod

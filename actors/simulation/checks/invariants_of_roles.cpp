@@ -5,14 +5,6 @@
 
 namespace synod::simulation {
 
-namespace {
-
-/// Flow control sends one probe per second beyond a peer's limit. This many can accumulate before a silent connection times out
-/// or a stalled disk recovers.
-constexpr uint64_t max_probes = 30;
-
-} // namespace
-
 void invariants::check_roles(uint32_t node) {
   if (acceptors_[node].role)
     check_acceptor(node);
@@ -49,8 +41,6 @@ void invariants::check_acceptor(uint32_t node) {
     check_truncation(node, role.accepted().first_kept());
   check_bound(node, "durable values in the acceptor's memory, bytes",
               role.accepted().cached_bytes() - role.accepted().not_durable_bytes(), role.accepted().cache_limit_bytes());
-  check_bound(node, "unacknowledged bytes from the acceptor to a replica", role.max_unacknowledged_bytes(),
-              role.limits().peer_limit_bytes + max_probes * (role.limits().chunk_bytes + max_message_bytes_));
 }
 
 /// Checks that enough replicas durably hold the slots that an acceptor has truncated.

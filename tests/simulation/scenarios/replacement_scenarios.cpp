@@ -62,6 +62,37 @@ void each_node_is_wiped(scripted_cluster& cluster) {
     cluster.check(cluster.problems(member).empty(), "no problem remains");
 }
 
+/// Returns a counter for the bytes of all further snapshot chunks.
+std::shared_ptr<uint64_t> count_snapshot_bytes(scripted_cluster& cluster) {
+  auto bytes = std::make_shared<uint64_t>(0);
+  cluster.on_message = [bytes](node, const caf::message& content) {
+    if (content.match_elements<message<schema::SnapshotChunk>>())
+      *bytes += content.get_as<message<schema::SnapshotChunk>>(0).size_bytes();
+  };
+  return bytes;
+}
+
+template <uint64_t StateMegabytes, uint64_t LinkBytesPerSecond, uint64_t WrittenBytesPerSecond, int Seconds>
+void distant_node_is_wiped(scripted_cluster& cluster) {
+  auto roles = cluster.nodes();
+  for (uint64_t i = 0; i < StateMegabytes; ++i)
+    cluster.expect(roles.leader, set_command(std::to_string(i), 1'000'000), "OK");
+  cluster.wait(1s);
+  cluster.set_latency(50ms);
+  cluster.set_bandwidth(LinkBytesPerSecond);
+  auto sent = count_snapshot_bytes(cluster);
+  wipe(cluster, roles.passive);
+  auto end = cluster.now() + std::chrono::seconds{Seconds};
+  while (!is_member(cluster, roles.passive) || cluster.readiness(roles.passive) != "ok") {
+    cluster.check(cluster.now() < end, fmt::format("the wiped node is a ready member within {} s", Seconds));
+    if (WrittenBytesPerSecond > 0)
+      cluster.send(roles.leader, set_command("load", WrittenBytesPerSecond / 20));
+    cluster.wait(50ms);
+  }
+  cluster.check(*sent < StateMegabytes * 1'100'000, "the snapshot is sent once");
+  cluster.expect(roles.passive, "STRLEN 0", "1000000");
+}
+
 void two_of_five(scripted_cluster& cluster) {
   for (auto victim : {d, e})
     wipe(cluster, victim);
@@ -147,6 +178,10 @@ constexpr scenario all[] = {
    "with a lease of 2 s, a wiped node is replaced within 7 s",
    each_node_is_wiped<7>,
    {.options = "[leader]\nlease = \"2s\""}},
+  {"distant-node-heals", "with round trips of 100 ms and a state of 50 MB, a wiped node is ready within 8 s",
+   distant_node_is_wiped<50, 125'000'000, 0, 8>},
+  {"distant-node-heals-under-load", "a distant wiped node catches up while writes use 40 % of its link",
+   distant_node_is_wiped<5, 2'500'000, 1'000'000, 15>},
   {"two-of-five-heal",
    "two wiped nodes of five are replaced one after the other",
    two_of_five,

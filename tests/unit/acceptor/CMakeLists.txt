@@ -9,7 +9,6 @@ synod_sources(unit-tests
   disk_latency_test.cpp
   disk_space_test.cpp
   granted_lease_test.cpp
-  learn_flow_control_test.cpp
   log_repair_test.cpp
   log_truncation_test.cpp
   pending_replies_test.cpp

@@ -74,11 +74,11 @@ struct acceptor_fixture : disk_owner, actor_world {
     run();
   }
 
-  void learn(probe& from, slot_number first, bool with_values, uint64_t ack_offset = 0) {
+  void learn(probe& from, slot_number first, bool with_values, uint32_t max_bytes = 1 << 20) {
     builder<schema::Learn> ask;
     ask->setFirstSlot(first);
     ask->setWithValues(with_values);
-    ask->setAckOffset(ack_offset);
+    ask->setMaxBytes(max_bytes);
     from.send(subject, ask.finish());
     run();
   }

@@ -279,20 +279,36 @@ TEST_CASE_FIXTURE(fixture, "values are read in the background, with one read per
   CHECK(std::get<0>(leader->take<message<schema::P1b>>())->getPvalues().size() == 3);
 }
 
-TEST_CASE_FIXTURE(fixture, "flow control limits the replies to a replica that does not acknowledge them") {
-  set("peer-limit", 1000);
-  p2a(value_of(low, 1, 10));
-  uint64_t ack_offset = 0;
-  for (int i = 0; i < 20; ++i) {
-    learn(replica, 1, true);
-    if (replica->has<message<schema::Learned>>())
-      ack_offset = std::get<0>(replica->take<message<schema::Learned>>())->getAckOffset();
+TEST_CASE_FIXTURE(fixture, "a Learned has the requested size, up to peer-limit") {
+  auto item_bytes = static_cast<uint32_t>(value_of(low, 1, 10).size_bytes() + 64);
+  set("peer-limit", 3 * item_bytes);
+  for (slot_number slot = 1; slot <= 5; ++slot)
+    p2a(value_of(low, slot, 10));
+  for (auto items : {2u, 5u}) {
+    learn(replica, 1, true, items * item_bytes);
+    CHECK(std::get<0>(replica->take<message<schema::Learned>>())->getPvalues().size() == std::min(items, 3u));
   }
-  CHECK(ack_offset > 0);
-  CHECK(host->reported("ignored learn: the replica has too many unacknowledged bytes"));
-  CHECK_FALSE(replica->has<message<schema::Learned>>());
-  learn(replica, 1, true, ack_offset);
-  CHECK(replica->has<message<schema::Learned>>());
+}
+
+TEST_CASE_FIXTURE(fixture, "the answer to a reminder has no values, and shows whether a Learned waits for the disk") {
+  auto remind = [&] {
+    builder<schema::Learn> reminder;
+    reminder->setNumber(7);
+    reminder->setIsReminder(true);
+    replica.send(subject, reminder.finish());
+    run();
+    auto [answer] = replica->take<message<schema::Learned>>();
+    CHECK(answer->getNumber() == 7);
+    CHECK(answer->getAccepted().size() == 0);
+    return answer->getKind();
+  };
+  storage.waits = true;
+  leader.send(subject, p2a_atom_v, value_of(low, 1, 10), uint64_t{1});
+  learn(replica, 1, true);
+  CHECK(remind() == schema::ReplyKind::WAITS_FOR_DISK);
+  finish();
+  CHECK(std::get<0>(replica->take<message<schema::Learned>>())->getPvalues().size() == 1);
+  CHECK(remind() == schema::ReplyKind::NOTHING_PENDING);
 }
 
 TEST_CASE_FIXTURE(fixture, "a pvalue that is lost in a crash got no vote") {

@@ -111,6 +111,16 @@ struct replica_fixture : actor_world {
     run();
   }
 
+  /// Lets the acceptors reply to each Learn that they have received.
+  void report_empty_logs() {
+    for (uint32_t i = 0; i < 3; ++i)
+      while (acceptors[i]->has<message<schema::Learn>>()) {
+        auto [request] = acceptors[i]->take<message<schema::Learn>>();
+        acceptors[i].send(subject, learned(i, request->getFirstSlot(), {}, false, 1, request->getNumber()));
+      }
+    run();
+  }
+
   waiting_disk disk;
   std::shared_ptr<test_environment> outside = std::make_shared<test_environment>(system, &disk.files());
   replica::options limits{{.window = 256, .batch_limit_bytes = 1 << 20, .batch_limit_requests = 4096},

@@ -52,8 +52,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a replica learns a missed value that a major
 TEST_CASE_FIXTURE(replica_fixture, "a replica sends DecideAgain if it cannot learn from the acceptors") {
   start();
   leads(first_ballot, 5, 5);
-  pass(std::chrono::milliseconds{1500});
-  CHECK(acceptors[0]->count<message<schema::Learn>>() < 8); // Retries back off.
+  report_empty_logs();
   auto [request] = leader->take<message<schema::DecideAgain>>();
   CHECK(request->getFirstSlot() == 1);
   CHECK(request->getEndSlot() == 5);
@@ -65,7 +64,7 @@ TEST_CASE_FIXTURE(replica_fixture, "with a small WINDOW, the next DecideAgain fo
   limits.window = 2;
   start();
   leads(first_ballot, 99, 99);
-  pass(std::chrono::milliseconds{1500});
+  report_empty_logs();
   while (leader->has<message<schema::DecideAgain>>())
     leader->take<message<schema::DecideAgain>>();
   for (slot_number slot = 1; slot < 64; ++slot)
@@ -269,13 +268,12 @@ TEST_CASE_FIXTURE(replica_fixture, "late replies to a read round do not count fo
 
 namespace {
 
-/// A replica to which an acceptor has reported that no slot is decided.
+/// A replica to which the acceptors have reported that no slot is decided.
 struct informed_fixture : replica_fixture {
   informed_fixture() {
     limits.window = 1; // 64 slots are kept ahead.
     start();
-    acceptors[0].send(subject, learned(0, 1, {}, true, 1, 77));
-    run();
+    report_empty_logs();
     acceptors[0]->inbox.clear();
   }
   message<schema::Learn> asked() { return std::get<0>(acceptors[0]->take<message<schema::Learn>>()); }
@@ -296,10 +294,19 @@ TEST_CASE_FIXTURE(informed_fixture, "a replica catches up to the decided_below o
   CHECK(asked()->getFirstSlot() == 2);
 }
 
-TEST_CASE_FIXTURE(informed_fixture, "a Learn carries the ack offset of the last Learned") {
-  decide(3);
-  pass(std::chrono::milliseconds{200});
-  CHECK(asked()->getAckOffset() == 77);
+TEST_CASE_FIXTURE(informed_fixture, "a replica reminds silent acceptors, and asks the leader only when their links are lost") {
+  leads(first_ballot, 5, 5);
+  pass(std::chrono::milliseconds{3000});
+  CHECK_FALSE(asked()->getIsReminder());
+  do
+    CHECK(asked()->getIsReminder());
+  while (acceptors[0]->has<message<schema::Learn>>());
+  CHECK_FALSE(leader->has<message<schema::DecideAgain>>());
+  builder<schema::Health> health;
+  health->setLostNodes({0, 1, 2});
+  other.send(subject, health.finish());
+  pass(std::chrono::milliseconds{1500});
+  CHECK(leader->has<message<schema::DecideAgain>>());
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "a read waits while it may miss a deadline") {

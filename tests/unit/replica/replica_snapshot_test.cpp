@@ -38,12 +38,15 @@ struct snapshot_fixture : replica_fixture {
     ask->setAbove(above);
     ask->setToken(token);
     ask->setOffset(offset);
+    ask->setEndOffset(offset + 1);
+    ask->setStream(++streams);
     from.send(subject, ask.finish());
     run();
     return std::get<0>(from->take<message<schema::SnapshotChunk>>());
   }
 
   slot_number next = 1;
+  uint32_t streams = 0;
 };
 
 /// The subject is an empty replica. A second replica has performed the slots below 60 and has snapshots.
@@ -172,6 +175,7 @@ TEST_CASE_FIXTURE(snapshot_fixture, "a replica serves snapshot chunks, or an emp
 
 TEST_CASE_FIXTURE(two_replicas, "a replica fetches a snapshot for truncated slots, and learns the later slots") {
   CHECK(number("slot_out") == 1);
+  report_empty_logs();
   report_truncated(40);
   pass(milliseconds{2000});
   auto reached = number("slot_out");
@@ -184,7 +188,8 @@ TEST_CASE_FIXTURE(two_replicas, "a replica fetches a snapshot for truncated slot
   auto learns_from = [&](slot_number slot) { // The second replica also sends Learn to this probe.
     auto request = false;
     while (acceptors[2]->has<message<schema::Learn>>())
-      request |= std::get<0>(acceptors[2]->take<message<schema::Learn>>())->getFirstSlot() == slot;
+      if (auto [learn] = acceptors[2]->take<message<schema::Learn>>(); !learn->getIsReminder())
+        request |= learn->getFirstSlot() == slot;
     return request;
   };
   CHECK(learns_from(static_cast<slot_number>(reached)));

@@ -45,7 +45,7 @@ struct fixture {
     return request.finish();
   }
 
-  download subject{2, 10};
+  download subject{2, 10, 100};
 };
 
 } // namespace
@@ -59,6 +59,7 @@ TEST_CASE_FIXTURE(fixture, "a download accepts each chunk of a recent snapshot e
   CHECK(subject.slot_out() == 12);
   CHECK(asked()->getToken() == 99);
   CHECK(asked()->getOffset() == 4);
+  CHECK(asked()->getEndOffset() == 104);
   CHECK(on_chunk({}) == outcome::ignored); // A duplicate.
   CHECK_FALSE(subject.complete());
   CHECK(on_chunk({.offset = 4, .bytes = "ef"}) == outcome::accepted);
@@ -67,7 +68,7 @@ TEST_CASE_FIXTURE(fixture, "a download accepts each chunk of a recent snapshot e
 
 TEST_CASE_FIXTURE(fixture, "a download ignores unexpected and damaged chunks") {
   for (auto& each : {chunk_fields{.node = 3}, chunk_fields{.slot_out = 9}, chunk_fields{.file_bytes = 3},
-                     chunk_fields{.offset = 8}, chunk_fields{.bytes = ""}, chunk_fields{.damaged = true}}) {
+                     chunk_fields{.bytes = ""}, chunk_fields{.damaged = true}}) {
     CHECK(on_chunk(each) == outcome::ignored);
     CHECK_FALSE(subject.has_started());
   }
@@ -77,6 +78,15 @@ TEST_CASE_FIXTURE(fixture, "a download fails if its snapshot becomes unavailable
   REQUIRE(on_chunk({}) == outcome::accepted);
   CHECK(on_chunk({.token = 7, .offset = 4, .bytes = "ef"}) == outcome::failed);
   CHECK(on_empty_chunk() == outcome::failed);
+}
+
+TEST_CASE_FIXTURE(fixture, "a download starts one new stream after a loss, and none after a delay") {
+  REQUIRE(on_chunk({}) == outcome::accepted);
+  CHECK(on_chunk({.offset = 4, .bytes = ""}) == outcome::ignored);
+  CHECK(asked()->getStream() == 0);
+  CHECK(on_chunk({.offset = 6, .bytes = ""}) == outcome::lost);
+  CHECK(on_chunk({.offset = 6, .bytes = ""}) == outcome::ignored);
+  CHECK(asked()->getStream() == 1);
 }
 
 } // namespace synod::download_test

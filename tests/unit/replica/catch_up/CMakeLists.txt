@@ -1,3 +1,4 @@
 synod_sources(unit-tests
   catch_up_test.cpp
+  learn_requests_test.cpp
 )

@@ -12,12 +12,30 @@ using std::chrono::milliseconds;
 namespace {
 
 message<schema::Learned> learned(node_id acceptor, const std::vector<message<schema::Pvalue>>& accepted, bool with_values,
-                                 slot_number decided_below = 1, uint64_t ack_offset = 0) {
-  return test::learned(acceptor, 1, accepted, with_values, decided_below, ack_offset);
+                                 slot_number decided_below = 1) {
+  return test::learned(acceptor, 1, accepted, with_values, decided_below);
+}
+
+/// Runs a tick, and lets the acceptors reply that their logs are empty.
+catch_up::plan fail(catch_up& subject, slot_number slot_out, slot_number target, catch_up::time_point now) {
+  auto plan = subject.on_tick(slot_out, target, {0, 1, 2}, now);
+  for (auto& request : plan.acceptors)
+    subject.on_learned(test::learned(request.acceptor, slot_out, {}, false, 1, request.number));
+  return plan;
 }
 
 struct fixture {
-  catch_up::plan on_tick(slot_number slot_out, slot_number target) { return subject.on_tick(slot_out, target, connected, now); }
+  catch_up::plan on_tick(slot_number slot_out, slot_number target) { return fail(subject, slot_out, target, now); }
+  catch_up::plan after_a_second() { return subject.on_tick(1, 2, connected, now += milliseconds{1000}); }
+  /// Starts an attempt in which only the remote acceptors have slot 1. Returns the next requests.
+  catch_up::plan find_remote_quorum() {
+    on_tick(1, 1);
+    for (auto& request : after_a_second().acceptors) {
+      std::vector accepted(request.acceptor == 1 ? 0u : 1u, value_of(voted, 1, 0));
+      subject.on_learned(test::learned(request.acceptor, 1, accepted, request.with_values, 1, request.number));
+    }
+    return subject.on_no_progress(1, 2, connected);
+  }
   static node_id source(const catch_up::plan& plan) {
     for (auto& acceptor : plan.acceptors)
       if (acceptor.with_values)
@@ -25,6 +43,7 @@ struct fixture {
     return 99;
   }
 
+  ballot voted{1, 0, 1};
   catch_up subject{three_members(), 256, 1};
   node_set connected{0, 1, 2};
   catch_up::time_point now{std::chrono::hours{1}};
@@ -49,14 +68,14 @@ TEST_CASE_FIXTURE(fixture, "an isolated replica stops needing a snapshot when ac
   CHECK_FALSE(subject.needs_snapshot(1));
 }
 
-TEST_CASE_FIXTURE(fixture, "without progress, retries back off, rotate the source of values, and finally ask the leader") {
+TEST_CASE_FIXTURE(fixture, "after useless replies, retries back off and finally ask the leader") {
   on_tick(1, 5); // The first tick counts as progress.
   auto first = on_tick(1, 5);
-  CHECK(source(first) == 2);
+  CHECK(source(first) == 1);
   CHECK_FALSE(first.leader_below);
   CHECK(on_tick(1, 5).acceptors.empty());
   now += milliseconds{100};
-  CHECK(source(on_tick(1, 5)) == 0);
+  CHECK(source(on_tick(1, 5)) == 1);
   now += milliseconds{199};
   CHECK(on_tick(1, 5).acceptors.empty());
   now += milliseconds{1};
@@ -131,8 +150,8 @@ TEST_CASE("with a small WINDOW, the leader is asked for 64 slots at a time, unti
   caf::actor_clock::time_point now{};
   CHECK_FALSE(lagging.is_leader_range_done(50));
   for (int i = 0; i < 5; ++i)
-    lagging.on_tick(1, 100, {0, 1, 2}, now += std::chrono::milliseconds{1000});
-  CHECK(lagging.on_tick(4, 100, {0, 1, 2}, now).leader_below == 0); // The first range is in flight.
+    fail(lagging, 1, 100, now += std::chrono::milliseconds{1000});
+  CHECK(fail(lagging, 4, 100, now).leader_below == 0); // The first range is in flight.
   CHECK_FALSE(lagging.is_leader_range_done(64));
   CHECK(lagging.is_leader_range_done(65));
   CHECK(lagging.continue_with_leader(65, 100).leader_below == 100);
@@ -146,11 +165,24 @@ TEST_CASE("if the leader stops after WINDOW slots, the rest of the range is requ
   catch_up lagging{three_members(), 2, 0};
   caf::actor_clock::time_point now{};
   for (int i = 0; i < 5; ++i)
-    lagging.on_tick(1, 200, {0, 1, 2}, now += std::chrono::milliseconds{1000});
-  CHECK(lagging.on_tick(3, 200, {0, 1, 2}, now).leader_below == 5);
+    fail(lagging, 1, 200, now += std::chrono::milliseconds{1000});
+  CHECK(fail(lagging, 3, 200, now).leader_below == 5);
   CHECK(lagging.is_leader_range_done(5));
   CHECK(lagging.continue_with_leader(5, 200).leader_below == 7);
   CHECK(lagging.continue_with_leader(65, 200).leader_below == 129);
+}
+
+TEST_CASE_FIXTURE(fixture, "while values delay the Leading of a fit leader, DecideAgain is not repeated") {
+  subject.set_fit_leader(voted);
+  auto count_requests = [&] {
+    auto count = 0;
+    for (int i = 0; i < 20; ++i, now += milliseconds{1000})
+      count += on_tick(1, 5).leader_below > 0;
+    return count;
+  };
+  CHECK(count_requests() == 1);
+  subject.on_leading(5);
+  CHECK(count_requests() == 1);
 }
 
 TEST_CASE_FIXTURE(fixture, "slots that the leader is deciding are requested again only after a tick without progress") {
@@ -204,7 +236,6 @@ TEST_CASE_FIXTURE(fixture, "the target is above every slot that is known to be d
 }
 
 TEST_CASE_FIXTURE(fixture, "a value that a quorum accepted under one ballot is chosen, and the next slots are requested") {
-  subject.on_acceptor(1, 1, connected);
   auto x = value_of({1, 0, 1}, 1, 5);
   CHECK(subject.on_learned(learned(1, {x}, true, 3)).empty());
   CHECK(subject.on_learned(learned(0, {value_of({0, 2, 1}, 1, 6)}, false)).empty());
@@ -233,19 +264,50 @@ TEST_CASE_FIXTURE(fixture, "a retry asks all acceptors again, because their ball
   CHECK(on_tick(1, 5).acceptors.size() == 3);
 }
 
-TEST_CASE_FIXTURE(fixture, "the next Learn returns the ack offset of the last reply, unless the acceptor has reconnected") {
-  subject.on_learned(learned(2, {}, true, 1, 77));
-  on_tick(1, 5);
-  auto ack_offset_of = [&](node_id acceptor) {
-    for (auto& node : on_tick(1, 5).acceptors)
-      if (node.acceptor == acceptor)
-        return node.ack_offset;
-    return uint64_t{99};
-  };
-  CHECK(ack_offset_of(2) == 77);
-  subject.on_acceptor(2, 1, connected);
-  now += milliseconds{1000};
-  CHECK(ack_offset_of(2) == 0);
+TEST_CASE_FIXTURE(fixture, "a slow source of values is kept, and only a lost or reconnected one causes another request") {
+  REQUIRE(source(find_remote_quorum()) == 0);
+  for (int i = 0; i < 60; ++i) {
+    auto plan = after_a_second();
+    REQUIRE((plan.acceptors.empty() && plan.leader_below == 0));
+  }
+  CHECK_FALSE(subject.needs_snapshot(1));
+  SUBCASE("lost") {
+    subject.set_lost({0});
+    CHECK(source(after_a_second()) == 2);
+  }
+  SUBCASE("reconnected") {
+    subject.on_acceptor(0, 1, connected);
+    CHECK(source(after_a_second()) == 0);
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a value that a fit leader is sending is not requested") {
+  subject.set_fit_leader(voted);
+  CHECK(find_remote_quorum().acceptors.empty());
+  CHECK(after_a_second().acceptors.empty());
+  SUBCASE("until Leading announces its slot; the source is then on another node than the leader") {
+    subject.on_leading(2);
+    CHECK(source(after_a_second()) == 2);
+  }
+  SUBCASE("until the heartbeats stop") {
+    subject.set_fit_leader(std::nullopt);
+    CHECK(source(after_a_second()) == 0);
+  }
+  SUBCASE("until the ballot changes") {
+    subject.set_fit_leader(ballot{2, 2, 1});
+    CHECK(source(after_a_second()) == 0);
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "the size of a Learned doubles with progress up to 8 MiB, and restarts with each attempt") {
+  auto size = [&] { return subject.learn({}, {1, 100})->getMaxBytes(); };
+  for (slot_number slot = 0; slot < 8; ++slot) {
+    CHECK(size() == std::min(256u << (10 + slot), 8u << 20));
+    subject.on_progress(slot + 1, 100, {}, now);
+  }
+  after_a_second();
+  after_a_second();
+  CHECK(size() == 256u << 10);
 }
 
 } // namespace synod::catch_up_test

@@ -41,21 +41,26 @@ struct fixture : actor_world {
     built->setAbove(request.above);
     built->setToken(request.token);
     built->setOffset(request.offset);
+    built->setStream(request.stream);
+    built->setEndOffset(request.end_offset);
     return built.finish();
   }
 
-  /// Returns the serving replica's reply.
+  /// Returns the serving replica's first reply, or null if there is none.
   message<schema::SnapshotChunk> answer(const snapshot_copy::chunk_request& request, probe& from) {
-    auto work = serving.on_ask(from.ptr(), *as_message(request), available, now);
-    if (!work)
-      return serving.empty_reply();
-    return serving.done(from.ptr(), work->run());
+    auto reply = serving.on_ask(from.ptr(), *as_message(request), available, now);
+    return reply ? reply : next_chunk(from);
+  }
+  message<schema::SnapshotChunk> next_chunk(probe& to) {
+    auto work = serving.next_read(to.ptr(), available);
+    return work ? serving.done(to.ptr(), work->run()) : message<schema::SnapshotChunk>{};
   }
   message<schema::SnapshotChunk> answer(const snapshot_copy::chunk_request& request) { return answer(request, asker); }
 
   /// Delivers and writes a chunk. Returns `nullopt` if it is ignored.
   std::optional<snapshot_copy::outcome> take(const message<schema::SnapshotChunk>& chunk) {
-    auto work = subject.on_chunk(*chunk);
+    subject.on_chunk(*chunk);
+    auto work = subject.next_write();
     if (!work)
       return std::nullopt;
     return subject.done(work->run(), now);
@@ -65,11 +70,12 @@ struct fixture : actor_world {
   snapshot_copy::outcome fetch() {
     for (;;) {
       auto request = to_ask();
-      if (!request) {
+      auto chunk = request ? answer(*request) : next_chunk(asker);
+      if (!chunk) {
         now += milliseconds{50};
         continue;
       }
-      if (auto outcome = take(answer(*request)); outcome && *outcome != snapshot_copy::outcome::needs_more)
+      if (auto outcome = take(chunk); outcome && *outcome != snapshot_copy::outcome::needs_more)
         return *outcome;
     }
   }
@@ -87,7 +93,7 @@ struct fixture : actor_world {
   replicated_state state = fresh();
   snapshots available{*files_there, {"/s", origin, 1000}, {}, 1};
   snapshot_serving serving{*files_there, 1, 1000};
-  snapshot_copy subject{*files_here, {"/h", origin, 1 << 20}};
+  snapshot_copy subject{*files_here, {"/h", origin, 1 << 20, 250}}; // The window has four chunks of the source.
   probe asker{*this}, second{*this}, third{*this};
 };
 
@@ -112,7 +118,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot is fetched in chunks, and yields a file a
   CHECK(to_ask()->above == 100);
 }
 
-TEST_CASE_FIXTURE(fixture, "a lost chunk is requested again; repeated, damaged and misplaced chunks are ignored") {
+TEST_CASE_FIXTURE(fixture, "a lost request is repeated; repeated, damaged and misplaced chunks are ignored") {
   subject.want(7);
   auto first = to_ask();
   REQUIRE(first);
@@ -134,8 +140,9 @@ TEST_CASE_FIXTURE(fixture, "a lost chunk is requested again; repeated, damaged a
     change(*other);
     return other.finish();
   };
-  CHECK_FALSE(take(damaged([](auto& item) { item.getBytes()[500] ^= 1; })));
-  CHECK(std::string_view{subject.ignore_reason()}.starts_with("its size or checksum is wrong"));
+  CHECK(subject.on_chunk(*damaged([](auto& item) { item.getBytes()[500] ^= 1; }))
+          .value_or("")
+          .starts_with("its size or checksum is wrong"));
   CHECK_FALSE(take(damaged([](auto& item) { item.setOffset(1000); })));
   CHECK_FALSE(take(damaged([](auto& item) { item.setNode(2); })));
   CHECK_FALSE(take(damaged([](auto& item) { item.setSlotOut(7); })));
@@ -148,7 +155,7 @@ TEST_CASE_FIXTURE(fixture, "a lost chunk is requested again; repeated, damaged a
   CHECK(take(answer(*next)) == snapshot_copy::outcome::needs_more);
 }
 
-TEST_CASE_FIXTURE(fixture, "a silent or empty source is replaced, and the active leader's node is asked last") {
+TEST_CASE_FIXTURE(fixture, "an empty source is replaced, a slow one is kept, and the active leader's node is asked last") {
   subject.want(7);
   auto first = to_ask({1, 2}, 1);
   CHECK(first->replica == 2);
@@ -159,15 +166,13 @@ TEST_CASE_FIXTURE(fixture, "a silent or empty source is replaced, and the active
   CHECK_FALSE(to_ask({1, 2}, 1));
   now += milliseconds{1000};
   CHECK(to_ask({1, 2}, 1)->replica == 1);
-  for (int i = 0; i < 2; ++i) {
+  for (int i = 0; i < 20; ++i) {
     now += milliseconds{5000};
     CHECK(to_ask({1, 2}, 1)->replica == 1);
   }
-  now += milliseconds{5000};
-  CHECK(to_ask({1, 2}, 1)->replica == 2);
   SUBCASE("a disconnected source that has sent nothing is replaced at once") {
     now += milliseconds{5000};
-    CHECK(to_ask({1}, 1)->replica == 1);
+    CHECK(to_ask({2}, 1)->replica == 2);
   }
 }
 
@@ -183,7 +188,7 @@ TEST_CASE_FIXTURE(fixture, "a download resumes after a short disconnection, and 
   REQUIRE(again);
   CHECK(again->replica == 1);
   CHECK(again->offset == 1000);
-  for (int i = 0; i < 2; ++i, now += milliseconds{5000})
+  for (int i = 0; i < 6; ++i, now += milliseconds{1000})
     to_ask({2});
   auto other = to_ask({2});
   REQUIRE(other);
@@ -219,7 +224,7 @@ TEST_CASE_FIXTURE(fixture, "a source sends no damaged byte, and wants a new snap
     auto flip = [&] { there.damage(available.path_of(info), 8 * offset, simulation::simulated_disk::harm::flipped_bit); };
     flip();
     uint64_t sent = 0;
-    while (answer({1, 7, info.token, sent})->getToken() != 0)
+    while (answer({1, 7, info.token, sent, 0, sent + 1})->getToken() != 0)
       sent += 1000;
     CHECK(sent <= offset);
     flip();
@@ -232,7 +237,8 @@ TEST_CASE_FIXTURE(fixture, "a source sends no damaged byte, and wants a new snap
 
 TEST_CASE_FIXTURE(fixture, "a source treats a deleted snapshot like a damaged one") {
   REQUIRE_FALSE(files_there->remove(available.path_of(*available.latest())));
-  auto read = serving.on_ask(asker.ptr(), {}, available, now);
+  serving.on_ask(asker.ptr(), {}, available, now);
+  auto read = serving.next_read(asker.ptr(), available);
   REQUIRE(read);
   CHECK(read->run() == caf::sec::invalid_argument);
 }
@@ -305,8 +311,9 @@ TEST_CASE_FIXTURE(fixture, "a download obeys its rate limit") {
   uint64_t bytes = 0;
   for (int i = 0; i < 40; ++i, now += milliseconds{50}) {
     auto request = slow.to_ask({1}, std::nullopt, now);
-    auto work = request ? slow.on_chunk(*answer(*request)) : std::nullopt;
-    if (work)
+    for (auto chunk = request ? answer(*request) : next_chunk(asker); chunk; chunk = next_chunk(asker))
+      slow.on_chunk(*chunk);
+    if (auto work = slow.next_write())
       slow.done(work->run(), now);
     bytes = slow.fetched_bytes();
   }
@@ -315,22 +322,60 @@ TEST_CASE_FIXTURE(fixture, "a download obeys its rate limit") {
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica serves two transfers at a time, one chunk each, and no snapshot that is too old") {
-  auto useless = as_message({1, 100, 0, 0});
-  CHECK(serving.on_ask(asker.ptr(), *useless, available, now) == std::nullopt);
-  auto useful = as_message({1, 7, 0, 0});
-  auto ask = *useful;
-  auto work = serving.on_ask(asker.ptr(), ask, available, now);
-  REQUIRE(work);
-  CHECK(serving.is_reading_for(asker.ptr()));
-  CHECK_FALSE(serving.on_ask(asker.ptr(), ask, available, now));
-  REQUIRE(serving.on_ask(second.ptr(), ask, available, now));
-  CHECK_FALSE(serving.on_ask(third.ptr(), ask, available, now));
-  CHECK_FALSE(serving.is_reading_for(third.ptr()));
-  auto failed = serving.done(asker.ptr(), caf::make_error(caf::sec::runtime_error, "gone"));
-  CHECK(failed->getToken() == 0);
-  CHECK(serving.done(asker.ptr(), {})->getToken() == 0);
+  CHECK(answer({1, 100, 0, 0})->getToken() == 0);
+  snapshot_copy::chunk_request useful{1, 7, 0, 0};
+  CHECK_FALSE(serving.on_ask(asker.ptr(), *as_message(useful), available, now));
+  CHECK(serving.next_read(asker.ptr(), available));
+  CHECK_FALSE(serving.next_read(asker.ptr(), available));
+  CHECK(answer(useful, second)->getToken() != 0);
+  CHECK(answer(useful, third)->getToken() == 0);
+  CHECK(serving.done(asker.ptr(), caf::make_error(caf::sec::runtime_error, "gone"))->getToken() == 0);
+  CHECK_FALSE(next_chunk(asker));
   now += snapshot_serving::idle_timeout;
-  CHECK(serving.on_ask(third.ptr(), ask, available, now));
+  CHECK(answer(useful, third)->getToken() != 0);
+}
+
+TEST_CASE_FIXTURE(fixture, "a source fills the window once, and sends a chunk again only if it is lost") {
+  subject.want(7);
+  take(answer(*to_ask()));
+  std::vector<message<schema::SnapshotChunk>> in_flight;
+  for (int i = 0; i < 20; ++i, now += milliseconds{1000})
+    for (auto chunk = answer(*to_ask()); chunk; chunk = next_chunk(asker))
+      in_flight.push_back(chunk);
+  CHECK(std::ranges::count_if(in_flight, [](auto& chunk) { return chunk->getBytes().size() > 0; }) == 4);
+  auto stream = to_ask()->stream;
+  auto deliver = [&] {
+    for (auto& chunk : in_flight)
+      subject.on_chunk(*chunk);
+  };
+  SUBCASE("the window moves only when the chunks are written") {
+    deliver();
+    CHECK_FALSE(to_ask());
+    subject.done(subject.next_write()->run(), now);
+    auto next = to_ask().value();
+    CHECK(next.stream == stream);
+    CHECK(next.end_offset == 9000);
+  }
+  SUBCASE("many answers reveal the loss of the last chunk, and start one stream") {
+    in_flight.erase(in_flight.begin() + 3);
+    deliver();
+    auto next = to_ask().value();
+    CHECK(next.stream == stream + 1);
+    CHECK(answer(next)->getOffset() == 4000);
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a source whose disk is stuck is replaced") {
+  subject.want(7);
+  serving.on_ask(asker.ptr(), *as_message(*to_ask()), available, now);
+  REQUIRE(serving.next_read(asker.ptr(), available));
+  for (int i = 0; i <= 6; ++i) {
+    now += milliseconds{1000};
+    auto reminder = to_ask().value();
+    CHECK(reminder.replica == (i < 6 ? 1 : 2));
+    if (i < 6)
+      take(answer(reminder));
+  }
 }
 
 TEST_CASE_FIXTURE(fixture, "a local disk error is reported, and the download restarts") {
@@ -347,10 +392,9 @@ TEST_CASE_FIXTURE(fixture, "while the disk is too full for the first chunk, the 
   subject.want(1);
   for (int i = 0; i < 10; ++i) {
     auto before = now;
-    std::optional<disk_work> work;
-    for (; !work; now += milliseconds{50})
+    for (; !subject.next_write(); now += milliseconds{50})
       if (auto request = to_ask())
-        work = subject.on_chunk(*answer(*request));
+        subject.on_chunk(*answer(*request));
     CHECK(now - before < milliseconds{15'000});
     CHECK(subject.done(disk_full_error("the disk is full"), now) == snapshot_copy::outcome::failed);
   }
