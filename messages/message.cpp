@@ -220,7 +220,7 @@ caf::error save_words(caf::serializer& sink, std::span<const uint64_t> words) {
   auto size = static_cast<uint64_t>(words.size());
   if (auto* transfer = block_transfer::current;
       transfer && transfer->pvalue_ && transfer->pvalue_->words().data() == words.data()) {
-    auto known = transfer->blocks_.number_of(*transfer->pvalue_);
+    auto known = transfer->blocks_.take_number(*transfer->pvalue_);
     auto number = known.value_or(transfer->blocks_.next_number());
     if (auto problem = sink(known ? repeated : numbered | size, number); problem || known)
       return problem;
@@ -242,7 +242,7 @@ caf::error load_words(caf::deserializer& source, const capnp::StructSchema& sche
     if (auto problem = source.apply(number))
       return problem;
   if (transfer && (size & repeated) != 0) {
-    content = transfer->blocks_.at(number);
+    content = transfer->blocks_.take_block(number);
     return content ? caf::error{} : caf::error{caf::sec::invalid_argument};
   }
   if (transfer)

@@ -7,28 +7,38 @@ namespace synod {
 thread_local block_transfer* block_transfer::current = nullptr;
 
 void recent_blocks::add(uint64_t number, block_ptr content) {
+  next_number_ = number + 1;
   bytes_ += content->size_bytes();
-  blocks_.emplace_front(number, std::move(content));
-  while (blocks_.size() > max_blocks || bytes_ > max_bytes) {
-    bytes_ -= blocks_.back().second->size_bytes();
-    blocks_.pop_back();
+  blocks_.emplace_back(number, std::move(content));
+  trim();
+}
+
+std::optional<uint64_t> recent_blocks::take_number(const block& content) {
+  auto found = std::ranges::find(blocks_, &content, [](auto& kept) { return kept.second.get(); });
+  if (found == blocks_.end())
+    return std::nullopt;
+  auto number = found->first;
+  take(*found);
+  return number;
+}
+
+block_ptr recent_blocks::take_block(uint64_t number) {
+  auto found = std::ranges::find(blocks_, number, &entry::first);
+  return found == blocks_.end() || !found->second ? nullptr : take(*found);
+}
+
+block_ptr recent_blocks::take(entry& kept) {
+  auto content = std::exchange(kept.second, nullptr);
+  bytes_ -= content->size_bytes();
+  trim();
+  return content;
+}
+
+void recent_blocks::trim() {
+  while (!blocks_.empty() && (!blocks_.front().second || blocks_.size() > max_blocks || bytes_ > max_bytes)) {
+    bytes_ -= blocks_.front().second ? blocks_.front().second->size_bytes() : 0;
+    blocks_.pop_front();
   }
-}
-
-std::optional<uint64_t> recent_blocks::number_of(const block& content) const {
-  auto found = std::find_if(blocks_.begin(), blocks_.end(), [&](auto& entry) { return entry.second.get() == &content; });
-  return found == blocks_.end() ? std::nullopt : std::optional{found->first};
-}
-
-block_ptr recent_blocks::at(uint64_t number) const {
-  auto found = std::find_if(blocks_.begin(), blocks_.end(), [&](auto& block) { return block.first == number; });
-  return found == blocks_.end() ? nullptr : found->second;
-}
-
-block_transfer::block_transfer(recent_blocks& sent, block_ptr pvalue) : blocks_{sent} {
-  if (pvalue && pvalue->size_bytes() <= recent_blocks::max_block_bytes)
-    pvalue_ = std::move(pvalue);
-  current = this;
 }
 
 } // namespace synod

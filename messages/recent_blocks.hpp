@@ -15,25 +15,31 @@ namespace synod {
 /// for its replica. The second time a number is sent in its place, and both roles share one block in memory. Without this class
 /// SETs of 16 KiB need 1.7 times the bandwidth between hosts.
 ///
-/// Both ends have an object for each direction, and keep the same blocks, because they add them in the order of the stream.
+/// Both ends have an object for each direction. They keep the same blocks, because all pvalues travel in one lane, in order.
 ///
-/// Bounds: the last `max_blocks` blocks, with `max_bytes` in total. A block above `max_block_bytes` is always sent in full.
+/// Bounds: a block is kept until its second use, within the last `max_blocks` blocks and `max_bytes` in total. Only a peer that
+/// has just one of the two roles keeps that much for long.
 class recent_blocks {
 public:
-  static constexpr size_t max_blocks = 256;
-  static constexpr size_t max_bytes = 4u << 20;
-  static constexpr size_t max_block_bytes = 2u << 20;
+  static constexpr size_t max_blocks = 512;
+  static constexpr size_t max_bytes = message_limit_bytes;
 
   void add(uint64_t number, block_ptr content);
-  /// Returns the number of the block, compared by address, or `nullopt` if it is not kept.
-  std::optional<uint64_t> number_of(const block& content) const;
-  /// Returns the block, or null if it is not kept.
-  block_ptr at(uint64_t number) const;
-  uint64_t next_number() const { return blocks_.empty() ? 1 : blocks_.front().first + 1; }
+  /// Forgets the block, which is compared by address. Returns its number, or `nullopt` if it was not kept.
+  std::optional<uint64_t> take_number(const block& content);
+  /// Forgets the block and returns it, or returns null if it was not kept.
+  block_ptr take_block(uint64_t number);
+  uint64_t next_number() const { return next_number_; }
 
 private:
-  std::deque<std::pair<uint64_t, block_ptr>> blocks_; // newest first
+  using entry = std::pair<uint64_t, block_ptr>; // The block is null after its second use.
+
+  block_ptr take(entry& kept);
+  void trim();
+
+  std::deque<entry> blocks_; // oldest first
   size_t bytes_ = 0;
+  uint64_t next_number_ = 1;
 };
 
 /// A scope guard that makes serialization on this thread use a connection's `recent_blocks`. When sending, only `pvalue` is
@@ -41,7 +47,7 @@ private:
 class block_transfer {
 public:
   explicit block_transfer(recent_blocks& received) : blocks_{received} { current = this; }
-  block_transfer(recent_blocks& sent, block_ptr pvalue);
+  block_transfer(recent_blocks& sent, block_ptr pvalue) : blocks_{sent}, pvalue_{std::move(pvalue)} { current = this; }
   ~block_transfer() { current = nullptr; }
   block_transfer(const block_transfer&) = delete;
   block_transfer& operator=(const block_transfer&) = delete;

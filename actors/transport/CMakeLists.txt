@@ -9,6 +9,7 @@ synod_sources(synod
   handshake_queue.cpp
   link_broker.cpp
   link_handshake.cpp
+  link_lanes.cpp
   link_middleman.cpp
   link_socket.cpp
   listener.cpp

@@ -38,6 +38,7 @@ void append_word(std::vector<char>& out, uint64_t value) {
 struct shape {
   bool has_ack_offset;
   const std::type_info* type;
+  link_lane lane;
   capnp::StructSchema schema;
   std::string prefix; // no stages, no type number, and the names of the types
   const block_ptr& (*block_of)(const void* element);
@@ -57,7 +58,7 @@ shape shape_of() {
       return caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, type{std::move(content)});
   };
   auto prefix = std::string(3, '\0') + static_cast<char>(names.size()) + names;
-  return {HasAckOffset, &typeid(type), capnp::Schema::from<Schema>(), prefix, block_of, make};
+  return {HasAckOffset, &typeid(type), lane_of(typeid(type)), capnp::Schema::from<Schema>(), prefix, block_of, make};
 }
 
 template <class Predicate>
@@ -81,7 +82,7 @@ header read_header(std::string_view bytes) {
           word(3)};
 }
 
-bool write_frequent(std::vector<char>& out, header frame, const caf::type_erased_tuple& content, recent_blocks& sent) {
+bool write_frequent(buffer_choice buffer_for, header frame, const caf::type_erased_tuple& content, recent_blocks& sent) {
   auto has_ack_offset = content.size() == 3 && content.type(0).first == caf::type_nr<caf::atom_value>::value
                         && content.type(2).first == caf::type_nr<uint64_t>::value;
   if (!has_ack_offset && content.size() != 1)
@@ -95,6 +96,7 @@ bool write_frequent(std::vector<char>& out, header frame, const caf::type_erased
   auto& block = known->block_of(content.get(index));
   if (!block || block->size_bytes() > message_limit_bytes)
     return false;
+  auto& out = buffer_for(known->lane, block->size_bytes());
   auto start = out.size();
   for (auto word : {uint64_t{0}, frame.operation_data, frame.source_actor, frame.dest_actor})
     append_word(out, word);

@@ -45,16 +45,25 @@ void basp_link::connected(const caf::strong_actor_ptr& other) {
 // -- sending --------------------------------------------------------------------------
 
 caf::error basp_link::check_capacity() const {
-  return bulk_.is_full() ? link_full_error() : caf::error{};
+  return lanes_.is_background_full() ? link_full_error() : caf::error{};
+}
+
+/// Small values on an idle link skip their queue, which saves a copy.
+std::vector<char>& basp_link::buffer_for(link_lane lane, size_t bytes) {
+  auto fits = lane == link_lane::values && !lanes_.has_values() && output().size() + bytes <= lane_turns::chunk_bytes;
+  return lane == link_lane::control || fits ? output() : lanes_.buffer(lane);
 }
 
 bool basp_link::send_frequent(caf::actor_id to, const caf::mailbox_element& element) {
   auto& sender = *element.sender;
   if (!is_open() || !element.mid.is_async() || !element.stages.empty() || is_hosted(*sender.get())
-      || bulk_.has_sender(sender.id()))
+      || lanes_.has_sender(sender.id()))
     return false;
   header frame{basp::message_type::direct_message, 0, 0, element.mid.integer_value(), sender.id(), to};
-  if (!basp_codec::write_frequent(output(), frame, element.content(), sent_))
+  auto choose_buffer = [this](link_lane lane, size_t bytes) -> auto& {
+    return buffer_for(lane, bytes);
+  };
+  if (!basp_codec::write_frequent(choose_buffer, frame, element.content(), sent_))
     return false;
   note_output(!may_wait(element.content()));
   end_if_overfull();
@@ -70,15 +79,12 @@ caf::error basp_link::send(const caf::abstract_actor& to, const caf::mailbox_ele
   if (!is_protocol && !must_not_be_dropped(envelope, content))
     if (auto problem = check_capacity())
       return problem;
-  if (is_protocol && to.node() == node && !(is_own && bulk_.has_sender(sender->id()))) {
-    if (auto problem = write(output(), to, envelope, content))
-      return problem;
-  } else {
-    if (auto problem = write(bulk_.buffer(), to, envelope, content))
-      return problem;
-    if (is_own && (!is_protocol || to.node() == node)) // A reply to a third process must not slow down a built-in role.
-      bulk_.note_sender(sender->id());
-  }
+  auto follows_sender = is_own && lanes_.has_sender(sender->id());
+  auto lane = is_protocol && to.node() == node && !follows_sender ? lane_of(content) : link_lane::background;
+  if (auto problem = write(lane == link_lane::control ? output() : lanes_.buffer(lane), to, envelope, content))
+    return problem;
+  if (is_own && (!is_protocol || (follows_sender && to.node() == node))) // A reply to a third process must not slow down a role.
+    lanes_.note_sender(sender->id());
   if (is_own && envelope.mid.is_request() && requests_.size() < max_requests)
     requests_[{sender->id(), envelope.mid.response_id().integer_value()}] = caf::weak_actor_ptr{sender.get()};
   note_output(true);
@@ -117,19 +123,19 @@ void basp_link::send_down(const caf::node_id& third, caf::actor_id actor) {
   header frame{basp::message_type::down_message, 0, 0, 0, actor, caf::invalid_actor_id};
   caf::error reason{caf::exit_reason::remote_link_unreachable};
   auto payload = caf::make_callback([&](caf::serializer& sink) -> caf::error { return sink(third, node, reason); });
-  basp::instance::write(&unit_, control_output(), frame, &payload);
+  basp::instance::write(&unit_, caf_output(), frame, &payload);
   note_output(true);
 }
 
 void basp_link::write_queued_chunk() {
-  auto chunk = bulk_.chunk();
-  if (!bulk_.is_whole()) {
-    header frame{
-      basp::message_type::direct_message, header::named_receiver_flag, static_cast<uint32_t>(chunk.size()), 0, 0, chunk_receiver};
-    basp::instance::write(&unit_, output(), frame);
-  }
-  output().insert(output().end(), chunk.begin(), chunk.end());
-  bulk_.pop_chunk();
+  lanes_.take_chunk([this](const lane_queues::chunk& next) {
+    auto receiver = next.lane == link_lane::values ? values_receiver : background_receiver;
+    header envelope{
+      basp::message_type::direct_message, header::named_receiver_flag, static_cast<uint32_t>(next.bytes.size()), 0, 0, receiver};
+    if (!next.is_whole)
+      basp::instance::write(&unit_, output(), envelope);
+    output().insert(output().end(), next.bytes.begin(), next.bytes.end());
+  });
 }
 
 void basp_link::on_heartbeat(bool idle) {
@@ -152,9 +158,10 @@ std::optional<size_t> basp_link::read_frame(std::string_view bytes, bool is_in_c
   if (bytes.size() < size)
     return 0;
   auto payload = bytes.substr(basp::header_size, frame.payload_len);
-  auto is_chunk = frame.has(header::named_receiver_flag) && frame.dest_actor == chunk_receiver;
-  auto good =
-    is_chunk ? !is_in_chunk && read_chunk(payload) : deliver_frequent(frame, payload) || broker_.on_frame(*this, frame, payload);
+  auto is_value = frame.dest_actor == values_receiver;
+  auto is_chunk = frame.has(header::named_receiver_flag) && (is_value || frame.dest_actor == background_receiver);
+  auto good = is_chunk ? !is_in_chunk && read_chunk(is_value ? incomplete_value_ : incomplete_background_, payload)
+                       : deliver_frequent(frame, payload) || broker_.on_frame(*this, frame, payload);
   return good ? std::optional{size} : std::nullopt;
 }
 
@@ -176,14 +183,16 @@ bool basp_link::deliver_frequent(const header& frame, std::string_view payload) 
 }
 
 /// Returns false if the chunks contain a malformed frame.
-bool basp_link::read_chunk(std::string_view chunk) {
-  chunks_.append(chunk);
+bool basp_link::read_chunk(std::string& incomplete, std::string_view chunk) {
+  constexpr size_t max_idle_bytes = 1u << 20;
+  incomplete.append(chunk);
   size_t used = 0;
   std::optional<size_t> size = 0;
-  while (is_open() && (size = read_frame(std::string_view{chunks_}.substr(used), true)) > 0u)
+  while (is_open() && (size = read_frame(std::string_view{incomplete}.substr(used), true)) > 0u)
     used += *size;
-  if (used > 0)
-    chunks_.erase(0, used).shrink_to_fit();
+  incomplete.erase(0, used);
+  if (used > 0 && incomplete.capacity() > max_idle_bytes)
+    incomplete.shrink_to_fit();
   return size.has_value();
 }
 
@@ -197,10 +206,11 @@ void basp_link::on_end(const std::string& why) {
 }
 
 void basp_link::release_buffers() {
-  bulk_ = {};
+  lanes_ = {};
   last_sender_ = nullptr;
   broker_reference_ = nullptr; // Proxies in the broker's mailbox keep this link, which would form a cycle.
-  chunks_.erase().shrink_to_fit();
+  incomplete_value_.erase().shrink_to_fit();
+  incomplete_background_.erase().shrink_to_fit();
   sent_ = received_ = {};
 }
 

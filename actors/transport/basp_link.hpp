@@ -1,7 +1,7 @@
 // The frames of one connection with another process.
 #pragma once
 
-#include "synod/actors/transport/bulk_queue.hpp"
+#include "synod/actors/transport/lane_queues.hpp"
 #include "synod/actors/transport/link_socket.hpp"
 #include "synod/actors/transport/remote_link.hpp"
 #include "synod/messages/recent_blocks.hpp"
@@ -24,8 +24,9 @@ public:
   static constexpr size_t max_frame_bytes = message_limit_bytes + (1u << 20); ///< Synod's largest message and its envelope
   static constexpr size_t max_requests = 64u << 10;
   static constexpr std::chrono::seconds handshake_timeout{3};
-  /// A chunk of the `bulk_queue` travels as a frame for a receiver with this name, which is part of the protocol.
-  static constexpr auto chunk_receiver = static_cast<caf::actor_id>(caf::atom("chunk"));
+  /// A chunk of a lane travels as a frame for a receiver with one of these names, which are part of the protocol.
+  static constexpr auto values_receiver = static_cast<caf::actor_id>(caf::atom("values"));
+  static constexpr auto background_receiver = static_cast<caf::actor_id>(caf::atom("background"));
 
   /// `then` is null for an incoming connection.
   basp_link(link_broker& broker, peer_connection with, int64_t handle, remote_link::when_connected then);
@@ -42,7 +43,7 @@ public:
   /// Reports that an actor of a third process can no longer be reached through this process.
   void send_down(const caf::node_id& third, caf::actor_id actor);
   /// Returns the buffer for the frames that CAF writes. An actor's down message must not overtake its queued messages.
-  std::vector<char>& control_output() { return node ? bulk_.buffer() : output(); }
+  std::vector<char>& caf_output() { return node ? lanes_.buffer_for_last() : output(); }
   /// Returns an error if no further message of a user's role can be sent now.
   caf::error check_capacity() const;
 
@@ -65,17 +66,19 @@ private:
   using header = caf::io::basp::header;
 
   std::optional<size_t> read(std::string_view bytes) override { return read_frame(bytes, false); }
-  size_t queued_bytes() const override { return bulk_.size(); }
+  size_t queued_bytes() const override { return lanes_.size(); }
   void write_queued_chunk() override;
   void on_heartbeat(bool idle) override;
   void on_end(const std::string& why) override;
   void release_buffers() override;
 
+  /// Returns the buffer for a frame. `bytes` is an estimate of its size.
+  std::vector<char>& buffer_for(link_lane lane, size_t bytes);
   caf::error write(std::vector<char>& buffer, const caf::abstract_actor& to, const caf::mailbox_element& envelope,
                    const caf::message& content);
   std::optional<size_t> read_frame(std::string_view bytes, bool is_in_chunk);
   bool deliver_frequent(const header& frame, std::string_view payload);
-  bool read_chunk(std::string_view chunk);
+  bool read_chunk(std::string& incomplete, std::string_view chunk);
 
   link_broker& broker_;
   caf::strong_actor_ptr broker_reference_;
@@ -83,8 +86,8 @@ private:
   remote_link::when_connected then_;
   int64_t heartbeats_ = 0;
   caf::strong_actor_ptr last_sender_; // of a frequent message; saves the lookup of its proxy
-  bulk_queue bulk_;
-  std::string chunks_; // received; the start of an incomplete frame
+  lane_queues lanes_;
+  std::string incomplete_value_, incomplete_background_; // received; the start of the lane's next frame
   recent_blocks sent_, received_;
   absl::flat_hash_map<std::pair<caf::actor_id, uint64_t>, caf::weak_actor_ptr> requests_; // by sender and response id
 };

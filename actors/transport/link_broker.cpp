@@ -160,13 +160,13 @@ void link_broker::open(peer_connection with, caf::strong_actor_ptr published, re
   if (!created->is_open())
     return;
   if (created->connects) {
-    instance.write_client_handshake(&loop_.unit(), created->control_output());
+    instance.write_client_handshake(&loop_.unit(), created->caf_output());
   } else { // CAF looks up the published actor by port.
     constexpr uint16_t any_port = 1;
     if (published)
       system().registry().put(published->id(), published);
     instance.add_published_actor(any_port, std::move(published), {});
-    instance.write_server_handshake(&loop_.unit(), created->control_output(), any_port);
+    instance.write_server_handshake(&loop_.unit(), created->caf_output(), any_port);
     instance.remove_published_actor(any_port);
   }
   created->note_output(true);
@@ -222,7 +222,7 @@ void link_broker::on_exit() {
 link_broker::buffer_type& link_broker::get_buffer(caf::io::connection_handle handle) {
   auto found = links_.find(handle.id());
   no_buffer_.clear();
-  return found == links_.end() ? no_buffer_ : found->second->control_output();
+  return found == links_.end() ? no_buffer_ : found->second->caf_output();
 }
 
 void link_broker::flush(caf::io::connection_handle handle) {

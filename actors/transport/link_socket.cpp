@@ -103,16 +103,20 @@ void link_socket::on_turn_end() {
   flush();
 }
 
+/// Writes until the socket is full.
 void link_socket::flush() {
-  if (ended_ || is_writing_)
-    return;
-  if (queued_bytes() > 0)
-    write_queued_chunk();
-  if (out_.empty())
-    return;
-  auto has_more = queued_bytes() > 0;
-  if (has_more && !std::exchange(limits_unsent_, true)) // Urgent bytes cannot overtake what the kernel has accepted.
-    limit_unsent(descriptor(), max_kernel_unsent_bytes);
+  for (size_t flushed_bytes = 0; !ended_ && !is_writing_ && (!out_.empty() || queued_bytes() > 0);) {
+    if (queued_bytes() > 0)
+      write_queued_chunk();
+    auto has_more = queued_bytes() > 0;
+    if (has_more && !std::exchange(limits_unsent_, true)) // Control frames cannot overtake what the kernel has accepted.
+      limit_unsent(descriptor(), max_kernel_unsent_bytes);
+    flushed_bytes += out_.size();
+    write_output(has_more && flushed_bytes >= turn_bytes);
+  }
+}
+
+void link_socket::write_output(bool must_wake_loop) {
   has_written_ = true;
   if (connection_.tls) {
     if (!connection_.tls->write({out_.data(), out_.size()}))
@@ -122,7 +126,7 @@ void link_socket::flush() {
   auto& bytes = connection_.tls ? connection_.tls->output() : out_;
   auto* stream = reinterpret_cast<uv_stream_t*>(&stream_);
   uv_buf_t all{bytes.data(), bytes.size()};
-  auto written = has_more ? 0 : uv_try_write(stream, &all, 1); // Only `uv_write` wakes the loop for the next chunk.
+  auto written = must_wake_loop ? 0 : uv_try_write(stream, &all, 1); // Only `uv_write` wakes the loop.
   if (written < 0 && written != UV_EAGAIN)
     return end(uv_strerror(written));
   auto begin = static_cast<size_t>(std::max(written, 0));

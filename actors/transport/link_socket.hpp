@@ -30,8 +30,8 @@ namespace synod {
 /// - its secret is deleted from the secret file,
 /// - nothing is received for `max_silence`. Each side sends a heartbeat if it has nothing else to send.
 ///
-/// Reads at most `turn_bytes` per turn, and `busy_turn_bytes` while actors cannot keep up. The receive buffer grows as bytes
-/// arrive.
+/// Sends about `turn_bytes` of queued chunks per turn. Reads at most as much, and `busy_turn_bytes` while actors cannot keep up.
+/// The receive buffer grows as bytes arrive.
 ///
 /// All functions are for the loop's thread, except `is_open`.
 class link_socket : public loop_handler, public std::enable_shared_from_this<link_socket> {
@@ -68,7 +68,7 @@ protected:
 
   /// Returns how many bytes were used: 0 if the first frame is incomplete, `nullopt` if it is malformed.
   virtual std::optional<size_t> read(std::string_view bytes) = 0;
-  /// Returns how many bytes of low priority wait outside of `output`.
+  /// Returns how many bytes wait outside of `output`, where they can be overtaken.
   virtual size_t queued_bytes() const = 0;
   /// Moves a small part of those bytes to `output`. Called when the socket has accepted all earlier bytes.
   virtual void write_queued_chunk() = 0;
@@ -85,6 +85,7 @@ private:
   void on_timer();
   void on_closed();
   void flush();
+  void write_output(bool must_wake_loop);
   void on_written(int status);
   int descriptor() const;
   bool is_stalled();

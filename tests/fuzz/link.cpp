@@ -108,8 +108,9 @@ private:
     std::vector<char> frame;
     add(frame, {type, 0, 0, number, input.ConsumeIntegralInRange<caf::actor_id>(0, 9), to}, payload);
     damage(frame, input);
+    auto lane = input.PickValueInArray({basp_link::values_receiver, basp_link::background_receiver});
     if (input.ConsumeBool())
-      add(bytes, {basp::message_type::direct_message, basp::header::named_receiver_flag, 0, 0, 0, basp_link::chunk_receiver},
+      add(bytes, {basp::message_type::direct_message, basp::header::named_receiver_flag, 0, 0, 0, lane},
           {frame.begin(), frame.end()});
     else
       bytes.insert(bytes.end(), frame.begin(), frame.end());

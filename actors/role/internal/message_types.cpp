@@ -36,7 +36,7 @@ bool is_protocol_message(const caf::message& content) {
   for (size_t i = 0; i < content.size(); ++i)
     if (auto [number, type] = content.type(i); number == 0 && is_synod_type(type))
       return true;
-  return content.empty() || content.match_elements<caf::error>()
+  return content.empty() || content.match_elements<caf::error>() || content.match_elements<stopping_atom, uint32_t>()
          || (content.match_elements<caf::atom_value>() && content.get_as<caf::atom_value>(0) == status_atom::value);
 }
 

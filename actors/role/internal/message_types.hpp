@@ -6,7 +6,7 @@
 namespace synod {
 
 /// Returns whether the built-in roles exchange messages like this one: it contains one of Synod's schemas, or it is a status
-/// request, an error or an empty response. All other messages belong to users' roles.
+/// request, the announcement of a stop, an error or an empty response. All other messages belong to users' roles.
 bool is_protocol_message(const caf::message& content);
 
 /// Returns `caf::sec::unknown_type` with the name of the first element whose type is not registered in `system`, or no error.

@@ -68,13 +68,32 @@ TEST_CASE_FIXTURE(fixture, "a pvalue is sent once, and the decision shares its b
   CHECK(arrived.get_as<uint64_t>(2) == 2);
 }
 
+TEST_CASE_FIXTURE(fixture, "a pvalue of any size is kept until its second use, and no longer") {
+  auto x = large_pvalue(1, 30'000'000);
+  send(p2a_atom_v, x, uint64_t{1});
+  send(p2a_atom_v, large_pvalue(2, 30'000'000), uint64_t{2});
+  CHECK(send(decision_atom_v, x, uint64_t{3}) < 150);
+  CHECK(x.content()->unique());
+  CHECK(arrived.get_as<pvalue>(1).content()->unique());
+}
+
+TEST_CASE_FIXTURE(fixture, "pvalues without a second use are forgotten beyond the limit of bytes") {
+  auto x = large_pvalue(1, 1000);
+  send(x);
+  for (slot_number slot = 2; slot <= 3; ++slot)
+    send(large_pvalue(slot, recent_blocks::max_bytes / 2));
+  CHECK(x.content()->unique());
+  CHECK(send(x) > 1000);
+  CHECK(!failed);
+}
+
 TEST_CASE_FIXTURE(fixture, "pvalues of all sizes arrive as they were sent, however often") {
   std::mt19937 random{1};
   std::deque<pvalue> all;
   size_t short_ones = 0;
   for (slot_number slot = 1; slot <= 2000; ++slot) {
     auto is_large = random() % 100 == 0;
-    all.push_front(large_pvalue(slot, is_large ? recent_blocks::max_block_bytes - 1000 + random() % 2000 : random() % 50000));
+    all.push_front(large_pvalue(slot, is_large ? random() % (8u << 20) : random() % 5000));
     if (all.size() > recent_blocks::max_blocks + 10)
       all.pop_back();
     auto &first = all[random() % all.size()], &second = all[random() % 3 % all.size()];

@@ -1,10 +1,10 @@
 synod_sources(unit-tests
   actor_directory_test.cpp
   basp_codec_test.cpp
-  bulk_queue_test.cpp
   connector_test.cpp
   disk_ring_test.cpp
   handshake_queue_test.cpp
+  lane_queues_test.cpp
   link_broker_test.cpp
   link_handshake_test.cpp
   listener_test.cpp

@@ -22,7 +22,11 @@ TEST_CASE("frequent messages have the same bytes as with CAF's generic code, and
         caf::make_message(builder<schema::Highest>{}.finish())}) {
     header frame{message_type::direct_message, 0, 0, caf::make_message_id().integer_value(), 5, 600};
     std::vector<char> bytes, expected;
-    REQUIRE(basp_codec::write_frequent(bytes, frame, content.content(), sent));
+    auto buffer_for = [&](link_lane lane, size_t) -> auto& {
+      CHECK(lane == lane_of(content));
+      return bytes;
+    };
+    REQUIRE(basp_codec::write_frequent(buffer_for, frame, content.content(), sent));
     auto generic = caf::make_callback([&](caf::serializer& sink) -> caf::error {
       block_transfer repeated{
         sent_by_caf, content.match_elements<caf::atom_value, message<schema::Pvalue>, uint64_t>() ? pvalue.content() : nullptr};

@@ -1,6 +1,7 @@
 // Tests a link against a peer that sends arbitrary bytes.
 #include "synod/actors/transport/link_broker.hpp"
 
+#include "harness.hpp"
 #include "transport/processes.hpp"
 
 #include "synod/actors/transport/link_socket.hpp"
@@ -263,7 +264,24 @@ TEST_CASE("unsent messages of users' roles are limited, and only messages of oth
     CHECK(next.first.source_actor != user->id());
     bytes_before += next.second.size();
   }
-  CHECK(bytes_before < bulk_queue::max_bytes / 2);
+  CHECK(bytes_before < max_unsent_bytes / 2);
+}
+
+TEST_CASE("a heartbeat overtakes the large value of the same sender, and a reminder does not") {
+  bare_peer subject;
+  auto published = subject.accept();
+  caf::scoped_actor sender{subject.process.system};
+  auto large = pvalue_of({1, 2, 3}, 1, {request_of(4, 5, {{"SET", "key", std::string(8'000'000, 'x')}})});
+  sender->send(published, p2a_atom_v, large, uint64_t{1});
+  sender->send(published, builder<schema::Reminder>{}.finish());
+  sender->send(published, builder<schema::Heartbeat>{}.finish());
+  auto bytes_before = [&, received = size_t{0}](const char* type) mutable {
+    for (auto next = subject.receive(); next.second.find(type) == std::string::npos; next = subject.receive())
+      received += next.second.size();
+    return received;
+  };
+  CHECK(bytes_before("Heartbeat") < large.size_bytes() / 2);
+  CHECK(bytes_before("Reminder") > large.size_bytes() - 2 * lane_turns::chunk_bytes);
 }
 
 } // namespace synod::link_broker_test
