@@ -28,6 +28,11 @@ public:
   news take_news(slot_gap gap, time_point now);
   /// Makes a report due, for a peer that has just connected.
   void repeat(news what) { due_ = std::max(due_, what); }
+  /// Call periodically. The node must learn of a lost leader at once, so that its gateway can use another replica.
+  void note_leader(bool is_alive) {
+    if (std::exchange(reported_leader_, is_alive) != is_alive)
+      repeat(news::progress);
+  }
   /// Returns true once for each newly decided configuration.
   bool take_configuration();
   /// Returns the number of that configuration.
@@ -54,6 +59,7 @@ private:
   time_point next_repetition_{};
   slot_number reported_slot_out_ = 0;
   bool reported_lagging_ = false;
+  bool reported_leader_ = false;
 };
 
 } // namespace synod

@@ -500,6 +500,7 @@ void replica::on_tick() {
     demonitor(idle->address());
   if (execution_->is_in_batch())
     progress_.repeat(progress_reports::news::progress); // A pause may have started or ended.
+  progress_.note_leader(leader_.is_alive(now));
   report_performed(); // The leader needs the new slot_out before it can decide the next range again.
   continue_catching_up(now);
   take_snapshot();
