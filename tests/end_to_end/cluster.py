@@ -18,9 +18,8 @@ CONFIG = os.path.join(os.path.dirname(__file__), "../../config")
 LOG_LEVEL = os.environ.get("SYNOD_LOG_LEVEL")
 NO_HOST_POLICY = {"OPENSSL_CONF": "/dev/null"}  # The host's openssl.cnf could hide weak settings.
 EVERY_ROLE = ["replica", "leader", "acceptor", "gateway"]
-# For tests that claim nothing about time. With the defaults, a node counts as frozen if a busy machine stalls it for 1 s.
-LONG_SILENCE = '[leader]\nmin-timeout = "4s"\n'
-LONG_TIMEOUT = LONG_SILENCE + '[gateway]\nrequest-timeout = "60s"\n'
+# For tests that claim nothing about time. On a busy machine, their heavy commands can take longer than the default.
+LONG_TIMEOUT = '[gateway]\nrequest-timeout = "60s"\n'
 
 
 class Failure(Exception):

@@ -118,14 +118,24 @@ class Hosts:
         self.run(one, "ss", "-K", "-tn", "dst", HOSTS[other])
         return not before & self.connections(one, other)
 
-    def slow_down(self):
-        """Limits each host's outgoing traffic to 2 MB/s. Returns False if the kernel does not support this."""
-        return all(subprocess.run(["ip", "netns", "exec", TAG + name, "tc", "qdisc", "add", "dev", "e0", "root", "tbf", "rate", "16mbit",
+    def slow_down(self, mbit=16):
+        """Limits each host's outgoing traffic. Returns False if the kernel does not support this."""
+        return all(subprocess.run(["ip", "netns", "exec", TAG + name, "tc", "qdisc", "add", "dev", "e0", "root", "tbf", "rate", "%dmbit" % mbit,
                                    "burst", "20kb", "latency", "100ms"], stderr=subprocess.DEVNULL).returncode == 0 for name in HOSTS)
 
     def speed_up(self):
         for name in HOSTS:
             subprocess.run(["ip", "netns", "exec", TAG + name, "tc", "qdisc", "delete", "dev", "e0", "root"], check=True)
+
+    def lose_packets(self, name, percent):
+        """Drops that share of the packets from and to the other hosts. Returns False if the kernel does not support this."""
+        rules = "".join("chain %s { type filter hook %s priority 0; meta %s != lo numgen random mod 100 < %d drop; }\n"
+                        % (hook, hook, interface, percent) for hook, interface in (("input", "iifname"), ("output", "oifname")))
+        return subprocess.run(["ip", "netns", "exec", TAG + name, "nft", "-f", "-"], input="table ip loss {\n%s}\n" % rules, text=True).returncode == 0
+
+    def sent_bytes(self):
+        """Returns the total that all hosts have sent to the network."""
+        return sum(int(self.run(name, "cat", "/sys/class/net/e0/statistics/tx_bytes")) for name in HOSTS)
 
     def logged(self, text):
         """Returns how often the nodes have logged this text in total."""

@@ -5,7 +5,7 @@ import socket
 
 import pytest
 
-from cluster import LONG_SILENCE, Cluster, ReplyError
+from cluster import Cluster, ReplyError
 
 MIB = 1 << 20
 PATIENCE = 300  # seconds
@@ -32,7 +32,7 @@ def error_of(client, *command):
 @pytest.fixture
 def cluster(serving):
     # Gigabytes are read here: on a busy machine some replies take longer than the usual request-timeout.
-    cluster = serving(Cluster(extra=LONG_SILENCE + '[gateway]\nrequest-timeout = "%ds"\n' % PATIENCE))
+    cluster = serving(Cluster(extra='[gateway]\nrequest-timeout = "%ds"\n' % PATIENCE))
     client = cluster.client("a", timeout=PATIENCE)
     client("SET", "big", "x" * (7 * MIB))
     client("SET", "other", "1")

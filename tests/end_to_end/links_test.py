@@ -12,8 +12,7 @@ from hosts import HOSTS, TAG
 
 @pytest.fixture
 def hosts(start_hosts):
-    # A busy test machine must not cause an election. A heartbeat that waited for the flood would be 16 s late.
-    hosts = start_hosts("flooding-node", EVERY_ROLE + ["flooder"], '[leader]\nmin-timeout = "4s"\n')
+    hosts = start_hosts("flooding-node", EVERY_ROLE + ["flooder"])
     wait_until(lambda: hosts.logged("leader is active"), "the first election", 60)
     return hosts
 

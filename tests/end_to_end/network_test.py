@@ -1,6 +1,6 @@
 """Network faults between three hosts. Needs root, like hosts.py.
 
-Slow links stay open. When the active leader is cut off from one or both other hosts, the majority makes progress, and the
+Slow links and a follower with a bad link cause no elections. When the active leader is cut off from one or both other hosts, the majority makes progress, and the
 isolated host catches up afterwards. A reset connection causes no election.
 
 The scenarios of regression-sim check how soon service returns, and that leaders do not duel."""
@@ -13,7 +13,6 @@ import time
 import pytest
 import redis
 
-from cluster import LONG_SILENCE
 from hosts import HOSTS, OUTAGES, TAG, ip
 
 LARGEST_VALUE = 8 << 20
@@ -34,8 +33,8 @@ def wait_until(condition, text, limit):
 
 
 @pytest.fixture
-def hosts(start_hosts, request):
-    hosts = start_hosts(extra=getattr(request, "param", ""))
+def hosts(start_hosts):
+    hosts = start_hosts()
     for name in HOSTS:
         wait_for(hosts, name, 30)
     wait_until(lambda: hosts.logged("connected with node") >= 6, "the hosts do not connect", 30)
@@ -43,33 +42,37 @@ def hosts(start_hosts, request):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("hosts", [LONG_SILENCE], indirect=True, ids=["patient"])
-def test_a_link_that_needs_seconds_for_one_message_stays_open(hosts):
-    lost = hosts.logged("lost connection to node")
+@pytest.mark.parametrize("mbit", [100, 24])
+def test_a_large_value_crosses_each_slow_link_once_without_an_election(hosts, mbit):
+    wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)
     value = os.path.join(hosts.dir, "value")
     with open(value, "wb") as f:
         f.write(random.Random(1).randbytes(LARGEST_VALUE))
-    if not hosts.slow_down():
+    if not hosts.slow_down(mbit):
         pytest.skip("this kernel cannot slow down a link")
+    events = lambda: (hosts.logged("starts an election"), hosts.logged("lost connection to node"))
+    before, sent = events(), hosts.sent_bytes()
+    with open(value, "rb") as f:
+        assert hosts.command(hosts.leader(), "-x", "SET", "large", stdin=f, limit=60)[0] == "OK"
+    for name in HOSTS:
+        assert hosts.command(name, "STRLEN", "large", limit=60)[0] == str(LARGEST_VALUE)
+    assert events() == before, "elections and closed links"
+    assert hosts.sent_bytes() - sent < 2.5 * LARGEST_VALUE, "more than one copy for each follower"
 
-    def set_at_a():
-        with open(value, "rb") as f:
-            return hosts.command("a", "-x", "SET", "large", stdin=f)[0]
 
-    out = set_at_a()
-    assert out == "OK" or "may or may not" in out, "SET of a large value: %s" % out  # May exceed request-timeout.
-    time.sleep(10)  # The value is still in flight to some hosts.
-    assert hosts.logged("lost connection to node") == lost, "a slow link was closed"
-    hosts.speed_up()
-
-    def set_when_idle():  # Immediate retries would queue more large values than a busy machine can handle.
-        for name in HOSTS:
-            wait_for(hosts, name, 120)
-        return set_at_a() == "OK"
-
-    wait_until(set_when_idle, "a large value is not accepted", 180)
-    wait_until(lambda: hosts.command("b", "STRLEN", "large")[0] == str(LARGEST_VALUE), "the large value is missing", 60)
+@pytest.mark.long
+def test_a_follower_that_loses_packets_changes_the_leader_at_most_once(hosts):
     wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)
+    leader = hosts.leader()
+    victim, other = (name for name in HOSTS if name != leader)
+    elections = hosts.logged("won the election")
+    if not hosts.lose_packets(victim, 20):
+        pytest.skip("this kernel cannot drop packets")
+    writes, end = 0, time.monotonic() + 15
+    while time.monotonic() < end:
+        writes += 1
+        assert hosts.command((leader, other)[writes % 2], "INCR", "n")[0] == str(writes)
+    assert hosts.logged("won the election") <= elections + 1
 
 
 def test_the_majority_continues_without_an_isolated_leader_which_then_catches_up(hosts):
@@ -167,11 +170,7 @@ def test_all_hosts_serve_while_the_leader_is_cut_off_from_one(hosts):
     wait_for(hosts, victim, 30)
 
 
-def test_a_reset_connection_causes_no_election(start_hosts):
-    # The leader stays active only while the third node receives its pongs. The default intervals are too short for a busy machine.
-    hosts = start_hosts(extra='[leader]\nmin-timeout = "4s"\nping-interval = "1s"\n')
-    for name in HOSTS:
-        wait_for(hosts, name, 60)
+def test_a_reset_connection_causes_no_election(hosts):
     victim = hosts.leader()
     other = [n for n in HOSTS if n != victim][0]
     elections = hosts.logged("leader is active")

@@ -141,7 +141,7 @@ void invariants::leaves(uint32_t node) {
 void invariants::fail(std::string invariant, std::string what) {
   if (broken_ || (is_suspended_ && invariant != "scenario"))
     return;
-  if (invariant == "liveness" && is_blocked_by_damage())
+  if ((invariant == "liveness" || invariant == "recovery") && is_blocked_by_damage())
     invariant = stated_limit;
   trace_.record(timeline_.now(), "BROKEN: {}: {}", invariant, what);
   if (trace_.recorder)
@@ -292,6 +292,7 @@ slot_number invariants::last_hidden_slot(uint32_t node) {
 }
 
 void invariants::on_propose(const message<schema::Pvalue>& pvalue) {
+  max_message_bytes_ = std::max<uint64_t>(max_message_bytes_, pvalue.size_bytes());
   auto& first_ms = view_of(pvalue->getSlot()).proposed_ms;
   if (first_ms == 0)
     first_ms = true_time_now();

@@ -57,8 +57,8 @@ public:
   void on_id(uint32_t node, node_id id);
   /// Allows the node's acceptor to be in doubt.
   void damaged_log(uint32_t node) { acceptors_[node].is_damaged = true; }
-  /// Replaces "liveness" if a leader names a blocked slot whose running acceptors have no undamaged majority. The run ends, but
-  /// has not failed.
+  /// Replaces "liveness" and "recovery" if a leader names a blocked slot whose running acceptors have no undamaged majority.
+  /// The run ends, but has not failed.
   static constexpr const char* stated_limit = "no undamaged majority";
   /// Checks that a removed node may leave the cluster now.
   void leaves(uint32_t node);
@@ -225,7 +225,7 @@ private:
   int64_t true_time_ms_;
   int64_t latest_time_ = 0;
   int64_t last_proposed_ms_ = 0;   // the latest `proposed_ms` of a slot for which a leader sent a batch
-  uint64_t max_message_bytes_ = 0; // bytes of the largest p2a or forwarded request
+  uint64_t max_message_bytes_ = 0; // bytes of the largest proposal, p2a or forwarded request
   uint64_t machine_count_ = 0;     // number of state machines observed so far
   bool is_suspended_ = false;
   std::optional<violation> broken_;

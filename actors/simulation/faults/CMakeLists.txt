@@ -5,6 +5,7 @@ synod_sources(synod_simulation
   disk_damage.cpp
   mutants.cpp
   nemesis.cpp
+  nemesis_bandwidth.cpp
   nemesis_copies.cpp
   nemesis_members.cpp
   restore_checks.cpp

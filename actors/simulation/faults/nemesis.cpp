@@ -34,6 +34,7 @@ void nemesis::start() {
     }
   start_message_faults();
   start_link_faults();
+  start_bandwidth_faults();
   start_process_faults();
   start_disk_faults();
   start_host_faults();
@@ -57,17 +58,48 @@ void nemesis::stop() {
       link.drop_per_million = link.duplicate_per_million = link.reorder_per_million = 0;
       link.latency = context_.drawn.latency;
       link.extra = duration{0};
+      link.bytes_per_second = i < hosts_.size() && j < hosts_.size() ? context_.drawn.bytes_per_second : 0;
     }
   for (uint32_t i = 0; i < hosts_.size(); ++i) {
     auto& host = *hosts_[i];
     host.disk().behaviour().error_per_million = 0;
     host.disk().fill(std::nullopt);
     host.disk_jobs.stall = duration{0};
+    host.disk_jobs.log_bytes_per_second = context_.net->uplink_of(i).bytes_per_second = 0;
     host.slow_down(duration{0});
     host.pause(false);
     host.clocks.set_wall_clock(0, 0);
     host.clocks.set_rate(1'000'000);
     start_node(i);
+  }
+}
+
+duration nemesis::start_outage() {
+  if (!has(fault::partition))
+    return {};
+  auto& random = stream(fault::partition);
+  std::vector<std::pair<uint32_t, uint32_t>> links;
+  for (uint32_t i = 0; i < hosts_.size(); ++i)
+    for (uint32_t j = 0; j < hosts_.size(); ++j)
+      if (i != j)
+        links.emplace_back(i, j);
+  auto length = random.of<seconds>({seconds{1}, seconds{3}, seconds{3}, seconds{30}});
+  cut(links, length, random.below(2) == 0, "outage");
+  return length;
+}
+
+void nemesis::lose(uint32_t node) {
+  auto& host = *hosts_[node];
+  context_.tracer.note("fault", context_.time.now(), "{} IS LOST", host.name());
+  switch (stream(fault::kill).below(4)) {
+    case 0:
+      return host.stop(simulated_host::stop_mode::kill);
+    case 1:
+      return host.stop(simulated_host::stop_mode::power);
+    case 2:
+      return host.pause(true);
+    default:
+      return host.suspend();
   }
 }
 

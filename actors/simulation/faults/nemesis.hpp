@@ -15,6 +15,10 @@ public:
   void start();
   /// Stops all faults: repairs links, disks and clocks, and starts the nodes that are down.
   void stop();
+  /// Cuts all links between hosts until `stop`. Returns for how long the outage should last: 0 in most runs.
+  duration start_outage();
+  /// Makes a host unreachable for good, in a random way. Call after `stop`.
+  void lose(uint32_t node);
   /// Kills all processes at once and restarts `nodes` after random delays. Call after `stop`.
   void restart(const std::vector<uint32_t>& nodes);
   /// Starts all nodes that are down.
@@ -64,6 +68,13 @@ private:
   void await_handover(uint32_t node, uint32_t start, const std::shared_ptr<const bool>& is_done, duration deadline,
                       duration length);
 
+  // nemesis_bandwidth.cpp
+  void start_bandwidth_faults();
+  void switch_narrow_links(random_stream& random);
+  void switch_slow_disks(random_stream& random);
+  void trickle(random_stream& random);
+  void lose_packets(random_stream& random);
+
   // nemesis_members.cpp
   void start_membership_changes();
   void change_members(random_stream& random);
@@ -89,6 +100,8 @@ private:
   bool has_shut_down_ = false;
   uint64_t faults_ = 0;
   uint64_t clock_turns_ = 0;
+  bool has_narrow_links_ = false;
+  bool has_slow_disks_ = false;
   std::vector<std::pair<uint32_t, uint32_t>> cuts_;
   std::vector<std::shared_ptr<change_command>> commands_;
   std::optional<upgrades> upgrades_;

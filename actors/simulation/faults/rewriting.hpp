@@ -1,6 +1,8 @@
 // Builds a mutant by altering the messages that a role receives.
 #pragma once
 
+#include "synod/actors/simulation/world/message_part.hpp"
+
 #include <caf/all.hpp>
 
 #include <optional>
@@ -26,11 +28,5 @@ public:
 private:
   Filter filter_;
 };
-
-/// Returns the element at `index`, or null if it does not have type T.
-template <class T>
-const T* part(const caf::message& content, size_t index = 0) {
-  return index < content.size() && content.match_element<T>(index) ? &content.get_as<T>(index) : nullptr;
-}
 
 } // namespace synod::simulation

@@ -1,9 +1,11 @@
 synod_sources(synod_simulation
   disk_queue.cpp
+  election_check.cpp
   silence_check.cpp
   simulated_cluster.cpp
   simulated_host.cpp
   simulated_restore.cpp
   simulated_transport.cpp
+  traffic_check.cpp
   user_roles.cpp
 )

@@ -33,15 +33,19 @@ public:
 
   duration stall{0};                   ///< the approximate duration of a stalled job; 0: no stalls
   duration delay{0};                   ///< is added to each job
+  uint64_t log_bytes_per_second = 0;   ///< of the durable lane; 0: unlimited
   std::function<void()> on_next_write; ///< called once, during the next durable write
 
 private:
   struct lane {
     std::deque<job> jobs;
     duration free_at{0};
+    size_t due = 0;          // the first jobs, whose delay is over
+    bool is_writing = false; // a finished job waits for the bandwidth
   };
 
-  void finish_one(lane& from);
+  void run_due(lane& from);
+  void notify_after(uint64_t bytes, lane& from, disk::completion done, caf::error failure);
 
   timeline& time_;
   simulated_disk& disk_;

@@ -86,9 +86,15 @@ void simulated_cluster::connect(const std::vector<participant*>& clients) {
   context.net = net.get();
   connections = std::make_unique<tcp>(time, *net, drawn.socket_buffer_bytes);
   context.connections = connections.get();
-  net->on_send = [this](uint32_t from, const caf::message& content) {
+  net->on_send = [this](const network::transmission& sent) {
+    auto from = sent.from;
+    auto& content = sent.content;
     if (from >= hosts.size() || hosts[from]->runs_copy)
       return;
+    if (sent.to < hosts.size()) {
+      traffic.on_send(sent);
+      elections.on_send(sent);
+    }
     silences_.on_send(from, content);
     auto is_leased = content.match_elements<message<schema::Leased>>();
     if (!is_leased || drawn.options.drift_beyond == 0) // Excessive drift must be detected in the clients' histories instead.

@@ -2,8 +2,10 @@
 #pragma once
 
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/simulation/hosts/election_check.hpp"
 #include "synod/actors/simulation/hosts/silence_check.hpp"
 #include "synod/actors/simulation/hosts/simulated_host.hpp"
+#include "synod/actors/simulation/hosts/traffic_check.hpp"
 
 #include <memory>
 #include <vector>
@@ -39,6 +41,8 @@ public:
   timeline time;
   run_context context;
   std::unique_ptr<invariants> checks;
+  traffic_check traffic{context};
+  election_check elections{context};
   std::unique_ptr<network> net;
   std::unique_ptr<tcp> connections;
   std::vector<std::unique_ptr<simulated_host>> hosts;  ///< one for each node of the plan

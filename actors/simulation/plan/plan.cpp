@@ -5,6 +5,7 @@
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
+#include "synod/actors/transport/link_lanes.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -48,6 +49,10 @@ const std::array<fault_description, fault_count>& fault_descriptions() {
     {"lost-majority", "a cluster is restored from copies of a minority of the disks, some with a flipped bit"},
     {"volume-snapshots", "a cluster is restored from copies of all disks, taken at different moments"},
     {"damage", "a bit of any file flips, or a block becomes zero or unreadable"},
+    {"narrow", "all hosts temporarily have little bandwidth, but enough for the leader's deadline"},
+    {"slow-disk", "some or all disks temporarily write few bytes per second"},
+    {"trickle", "the links of one host temporarily have too little bandwidth"},
+    {"lossy", "the links of one host stall again and again, as TCP does after lost packets"},
   }};
   return all;
 }
@@ -82,6 +87,27 @@ std::string to_string(const fault_set& faults) {
 }
 
 namespace {
+
+fault_set harmless_faults() {
+  return fault_set{}.set(static_cast<size_t>(fault::narrow)).set(static_cast<size_t>(fault::slow_disk));
+}
+
+fault_set draw_faults(const run_options& options) {
+  if (!options.draws_faults)
+    return options.faults;
+  if (random_stream{options.seed, "is only slow"}.below(8) == 0) // Other faults would excuse most elections and copies.
+    return options.faults & harmless_faults();
+  fault_set drawn;
+  for (size_t i = 0; i < fault_count; ++i) // Each fault has its own stream, so that disabling one does not affect the others.
+    drawn.set(i, random_stream{options.seed, "has fault", i}.chance(450'000));
+  return options.faults & drawn;
+}
+
+/// A value of 3 kB then counts as 1.5 MB do in a real cluster.
+void scale_down(limit_values& limits) {
+  set_limit(limits, timing::allowance_bytes_per_second, 2000);
+  set_limit(limits, lane_turns::chunk_bytes, 128);
+}
 
 /// Draws the roles of each node.
 std::vector<std::vector<std::string>> draw_layout(random_stream& random, unsigned acceptors) {
@@ -270,14 +296,16 @@ std::unique_ptr<state_machine> plan::make_machine(const registry& known, const c
   return release && !options.user_workload ? with_orders(std::move(made), *release) : std::move(made);
 }
 
+bool plan::is_only_slow() const {
+  return !options.story && (faults & ~harmless_faults()).none();
+}
+
 plan draw(const run_options& options, const registry& known) {
   plan plan;
   plan.options = options;
   random_stream shape{options.seed, "shape"};
-  for (size_t i = 0; i < fault_count; ++i)
-    // Each fault has its own stream, so that disabling one does not affect the others.
-    plan.faults.set(i, options.faults.test(i)
-                         && (!options.draws_faults || random_stream{options.seed, "has fault", i}.chance(450'000)));
+  plan.faults = draw_faults(options);
+  plan.is_scaled = plan.has(fault::narrow) || plan.has(fault::slow_disk) || plan.has(fault::trickle);
   auto drawn_nodes = static_cast<unsigned>(shape.of<int>({3, 3, 3, 5, 7}));
   auto layout = draw_layout(shape, options.nodes.value_or(drawn_nodes));
   plan.knows_gateway = known.role("gateway") != nullptr;
@@ -324,6 +352,8 @@ plan draw(const run_options& options, const registry& known) {
   plan.pipeline = static_cast<unsigned>(load.of<int>({1, 1, 2, 4}));
   plan.reads_percent = static_cast<unsigned>(load.between(10, 70));
   plan.large_value_bytes = static_cast<unsigned>(load.of<int>({0, 0, 300, 3000}));
+  if (plan.is_only_slow())
+    plan.large_value_bytes = 3000;
   plan.socket_buffer_bytes = random_stream{options.seed, "sockets"}.of<size_t>({64u << 10, 64u << 10, 1024, 100});
   plan.has_data_types = !options.user_workload && has_scripts(known)
                         && (options.always_has_data_types || random_stream{options.seed, "has data types"}.below(2) == 0);
@@ -331,6 +361,8 @@ plan draw(const run_options& options, const registry& known) {
     plan.groups = 1; // Any command may touch any key.
   make_limits_small(random_stream{options.seed, "limits"}, plan, config->role_options);
   plan.small_limits = draw_small_limits(options.seed, !options.user_workload);
+  if (plan.is_scaled)
+    scale_down(plan.small_limits);
   // A gateway without a replica gets one page in each round trip. On slow links, tiny pages would carry less than the load emits.
   auto has_remote_gateway =
     std::ranges::any_of(config->nodes, [](auto& node) { return node.has("gateway") && !node.has("replica"); });

@@ -56,9 +56,13 @@ enum class fault : uint8_t {
   lost_majority,    ///< a majority of the disks is lost, and the cluster is restored from the others
   volume_snapshots, ///< all disks are rolled back to different moments, and the cluster is restored from all
   damage,           ///< a bit of any file flips, or a block becomes zero or unreadable
+  narrow,           ///< all hosts temporarily have little bandwidth, but enough for `timing::allowance`
+  slow_disk,        ///< some or all disks temporarily write few bytes per second
+  trickle,          ///< the links of one host temporarily have too little bandwidth
+  lossy,            ///< the links of one host stall again and again, as TCP does after lost packets
 };
 
-constexpr size_t fault_count = 28;
+constexpr size_t fault_count = 32;
 using fault_set = std::bitset<fault_count>;
 
 struct fault_description {
@@ -118,6 +122,8 @@ struct plan {
   duration latency{0};
   duration jitter{0};
   uint64_t bytes_per_second = 0; ///< per direction between two nodes; 0: unlimited
+  /// Whether the run has the faults of bandwidth. Chunks and allowances are then scaled down, so that small values take seconds.
+  bool is_scaled = false;
   // clients
   duration think{0};          ///< mean pause between operations
   duration client_timeout{0}; ///< until a client switches to another replica
@@ -131,6 +137,8 @@ struct plan {
   std::unique_ptr<state_machine> make_machine(const registry& known, const cluster& file, std::optional<orders_release> release,
                                               uint64_t seed) const;
   bool has(fault kind) const { return faults.test(static_cast<size_t>(kind)); }
+  /// Returns whether all faults only make the cluster slow, so that they should cause neither elections nor copies.
+  bool is_only_slow() const;
   bool joins(uint32_t node) const { return std::find(joiners.begin(), joiners.end(), node) != joiners.end(); }
   bool spares(uint32_t node) const { return std::find(spared.begin(), spared.end(), node) != spared.end(); }
 };

@@ -20,6 +20,13 @@ limit_values draw_small_limits(uint64_t seed, bool may_affect_results) {
   return drawn;
 }
 
+void set_limit(limit_values& values, const size_t& limit, size_t value) {
+  std::erase_if(values, [&](auto& drawn) { return &drawn.first->value == &limit; });
+  for (auto* known : simulator_hooks::all<simulator_hooks::limit>())
+    if (&known->value == &limit)
+      values.emplace_back(known, value);
+}
+
 limit_values usual_steps() {
   limit_values usual;
   for (auto* limit : simulator_hooks::all<simulator_hooks::limit>())

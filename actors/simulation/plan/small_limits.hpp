@@ -14,6 +14,9 @@ using limit_values = std::vector<std::pair<simulator_hooks::limit*, size_t>>;
 /// Returns the limits that are small in this run, ordered by name. A quarter of the runs have none.
 limit_values draw_small_limits(uint64_t seed, bool may_affect_results);
 
+/// Sets the value of the limit for which `shrinkable` has returned `limit`.
+void set_limit(limit_values& values, const size_t& limit, size_t value);
+
 /// Returns the usual values of all limits that affect no result.
 limit_values usual_steps();
 

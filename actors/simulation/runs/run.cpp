@@ -21,6 +21,8 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::chrono::seconds settling_limit{5};
+constexpr std::chrono::seconds recovery_limit{15};
+constexpr std::chrono::seconds replacement_limit{3};
 
 /// A run with random clients and faults.
 class simulation : private simulated_cluster {
@@ -78,14 +80,18 @@ public:
       net->on_start(static_cast<uint32_t>(hosts.size() + clients_.size() + 1));
       data_types_->start();
     }
-    run_until(drawn.options.virtual_time, [] { return false; });
+    run_for(drawn.options.virtual_time);
     steady_->finish();
+    elections.stop();
+    traffic.check_total();
+    run_for(nemesis_->start_outage());
+    nemesis_->stop();
+    wait_for_founding();
+    check_recovery();
     if (data_types_)
       data_types_->finish();
-    nemesis_->stop();
     for (auto& client : clients_)
       client->finish();
-    wait_for_founding();
     wait_until_idle("operations are still pending");
     wait_for_operator();
     wait_for_healing();
@@ -101,6 +107,7 @@ public:
       check_histories(histories_, *checks, drawn.options.user_workload, undecided_);
     if (data_types_)
       data_types_->check_end();
+    check_replacement();
     nemesis_->shut_down();
     disasters_.restore_all(acknowledged_in(histories_));
     for (auto& client : clients_)
@@ -118,6 +125,53 @@ private:
     auto* added = made.get();
     clients_.push_back(std::move(made));
     return added;
+  }
+
+  void run_for(duration length) {
+    run_until(time.now() + length, [] { return false; });
+  }
+
+  /// Returns whether some replica serves a write and a read within `limit`, in addition to the time that leases may need.
+  bool is_served_within(duration limit) {
+    steady_->probe_service();
+    auto lease = drawn.config->options_of("leader").duration("lease");
+    return run_until(time.now() + limit + 2 * lease, [this] { return steady_->is_served(); });
+  }
+
+  /// The clients continue meanwhile, and the limit is the same after faults of any length.
+  void check_recovery() {
+    if (!is_served_within(recovery_limit))
+      checks->fail("recovery", fmt::format("no replica serves {} s after the faults have ended", recovery_limit.count()));
+  }
+
+  /// Returns whether the members would have a quorum, a leader and a replica without this node.
+  bool is_expendable(const simulated_host& lost) const {
+    auto& members = latest().latest();
+    node_set rest;
+    for (auto& host : hosts)
+      if (host.get() != &lost && host->has_roles() && !host->disk().was_damaged())
+        rest.insert(host->id());
+    auto has_one_of = [&](const node_set& nodes) {
+      return std::ranges::any_of(nodes, [&](auto id) { return rest.contains(id); });
+    };
+    return members.quorum().satisfied_by(rest) && has_one_of(members.leaders()) && has_one_of(members.replicas());
+  }
+
+  /// Loses the leader of the healthy cluster. Leaders that time out together may each start an election, but none needs two.
+  void check_replacement() {
+    if (drawn.has(fault::duel) || drawn.options.faults.none())
+      return;
+    run_for(replacement_limit);
+    auto leading = std::ranges::find_if(hosts, [](auto& host) { return host->inspect().leads(); });
+    if (checks->broken() || leading == hosts.end() || !is_expendable(**leading) || !is_settled())
+      return;
+    auto before = elections;
+    nemesis_->lose((*leading)->index());
+    if (!is_served_within(replacement_limit))
+      checks->fail("replacement", fmt::format("no replica serves {} s after the loss of the leader", replacement_limit.count()));
+    for (auto& host : hosts)
+      if (elections.elections_of(host->index()) > before.elections_of(host->index()) + 1)
+        checks->fail("replacement", fmt::format("node {} starts several elections after the loss of the leader", host->name()));
   }
 
   bool idle() const {
@@ -225,8 +279,7 @@ private:
   void wait_for_user_roles() {
     if (!drawn.options.user_workload || !drawn.options.user_workload->check_roles)
       return;
-    for (auto end = time.now() + liveness_limit; !checks->broken();
-         run_until(time.now() + milliseconds{100}, [] { return false; }))
+    for (auto end = time.now() + liveness_limit; !checks->broken(); run_for(milliseconds{100}))
       if (auto problem = check_user_roles(context); !problem)
         return;
       else if (time.now() >= end)

@@ -14,9 +14,10 @@ std::string set_command(const std::string& key, size_t value_bytes) {
 scripted_cluster::scripted_cluster(simulated_cluster& world) : context{world.context}, world_{world} {
   world_.connect({&client_});
   world_.checks->has_expensive_machines = false; // A story makes claims about times and snapshots.
-  world_.net->on_send = [this, check_invariants = world_.net->on_send](uint32_t from, const caf::message& content) {
-    check_invariants(from, content);
-    on_send(from, content);
+  world_.net->on_send = [this, check_invariants = world_.net->on_send](const network::transmission& sent) {
+    check_invariants(sent);
+    value_bytes_ += sent.to < world_.hosts.size() ? sent.value_bytes : 0;
+    on_send(sent.from, sent.content);
   };
   set_latency(world_.drawn.latency);
 }
@@ -51,6 +52,7 @@ void scripted_cluster::run_script(void (*script)(scripted_cluster&)) try {
   wait(random_stream{world_.drawn.options.seed, "script"}.between(std::chrono::seconds{3}, std::chrono::seconds{4}));
   earlier_elections_ = ballots_.size();
   longest_wait_ = {};
+  value_bytes_ = 0;
   world_.tracer.note("script", now(), "THE SCRIPT STARTS: {}", world_.drawn.options.story->claim);
   script(*this);
   on_message = {};              // The callback may refer to variables of the script.
@@ -185,6 +187,11 @@ void scripted_cluster::set_bandwidth(uint64_t bytes_per_second) {
   for (uint32_t from = 0; from < world_.hosts.size(); ++from)
     for (uint32_t to = 0; to < world_.hosts.size(); ++to)
       world_.net->between(from, to).bytes_per_second = bytes_per_second;
+}
+
+void scripted_cluster::set_uplinks(uint64_t bytes_per_second) {
+  for (uint32_t from = 0; from < world_.hosts.size(); ++from)
+    world_.net->uplink_of(from).bytes_per_second = bytes_per_second;
 }
 
 } // namespace synod::simulation

@@ -45,6 +45,8 @@ public:
   assignment nodes();
   /// Returns how many ballots have been used in a p1a since the script started.
   size_t elections() const { return ballots_.size() - earlier_elections_; }
+  /// Returns the bytes of all values that nodes have sent to each other since the script started.
+  uint64_t value_bytes() const { return value_bytes_; }
   duration now() const { return world_.time.now(); }
   duration longest_wait() const { return longest_wait_; }
   void check(bool holds, const std::string& claim);
@@ -69,9 +71,11 @@ public:
   void send_without_reading(node to, const std::string& commands) {
     world_.connections->slow_down(send(to, commands), std::chrono::hours{1});
   }
-  /// Waits for the reply, and returns it as text. `limit` counts from the `send`.
+  /// Waits for the reply, and returns it as text. `limit` counts from the `send`. The connection stays open.
+  std::string await_reply(request sent, duration limit = patience);
+  /// Waits for the reply like `await_reply`, and then closes the connection.
   std::string reply_to(request sent, duration limit = patience);
-  /// Waits for the reply like `reply_to`, and then sends another command on the same connection.
+  /// Waits for the reply like `await_reply`, and then sends another command on the same connection.
   void send_next(request sent, const std::string& command, duration limit = patience);
   /// Closes the connection, as a client does after its timeout.
   void give_up(request sent) { world_.connections->close(sent); }
@@ -101,6 +105,8 @@ public:
   }
   /// Limits each link between nodes. 0 means unlimited.
   void set_bandwidth(uint64_t bytes_per_second);
+  /// Limits what each node sends to all other nodes together.
+  void set_uplinks(uint64_t bytes_per_second);
   /// Makes a command take virtual time on every replica.
   void slow_down(invariants::slow_command command) { world_.checks->slow = std::move(command); }
 
@@ -162,7 +168,6 @@ private:
   void run_script(void (*script)(scripted_cluster&));
   bool run_until(duration end, const std::function<bool()>& done);
   void stop(node victim, simulated_host::stop_mode how);
-  std::string await_reply(request sent, duration limit);
   void on_send(node from, const caf::message& content);
 
   // scripted_interventions.cpp
@@ -179,6 +184,7 @@ private:
   std::set<ballot> ballots_;
   size_t earlier_elections_ = 0;
   duration longest_wait_{0};
+  uint64_t value_bytes_ = 0;
   std::vector<intervention> interventions_; // not applied, and without the drops
   size_t missing_drops_ = 0;
   size_t actions_ = 0;                    // that have taken effect

@@ -49,9 +49,7 @@ void steady_client::probe_replicas() {
     if (!is_founded || !context_.drawn.spares(node))
       continue;
     if (probe.number == 0) {
-      probe.number = random_.next() | 1; // Never 0.
-      probe.since = context_.time.now();
-      probe.opened = probe.read = false;
+      start_probe(probe);
     } else if (context_.time.now() - probe.since > max_wait) {
       return context_.checks->fail("liveness",
                                    fmt::format("a majority is healthy and connected, but replica {} has not answered {} for {} s",
@@ -63,14 +61,30 @@ void steady_client::probe_replicas() {
   context_.time.after(pause, [this] { probe_replicas(); });
 }
 
+void steady_client::start_probe(probe& fresh) {
+  fresh = {fresh.replica, random_.next() | 1, context_.time.now()}; // The number is never 0.
+}
+
+void steady_client::probe_service() {
+  is_served_ = false;
+  for (uint32_t node = 0; node < context_.drawn.config->nodes.size(); ++node)
+    start_probe(probes_[node]);
+  retry_service();
+}
+
+void steady_client::retry_service() {
+  if (is_served_)
+    return;
+  for (auto& [node, probe] : probes_)
+    send_probe(probe);
+  context_.time.after(duration{pause} / 4, [this] { retry_service(); });
+}
+
 void steady_client::start_final_reads(const std::vector<uint32_t>& nodes) {
   final_nodes_ = nodes;
   for (auto node : nodes) {
-    auto& probe = probes_[node];
-    probe.number = random_.next() | 1;
-    probe.since = context_.time.now();
-    probe.opened = true; // Skip opening a session, which would be a write.
-    probe.read = false;
+    start_probe(probes_[node]);
+    probes_[node].opened = true; // Skip opening a session, which would be a write.
   }
   retry_final_reads();
 }
@@ -115,7 +129,8 @@ void steady_client::on_reply(uint64_t number, bool probe::*which) {
       if (!pending_probe.opened || !pending_probe.read)
         continue;
       pending_probe.number = 0;
-      if (final_nodes_.empty())
+      is_served_ = true;
+      if (!finished_)
         longest_ = std::max(longest_, context_.time.now() - pending_probe.since);
     }
 }

@@ -28,6 +28,10 @@ public:
   void start();
   /// Stops the periodic probes.
   void finish() { finished_ = true; }
+  /// Sends a write and a read to each replica, and retries until `is_served`.
+  void probe_service();
+  /// Returns whether some replica has answered both.
+  bool is_served() const { return is_served_; }
   /// Sends a read to the replica of each of `nodes`, and retries until it answers.
   void start_final_reads(const std::vector<uint32_t>& nodes);
   /// Returns the names of the nodes that have not answered the final read.
@@ -46,6 +50,8 @@ private:
 
   void on_message(const caf::message& content);
   void probe_replicas();
+  void start_probe(probe& fresh);
+  void retry_service();
   void retry_final_reads();
   void send_probe(probe& probe);
   void on_reply(uint64_t number, bool probe::*which);
@@ -58,6 +64,7 @@ private:
   std::map<uint32_t, probe> probes_;  // by node
   std::vector<uint32_t> final_nodes_; // nodes that get a final read
   bool finished_ = false;
+  bool is_served_ = false;
   duration longest_{0};
 };
 

@@ -22,21 +22,18 @@ bool needs_order(const caf::message& content) {
          || content.match_elements<message<schema::QueryReplies>>();
 }
 
-template <class Schema>
-size_t bytes_of_one(const caf::message& content, size_t i) {
-  return content.match_element<message<Schema>>(i) ? content.get_as<message<Schema>>(i).size_bytes() : 0;
+/// Returns the total size of the elements that have one of these types.
+template <class... Schemas>
+uint64_t bytes_of(const caf::message& content) {
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < content.size(); ++i)
+    if (auto* type = content.type(i).second)
+      ((bytes += type == &typeid(message<Schemas>) ? content.get_as<message<Schemas>>(i).size_bytes() : 0), ...);
+  return bytes;
 }
 
-/// Estimates the size on the wire. Measures only types that can be large.
-uint64_t bytes_of(const caf::message& content) {
-  constexpr size_t small = 100;
-  size_t bytes = small;
-  for (size_t i = 0; i < content.size(); ++i)
-    bytes += bytes_of_one<schema::Pvalue>(content, i) + bytes_of_one<schema::Request>(content, i)
-             + bytes_of_one<schema::P1b>(content, i) + bytes_of_one<schema::Learned>(content, i)
-             + bytes_of_one<schema::Query>(content, i) + bytes_of_one<schema::CommandReplies>(content, i)
-             + bytes_of_one<schema::QueryReplies>(content, i);
-  return bytes;
+duration time_for(uint64_t bytes, uint64_t bytes_per_second) {
+  return duration{bytes_per_second == 0 ? 0 : static_cast<int64_t>(bytes * 1'000'000'000 / bytes_per_second)};
 }
 
 /// Returns the role of `process` that `actor` is, or null.
@@ -120,6 +117,7 @@ network::network(timeline& time, trace& tracer, uint64_t seed, std::vector<parti
     nodes_{nodes},
     clones_{clones} {
   links_.resize(all_.size() * all_.size());
+  uplinks_.resize(all_.size());
   connections_.reserve(all_.size() * all_.size() / 2);
   for (uint32_t i = 0; i < all_.size(); ++i)
     for (uint32_t j = i + 1; j < all_.size(); ++j)
@@ -181,7 +179,7 @@ duration network::silence(const connection& conn, int side) {
 /// Closes one end at once, and the other end after the messages in flight.
 void network::close(connection& conn, int side) {
   disconnect(conn, side);
-  carry_bytes(conn.ends[side], conn.ends[1 - side], [this, &conn, side, number = conn.number] {
+  send_last(conn.ends[side], conn.ends[1 - side], [this, &conn, side, number = conn.number] {
     if (conn.number == number)
       disconnect(conn, 1 - side);
   });
@@ -264,7 +262,7 @@ void network::report_exit(connection& conn, int side, const handle& actor, const
   actor->get()->attach_functor([this, &conn, side, substitute](const caf::error& reason) {
     if (!simulated_proxy::of(substitute).target() || !conn.up[1 - side])
       return;
-    carry_bytes(conn.ends[1 - side], conn.ends[side], [this, &conn, side, substitute, reason] {
+    send_last(conn.ends[1 - side], conn.ends[side], [this, &conn, side, substitute, reason] {
       if (std::erase(conn.proxies[side], substitute) > 0)
         on_strand_of(conn.ends[side], [&] { simulated_proxy::of(substitute).close(reason); });
     });
@@ -305,6 +303,9 @@ void network::disconnect(connection& conn, int side) {
     return;
   auto& self = *all_[conn.ends[side]];
   auto& other = *all_[conn.ends[1 - side]];
+  auto& outgoing = between(conn.ends[side], conn.ends[1 - side]);
+  outgoing.queue.close();
+  outgoing.pvalues = {};
   record_link(&steps::recorder::set_connected, conn.ends[side], conn.ends[1 - side], false);
   if (self.alive())
     trace_.record(timeline_.now(), "{} has lost its connection with {}", self.name(), other.name());
@@ -348,6 +349,7 @@ void network::repair(uint32_t from, uint32_t to) {
   if (link.cuts == 0 || --link.cuts > 0)
     return;
   record_link(&steps::recorder::set_cut, from, to, false);
+  transmit(from, to);
   for (auto& send : std::exchange(link.held, {}))
     send();
 }
@@ -379,7 +381,8 @@ void network::carry(packet packet) {
     return;
   if (trace_.recorder)
     packet.origin = trace_.recorder->on_send();
-  on_send(from, packet.content);
+  auto value_bytes = from == to ? 0 : count_value_bytes(direction, packet.content);
+  on_send({from, to, packet.number, packet.content, value_bytes});
   if (from == to)
     return arrive(packet);
   auto is_from_node_actor = [&] { return role_name(*all_[from], packet.sender) == "node"; };
@@ -391,6 +394,8 @@ void network::carry(packet packet) {
   auto is_protocol = is_protocol_message(packet.content);
   if (!serialize(packet, is_protocol))
     return;
+  packet.lane = is_protocol ? lane_of(packet.content) : link_lane::background;
+  packet.wire_bytes = small_message_bytes + (is_protocol ? value_bytes : packet.bytes->size_bytes());
   packet.in_order = !is_protocol || !packet.id.is_async() || needs_order(packet.content);
   if (!packet.in_order && packet.origin) {
     auto numbered = *packet.origin;
@@ -433,16 +438,65 @@ bool network::serialize(packet& packet, bool is_protocol) {
   return !problem;
 }
 
-/// Decides when the message arrives, and how often.
+uint64_t network::count_value_bytes(link& direction, const caf::message& content) {
+  using namespace schema;
+  if (content.size() > 1 && content.match_element<message<Pvalue>>(1)) {
+    auto& block = content.get_as<message<Pvalue>>(1).content();
+    if (direction.pvalues.take_number(*block))
+      return 0;
+    direction.pvalues.add(direction.pvalues.next_number(), block);
+  }
+  return bytes_of<Pvalue, Request, P1b, Learned, SnapshotChunk, Query, CommandReplies, QueryReplies, Notifications>(content);
+}
+
+/// Returns whether a message must pass the queue.
+bool network::is_limited(uint32_t from, uint32_t to) {
+  auto& direction = between(from, to);
+  return direction.bytes_per_second > 0 || direction.is_transmitting || !direction.queue.empty()
+         || (uplinks_[from].bytes_per_second > 0 && is_host(to));
+}
+
 void network::send(packet packet) {
+  auto from = packet.via->ends[packet.from], to = packet.via->ends[1 - packet.from];
+  if (!is_limited(from, to) || packet.number != packet.via->number) // An earlier connection uses no bandwidth.
+    return propagate(std::move(packet));
+  auto lane = packet.lane;
+  auto bytes = packet.wire_bytes;
+  between(from, to).queue.push(lane, {bytes, [this, sent = std::move(packet)] { propagate(sent); }});
+  transmit(from, to);
+}
+
+/// Calls `arrive` after all earlier messages have arrived.
+void network::send_last(uint32_t from, uint32_t to, std::function<void()> arrive) {
+  if (!is_limited(from, to))
+    return carry_bytes(from, to, std::move(arrive));
+  between(from, to).queue.push_last({1, [this, from, to, later = std::move(arrive)] { carry_bytes(from, to, later); }});
+  transmit(from, to);
+}
+
+/// Each link has one piece at a time in its host's uplink, so the links share that bandwidth.
+void network::transmit(uint32_t from, uint32_t to) {
+  auto& direction = between(from, to);
+  if (direction.is_transmitting || direction.queue.empty() || direction.cuts > 0)
+    return;
+  auto next = direction.queue.take();
+  auto& shared = uplinks_[from];
+  shared.busy_until = std::max(shared.busy_until, timeline_.now()) + time_for(next.bytes, shared.bytes_per_second);
+  direction.is_transmitting = true;
+  auto end = std::max(shared.busy_until, timeline_.now() + time_for(next.bytes, direction.bytes_per_second));
+  timeline_.at(end, [this, from, to, on_sent = std::move(next.on_sent)] {
+    between(from, to).is_transmitting = false;
+    if (on_sent)
+      on_sent();
+    transmit(from, to);
+  });
+}
+
+/// Decides when a transmitted message arrives, and how often.
+void network::propagate(packet packet) {
   auto& direction = between(packet.via->ends[packet.from], packet.via->ends[1 - packet.from]);
   auto in_order = packet.in_order;
   auto left = timeline_.now();
-  if (direction.bytes_per_second > 0)
-    left = direction.busy_until =
-      std::max(left, direction.busy_until)
-      + duration{static_cast<int64_t>((packet.bytes ? packet.bytes->size_bytes() : bytes_of(packet.content)) * 1'000'000'000
-                                      / direction.bytes_per_second)};
   auto delay = direction.latency + direction.extra + random_.between(duration{0}, direction.jitter);
   auto arrival = std::max(left + delay, direction.last_arrival);
   if (!in_order && random_.chance(direction.reorder_per_million))

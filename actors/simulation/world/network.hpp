@@ -1,9 +1,11 @@
 // The simulated network between processes.
 #pragma once
 
+#include "synod/actors/simulation/world/send_queue.hpp"
 #include "synod/actors/simulation/world/timeline.hpp"
 #include "synod/actors/simulation/world/trace.hpp"
 #include "synod/actors/simulation/world/wire_copy.hpp"
+#include "synod/messages/recent_blocks.hpp"
 
 #include <map>
 #include <memory>
@@ -44,6 +46,8 @@ public:
 /// - Messages of clients and of users' roles, and CAF's requests and responses, arrive in order and without loss while the
 ///   connection lasts. Pending requests fail when it breaks.
 ///
+/// Where the bandwidth is limited, messages wait in the lanes of a `send_queue`, and a pvalue's second use has no size.
+///
 /// Each message between hosts must have registered types. Messages of users' roles are always serialized and read back, because
 /// they may contain handles. Of Synod's own messages, the first `always_serialized` of each type and 1 % of the others are. Roles
 /// of the same process also communicate through a link, which has no loss or delay.
@@ -66,8 +70,24 @@ public:
     bool holds = false; // during a cut, messages are held back instead of dropped
     uint64_t cut_number = 0;
     duration last_arrival{0};
-    duration busy_until{0}; // when all queued bytes will have been transmitted
     std::vector<std::function<void()>> held;
+    send_queue queue;
+    bool is_transmitting = false;
+    recent_blocks pvalues;
+  };
+
+  /// The bandwidth that all links from one host to other hosts share.
+  struct uplink {
+    uint64_t bytes_per_second = 0; // 0: unlimited
+    duration busy_until{0};        // internal state of the network
+  };
+
+  /// A message that a role passes to the network.
+  struct transmission {
+    uint32_t from, to;
+    uint64_t connection; ///< increases whenever the two participants connect
+    const caf::message& content;
+    uint64_t value_bytes; ///< of the parts that can be large; 0 if the link needs to send only the number of a pvalue
   };
 
   using handle = caf::strong_actor_ptr;
@@ -77,6 +97,8 @@ public:
   ~network();
 
   link& between(uint32_t from, uint32_t to) { return links_[from * all_.size() + to]; }
+
+  uplink& uplink_of(uint32_t host) { return uplinks_[host]; }
 
   size_t participants() const { return all_.size(); }
 
@@ -111,8 +133,11 @@ public:
   /// Calls `arrive` after the link's delay, in order and without loss, like a TCP stream. A cut delays the call until the repair.
   void carry_bytes(uint32_t from, uint32_t to, std::function<void()> arrive);
 
+  /// The size of a message in addition to its `value_bytes`. Runs that scale links down must scale it too.
+  size_t small_message_bytes = 100;
+
   /// Called for every message of a role when it is sent and when it arrives.
-  std::function<void(uint32_t from, const caf::message&)> on_send;
+  std::function<void(const transmission&)> on_send;
   std::function<void(uint32_t to, const caf::message&)> on_arrival;
   /// Called if a role of an impostor and a role of a real node exchange a message.
   std::function<void(uint32_t from, uint32_t to)> on_impostor_admitted;
@@ -149,6 +174,8 @@ private:
     caf::message_id id;
     caf::message content;
     bool in_order = false;
+    link_lane lane = link_lane::background;
+    size_t wire_bytes = 0;
     std::shared_ptr<const wire_copy> bytes{}; // null: `content` is delivered as it is
     steps::origin_ptr origin{};
   };
@@ -171,7 +198,12 @@ private:
   void record_loss(const packet& lost);
   void carry(packet packet);
   bool serialize(packet& packet, bool is_protocol);
+  uint64_t count_value_bytes(link& direction, const caf::message& content);
+  bool is_limited(uint32_t from, uint32_t to);
   void send(packet packet);
+  void send_last(uint32_t from, uint32_t to, std::function<void()> arrive);
+  void transmit(uint32_t from, uint32_t to);
+  void propagate(packet packet);
   void arrive(const packet& packet);
 
   timeline& timeline_;
@@ -183,6 +215,7 @@ private:
   size_t nodes_;
   size_t clones_;
   std::vector<link> links_;
+  std::vector<uplink> uplinks_;
   std::vector<connection> connections_; // one for each pair i < j
   std::vector<connection> own_;         // a fault-free connection of each participant with itself
   uint64_t messages_ = 0;

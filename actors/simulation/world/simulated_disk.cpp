@@ -80,6 +80,9 @@ public:
     return caf::none;
   }
 
+protected:
+  void count_append(size_t bytes) { disk_.appended_bytes_ += bytes; }
+
 private:
   simulated_disk& disk_;
   std::shared_ptr<simulated_disk::plug_state> plug_;
@@ -96,6 +99,7 @@ public:
     auto end = offset;
     for (auto& part : parts)
       end += part.size();
+    count_append(end - offset);
     auto block_end = std::min((end + disk::block_bytes - 1) / disk::block_bytes * disk::block_bytes, size());
     const std::vector<std::byte> zeros(block_end - std::min(end, block_end));
     std::vector<std::span<const std::byte>> all{parts.begin(), parts.end()};

@@ -79,6 +79,9 @@ public:
   bool is_filled() const { return size_bytes_.has_value(); }
   uint64_t free_bytes() const;
 
+  /// Returns the total of all appends, without the zeros that fill their last blocks.
+  uint64_t appended_bytes() const { return appended_bytes_; }
+
   faults& behaviour() { return faults_; }
   /// Called at each sync of a file, before its outcome is known.
   std::function<void()> on_sync;
@@ -127,6 +130,7 @@ private:
   random_stream random_;
   faults faults_;
   bool was_damaged_ = false;
+  uint64_t appended_bytes_ = 0;
   names cached_names_;
   names stored_names_;
   std::optional<uint64_t> size_bytes_;  // nullopt: unlimited

@@ -4,6 +4,7 @@
 #include "synod/actors/simulation/faults/rewriting.hpp"
 
 #include "synod/actors/acceptor/acceptor_role.hpp"
+#include "synod/messages/reminder.hpp"
 
 #include <array>
 
@@ -360,6 +361,26 @@ role_definition acceptor_that() {
   return role;
 }
 
+/// Requests another copy at each reminder, even if the value only waits for the disk.
+struct always_asks_for_copies {
+  std::optional<caf::message> operator()(acceptor& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
+    if (auto* reminder = part<message<schema::Reminder>>(content))
+      caf::send_as(acceptor_actor{&self}, caf::actor_cast<leader_actor>(sender), resend_for(**reminder, self.limits().node));
+    return content;
+  }
+};
+
+struct supports_no_leader {
+  std::optional<caf::message> operator()(acceptor&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* heartbeat = part<message<schema::Heartbeat>>(content);
+    if (!heartbeat)
+      return content;
+    builder<schema::Heartbeat> unfit;
+    unfit->setBallot((*heartbeat)->getBallot());
+    return caf::make_message(unfit.finish());
+  }
+};
+
 } // namespace
 
 std::vector<mutant> wrong_acceptors() {
@@ -395,6 +416,9 @@ std::vector<mutant> wrong_acceptors() {
      acceptor_that<rewritten<an_old_highest_slot>>},
     {"promises-under-a-lease", "an acceptor promises another leader's ballot during a lease", "lease",
      acceptor_that<rewritten<as_if_leases_were_given_up>>, "cut,partition,duel"},
+    {"asks-for-copies", "an acceptor requests a value again while it waits for the disk", "traffic",
+     acceptor_that<rewritten<always_asks_for_copies>>, "slow-disk"},
+    {"supports-no-leader", "an acceptor agrees to every election", "calm", acceptor_that<rewritten<supports_no_leader>>, "lossy"},
   };
 }
 

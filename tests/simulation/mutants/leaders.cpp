@@ -247,6 +247,35 @@ struct blocks_changes_on_full_disks {
   bool is_full = false;
 };
 
+/// Sends the latest proposal to all acceptors again at each tick, while any slot is in flight.
+struct repeats_values {
+  std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    if (auto* change = part<peer>(content); change && change->role == "acceptor")
+      acceptors[change->node] = change->handle;
+    if (auto* proposal = part<message<schema::Pvalue>>(content, 1))
+      latest = *proposal;
+    if (part<tick_atom>(content) && self.proposals() > 0 && latest && ballot_of(latest->getBallot()) == self.own_ballot())
+      for (auto& [node, handle] : acceptors)
+        caf::send_as(leader_actor{&self}, caf::actor_cast<acceptor_actor>(handle), p2a_atom_v, latest, uint64_t{0});
+    return content;
+  }
+  std::map<node_id, caf::strong_actor_ptr> acceptors;
+  message<schema::Pvalue> latest;
+};
+
+/// Acts like a backoff without a cap: after an outage, ignores the acceptors for as long as no other leader has answered.
+struct waits_as_long_as_outage {
+  std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto now = self.clock().now();
+    if (part<message<schema::Pong>>(content))
+      deaf_until = std::max(deaf_until, now + (now - std::exchange(answered_at, now).value_or(now)));
+    auto is_answer = part<message<schema::P1b>>(content) || part<message<schema::P2b>>(content);
+    return is_answer && now < deaf_until ? std::nullopt : std::optional{content};
+  }
+  std::optional<caf::actor_clock::time_point> answered_at;
+  caf::actor_clock::time_point deaf_until{};
+};
+
 } // namespace
 
 std::vector<mutant> wrong_leaders() {
@@ -262,6 +291,11 @@ std::vector<mutant> wrong_leaders() {
      with_filter<as_if_time_stood_still>},
     {"patient", "a leader takes over only after 40 s of silence", "liveness",
      with_options([](auto& item) { item.times.min_timeout = item.times.max_timeout = std::chrono::seconds{40}; })},
+    {"slow-successor", "a leader takes over only after 5 s of silence", "replacement",
+     with_options([](auto& item) { item.times.min_timeout = std::chrono::seconds{5}; })},
+    {"unbounded-backoff", "after an outage, a leader waits as long as the outage has lasted", "recovery",
+     with_filter<waits_as_long_as_outage>, "partition"},
+    {"timed-copies", "a leader's timer repeats values", "traffic", with_filter<repeats_values>, "narrow"},
     {"deaf-leader", "an idle active leader ignores higher ballots", "liveness", with_filter<ignores_higher_ballots>},
     {"first-chunk", "a scout treats the first chunk of a p1b as the whole reply", "adopted", with_filter<of_p1b<as_last_chunk>>},
     {"counts-refusals", "a scout counts an acceptor's higher ballot as a promise", "adopted", with_filter<of_p1b<as_promise>>},

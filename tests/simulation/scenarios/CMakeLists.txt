@@ -16,5 +16,6 @@ synod_sources(scenarios
   scenarios.cpp
   script_scenarios.cpp
   sentinel_scenarios.cpp
+  slow_scenarios.cpp
   upgrade_scenarios.cpp
 )

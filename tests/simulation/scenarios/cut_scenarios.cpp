@@ -123,7 +123,7 @@ void suspend_with_commands(scripted_cluster& cluster, node victim, duration leng
   auto other = (victim + 1) % 3;
   std::vector<request> clients(4);
   for (auto& client : clients)
-    cluster.reply_to(client = cluster.send(victim, "PING"));
+    cluster.await_reply(client = cluster.send(victim, "PING"));
   auto& host = cluster.host(victim);
   auto end = cluster.now() + length;
   host.suspend();
@@ -152,7 +152,7 @@ void host_is_suspended(scripted_cluster& cluster) {
 void follower_stalls(scripted_cluster& cluster) {
   auto victim = cluster.nodes().passive;
   auto writer = cluster.send(victim, "SET key first");
-  cluster.reply_to(writer);
+  cluster.await_reply(writer);
   cluster.freeze(victim);
   cluster.send_next(writer, "INCR late");
   auto connect_briefly = [&](const char* command) {
@@ -166,7 +166,7 @@ void follower_stalls(scripted_cluster& cluster) {
   cluster.check(cluster.reply_to(writer, 1520ms) == closed, "the writer is disconnected");
   writer = cluster.send(victim, "SET key second");
   for (int i = 0; i < 15; ++i) {
-    cluster.check(cluster.reply_to(writer, 30ms) == "OK", "one reconnect suffices");
+    cluster.check(cluster.await_reply(writer, 30ms) == "OK", "one reconnect suffices");
     connect_briefly("PING");
     cluster.send_next(writer, "SET key third");
   }

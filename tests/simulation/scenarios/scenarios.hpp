@@ -24,6 +24,7 @@ std::span<const scenario> replacement_scenarios();
 std::span<const scenario> restore_scenarios();
 std::span<const scenario> script_scenarios();
 std::span<const scenario> sentinel_scenarios();
+std::span<const scenario> slow_scenarios();
 std::span<const scenario> upgrade_scenarios();
 
 } // namespace synod::simulation

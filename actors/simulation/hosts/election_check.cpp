@@ -1,0 +1,63 @@
+#include "synod/actors/simulation/hosts/election_check.hpp"
+
+#include "synod/actors/simulation/world/message_part.hpp"
+
+namespace synod::simulation {
+
+void election_check::on_send(const network::transmission& sent) {
+  using namespace schema;
+  if (auto* p1a = part<message<P1a>>(sent.content)) {
+    auto under = ballot_of((*p1a)->getBallot());
+    if (auto& latest = candidates_[sent.from].latest; !latest || under > *latest)
+      on_election(sent.from, under);
+  } else if (!is_active_) {
+    return;
+  } else if (auto* leading = part<message<Leading>>(sent.content)) {
+    on_leading(sent.from, ballot_of((*leading)->getBallot()));
+  } else if (part<message<PreVote>>(sent.content)) {
+    candidates_[sent.to].has_excuse |= spares(sent.from) && !is_calm(); // A paused leader may use it much later.
+  } else if (auto* request = part<message<TakeOver>>(sent.content)) {
+    auto is_transfer = (*request)->getPing().getBallot().getLeader() == (*request)->getPing().getNode();
+    (is_transfer ? candidates_[sent.to].has_excuse : candidates_[sent.to].has_takeover_request) = true;
+  }
+}
+
+std::optional<uint32_t> election_check::spared_starts() const {
+  uint32_t starts = 0;
+  for (auto* host : context_.hosts) {
+    if (spares(host->index()) && !host->has_roles())
+      return std::nullopt;
+    starts += spares(host->index()) ? host->starts() : 0;
+  }
+  return starts;
+}
+
+void election_check::on_leading(uint32_t from, ballot under) {
+  auto starts = spares(from) ? spared_starts() : std::nullopt;
+  if (starts && under == highest_ && (!calm_ || calm_->under != under || calm_->starts != *starts))
+    calm_ = {from, under, *starts, context_.time.now()};
+}
+
+bool election_check::is_calm() const {
+  constexpr std::chrono::seconds min_length{2}; // Restarted nodes have connected, and earlier questions have expired.
+  return calm_ && calm_->under == highest_ && context_.time.now() - calm_->since >= min_length && calm_->starts == spared_starts()
+         && context_.hosts[calm_->leader]->inspect().leads();
+}
+
+void election_check::on_election(uint32_t at, ballot under) {
+  auto before = std::exchange(candidates_[at], {under, candidates_[at].elections + 1});
+  auto needs_reason = is_active_ && is_calm() && at != calm_->leader && !before.has_excuse;
+  highest_ = std::max(highest_, under);
+  if (!needs_reason)
+    return;
+  auto now = context_.time.now();
+  auto& name = context_.hosts[at]->name();
+  if (!before.has_takeover_request)
+    context_.checks->fail("calm", fmt::format("node {} starts an election, although the leader on {} has a healthy majority",
+                                              name, context_.hosts[calm_->leader]->name()));
+  else if (auto previous = std::exchange(takeover_at_, now); previous && now - *previous < timing::takeover_pause(1))
+    context_.checks->fail("calm", fmt::format("node {} takes over only {} s after the previous takeover", name,
+                                              (now - *previous) / std::chrono::seconds{1}));
+}
+
+} // namespace synod::simulation

@@ -1,0 +1,222 @@
+// Scenarios about large values on slow links and disks, and about bad links (messages/protocol.md, "Timing").
+#include "simulation/scenarios/scenarios.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+namespace synod::simulation {
+
+namespace slow_stories {
+
+using namespace std::chrono_literals;
+using node = scripted_cluster::node;
+using request = scripted_cluster::request;
+
+constexpr uint64_t megabyte = 1'000'000;
+constexpr uint64_t mbit_100 = 12'500'000, gbit_1 = 125'000'000; // bytes per second
+
+/// Clients that each repeat one command as soon as they have its reply, which must be OK.
+class writers {
+public:
+  writers(scripted_cluster& cluster, const std::vector<node>& nodes, std::string command, duration max_wait)
+    : cluster_{cluster}, command_{std::move(command)}, max_wait_{max_wait} {
+    for (auto at : nodes)
+      clients_.push_back({cluster.send(at, command_), cluster.now()});
+  }
+
+  void continue_writing() {
+    for (auto& [connection, sent_at] : clients_) {
+      cluster_.check(cluster_.now() - sent_at <= max_wait_, fmt::format("no writer waits for more than {} ms", max_wait_ / 1ms));
+      if (cluster_.received(connection).empty())
+        continue;
+      cluster_.check(cluster_.received(connection) == "+OK\r\n",
+                     "a write succeeds, but returns " + cluster_.received(connection));
+      ++writes_;
+      cluster_.send_next(connection, command_, max_wait_);
+      sent_at = cluster_.now();
+    }
+  }
+  void run_until(const std::function<bool()>& is_done) {
+    for (; !is_done(); cluster_.wait(20ms))
+      continue_writing();
+  }
+  void run_for(duration length) {
+    run_until([this, end = cluster_.now() + length] { return cluster_.now() >= end; });
+  }
+  uint64_t writes() const { return writes_; }
+
+private:
+  scripted_cluster& cluster_;
+  std::string command_;
+  duration max_wait_;
+  std::vector<std::pair<request, duration>> clients_;
+  uint64_t writes_ = 0;
+};
+
+void expect_elections(scripted_cluster& cluster, size_t max_count) {
+  cluster.check(cluster.elections() <= max_count,
+                fmt::format("there are at most {} elections, and not {}", max_count, cluster.elections()));
+}
+
+void expect_traffic(scripted_cluster& cluster, uint64_t necessary_bytes) {
+  cluster.check(cluster.value_bytes() <= necessary_bytes + necessary_bytes / 10,
+                fmt::format("about {} bytes are sent, and not {}", necessary_bytes, cluster.value_bytes()));
+}
+
+// -- large values -----------------------------------------------------------------
+
+/// Sends commands while other clients write on `gateways`. No client may wait longer than `limit`.
+void send_among_writers(scripted_cluster& cluster, node at, const std::string& commands, const std::string& last_reply,
+                        const std::vector<node>& gateways, duration limit) {
+  writers others{cluster, gateways, "SET small value", limit};
+  auto large = cluster.send(at, commands);
+  others.run_for(limit);
+  cluster.check(cluster.received(large).ends_with(last_reply), "the large command succeeds in time");
+  others.run_for(1s);
+}
+
+// The leader's uplink needs 1.28 s for two copies. A forwarded value first needs 0.64 s to reach the leader.
+void large_value(scripted_cluster& cluster) {
+  auto roles = cluster.nodes();
+  cluster.set_uplinks(mbit_100);
+  auto command = set_command("large", 8 * megabyte);
+  send_among_writers(cluster, roles.leader, command, "+OK\r\n", {0, 1, 2}, 1400ms);
+  expect_traffic(cluster, 2 * 8 * megabyte);
+  send_among_writers(cluster, roles.passive, command, "+OK\r\n", {0, 1, 2}, 2100ms);
+  expect_traffic(cluster, 5 * 8 * megabyte);
+  expect_elections(cluster, 0);
+}
+
+// Two replicas, three acceptors with leaders, and a gateway. The value travels to a replica, to the leader, to two further
+// acceptors, and to both replicas. Only one replica has writers, because the two would compete for slots.
+void large_value_with_separate_roles(scripted_cluster& cluster) {
+  constexpr node gateway = 5;
+  cluster.set_uplinks(mbit_100);
+  send_among_writers(cluster, gateway, set_command("large", 8 * megabyte), "+OK\r\n", {gateway}, 4s);
+  expect_traffic(cluster, 6 * 8 * megabyte);
+  expect_elections(cluster, 0);
+}
+
+void large_transaction(scripted_cluster& cluster) {
+  cluster.set_uplinks(gbit_1);
+  std::string commands = "MULTI\r\n", replies = "*30\r\n";
+  for (int i = 0; i < 30; ++i) {
+    commands += set_command(std::to_string(i), megabyte) + "\r\n";
+    replies += "+OK\r\n";
+  }
+  send_among_writers(cluster, cluster.nodes().leader, commands + "EXEC", replies, {0, 1, 2}, 600ms);
+  expect_traffic(cluster, 2 * 30 * megabyte);
+  expect_elections(cluster, 0);
+}
+
+void many_large_writers(scripted_cluster& cluster) {
+  cluster.set_uplinks(mbit_100);
+  writers large{cluster, std::vector<node>(30, cluster.nodes().leader), set_command("large", megabyte), 6s};
+  large.run_for(10s);
+  cluster.check(large.writes() >= 56, fmt::format("the writers reach 90 % of what the uplink allows, not {} MB", large.writes()));
+  expect_elections(cluster, 0);
+}
+
+// One acceptor has the value, so the next leader fetches it in phase 1, or sends it in phase 2.
+void leader_fails_with_large_value(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.set_uplinks(mbit_100);
+  cluster.context.net->between(leader, passive).bytes_per_second = 2 * megabyte;
+  cluster.context.net->between(other, leader).latency = 300ms;
+  cluster.send(leader, set_command("large", 8 * megabyte));
+  cluster.wait(900ms);
+  cluster.kill(leader);
+  cluster.expect(other, "SET small value", "OK", 2s);
+  cluster.expect(passive, "STRLEN large", "8000000", 1s);
+  expect_elections(cluster, 1);
+}
+
+// -- slow disks -------------------------------------------------------------------
+
+void all_disks_are_slow(scripted_cluster& cluster) {
+  for (node at : {0, 1, 2})
+    cluster.host(at).disk_jobs.log_bytes_per_second = 20 * megabyte;
+  auto leader = cluster.nodes().leader;
+  writers large{cluster, std::vector<node>(8, leader), set_command("large", 4 * megabyte), 2500ms};
+  large.run_for(5s);
+  for (node at : {0, 1, 2})
+    cluster.check(cluster.problems(at).find("disk-slow: ") != std::string::npos, "the status names each disk");
+  expect_elections(cluster, 0);
+}
+
+void one_disk_freezes(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  for (auto victim : {leader, passive, other}) {
+    writers all{cluster, {0, 1, 2}, "SET key value", 300ms};
+    all.run_for(2s);
+    cluster.host(victim).disk_jobs.log_bytes_per_second = 1;
+    all.run_for(3s);
+    cluster.host(victim).disk_jobs.log_bytes_per_second = 0;
+    cluster.wait(1500ms);
+  }
+  expect_elections(cluster, 0);
+}
+
+// -- bad links --------------------------------------------------------------------
+
+// With a fifth of the packets lost, each stream stalls for TCP's timeouts, which double.
+void follower_loses_packets(scripted_cluster& cluster) {
+  auto [leader, victim, other] = cluster.nodes();
+  auto& context = cluster.context;
+  random_stream random{context.drawn.options.seed, "lost packets"};
+  for (auto [from, to] : {std::pair{victim, leader}, {leader, victim}, {victim, other}, {other, victim}})
+    for (duration start{0}; start < 55s; start += random.around(300ms)) {
+      context.time.after(start, [&context, from = from, to = to] { context.net->cut(from, to, true); });
+      start += random.of<int>({1, 1, 1, 1, 3, 3, 7}) * 200ms;
+      context.time.after(start, [&context, from = from, to = to] { context.net->repair(from, to); });
+    }
+  writers others{cluster, {leader, other}, "SET key value", 300ms};
+  others.run_for(58s);
+  expect_elections(cluster, 1);
+}
+
+// Heartbeats still pass, so only the deadline for progress can notice this fault.
+void leader_trickles(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.context.net->uplink_of(leader).bytes_per_second = 800'000;
+  cluster.send(passive, set_command("large", 8 * megabyte));
+  cluster.wait(100ms);
+  cluster.expect(other, "SET small value", "OK", 9500ms);
+  cluster.expect(other, "STRLEN large", "8000000", 100ms);
+  cluster.check(cluster.nodes().leader != leader, "another node leads");
+  expect_elections(cluster, 2);
+}
+
+// Each copy needs 10 s, but the first leader gets only 4.5 s. Each election queues further copies.
+void all_links_trickle(scripted_cluster& cluster) {
+  cluster.set_bandwidth(400'000);
+  cluster.send(cluster.nodes().leader, set_command("large", 4 * megabyte));
+  cluster.wait(150s);
+  for (node at : {0, 1, 2})
+    cluster.expect(at, "SET small value", "OK", 10ms);
+  expect_elections(cluster, 4);
+}
+
+constexpr scenario all_slow_scenarios[] = {
+  {"large-value-on-slow-links", "8 MB cross each link of 100 Mbit/s once, without an election", large_value},
+  {"large-value-with-separate-roles",
+   "8 MB cause no election and no further copy if the roles are on six nodes",
+   large_value_with_separate_roles,
+   {.full_nodes = 2, .witnesses = 3, .gateways = 1, .full_nodes_vote = false, .full_nodes_lead = false}},
+  {"large-transaction", "30 MB cross each link of 1 Gbit/s once, without an election", large_transaction},
+  {"many-large-writers", "thirty writers of 1 MB fill an uplink of 100 Mbit/s, without an election", many_large_writers},
+  {"leader-fails-with-large-value", "one election suffices although its phases carry 8 MB", leader_fails_with_large_value},
+  {"all-disks-are-slow", "disks of 20 MB/s under writers of 4 MB cause no election, and the status names them",
+   all_disks_are_slow},
+  {"one-disk-freezes", "one frozen disk delays writes by at most 300 ms, and causes no election", one_disk_freezes},
+  {"follower-loses-packets", "a follower with a bad link delays the others by at most 300 ms, and causes at most one election",
+   follower_loses_packets},
+  {"leader-trickles", "a leader that needs 20 s for 8 MB is replaced within 9.5 s", leader_trickles},
+  {"all-links-trickle", "if all links are too slow, the deadline grows, and the elections stop", all_links_trickle},
+};
+
+} // namespace slow_stories
+
+std::span<const scenario> slow_scenarios() {
+  return slow_stories::all_slow_scenarios;
+}
+
+} // namespace synod::simulation
