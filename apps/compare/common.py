@@ -76,8 +76,8 @@ def redis_server(directory):
     return link
 
 
-def redis_cli(port, *words):
-    return subprocess.run(["redis-cli", "-p", str(port), *words], capture_output=True, text=True, timeout=SECONDS_TO_START).stdout
+def redis_cli(port, *words, prefix=()):
+    return subprocess.run([*prefix, "redis-cli", "-p", str(port), *words], capture_output=True, text=True, timeout=SECONDS_TO_START).stdout
 
 
 def wait_until(holds, what):

@@ -1,12 +1,16 @@
-"""Three servers and two client hosts in network namespaces, running either Synod or Redis with Sentinel. Needs root."""
+"""Three servers and two client hosts in network namespaces, running Synod, etcd, or Redis with Sentinel. Needs root."""
 
+import fcntl
 import json
 import os
 import secrets
 import signal
+import struct
 import subprocess
+import sys
 
-from common import program, redis_server
+import etcd
+from common import HERE, program, redis_cli, redis_server
 
 SERVERS = {"a": "10.0.0.1", "b": "10.0.0.2", "c": "10.0.0.3"}
 PORTS = {"a": 7201, "b": 7202, "c": 7203}  # of the sentinels, as on the page for applications
@@ -54,8 +58,60 @@ class Network:
         return [link for other in ADDRESSES if other not in (server, NEAR) for link in ((server, other), (other, server))]
 
 
+class SlowNetwork(Network):
+    """Packets between servers are delayed, and each server has a limit on its outgoing rate. The client hosts are not affected."""
+
+    DEVICE = "slow"
+
+    def __init__(self, name, cleanup, megabits_per_second, round_trip_seconds):
+        super().__init__(name, cleanup)
+        self.cleanup = cleanup
+        devices = {address: self.add_tun_device(server) for server, address in SERVERS.items()}
+        for server, address in SERVERS.items():
+            for other in set(SERVERS.values()) - {address}:
+                ip("-n", self.prefix + server, "route", "add", other, "dev", self.DEVICE, "src", address)
+            self.tc(server, "qdisc", "add", "dev", self.DEVICE, "root", "tbf", "rate", f"{megabits_per_second}mbit", "burst", "128k", "latency", "20ms")
+        self.run_script(NEAR, "delay.py", str(round_trip_seconds / 2), *(f"{address}={device}" for address, device in devices.items()),
+                        pass_fds=devices.values())
+
+    def add_tun_device(self, server):
+        """Returns the descriptor that reads the server's outgoing packets and writes its incoming ones."""
+        set_interface, tun_with_virtio_header = 0x400454CA, 0x5001  # TUNSETIFF: IFF_TUN | IFF_NO_PI | IFF_VNET_HDR
+        set_offload, checksums_and_segmentation = 0x400454D0, 0x3  # TUNSETOFFLOAD: TUN_F_CSUM | TUN_F_TSO4
+        device, first_name = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK), f"compare{os.getpid()}"
+        self.cleanup.callback(os.close, device)
+        fcntl.ioctl(device, set_interface, struct.pack("16sH22x", first_name.encode(), tun_with_virtio_header))
+        # TCP segments then pass in groups of up to 64 KiB. Python could not forward 1 Gbit/s in single segments.
+        fcntl.ioctl(device, set_offload, checksums_and_segmentation)
+        ip("link", "set", first_name, "netns", self.prefix + server)
+        ip("-n", self.prefix + server, "link", "set", first_name, "name", self.DEVICE, "txqueuelen", "20000", "up")
+        return device
+
+    def tc(self, server, *arguments):
+        return subprocess.check_output(["tc", "-n", self.prefix + server, *arguments])
+
+    def run_script(self, host, script, *arguments, **options):
+        """Starts a script of this folder, and returns its process. The cleanup kills it. `options` are those of subprocess.Popen."""
+        process = self.cleanup.enter_context(subprocess.Popen([*self.on(host), sys.executable, os.path.join(HERE, script), *arguments], **options))
+        self.cleanup.callback(process.kill)
+        return process
+
+    def bytes_between_servers(self):
+        """Returns the bytes that the servers have sent to each other, including the headers of TCP and IP."""
+        return sum(json.loads(self.tc(server, "-json", "-statistics", "qdisc", "show", "dev", self.DEVICE))[0]["bytes"] for server in SERVERS)
+
+    def plain_tcp_rate(self, seconds):
+        """Returns the bytes per second that each of two servers receives, on average, while the third sends to both."""
+        sender, *others = SERVERS
+        receivers = [self.run_script(server, "plain_tcp.py", "receive", str(seconds), stdout=subprocess.PIPE) for server in others]
+        for receiver in receivers:
+            receiver.stdout.readline()
+        self.run_script(sender, "plain_tcp.py", "send", *(SERVERS[server] for server in others)).wait()
+        return sum(float(receiver.stdout.readline() or sys.exit("plain_tcp.py has failed")) for receiver in receivers) / len(receivers)
+
+
 class Store:
-    """The processes on the three servers. A subclass provides commands(), is_healthy() and choose_victim()."""
+    """The processes on the three servers. A subclass provides configure() and commands(), and for failovers is_healthy() and choose_victim()."""
 
     def __init__(self, network, directory, cleanup):
         self.network, self.directory = network, directory
@@ -78,6 +134,9 @@ class Store:
 
     def terminate(self, server):
         self.kill(server, signal.SIGTERM)
+
+    def count_in_logs(self, text):
+        return sum((self.directory / (server + ".log")).read_bytes().count(text.encode()) for server in SERVERS)
 
     def ask(self, host, port, *command):
         """Returns the reply to a command, or None after an error."""
@@ -119,6 +178,13 @@ class Synod(Store):
     def is_healthy(self):
         return self.master() and self.control("status")
 
+    def leader(self):
+        """Returns the server with the active leader, or None if there is none."""
+        def leads(server):
+            return "synod_leader_state:active" in redis_cli(PORTS[server], "-h", SERVERS[server], "INFO", "synod", prefix=self.network.on(NEAR))
+
+        return next(filter(leads, SERVERS), None)
+
     def choose_victim(self):
         """Returns the node that most workers use, after making it the leader. Clients may stay at a former master after a short fault."""
         def queue_clients(server):
@@ -128,6 +194,19 @@ class Synod(Store):
 
         victim = max(SERVERS, key=queue_clients)
         return victim if self.control("move-leader", victim) else None
+
+
+class Etcd(Store):
+    """Three members with the default timing."""
+
+    PEERS = {server: address + ":2380" for server, address in SERVERS.items()}
+    ENDPOINTS = {server: address + ":2379" for server, address in SERVERS.items()}
+
+    def configure(self):
+        """etcd needs no files."""
+
+    def commands(self, server):
+        return [etcd.member_command(server, self.directory / server, self.PEERS, self.ENDPOINTS[server])]
 
 
 class Redis(Store):
