@@ -17,8 +17,6 @@ uint64_t hash_of(std::span<const uint64_t> words, uint64_t seed) {
 void traffic_check::on_send(const network::transmission& sent) {
   using namespace schema;
   auto& content = sent.content;
-  if (auto* request = part<message<DecideAgain>>(content))
-    repeated_ranges_.emplace_back((*request)->getFirstSlot(), (*request)->getEndSlot());
   if (sent.from == sent.to || lane_of(content) == link_lane::control)
     return;
   if (part<message<Pvalue>>(content, 1))
@@ -33,6 +31,12 @@ void traffic_check::on_send(const network::transmission& sent) {
     count_pvalues(sent.to, (*learned)->getPvalues());
   else if (auto* chunk = part<message<SnapshotChunk>>(content); chunk && (*chunk)->hasBytes())
     count({sent.to, 's', (*chunk)->getChecksum()}, sent.value_bytes, sent.value_bytes);
+}
+
+/// Counts arrivals, because the network may duplicate the request.
+void traffic_check::on_arrival(const caf::message& content) {
+  if (auto* request = part<message<schema::DecideAgain>>(content))
+    repeated_ranges_.emplace_back((*request)->getFirstSlot(), (*request)->getEndSlot());
 }
 
 void traffic_check::on_pvalue(const network::transmission& sent) {

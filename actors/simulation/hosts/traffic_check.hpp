@@ -17,6 +17,7 @@ public:
   explicit traffic_check(run_context& context) : context_{context} {}
 
   void on_send(const network::transmission& sent);
+  void on_arrival(const caf::message& content);
   /// Call when the faults stop.
   void check_total();
 
