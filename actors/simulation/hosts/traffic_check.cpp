@@ -48,10 +48,12 @@ void traffic_check::on_pvalue(const network::transmission& sent) {
   if (copies == 1)
     return;
   auto is_repeated = [slot](auto& range) { return range.first <= slot && slot < range.second; };
-  auto requested = resends_[{sent.from, sent.to, slot}].count + std::ranges::count_if(repeated_ranges_, is_repeated);
+  auto may_be_lost = purpose != p2a_atom::value || !context_.drawn.is_only_slow(); // A leader may refuse a proposal.
+  auto requested =
+    (may_be_lost ? resends_[{sent.from, sent.to, slot}].count : 0) + std::ranges::count_if(repeated_ranges_, is_repeated);
   if (copies > 1 + requested)
     context_.checks->fail("traffic",
-                          fmt::format("node {} sends the {} of slot {} to {} {} times, but only {} copies were requested",
+                          fmt::format("node {} sends the {} of slot {} to {} {} times, but only {} further copies have a reason",
                                       context_.hosts[sent.from]->name(), to_string(purpose), slot,
                                       context_.hosts[sent.to]->name(), copies, requested));
 }

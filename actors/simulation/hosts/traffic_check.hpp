@@ -10,8 +10,8 @@
 namespace synod::simulation {
 
 /// The check "traffic". A pvalue crosses a connection once for each purpose and ballot, and once more for each request of a
-/// receiver. If all faults are harmless, the total of all values must also stay below 1.5 times the necessary bytes. Necessary
-/// is one copy of each slot for each node, and one of each forwarded request and snapshot.
+/// receiver. If all faults are harmless, an acceptor has no reason for such a request. The total of all values must then also
+/// stay below 1.5 times the necessary bytes: one copy of each slot for each node, and one of each forwarded request and snapshot.
 class traffic_check {
 public:
   explicit traffic_check(run_context& context) : context_{context} {}

@@ -48,8 +48,10 @@ TEST_CASE_FIXTURE(fixture, "a full acceptor gets no p2a's until the other accept
   CHECK_FALSE(has_p2a(2));
   pass(milliseconds{300});
   CHECK_FALSE(has_p2a(2));
+  CHECK(ask_for_copies(acceptors[2], 2) == 0);
   report_disk(2, true);
   pass(milliseconds{2000});
+  CHECK(ask_for_copies(acceptors[2], 2) > 0);
   CHECK(has_p2a(2));
   CHECK(blocking().empty());
 }

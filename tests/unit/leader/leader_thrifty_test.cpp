@@ -115,7 +115,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a deferred p2a that waits for credit is sent 
     propose_and_vote(slot, 2);
   propose_and_vote(71, 1);
   pass(milliseconds{20});
-  CHECK(got() == slots{65, 66, 67, 68});
+  CHECK(got() == slots{65, 66, 67}); // The limit is the size of three pvalues.
   vote(2, mine, {}, ack_offset);
   CHECK(got() == slots{71});
 }

@@ -56,7 +56,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a replica sends DecideAgain if it cannot lea
   auto [request] = leader->take<message<schema::DecideAgain>>();
   CHECK(request->getFirstSlot() == 1);
   CHECK(request->getEndSlot() == 5);
-  CHECK(outside->reported("replica is now catching up by Learn: decisions are missing"));
+  CHECK(outside->reported("replica is now catching up by Learn: it has just started"));
   CHECK(outside->reported("replica is now catching up by DecideAgain"));
 }
 

@@ -192,6 +192,9 @@ TEST_CASE_FIXTURE(two_replicas, "a replica fetches a snapshot for truncated slot
         request |= learn->getFirstSlot() == slot;
     return request;
   };
+  report_empty_logs(); // An acceptor gets no further request while one is open.
+  leads(first_ballot, 60, 60);
+  pass(milliseconds{200});
   CHECK(learns_from(static_cast<slot_number>(reached)));
   // The session continues with the decisions after the snapshot.
   next = static_cast<slot_number>(reached);

@@ -185,16 +185,22 @@ TEST_CASE_FIXTURE(fixture, "each session has its own retry timer, which the prog
   add(commands(1, 80));
   add(commands(2, 80));
   take();
+  auto reminded = [&] {
+    cids found;
+    for (auto& reminder : subject.take_reminders(false, true, now))
+      found.push_back(reminder->getRequest().getFirstCid());
+    return found;
+  };
   now += milliseconds{200};
   perform(80);
   now += milliseconds{100};
-  CHECK(again() == cids{1});
+  CHECK(reminded() == cids{1});
   now += milliseconds{200};
-  CHECK(again() == cids{2});
+  CHECK(reminded() == cids{2});
   now += milliseconds{300};
-  CHECK(again().empty()); // The pauses have grown.
+  CHECK(reminded().empty()); // The pauses have grown.
   now += milliseconds{100};
-  CHECK(again() == cids{1});
+  CHECK(reminded() == cids{1});
 }
 
 TEST_CASE_FIXTURE(fixture, "later requests do not postpone the retry of their session's first request") {

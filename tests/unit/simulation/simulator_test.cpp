@@ -126,8 +126,13 @@ TEST_CASE("a viewer may stop the node that a scenario has cloned") {
                          cluster.clone(0, clone_file::same);
                          cluster.wait(std::chrono::seconds{10});
                        }};
-  auto wanted = parse_run({{"scenario", "clone"}, {"do1", "3000:kill:a"}}, {}, {&story, 1});
-  auto recording = record_run(wanted.value(), test::with_redis());
+  auto record = [&](const char* name, const std::string& action) {
+    return record_run(parse_run({{"scenario", "clone"}, {name, action}}, {}, {&story, 1}).value(), test::with_redis());
+  };
+  auto origin = record("unused", "");
+  constexpr std::string_view number_key = R"("n":)";
+  auto next_frame = std::stoul(origin.substr(origin.find(number_key, origin.find("IS A CLONE")) + number_key.size(), 20));
+  auto recording = record("do1", std::to_string(next_frame + 100) + ":kill:a");
   CHECK(recording.find("IS A CLONE") < recording.find(R"("kind":"branch")"));
   CHECK(recording.find(R"("kind":"broken")") == std::string::npos);
 }

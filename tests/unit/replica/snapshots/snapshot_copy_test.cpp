@@ -393,7 +393,7 @@ TEST_CASE_FIXTURE(fixture, "while the disk is too full for the first chunk, the 
   for (int i = 0; i < 10; ++i) {
     auto before = now;
     for (; !subject.next_write(); now += milliseconds{50})
-      if (auto request = to_ask())
+      if (auto request = to_ask({1}))
         subject.on_chunk(*answer(*request));
     CHECK(now - before < milliseconds{15'000});
     CHECK(subject.done(disk_full_error("the disk is full"), now) == snapshot_copy::outcome::failed);
