@@ -368,6 +368,7 @@ void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
   if (report->getNode() == options_.node)
     transfer_.set_local_progress(below, report->getIsPaused());
+  proposer_.on_report(report->getNode(), report->getIsCatchingUp(), running_time());
   auto list = report->getConfigurations().getList();
   if (list.size() == 0)
     return events_.ignored("Performed", "it contains no configuration", {{"replica", node_ref{report->getNode()}}});

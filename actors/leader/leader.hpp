@@ -11,6 +11,7 @@
 #include "synod/actors/leader/lease_service.hpp"
 #include "synod/actors/leader/pre_vote.hpp"
 #include "synod/actors/leader/proposal_history.hpp"
+#include "synod/actors/leader/proposer_choice.hpp"
 #include "synod/actors/leader/scout.hpp"
 #include "synod/actors/leader/slot_recovery.hpp"
 #include "synod/actors/leader/thrifty_quorum.hpp"
@@ -33,6 +34,7 @@ namespace synod {
 /// Additions to the paper:
 /// - `elections` decides when to compete for leadership, and finds a successor if the local replica lags.
 /// - `leader_deadlines` judges whether this leader is fit. `pre_vote` prevents elections while another one is.
+/// - `proposer_choice` names the replica that proposes if this node has none.
 /// - `slot_recovery` decides slots again whose values a replica cannot learn from acceptors.
 /// - Replicas report new configurations (section 2.1). The active leader then starts another election, because it needs promises
 ///   from the new acceptors. A leader that was removed asks another leader to take over.
@@ -256,6 +258,7 @@ private:
   peers<leader_actor> leaders_;      // without this leader
   failure_detector detector_;
   leader_transfer transfer_;
+  proposer_choice proposer_{options_.times.min_timeout};
   elections elections_;
   pre_vote pre_vote_{options_.node, options_.times};
   leader_deadlines deadlines_{options_.times};

@@ -72,6 +72,8 @@ void leader::send_leading(const active& leading) {
   built->setDecidedBelow(leading.decided.below());
   built->setFreeSlot(leading.free_slot());
   write(cluster_time(), built->initClusterTime());
+  if (auto& replicas = peers_->members.latest().replicas(); !replicas.contains(options_.node))
+    built->setProposer(proposer_.choose(replicas, running_time()));
   auto full = built->initFull(static_cast<unsigned>(leading.blocking.size()));
   unsigned i = 0;
   for (auto acceptor : leading.blocking)
@@ -95,6 +97,8 @@ void leader::on_peer(const peer& change) {
   update_peers(std::move(view), change.role == "acceptor" && change.handle ? open_requests::remind : open_requests::keep);
   if (change.role == "acceptor")
     deadlines_.forget(change.node);
+  else
+    proposer_.forget(change.node);
   update_fitness();
   if (change.handle) // A restarted acceptor supports no leader until it gets a heartbeat.
     send_heartbeats();

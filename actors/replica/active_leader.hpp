@@ -30,9 +30,19 @@ public:
   const node_set& full_disks() const { return full_disks_; }
   bool refuses_writes(time_point now) const { return !full_disks_.empty() && now - *heartbeat_at_ < full_disks_lifetime; }
 
-  /// Returns the replica on the active leader's node, or null if it is not connected.
+  /// Returns the replica that a leader without a local replica has chosen to propose, or 0.
+  node_id chosen_proposer() const { return chosen_; }
+  /// Returns whether the leader has chosen a replica that this node cannot reach.
+  bool misses_proposer() const { return named_by_ == adopted_ && named_ != chosen_; }
+  /// Returns the chosen replica, or else the one on the active leader's node. Returns null if it is not connected.
   const auto* proposer(const peers<replica_actor>& replicas) const {
-    return adopted_ ? replicas.find(adopted_->leader) : nullptr;
+    return adopted_ ? replicas.find(chosen_ != 0 ? chosen_ : adopted_->leader) : nullptr;
+  }
+  /// Accepts the leader's latest choice if this node reaches that replica. Returns whether `chosen_proposer` has changed.
+  bool update_proposer(const peers<replica_actor>& replicas, const node_set& lost) {
+    auto is_usable = named_by_ == adopted_ && (named_ == here_ || (replicas.find(named_) && !lost.contains(named_)));
+    auto before = std::exchange(chosen_, is_usable ? named_ : 0);
+    return chosen_ != before;
   }
   /// Returns the active leader, or else the local one, which relays DecideAgain. Returns null if neither is connected.
   const auto* route(const peers<leader_actor>& leaders) const {
@@ -66,6 +76,8 @@ public:
 
   void on_leading(schema::Leading::Reader leading, time_point now) {
     heartbeat_at_ = now;
+    named_ = leading.getProposer();
+    named_by_ = ballot_of(leading.getBallot());
     full_disks_.clear();
     for (auto acceptor : leading.getFull())
       full_disks_.insert(acceptor);
@@ -89,6 +101,9 @@ private:
   std::optional<uint64_t> transit_bytes_;
   std::optional<ballot> fit_;
   time_point fit_at_{};
+  node_id named_ = 0; // `Leading.proposer`
+  ballot named_by_;
+  node_id chosen_ = 0;
   node_set full_disks_;
   bool reported_full_ = false; // in the last event
 };

@@ -39,7 +39,7 @@ replica::behavior_type replica::make_behavior() {
     [this](const message<schema::Subscribe>& request) { on_subscribe(request); },
     [this](decision_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) { on_decision(pvalue, ack_offset); },
     [this](const message<schema::Leading>& leading) { on_leading(leading); },
-    [this](const message<schema::Heartbeat>& heartbeat) { leader_.on_heartbeat(*heartbeat, clock().now()); },
+    [this](const message<schema::Heartbeat>& heartbeat) { on_heartbeat(heartbeat); },
     [this](const message<schema::Reminder>& reminder) { on_reminder(reminder); },
     [this](const message<schema::Resend>& request) { on_resend(request); },
     [this](const message<schema::AskReceived>& question) { note_ack_offset(question->getAckOffset()); },
@@ -147,14 +147,18 @@ void replica::perform(const message<schema::Pvalue>& decided, time_point now) {
 
 // -- proposing and forwarding -------------------------------------------------
 
-/// Returns true if the active leader is local, or if its node has no replica. Otherwise this replica forwards its requests.
+/// Returns false if this replica forwards its requests. All replicas propose while a leader without a local replica has chosen
+/// none.
 bool replica::proposes() const {
   auto& members = execution_->members();
-  return leader_.adopted() && !members.empty()
-         && (*leader_.node() == options_.node || !members.for_slot(proposer_.slot_in()).replicas().contains(*leader_.node()));
+  if (!leader_.adopted() || members.empty())
+    return false;
+  if (auto chosen = leader_.chosen_proposer())
+    return chosen == options_.node;
+  return *leader_.node() == options_.node || !members.for_slot(proposer_.slot_in()).replicas().contains(*leader_.node());
 }
 
-/// Proposes the queued requests, or forwards them to the replica on the active leader's node (section 4.2).
+/// Proposes the queued requests, or forwards them to the replica that proposes (section 4.2).
 void replica::send_requests() {
   send_replies(); // for the requests that `requeue` has found to be performed
   if (proposes())
@@ -428,6 +432,20 @@ void replica::on_leading(const message<schema::Leading>& leading) {
   if (auto time = leading->getClusterTime(); time.getAtLeast() > 0)
     log_clock_.on_cluster_time(time.getAtLeast(), time.getAtMost(), clock().now());
   on_ballot(announced, leading->getFreeSlot());
+  follow_proposer();
+}
+
+void replica::on_heartbeat(const message<schema::Heartbeat>& heartbeat) {
+  leader_.on_heartbeat(*heartbeat, clock().now());
+  auto& members = execution_->members();
+  if (!members.empty() && !members.latest().replicas().contains(heartbeat->getBallot().getLeader()))
+    progress_.repeat(progress_reports::news::progress); // That leader chooses a proposer among the replicas that report.
+}
+
+/// Switches to another proposing replica under the same ballot. The previous one may have left holes from slot_out on.
+void replica::follow_proposer() {
+  if (leader_.update_proposer(replicas_, catch_up_.lost()))
+    restart_requests(slot_out(), "the leader's choice of a proposer has changed, or cannot be reached");
 }
 
 /// Switches to the leader of a higher ballot, which has proposals below `free_slot`. Sends all requests again, because the
@@ -437,9 +455,14 @@ void replica::on_ballot(ballot active, slot_number free_slot) {
     return; // The usual case: the leader has not changed.
   mark_rare<"replica: the leader changes while a command is paused">(execution_->is_paused());
   stamps_.forget_raise();
-  proposer_.restart(std::max(slot_out(), free_slot));
-  events_.changed(proposes() ? "proposing" : "forwarding", "a new leader is active",
-                  {{"leader", node_ref{active.leader}}, {"ballot", active}, {"slot_in", proposer_.slot_in()}});
+  leader_.update_proposer(replicas_, catch_up_.lost());
+  restart_requests(std::max(slot_out(), free_slot), "a new leader is active");
+}
+
+void replica::restart_requests(slot_number slot_in, const char* reason) {
+  proposer_.restart(slot_in);
+  events_.changed(proposes() ? "proposing" : "forwarding", reason,
+                  {{"leader", node_ref{*leader_.node()}}, {"ballot", *leader_.adopted()}, {"slot_in", slot_in}});
   request_service_.requeue(next_cids_known());
   send_requests();
 }

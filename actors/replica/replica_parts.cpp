@@ -57,10 +57,12 @@ void replica::on_health(const message<schema::Health>& health) {
   for (auto node : health->getLostNodes())
     lost.insert(node);
   catch_up_.set_lost(std::move(lost));
+  follow_proposer();
   transfers_.update(transit_bytes(0, now), slot_out(), now);
   if (transfers_.excuses_delay(now))
     progress_.repeat(progress_reports::news::progress); // The node sends no further probe while its read waits.
-  request_service_.close_silent_sessions(health->getRound(), proposes(), now);
+  // Two replicas without a link between them would otherwise close each other's sessions.
+  request_service_.close_silent_sessions(health->getRound(), proposes() && !leader_.misses_proposer(), now);
   propose();
 }
 
@@ -395,7 +397,8 @@ void replica::on_peer(const peer& change) {
     replicas_.renew(change);
     comparison_.on_peer(change.node);
     report_digest();
-    if (change.handle && change.node == leader_.node()) { // Requests on the old connection may be lost.
+    follow_proposer();
+    if (auto* to = leader_.proposer(replicas_); to && to->node == change.node) { // Requests on the old connection may be lost.
       request_service_.requeue(next_cids_known());
       send_requests();
     }

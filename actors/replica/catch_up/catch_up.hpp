@@ -74,6 +74,7 @@ public:
   void on_leading(slot_number decided_below);
   /// Sets the nodes whose links are open but lost (link_watch.hpp).
   void set_lost(node_set nodes) { lost_ = std::move(nodes); }
+  const node_set& lost() const { return lost_; }
   /// Returns the nodes that are not lost.
   node_set reachable(const node_set& nodes) const;
 

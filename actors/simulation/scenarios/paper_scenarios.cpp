@@ -64,15 +64,18 @@ void chosen_value_stays_chosen(scripted_cluster& cluster) {
   cluster.expect(other, "GET value", "chosen", 2s);
 }
 
-// Section 2.1. The leader's node has no replica here. Otherwise, the other replicas would forward their requests to that one.
+// Section 2.1. Usually one replica proposes, and the others forward their requests to it.
 void two_proposals_for_one_slot(scripted_cluster& cluster) {
   std::map<slot_number, std::set<scripted_cluster::node>> proposers;
   cluster.on_message = [&](auto from, const caf::message& content) {
     if (content.size() > 1 && content.match_element<propose_atom>(0))
       proposers[content.get_as<message<schema::Pvalue>>(1)->getSlot()].insert(from);
   };
+  cluster.reset_connection(0, 1);
+  cluster.cut(0, 1);
   cluster.narrate("Here, replicas a and b both propose.",
-                  "The leader's node c has no replica. Usually it has one, and the other replicas forward their requests to it.");
+                  "They cannot reach each other. Usually one replica proposes, and the others forward their requests to it.");
+  cluster.wait(60ms); // Both ends notice the reset.
   auto first = cluster.send(0, "APPEND word ab"), second = cluster.send(1, "APPEND word cd");
   auto word = cluster.reply_to(first, 20ms) == "2" ? "abcd" : "cdab";
   cluster.reply_to(second, 20ms);

@@ -85,13 +85,39 @@ void large_value(scripted_cluster& cluster) {
   expect_elections(cluster, 0);
 }
 
-// Two replicas, three acceptors with leaders, and a gateway. The value travels to a replica, to the leader, to two further
-// acceptors, and to both replicas. Only one replica has writers, because the two would compete for slots.
+// Two replicas, three acceptors with leaders, and a gateway. The value travels to a replica, to the proposing replica, to the
+// leader, to two further acceptors, and to both replicas.
 void large_value_with_separate_roles(scripted_cluster& cluster) {
   constexpr node gateway = 5;
   cluster.set_uplinks(mbit_100);
-  send_among_writers(cluster, gateway, set_command("large", 8 * megabyte), "+OK\r\n", {gateway}, 4s);
-  expect_traffic(cluster, 6 * 8 * megabyte);
+  send_among_writers(cluster, gateway, set_command("large", 8 * megabyte), "+OK\r\n", {0, 1, gateway}, 5s);
+  expect_traffic(cluster, 7 * 8 * megabyte);
+  expect_elections(cluster, 0);
+}
+
+// The leader has chosen one of the two replicas to propose. Each replica gets each fault, so the chosen one does too.
+void proposing_replica_fails(scripted_cluster& cluster) {
+  auto writes_resume = [&](node at, std::chrono::milliseconds limit) { cluster.expect(at, "SET key value", "OK", limit); };
+  for (node victim : {0, 1}) {
+    cluster.kill(victim);
+    writes_resume(1 - victim, 30ms);
+    cluster.start(victim);
+    cluster.wait(3s);
+  }
+  for (node victim : {0, 1}) {
+    for (node other : {2, 3, 4})
+      cluster.cut(victim, other, true);
+    writes_resume(1 - victim, 750ms);
+    for (node other : {2, 3, 4})
+      cluster.repair(victim, other);
+    cluster.wait(3s);
+  }
+  cluster.cut(0, 1, true); // The previous round has left replica a as the chosen one.
+  auto idle = cluster.send(0, "PING");
+  cluster.wait(3s);
+  cluster.send_next(idle, "SET key value");
+  cluster.check(cluster.reply_to(idle, 10ms) == "OK", "a replica that misses the chosen one does not close its session");
+  writes_resume(1, 30ms);
   expect_elections(cluster, 0);
 }
 
@@ -201,6 +227,10 @@ constexpr scenario all_slow_scenarios[] = {
    "8 MB cause no election and no further copy if the roles are on six nodes",
    large_value_with_separate_roles,
    {.full_nodes = 2, .witnesses = 3, .gateways = 1, .full_nodes_vote = false, .full_nodes_lead = false}},
+  {"proposing-replica-fails",
+   "if the leader's node has no replica, another replica proposes within 30 ms after a kill, and 750 ms after a cut",
+   proposing_replica_fails,
+   {.full_nodes = 2, .witnesses = 3, .full_nodes_vote = false, .full_nodes_lead = false}},
   {"large-transaction", "30 MB cross each link of 1 Gbit/s once, without an election", large_transaction},
   {"many-large-writers", "thirty writers of 1 MB fill an uplink of 100 Mbit/s, without an election", many_large_writers},
   {"leader-fails-with-large-value", "one election suffices although its phases carry 8 MB", leader_fails_with_large_value},

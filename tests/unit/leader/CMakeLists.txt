@@ -18,6 +18,7 @@ synod_sources(unit-tests
   lease_service_test.cpp
   lease_test.cpp
   pre_vote_test.cpp
+  proposer_choice_test.cpp
   pvalues_test.cpp
   scout_test.cpp
   slot_recovery_test.cpp
