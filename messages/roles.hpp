@@ -214,6 +214,7 @@ using leader_actor =
                      caf::reacts_to<decided>, caf::reacts_to<send_blocked>,           // from a commander
                      caf::reacts_to<message<schema::DecideAgain>>,                    // from a replica that cannot learn slots
                      caf::reacts_to<message<schema::Performed>>,                      // from a replica
+                     caf::reacts_to<message<schema::Alive>>,                          // from a replica, for the others
                      caf::reacts_to<message<schema::Received>>,                       // from a replica, for flow control
                      caf::reacts_to<message<schema::AskReceived>>,                    // likewise
                      caf::reacts_to<message<schema::Reminder>>,                       // from a replica, for a proposal

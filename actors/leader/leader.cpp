@@ -59,6 +59,7 @@ leader::behavior_type leader::make_behavior() {
     [this](const message<schema::Lease>& lease) { on_lease(lease); },
     [this](const message<schema::DecideAgain>& request) { on_decide_again(request); },
     [this](const message<schema::Performed>& report) { on_performed(report); },
+    [this](const message<schema::Alive>& alive) { on_alive(alive); },
     [this](const message<schema::Received>& received) { on_received(received); },
     [this](const message<schema::AskReceived>& question) { note_ack_offset(question->getAckOffset()); },
     [this](const message<schema::Reminder>& reminder) { on_reminder(reminder); },
@@ -368,7 +369,7 @@ void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
   if (report->getNode() == options_.node)
     transfer_.set_local_progress(below, report->getIsPaused());
-  proposer_.on_report(report->getNode(), report->getIsCatchingUp(), running_time());
+  proposer_.on_report(report->getNode(), !report->getIsCatchingUp() && !report->getQuarantined(), running_time());
   auto list = report->getConfigurations().getList();
   if (list.size() == 0)
     return events_.ignored("Performed", "it contains no configuration", {{"replica", node_ref{report->getNode()}}});

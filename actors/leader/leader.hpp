@@ -173,6 +173,7 @@ private:
   // -- configurations ---------------------------------------------------------
 
   void on_performed(const message<schema::Performed>& report);
+  void on_alive(const message<schema::Alive>& alive);
   void skip_decided(slot_number below);
   void reconfigure(const configurations& members);
 

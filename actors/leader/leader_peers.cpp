@@ -83,6 +83,13 @@ void leader::send_leading(const active& leading) {
     send(to.handle, report);
 }
 
+// Alive: replicas that reach this leader may have no link with each other, and no takeover would join them.
+void leader::on_alive(const message<schema::Alive>& alive) {
+  for (auto& to : peers_->replicas)
+    if (to.handle != current_sender())
+      send(to.handle, alive);
+}
+
 void leader::on_peer(const peer& change) {
   if (change.role == "leader")
     return on_leader_peer(change);

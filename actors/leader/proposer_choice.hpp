@@ -13,19 +13,18 @@ namespace synod {
 /// Chooses the replica to which the others forward their requests. In the paper, all replicas compete for slots. A large value
 /// or a distant replica would then lose every slot to small writes, and send its value again each time.
 ///
-/// The choice stays while its replica reports within `timeout` and is not catching up, because a change repeats all open
-/// requests.
+/// The choice stays while its replica reports within `timeout` that it is ready, because a change repeats all open requests.
 class proposer_choice {
 public:
   using time_point = caf::actor_clock::time_point;
 
   explicit proposer_choice(std::chrono::milliseconds timeout) : timeout_{timeout} {}
 
-  void on_report(node_id replica, bool is_catching_up, time_point now) {
-    if (is_catching_up)
-      forget(replica);
-    else
+  void on_report(node_id replica, bool is_ready, time_point now) {
+    if (is_ready)
       reported_at_[replica] = now;
+    else
+      forget(replica);
   }
   void forget(node_id replica) { reported_at_.erase(replica); }
 

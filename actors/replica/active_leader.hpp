@@ -32,17 +32,14 @@ public:
 
   /// Returns the replica that a leader without a local replica has chosen to propose, or 0.
   node_id chosen_proposer() const { return chosen_; }
-  /// Returns whether the leader has chosen a replica that this node cannot reach.
-  bool misses_proposer() const { return named_by_ == adopted_ && named_ != chosen_; }
+  bool names_proposer() const { return named_by_ == adopted_ && named_ != 0; }
   /// Returns the chosen replica, or else the one on the active leader's node. Returns null if it is not connected.
   const auto* proposer(const peers<replica_actor>& replicas) const {
     return adopted_ ? replicas.find(chosen_ != 0 ? chosen_ : adopted_->leader) : nullptr;
   }
-  /// Accepts the leader's latest choice if this node reaches that replica. Returns whether `chosen_proposer` has changed.
-  bool update_proposer(const peers<replica_actor>& replicas, const node_set& lost) {
-    auto is_usable = named_by_ == adopted_ && (named_ == here_ || (replicas.find(named_) && !lost.contains(named_)));
-    auto before = std::exchange(chosen_, is_usable ? named_ : 0);
-    return chosen_ != before;
+  /// Accepts the leader's latest choice if this node reaches that replica.
+  void update_proposer(const peers<replica_actor>& replicas, const node_set& lost) {
+    chosen_ = names_proposer() && (named_ == here_ || (replicas.find(named_) && !lost.contains(named_))) ? named_ : 0;
   }
   /// Returns the active leader, or else the local one, which relays DecideAgain. Returns null if neither is connected.
   const auto* route(const peers<leader_actor>& leaders) const {

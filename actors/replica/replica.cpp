@@ -439,12 +439,15 @@ void replica::on_heartbeat(const message<schema::Heartbeat>& heartbeat) {
   leader_.on_heartbeat(*heartbeat, clock().now());
   auto& members = execution_->members();
   if (!members.empty() && !members.latest().replicas().contains(heartbeat->getBallot().getLeader()))
-    progress_.repeat(progress_reports::news::progress); // That leader chooses a proposer among the replicas that report.
+    progress_.repeat(progress_reports::news::progress); // Such a leader chooses a proposer among the replicas that report.
 }
 
 /// Switches to another proposing replica under the same ballot. The previous one may have left holes from slot_out on.
 void replica::follow_proposer() {
-  if (leader_.update_proposer(replicas_, catch_up_.lost()))
+  auto proposer = [this] { return proposes() ? options_.node : leader_.chosen_proposer(); };
+  auto before = proposer();
+  leader_.update_proposer(replicas_, catch_up_.lost());
+  if (proposer() != before)
     restart_requests(slot_out(), "the leader's choice of a proposer has changed, or cannot be reached");
 }
 

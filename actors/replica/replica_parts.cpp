@@ -42,10 +42,12 @@ void replica::on_client_down(const caf::actor_addr& client) {
 
 // Alive: a gateway uses its session. The gateway's replica passes the message on to all other replicas.
 void replica::on_alive(const message<schema::Alive>& alive) {
-  if (replicas_.has(current_sender()))
+  if (replicas_.has(current_sender()) || leaders_.has(current_sender()))
     return request_service_.on_alive(*alive, nullptr);
   for (auto& to : replicas_)
     send(to.handle, alive);
+  if (auto* to = leader_.names_proposer() ? leader_.route(leaders_) : nullptr)
+    send(to->handle, alive); // Two replicas without a link between them would otherwise close each other's sessions.
   request_service_.on_alive(*alive, current_sender());
   send_replies();
 }
@@ -61,8 +63,7 @@ void replica::on_health(const message<schema::Health>& health) {
   transfers_.update(transit_bytes(0, now), slot_out(), now);
   if (transfers_.excuses_delay(now))
     progress_.repeat(progress_reports::news::progress); // The node sends no further probe while its read waits.
-  // Two replicas without a link between them would otherwise close each other's sessions.
-  request_service_.close_silent_sessions(health->getRound(), proposes() && !leader_.misses_proposer(), now);
+  request_service_.close_silent_sessions(health->getRound(), proposes(), now);
   propose();
 }
 
@@ -181,9 +182,11 @@ void replica::continue_catching_up(time_point now) {
 }
 
 void replica::ask(const catch_up::plan& plan) {
-  if (auto* to = plan.leader_below > 0 ? leader_.route(leaders_) : nullptr)
+  // A joining replica could not perform the slots, and deciding them again would delay all writes.
+  auto asks_leader = plan.leader_below > 0 && !execution_->members().empty();
+  if (auto* to = asks_leader ? leader_.route(leaders_) : nullptr)
     send(to->handle, catch_up_.decide_again(to->node, plan.leader_below, gap()));
-  else if (plan.leader_below > 0 && gap().missing() > 0)
+  else if (asks_leader && gap().missing() > 0)
     events_.delayed("DecideAgain", "no leader is connected", {{"slot_out", slot_out()}});
   for (auto& learn : plan.acceptors)
     if (auto* to = acceptors_.find(learn.acceptor))

@@ -80,8 +80,10 @@ void request_service::perform(const message<schema::Pvalue>& decided, const caf:
   for (auto& [what, session, number, continues] : outcomes)
     switch (what) {
       case kind::opened:
+        if (continues)
+          note_continued(session);
         if (auto client = table_.on_opened(number))
-          outbox_.add(client, opened_reply(number, session, continues));
+          outbox_.add(client, opened_reply(number, session, continued_.contains(session)));
         break;
       case kind::configured:
         table_.on_configured();
@@ -128,6 +130,12 @@ void request_service::close_silent_sessions(schema::ProbeRound::Reader round, bo
   }
 }
 
+/// The gateway may repeat its Open at this replica. Without this knowledge, it would have to disconnect all its clients.
+void request_service::note_continued(uint64_t session) {
+  std::erase_if(continued_, [this](auto id) { return !execution_.sessions().known(id); });
+  continued_.insert(session);
+}
+
 /// Returns true if the request was already performed, and then replies with the kept results.
 /// During a long batch, the first part of a request may be performed, and is then answered in the same way.
 bool request_service::answer_if_performed(const request& request, const caf::strong_actor_ptr& client) {
@@ -139,7 +147,8 @@ bool request_service::answer_if_performed(const request& request, const caf::str
     return false;
   if (request->isOpen()) {
     auto number = request->getOpen().getNumber();
-    outbox_.add(client, opened_reply(number, *sessions.opened_by(number), false));
+    auto opened = *sessions.opened_by(number);
+    outbox_.add(client, opened_reply(number, opened, continued_.contains(opened)));
     return true;
   }
   if (!outbox_.can_refuse(client)) {

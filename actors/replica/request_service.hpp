@@ -7,6 +7,8 @@
 #include "synod/actors/replica/request_table.hpp"
 #include "synod/actors/replica/silent_sessions.hpp"
 
+#include <set>
+
 namespace synod {
 
 /// Decides which requests enter the table, and puts all replies to requests into the outbox. Clients repeat requests when they
@@ -72,6 +74,7 @@ private:
 
   admission admit(const request& request, const caf::strong_actor_ptr& client, bool next_cids_known, time_point now);
   std::optional<std::string_view> cannot_accept_now(const request& request, const caf::strong_actor_ptr& client, time_point now);
+  void note_continued(uint64_t session);
   bool answer_if_performed(const request& request, const caf::strong_actor_ptr& client);
   void redirect(const request& request, const caf::strong_actor_ptr& client, std::string_view reason);
   void refuse(const request& request, const caf::strong_actor_ptr& client, std::string_view reason, time_point now);
@@ -84,7 +87,8 @@ private:
   client_outbox& outbox_;
   event_reporter events_;
   silent_sessions silent_;
-  command_sink sink_{*this}; // A paused command still refers to it.
+  std::set<uint64_t> continued_; // sessions that have replaced an open one; snapshots lack this
+  command_sink sink_{*this};     // A paused command still refers to it.
 };
 
 } // namespace synod

@@ -31,7 +31,10 @@ struct timing {
 
   static constexpr auto& allowance_bytes_per_second = shrinkable<"leader: bytes of a second's allowance", 1'000'000, 1000>();
   /// Returns the time that links and disks may need for `bytes`, in addition to a timeout.
-  static milliseconds allowance(uint64_t bytes) { return milliseconds{bytes * 1000 / allowance_bytes_per_second}; }
+  static milliseconds allowance(uint64_t bytes) {
+    constexpr uint64_t max_bytes = uint64_t{1} << 36; // A peer may report any size.
+    return milliseconds{std::min(bytes, max_bytes) * 1000 / allowance_bytes_per_second};
+  }
   /// Each replacement of a stalled leader doubles the time for progress, until this time passes without one.
   static constexpr std::chrono::minutes stall_memory{10};
 
@@ -39,7 +42,7 @@ struct timing {
   static constexpr std::chrono::minutes takeover_pause(unsigned count) {
     return std::chrono::minutes{std::min(1 << (count - 1), 10)};
   }
-  /// That count restarts after this time without a takeover.
+  /// The count of takeovers restarts after this time without a takeover.
   static constexpr std::chrono::minutes takeover_memory{20};
 
   // -- nodes and sessions

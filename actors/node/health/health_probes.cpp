@@ -109,6 +109,8 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
 
 /// Commands wait for the replica that their client uses, and for the one that proposes.
 void health_probes::count_pauses(const node_set& active, schema::Health::Builder health, time_point now) {
+  auto leader = health.getLastLeader();
+  auto any_may_propose = active.contains(leader) && !replicas_.contains(leader);
   for (auto& [node, replica] : replicas_) {
     if (!replica.is_paused || !active.contains(node))
       continue;
@@ -116,7 +118,7 @@ void health_probes::count_pauses(const node_set& active, schema::Health::Builder
       replica.confirmed = std::min(now, *replica.confirmed + timing::probe_interval);
     if (node == self_.id)
       health.getRound().setIsReplicaPaused(true);
-    if (node == self_.id || node == health.getLastLeader() || !self_.has("replica"))
+    if (node == self_.id || node == leader || !self_.has("replica") || any_may_propose)
       health.getRound().setPausedMs(timing::probe_interval.count());
   }
 }
@@ -274,11 +276,15 @@ size_t health_probes::failures_tolerated(const configuration& members, const nod
 
 /// Writes the advice for the choice of a replica, and of a source for catching up.
 void health_probes::write_replicas(schema::Health::Builder health, time_point now) const {
-  node_set unusable, slow, leaving;
+  node_set unusable, slow, leaving, leading;
+  for (auto& [node, replica] : replicas_)
+    if (replica.report && replica.report->getHasLeader())
+      leading.insert(replica.report->getLeader());
   for (auto& [node, replica] : replicas_) {
     auto is_local = node == self_.id;
-    // Such a replica may still answer reads, but it cannot pass writes on.
-    auto lacks_leader = replica.slow_rounds >= max_failed_rounds && replica.report && !replica.report->getHasLeader();
+    // Such a replica may still answer reads, but it cannot pass writes on. The one on the leading node is only overloaded.
+    auto lacks_leader =
+      replica.slow_rounds >= max_failed_rounds && replica.report && !replica.report->getHasLeader() && !leading.contains(node);
     if (links_.is_lost(node) || lacks_leader || (is_quarantined(replica) && (is_local || needs_other_replicas())))
       unusable.insert(node);
     if (replica.slow_rounds >= max_slow_rounds)

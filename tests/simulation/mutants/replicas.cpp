@@ -395,7 +395,7 @@ std::vector<mutant> wrong_replicas() {
     {"believes-one-clock", "a replica trusts a clock that is an hour ahead", "log time", filtered<an_hour_ahead>},
     {"ignores-acks", "a replica ignores acknowledgements", "scenario", filtered<drops_acks>, nullptr, nullptr,
      "clients-read-nothing"},
-    {"drops-forwards", "a replica drops requests that other replicas forward", "liveness", filtered<drops_forwards>},
+    {"drops-forwards", "a replica drops requests that other replicas forward", "liveness, recovery", filtered<drops_forwards>},
   };
 }
 

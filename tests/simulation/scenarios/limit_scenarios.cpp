@@ -30,7 +30,8 @@ void passive_node_never_reaches_leader(scripted_cluster& cluster) {
   cluster.kill(passive);
   cluster.cut(leader, passive);
   cluster.start(passive);
-  cluster.wait_until("the best connected node leads", 10200ms,
+  // The relay needs 10 s of steady contact, and is asked every 500 ms.
+  cluster.wait_until("the best connected node leads", 10700ms,
                      [&, relay = other] { return cluster.host(relay).inspect().leads(); });
   cluster.expect(passive, "INCR n", "1", 150ms);
   cluster.wait(5s);

@@ -112,12 +112,13 @@ void proposing_replica_fails(scripted_cluster& cluster) {
       cluster.repair(victim, other);
     cluster.wait(3s);
   }
-  cluster.cut(0, 1, true); // The previous round has left replica a as the chosen one.
-  auto idle = cluster.send(0, "PING");
-  cluster.wait(3s);
-  cluster.send_next(idle, "SET key value");
-  cluster.check(cluster.reply_to(idle, 10ms) == "OK", "a replica that misses the chosen one does not close its session");
-  writes_resume(1, 30ms);
+  cluster.cut(0, 1, true);
+  std::array idle{cluster.send(0, "PING"), cluster.send(1, "PING")};
+  cluster.wait(5s);
+  for (auto connection : idle) {
+    cluster.send_next(connection, "SET key value");
+    cluster.check(cluster.reply_to(connection, 10ms) == "OK", "replicas without a link between them keep their clients");
+  }
   expect_elections(cluster, 0);
 }
 
@@ -203,9 +204,10 @@ void follower_loses_packets(scripted_cluster& cluster) {
 void leader_trickles(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   cluster.context.net->uplink_of(leader).bytes_per_second = 800'000;
-  cluster.send(passive, set_command("large", 8 * megabyte));
+  auto large = cluster.send(passive, set_command("large", 8 * megabyte));
   cluster.wait(100ms);
   cluster.expect(other, "SET small value", "OK", 9500ms);
+  cluster.reply_to(large, 9700ms); // The new leader may decide the small value first.
   cluster.expect(other, "STRLEN large", "8000000", 100ms);
   cluster.check(cluster.nodes().leader != leader, "another node leads");
   expect_elections(cluster, 2);

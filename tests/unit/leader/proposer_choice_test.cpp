@@ -12,9 +12,9 @@ struct fixture {
   node_id choose() { return subject.choose({1, 2}, now); }
 
   fixture() {
-    subject.on_report(2, false, now);
+    subject.on_report(2, true, now);
     REQUIRE(choose() == 2);
-    subject.on_report(1, false, now);
+    subject.on_report(1, true, now);
   }
 
   proposer_choice subject{milliseconds{500}};
@@ -25,7 +25,7 @@ struct fixture {
 
 TEST_CASE_FIXTURE(fixture, "the proposing replica stays until it has been silent for the timeout") {
   now += milliseconds{500};
-  subject.on_report(1, false, now);
+  subject.on_report(1, true, now);
   CHECK(choose() == 2);
   now += milliseconds{1};
   CHECK(choose() == 1);
@@ -33,9 +33,9 @@ TEST_CASE_FIXTURE(fixture, "the proposing replica stays until it has been silent
   CHECK(choose() == 0);
 }
 
-TEST_CASE_FIXTURE(fixture, "a replica that is catching up, disconnected or no member does not propose") {
-  SUBCASE("catching up") {
-    subject.on_report(2, true, now);
+TEST_CASE_FIXTURE(fixture, "a replica that is not ready, disconnected or no member does not propose") {
+  SUBCASE("not ready") {
+    subject.on_report(2, false, now);
   }
   SUBCASE("disconnected") {
     subject.forget(2);
