@@ -276,15 +276,16 @@ size_t health_probes::failures_tolerated(const configuration& members, const nod
 
 /// Writes the advice for the choice of a replica, and of a source for catching up.
 void health_probes::write_replicas(schema::Health::Builder health, time_point now) const {
-  node_set unusable, slow, leaving, leading;
-  for (auto& [node, replica] : replicas_)
-    if (replica.report && replica.report->getHasLeader())
-      leading.insert(replica.report->getLeader());
+  node_set unusable, slow, leaving;
+  auto reaches_leader = std::ranges::any_of(replicas_, [this](auto& entry) {
+    auto& report = entry.second.report;
+    return report && report->getHasLeader() && (report->getLeader() == self_.id || !links_.is_lost(report->getLeader()));
+  });
   for (auto& [node, replica] : replicas_) {
     auto is_local = node == self_.id;
-    // Such a replica may still answer reads, but it cannot pass writes on. The one on the leading node is only overloaded.
-    auto lacks_leader =
-      replica.slow_rounds >= max_failed_rounds && replica.report && !replica.report->getHasLeader() && !leading.contains(node);
+    // Such a replica may still answer reads, but it cannot pass writes on. If its node reaches the leader, it is only overloaded.
+    auto lacks_leader = replica.slow_rounds >= max_failed_rounds && replica.report && !replica.report->getHasLeader()
+                        && !(is_local && reaches_leader);
     if (links_.is_lost(node) || lacks_leader || (is_quarantined(replica) && (is_local || needs_other_replicas())))
       unusable.insert(node);
     if (replica.slow_rounds >= max_slow_rounds)

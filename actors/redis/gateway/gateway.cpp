@@ -439,6 +439,8 @@ void gateway::on_health(const message<schema::Health>& health) {
     send(other, status_atom_v);
   announce_master();
   extend_timeouts(*health);
+  if (auto leader = health->getLastLeader(); leader != 0 && std::exchange(last_leader_, leader) != leader)
+    answered_ = now; // The replica has waited for the previous leader, and only now repeats its requests.
   replicas_.on_health(health, now - answered_ < options_.times.role_silence());
   for (auto& replica : replicas_.start_latency_probes(now))
     send(replica, replica_selector::make_probe(replica_selector::latency_probe_number));
