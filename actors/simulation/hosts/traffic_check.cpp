@@ -17,7 +17,7 @@ uint64_t hash_of(std::span<const uint64_t> words, uint64_t seed) {
 void traffic_check::on_send(const network::transmission& sent) {
   using namespace schema;
   auto& content = sent.content;
-  if (sent.from == sent.to || lane_of(content) == link_lane::control)
+  if (sent.from == sent.to || sent.is_for_follower || lane_of(content) == link_lane::control)
     return;
   if (part<message<Pvalue>>(content, 1))
     on_pvalue(sent);
