@@ -8,8 +8,15 @@ namespace synod::simulation {
 
 namespace {
 
+constexpr slot_number all_slots = 0; // A leader that names another proposer requests all open proposals again.
+
 uint64_t hash_of(std::span<const uint64_t> words, uint64_t seed) {
   return XXH3_64bits_withSeed(words.data(), words.size_bytes(), seed);
+}
+
+void count_change(auto& requests, uint32_t latest) {
+  if (std::exchange(requests.latest_copy, latest) != latest)
+    ++requests.count;
 }
 
 } // namespace
@@ -23,6 +30,8 @@ void traffic_check::on_send(const network::transmission& sent) {
     on_pvalue(sent);
   else if (auto* resend = part<message<Resend>>(content))
     on_resend(sent, (*resend)->getReminder());
+  else if (auto* leading = part<message<Leading>>(content))
+    count_change(resends_[{sent.to, sent.from, all_slots}], (*leading)->getProposer());
   else if (auto* forwarded = part<message<Request>>(content, 1))
     count({sent.to, 'r', hash_of(forwarded->words(), sent.from)}, sent.value_bytes, sent.value_bytes);
   else if (auto* p1b = part<message<P1b>>(content))
@@ -51,6 +60,8 @@ void traffic_check::on_pvalue(const network::transmission& sent) {
   auto may_be_lost = purpose != p2a_atom::value || !context_.drawn.is_only_slow(); // A leader may refuse a proposal.
   auto requested =
     (may_be_lost ? resends_[{sent.from, sent.to, slot}].count : 0) + std::ranges::count_if(repeated_ranges_, is_repeated);
+  if (auto namings = resends_[{sent.from, sent.to, all_slots}].count; purpose == propose_atom::value && namings > 1)
+    requested += namings - 1;
   if (copies > 1 + requested)
     context_.checks->fail("traffic",
                           fmt::format("node {} sends the {} of slot {} to {} {} times, but only {} further copies have a reason",
@@ -60,11 +71,8 @@ void traffic_check::on_pvalue(const network::transmission& sent) {
 
 /// The answers to all reminders of one copy count as one request.
 void traffic_check::on_resend(const network::transmission& sent, schema::Reminder::Reader reminder) {
-  if (!reminder.isPvalue())
-    return;
-  auto& made = resends_[{sent.to, sent.from, reminder.getPvalue().getSlot()}];
-  if (std::exchange(made.latest_copy, reminder.getCopy()) != reminder.getCopy())
-    ++made.count;
+  if (reminder.isPvalue())
+    count_change(resends_[{sent.to, sent.from, reminder.getPvalue().getSlot()}], reminder.getCopy());
 }
 
 void traffic_check::count(const delivery& value, uint64_t bytes, uint64_t sent_bytes) {
