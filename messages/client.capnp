@@ -157,6 +157,7 @@ struct Subscribe {
   after @1 :Position;
   continues @2 :Bool;        # false for a subscriber's first request, which is answered at once and only from kept notifications.
                              # A later one waits up to a second for a notification, and may use the replica's buffer.
+  isReminder @3 :Bool;       # only asks about the request with this number. The answer is `ahead`, unless that request still waits.
 }
 
 struct Notifications {

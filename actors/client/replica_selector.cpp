@@ -1,5 +1,6 @@
 #include "synod/actors/client/replica_selector.hpp"
 
+#include "synod/actors/role/transfer_watch.hpp"
 #include "synod/messages/status.hpp"
 
 #include <algorithm>
@@ -104,6 +105,11 @@ void replica_selector::on_latency_probe(const caf::strong_actor_ptr& sender, sch
   for (auto& [id, replica] : connected_)
     if (!replies.getRefused() && caf::actor_cast<caf::strong_actor_ptr>(replica) == sender)
       latencies_.on_answer(id, now);
+}
+
+void replica_selector::note_transfer(uint64_t bytes) {
+  if (transfer_watch::is_large(bytes))
+    latencies_.forget_samples(node_);
 }
 
 } // namespace synod

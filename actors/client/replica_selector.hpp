@@ -54,6 +54,8 @@ public:
   /// Call it periodically. Returns the replicas that get a probe with `latency_probe_number` now.
   std::vector<replica_actor> start_latency_probes(time_point now);
   void on_latency_probe(const caf::strong_actor_ptr& sender, schema::QueryReplies::Reader replies, time_point now);
+  /// Call it with the bytes of each value to or from the current replica. A large value delays the probes of any replica.
+  void note_transfer(uint64_t bytes);
 
   /// Returns the current replica, or a null handle if there is none.
   const replica_actor& current() const { return current_; }

@@ -246,6 +246,7 @@ void gateway::reset_connections() {
 
 void gateway::on_command_replies(const message<schema::CommandReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
+  replicas_.note_transfer(replies.size_bytes());
   if (replies->getReplyCount() > 0)
     answered_ = now_ = clock().now();
   if (replies->getSessionEnded() && replies->getSession() == session_.session()) {
@@ -263,6 +264,7 @@ void gateway::on_command_replies(const message<schema::CommandReplies>& replies)
 
 void gateway::on_query_replies(const message<schema::QueryReplies>& replies) {
   replicas_.note_ack_offset(*this, replies->getAckOffset());
+  replicas_.note_transfer(replies.size_bytes());
   if (replies->getNumber() == replica_selector::latency_probe_number)
     return replicas_.on_latency_probe(current_sender(), *replies, clock().now());
   if (replies->getReplyCount() > 0)
@@ -304,6 +306,7 @@ void gateway::request_notifications() {
 }
 
 void gateway::on_notifications(const message<schema::Notifications>& page) {
+  replicas_.note_transfer(page.size_bytes());
   auto progress = listening_.on_page(page);
   if (progress == notification_feed::progress::new_page) {
     request_notifications();
@@ -433,15 +436,17 @@ void gateway::on_replica_lagging() {
 
 void gateway::on_health(const message<schema::Health>& health) {
   auto now = now_ = clock().now();
+  auto previous_leader = masters_.leader();
   masters_.on_health(*health);
   follow_readiness(readiness_.on_health(*health));
   for (auto& [node, other] : gateways_)
     send(other, status_atom_v);
   announce_master();
   extend_timeouts(*health);
-  if (auto leader = health->getLastLeader(); leader != 0 && std::exchange(last_leader_, leader) != leader)
+  if (masters_.leader() != previous_leader)
     answered_ = now; // The replica has waited for the previous leader, and only now repeats its requests.
   replicas_.on_health(health, now - answered_ < options_.times.role_silence());
+  replicas_.note_transfer(session_.bytes_at_replica());
   for (auto& replica : replicas_.start_latency_probes(now))
     send(replica, replica_selector::make_probe(replica_selector::latency_probe_number));
   if (replicas_.must_leave())

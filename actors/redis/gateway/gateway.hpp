@@ -196,7 +196,6 @@ private:
   replica_selector replicas_{options_.node};
   time_point chosen_{};         // when the current replica was chosen
   time_point answered_{};       // its last reply, except to probes
-  node_id last_leader_ = 0;     // of the latest health report
   bool waits_to_leave_ = false; // another one is better, so it gets no further commands
   backoff lagging_backoff_;     // limits how often the gateway leaves a lagging replica
   transfer_watch uploads_;      // a remote replica does not know the requests that are in transit to it

@@ -38,23 +38,26 @@ message<schema::Subscribe> notification_feed::next_request(time_point now) {
   request->setNumber(number_);
   after_->write(request->initAfter());
   request->setContinues(true);
+  request->setIsReminder(sends_++ > 0);
   return request.finish();
 }
 
 notification_feed::progress notification_feed::on_reply(const message<schema::Notifications>& reply) {
   using outcome = schema::Notifications::Outcome;
   if (!is_running() || reply->getNumber() != number_)
-    return progress::none; // The request was repeated, and answered twice.
+    return progress::none; // The reply is for a reminder, or an abandoned request.
   if (reply->getOutcome() == outcome::TRUNCATED || reply->getOutcome() == outcome::UNKNOWN) {
     stop();
     return progress::gap;
   }
+  ++number_;
+  if (std::exchange(sends_, 0) > 1) // The pause before the next request has passed.
+    repeat_at_ = {};
   if (reply->getOutcome() != outcome::DELIVERED)
-    return progress::none; // The request is repeated later.
+    return progress::none;
   if (reply->getPacked().size() > 0)
     queued_bytes_ += queued_.emplace_back(reply).size_bytes();
   after_ = position::of(reply->getNext());
-  ++number_;
   repeat_at_ = {};
   unanswered_ = 0;
   return progress::new_page;

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <deque>
+#include <utility>
 
 namespace synod {
 
@@ -18,7 +19,7 @@ class notification_feed {
 public:
   using time_point = std::chrono::steady_clock::time_point;
 
-  /// A replica answers within a second. After this time, the request is repeated.
+  /// A replica answers within a second. After this time, a reminder asks about the request, because a large page may be slow.
   static constexpr std::chrono::seconds max_silence{2};
   /// The feed keeps running for this time after its last use, because workers wait again and again.
   static constexpr std::chrono::seconds linger_time{30};
@@ -44,7 +45,10 @@ public:
   /// Returns whether the last request had to be repeated.
   bool is_silent() const { return unanswered_ > 1; }
   /// Lets `next_request` repeat the request at once, for another replica.
-  void repeat_request() { repeat_at_ = {}; }
+  void repeat_request() {
+    repeat_at_ = {};
+    sends_ = 0;
+  }
   enum class progress { none, new_page, gap };
   /// Stops the feed at a gap.
   progress on_reply(const message<schema::Notifications>& reply);
@@ -61,7 +65,8 @@ private:
   std::optional<position> after_; // the end of the last page
   uint64_t number_ = 0;           // of the request for that position
   time_point repeat_at_{};
-  unsigned unanswered_ = 0;
+  unsigned sends_ = 0;      // of that request and its reminders
+  unsigned unanswered_ = 0; // requests and reminders since the last page
   time_point needed_at_{};
   std::deque<message<schema::Notifications>> queued_;
   size_t queued_bytes_ = 0;

@@ -37,11 +37,15 @@ message<schema::Notifications> subscribers::add(const caf::strong_actor_ptr& cli
   auto number = request.getNumber();
   auto after = position::of(request.getAfter());
   auto continues = request.getContinues();
+  auto is_same = [&](const waiting_request& earlier) { return earlier.client == client && earlier.number == number; };
+  if (request.getIsReminder()) // The answer travels behind any page, and so reveals a loss.
+    return std::ranges::any_of(waiting_, is_same) ? message<schema::Notifications>{}
+                                                  : reply_with(number, after, {subscribe_outcome::AHEAD, after});
   mark_rare<"notifications: a subscriber asks within a batch">(from.is_in_batch);
   if (!from.is_in_batch)
     if (auto found = from.log.read(after, from.slot_out, continues); has_news(found) || !continues)
       return reply_with(number, after, found);
-  std::erase_if(waiting_, [&](auto& earlier) { return earlier.client == client && earlier.number == number; });
+  std::erase_if(waiting_, is_same);
   if (waiting_.size() >= max_waiting)
     return reply_with(number, after, {subscribe_outcome::REFUSED, after},
                       fmt::format("the replica has {} subscribers already", max_waiting));

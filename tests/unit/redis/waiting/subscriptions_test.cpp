@@ -82,7 +82,7 @@ TEST_CASE_FIXTURE(fixture, "reports take a bounded number of bytes in each tick"
   CHECK(subject.next_report(now));
 }
 
-TEST_CASE_FIXTURE(fixture, "the feed ignores a repeated page, and stops at a gap") {
+TEST_CASE_FIXTURE(fixture, "the feed requests a page again only if it is lost, and stops at a gap") {
   using outcome = schema::Notifications::Outcome;
   using progress = notification_feed::progress;
   auto page_for = [](const message<schema::Subscribe>& request, outcome what) {
@@ -97,7 +97,14 @@ TEST_CASE_FIXTURE(fixture, "the feed ignores a repeated page, and stops at a gap
   };
   notification_feed feed;
   REQUIRE(feed.start({5}, now));
+  CHECK_FALSE(feed.next_request(now)->getIsReminder());
+  CHECK_FALSE(feed.next_request(now));
+  auto reminder = feed.next_request(now += notification_feed::max_silence);
+  CHECK(reminder->getIsReminder());
+  feed.on_reply(page_for(reminder, outcome::AHEAD));
   auto first = feed.next_request(now);
+  CHECK_FALSE(first->getIsReminder());
+  feed.on_reply(page_for(reminder, outcome::AHEAD));
   CHECK_FALSE(feed.next_request(now));
   auto repeated = feed.next_request(now + notification_feed::max_silence);
   CHECK(feed.is_silent());
@@ -106,7 +113,7 @@ TEST_CASE_FIXTURE(fixture, "the feed ignores a repeated page, and stops at a gap
   REQUIRE(feed.front());
   feed.pop();
   CHECK(feed.has_passed({6, 0, 9}));
-  CHECK(feed.on_reply(page_for(repeated, outcome::DELIVERED)) == progress::none);
+  CHECK(feed.on_reply(page_for(repeated, outcome::AHEAD)) == progress::none);
   CHECK_FALSE(feed.front());
   auto next = feed.next_request(now);
   CHECK(next->getAfter().getSlot() == 6);
