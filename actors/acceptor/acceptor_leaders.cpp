@@ -53,14 +53,17 @@ void acceptor::on_ask_received(const message<schema::AskReceived>& question) {
 
 // -- heartbeats and the pre-vote ----------------------------------------------
 
-// The reply does not wait for the disk, so that the leader can tell a slow disk from a lost acceptor.
+// The reply does not wait for the disk, so that the leader can distinguish a slow disk from a lost acceptor. A slow disk also
+// keeps the support for an unfit leader, because a successor that needs this acceptor would wait for the same disk.
 void acceptor::on_heartbeat(const message<schema::Heartbeat>& heartbeat) {
-  support_.on_heartbeat(ballot_of(heartbeat->getBallot()), heartbeat->getIsFit(), environment_->running_time(clock()));
+  auto waits_for_disk = pending_write_time() >= options_.times.ping_interval;
+  support_.on_heartbeat(ballot_of(heartbeat->getBallot()), heartbeat->getIsFit() || waits_for_disk,
+                        environment_->running_time(clock()));
   builder<schema::HeartbeatReply> reply;
   reply->setAcceptor(options_.node);
   write(replies_.durable_ballot(), reply->initBallot());
   reply->setP1bBytes(std::max(p1b_bytes_, accepted_.not_durable_bytes()));
-  reply->setWaitsForDisk(pending_write_time() >= options_.times.ping_interval);
+  reply->setWaitsForDisk(waits_for_disk);
   send(caf::actor_cast<leader_actor>(current_sender()), reply.finish());
   release_pre_vote();
 }
