@@ -156,6 +156,7 @@ struct ProbeRound {
   maxSilentRounds @3 :UInt32; # a peer is lost after so many silent rounds
   isReplicaPaused @4 :Bool;  # the replica of this node is within a long command, or waits for large values
   pausedMs @5 :UInt32;       # how long the commands of this node's clients have waited for such a replica in this round
+  contacts @6 :List(UInt32); # the active nodes that have also received bytes from this node, according to their latest report
 }
 
 struct LastBackup {

@@ -101,6 +101,8 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
   auto round = health->initRound();
   round.setNode(self_.id);
   write_nodes(active, round.initActiveNodes(static_cast<unsigned>(active.size())));
+  auto contacts = links_.contacts();
+  write_nodes(contacts, round.initContacts(static_cast<unsigned>(contacts.size())));
   round.setCountsSilence(members.quorum().satisfied_by(active));
   round.setMaxSilentRounds(links_.max_silent_rounds());
   count_pauses(active, *health, now);

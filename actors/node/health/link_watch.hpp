@@ -53,6 +53,14 @@ public:
         found.insert(node);
     return found;
   }
+  /// Returns the nodes with which bytes have passed in both directions in the latest round.
+  node_set contacts() const {
+    node_set found;
+    for (auto& [node, link] : links_)
+      if (link.silent_rounds == 0 && link.one_way_rounds == 0)
+        found.insert(node);
+    return found;
+  }
   unsigned max_silent_rounds() const { return max_silent_rounds_; }
 
 private:

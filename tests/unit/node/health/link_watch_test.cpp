@@ -11,6 +11,7 @@ TEST_CASE("a peer is lost while bytes are missing in either direction") {
   for (unsigned i = 1; i <= 100; ++i) {
     subject.end_round({1, 2});
     CHECK_FALSE(subject.is_lost(1));
+    CHECK(subject.contacts() == node_set{1});
     CHECK(subject.is_lost(2) == (i >= 5));
     CHECK(subject.is_lost(3) == (i >= 5));
     CHECK(subject.is_lost(4) == (i + 1 >= link_watch::startup_rounds));
