@@ -46,6 +46,7 @@ struct Performed {
   isCatchingUp @12 :Bool;    # the replica sends new sessions to other replicas
   isPaused @13 :Bool;        # the replica is within a long command
   awaitsTransfer @14 :Bool;  # commands wait for large values in transit
+  isStalled @15 :Bool;       # its proposals are undecided, and the allowance for these values has passed
 }
 
 struct Raise {

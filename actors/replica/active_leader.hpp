@@ -32,6 +32,7 @@ public:
 
   /// Returns the replica that a leader without a local replica has chosen to propose, or 0.
   node_id chosen_proposer() const { return chosen_; }
+  /// Returns whether the active leader has named a replica, even one that this node cannot reach.
   bool names_proposer() const { return named_by_ == adopted_ && named_ != 0; }
   /// Returns the chosen replica, or else the one on the active leader's node. Returns null if it is not connected.
   const auto* proposer(const peers<replica_actor>& replicas) const {

@@ -438,17 +438,22 @@ void replica::on_leading(const message<schema::Leading>& leading) {
 void replica::on_heartbeat(const message<schema::Heartbeat>& heartbeat) {
   leader_.on_heartbeat(*heartbeat, clock().now());
   auto& members = execution_->members();
-  if (!members.empty() && !members.latest().replicas().contains(heartbeat->getBallot().getLeader()))
+  if (!members.empty() && !members.latest().replicas().contains(heartbeat->getBallot().getLeader())) {
     progress_.repeat(progress_reports::news::progress); // Such a leader chooses a proposer among the replicas that report.
+    report_performed();
+  }
 }
 
 /// Switches to another proposing replica under the same ballot. The previous one may have left holes from slot_out on.
-void replica::follow_proposer() {
+/// Returns whether it has switched, and has therefore sent all requests again.
+bool replica::follow_proposer() {
   auto proposer = [this] { return proposes() ? options_.node : leader_.chosen_proposer(); };
   auto before = proposer();
   leader_.update_proposer(replicas_, catch_up_.lost());
-  if (proposer() != before)
-    restart_requests(slot_out(), "the leader's choice of a proposer has changed, or cannot be reached");
+  if (proposer() == before)
+    return false;
+  restart_requests(slot_out(), "the leader's choice of a proposer has changed, or cannot be reached");
+  return true;
 }
 
 /// Switches to the leader of a higher ballot, which has proposals below `free_slot`. Sends all requests again, because the
@@ -458,6 +463,7 @@ void replica::on_ballot(ballot active, slot_number free_slot) {
     return; // The usual case: the leader has not changed.
   mark_rare<"replica: the leader changes while a command is paused">(execution_->is_paused());
   stamps_.forget_raise();
+  catch_up_.on_new_leader();
   leader_.update_proposer(replicas_, catch_up_.lost());
   restart_requests(std::max(slot_out(), free_slot), "a new leader is active");
 }

@@ -147,7 +147,7 @@ private:
 
   void on_leading(const message<schema::Leading>& leading);
   void on_heartbeat(const message<schema::Heartbeat>& heartbeat);
-  void follow_proposer();
+  bool follow_proposer();
   void on_ballot(ballot active, slot_number free_slot);
   void restart_requests(slot_number slot_in, const char* reason);
 

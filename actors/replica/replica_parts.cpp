@@ -1,6 +1,7 @@
 // Part of class replica: sends the messages, and runs the disk jobs and timers, that its parts ask for.
 #include "synod/actors/replica/replica.hpp"
 #include "synod/actors/role/error_text.hpp"
+#include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -58,7 +59,12 @@ void replica::on_health(const message<schema::Health>& health) {
   node_set lost;
   for (auto node : health->getLostNodes())
     lost.insert(node);
+  node_set silent;
+  for (auto node : connected_acceptors_)
+    if (!lists_node(health->getRound().getContacts(), node))
+      silent.insert(node);
   catch_up_.set_lost(std::move(lost));
+  catch_up_.set_silent(std::move(silent));
   follow_proposer();
   transfers_.update(transit_bytes(0, now), slot_out(), now);
   if (transfers_.excuses_delay(now))
@@ -400,8 +406,8 @@ void replica::on_peer(const peer& change) {
     replicas_.renew(change);
     comparison_.on_peer(change.node);
     report_digest();
-    follow_proposer();
-    if (auto* to = leader_.proposer(replicas_); to && to->node == change.node) { // Requests on the old connection may be lost.
+    auto* to = follow_proposer() ? nullptr : leader_.proposer(replicas_);
+    if (to && to->node == change.node) { // Requests on the old connection may be lost.
       request_service_.requeue(next_cids_known());
       send_requests();
     }
@@ -470,6 +476,8 @@ message<schema::Performed> replica::progress_report() const {
   auto is_working = execution_->is_timed() ? execution_->is_in_batch() : execution_->is_paused();
   performed->setIsPaused(is_working || snapshots_.delays_writes());
   performed->setAwaitsTransfer(transfers_.excuses_delay(now));
+  performed->setIsStalled(proposer_.in_flight() > 0 && !decisions_.has(slot_out())
+                          && transfers_.is_stalled(now, options_.times.min_timeout));
   performed->setIsBehind(catch_up_.is_behind(gap(), now));
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());

@@ -132,7 +132,8 @@ void request_service::close_silent_sessions(schema::ProbeRound::Reader round, bo
 
 /// The gateway may repeat its Open at this replica. Without this knowledge, it would have to disconnect all its clients.
 void request_service::note_continued(uint64_t session) {
-  std::erase_if(continued_, [this](auto id) { return !execution_.sessions().known(id); });
+  if (continued_.size() > 2 * execution_.sessions().size())
+    std::erase_if(continued_, [this](auto id) { return !execution_.sessions().known(id); });
   continued_.insert(session);
 }
 

@@ -24,6 +24,10 @@ public:
   }
 
   bool excuses_delay(time_point now) const { return is_large(bytes_) && now - progress_at_ < timing::allowance(bytes_); }
+  /// Returns whether large values have needed `timeout` beyond their allowance.
+  bool is_stalled(time_point now, timing::milliseconds timeout) const {
+    return is_large(bytes_) && !excuses_delay(now - timeout);
+  }
 
 private:
   uint64_t bytes_ = 0;

@@ -12,6 +12,14 @@ constexpr uint32_t max_failed_attempts = 8;
 constexpr slot_number max_normal_gap = 256;  // slots; a larger gap counts as lagging, even with a larger WINDOW
 constexpr slot_number min_leader_range = 64; // slots; a replica can store this many decisions, even with a smaller WINDOW
 
+node_set without(const node_set& nodes, const node_set& removed) {
+  node_set rest;
+  for (auto node : nodes)
+    if (!removed.contains(node))
+      rest.insert(node);
+  return rest;
+}
+
 } // namespace
 
 catch_up::catch_up(configurations members, uint64_t window, node_id here, event_reporter events)
@@ -44,12 +52,16 @@ void catch_up::on_leading(slot_number decided_below) {
   awaits_leading_ = false;
 }
 
+void catch_up::on_new_leader() {
+  learner_.forget();
+  inconclusive_at_ = leader_asked_below_ = 0;
+  asked_leader_ = false;
+  failed_attempts_ = 0;
+  retry_ = backoff{first_learn_pause, last_learn_pause};
+}
+
 node_set catch_up::reachable(const node_set& nodes) const {
-  node_set found;
-  for (auto node : nodes)
-    if (!lost_.contains(node))
-      found.insert(node);
-  return found;
+  return without(nodes, lost_);
 }
 
 /// Returns whether the slot needs no request. A vote under the fit leader's ballot proves that this leader has started a
@@ -77,8 +89,11 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
     failed_attempts_ = stranded_ = 0;
     return {};
   }
-  if (!retry_.due(now) || requests_.awaits_reply(lost_) || (fit_leader_ && awaits_leading_))
+  if (!retry_.due(now) || requests_.awaits_reply(silent_) || requests_.awaits_values(lost_) || (fit_leader_ && awaits_leading_))
     return {};
+  if (slot_out == asked_at_ && slot_out < target && requests_.awaits_reply({})) // Only silent acceptors have not replied.
+    if (auto request = ask_leader_if_inconclusive(slot_out, target, connected); request.leader_below > 0)
+      return request;
   retry_.tried(now);
   stranded_ = has_quorum(connected, slot_out) ? 0 : stranded_ + 1;
   if (failed_attempts_ >= max_failed_attempts) // The acceptors that chose the value may have left the cluster.
@@ -108,6 +123,7 @@ catch_up::plan catch_up::ask_leader(slot_number slot_out, slot_number target) {
 
 catch_up::plan catch_up::on_acceptor(node_id acceptor, slot_number slot_out, const node_set& connected) {
   requests_.forget(acceptor);
+  silent_ = without(silent_, {acceptor});
   failed_attempts_ = stranded_ = 0; // Earlier attempts could not ask this acceptor.
   retry_ = backoff{first_learn_pause, last_learn_pause};
   return has_reply_ ? plan{} : ask(slot_out, connected);
@@ -173,8 +189,14 @@ catch_up::plan catch_up::on_no_progress(slot_number slot_out, slot_number target
     return {};
   if (auto next = slot_out == asked_at_ ? ask(slot_out, connected) : plan{}; !next.acceptors.empty())
     return next;
+  return ask_leader_if_inconclusive(slot_out, target, connected);
+}
+
+/// Asks once for each slot and leader, if the ballots of all answering acceptors prove no value chosen.
+catch_up::plan catch_up::ask_leader_if_inconclusive(slot_number slot_out, slot_number target, const node_set& connected) {
+  auto answering = without(connected, silent_);
   if (needs_snapshot(slot_out) || slot_out < leader_asked_below_ || inconclusive_at_ == slot_out
-      || !has_quorum(connected, slot_out) || !learner_.is_inconclusive(connected, slot_out < decided_below_))
+      || !has_quorum(answering, slot_out) || !learner_.is_inconclusive(answering, slot_out < decided_below_))
     return {};
   inconclusive_at_ = slot_out;
   return ask_leader(slot_out, target);

@@ -74,6 +74,11 @@ public:
   void on_leading(slot_number decided_below);
   /// Sets the nodes whose links are open but lost (link_watch.hpp).
   void set_lost(node_set nodes) { lost_ = std::move(nodes); }
+  /// Sets the acceptors that were silent in the latest round. Their ballots are not awaited, because a failed leader's acceptor
+  /// would delay the other replicas until it counts as lost.
+  void set_silent(node_set acceptors) { silent_ = std::move(acceptors); }
+  /// Call when another leader is active. It has not received the earlier DecideAgain, and may have proposed the missing slots.
+  void on_new_leader();
   const node_set& lost() const { return lost_; }
   /// Returns the nodes that are not lost.
   node_set reachable(const node_set& nodes) const;
@@ -123,6 +128,7 @@ private:
   std::optional<node_id> best_source(const node_set& connected) const;
   plan ask(slot_number slot_out, const node_set& connected);
   plan ask_leader(slot_number slot_out, slot_number target);
+  plan ask_leader_if_inconclusive(slot_number slot_out, slot_number target, const node_set& connected);
 
   configurations members_;
   node_id here_;
@@ -144,11 +150,12 @@ private:
   slot_number leader_asked_from_ = 0;  // start of the range that the leader is deciding
   slot_number leader_asked_below_ = 0; // end of that range
   slot_number stepwise_below_ = 0;     // below this slot, a range has at most WINDOW slots
-  slot_number inconclusive_at_ = 0;    // slot_out when `on_no_progress` last asked the leader
+  slot_number inconclusive_at_ = 0;    // slot_out when `ask_leader_if_inconclusive` last did so
   slot_number asked_at_ = 0;           // slot_out when the acceptors were last asked
   slot_number busy_at_ = 0;
   size_t reply_bytes_ = min_reply_bytes;
   node_set lost_;
+  node_set silent_;
   std::optional<ballot> fit_leader_;
   slot_number announced_below_ = 1; // by Leading
   bool awaits_leading_ = false;     // no Leading has arrived since the last DecideAgain, so values may fill the leader's link

@@ -65,6 +65,16 @@ void leader_loses_power(scripted_cluster& cluster) {
   }
 }
 
+// Only the silent acceptor could complete the proof that the missed slots are chosen.
+void follower_misses_last_slots(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.cut(leader, passive);
+  for (auto* count : {"1", "2", "3"})
+    cluster.expect(leader, "INCR n", count, 100ms);
+  cluster.cut_power(leader);
+  cluster.expect(passive, "INCR n", "4", 950ms);
+}
+
 void leader_is_stopped(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   auto write = cluster.send(other, "INCR n");
@@ -120,6 +130,8 @@ constexpr scenario all_failover_scenarios[] = {
    leader_is_killed},
   {"leader-loses-power", "writes resume within 850 ms after a leader has become silent, and do not stop again",
    leader_loses_power},
+  {"follower-misses-last-slots", "a node that lacks the last slots of a silent leader serves within 950 ms",
+   follower_misses_last_slots},
   {"leader-is-stopped", "after SIGTERM, the leader hands over and no write waits for more than 30 ms", leader_is_stopped},
   {"passive-node-restarts", "a restarted passive node serves within 400 ms, and causes no election", passive_node_restarts},
   {"passive-node-freezes", "a frozen passive node delays a read by at most 15 ms", passive_node_freezes},

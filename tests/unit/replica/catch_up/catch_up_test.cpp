@@ -273,6 +273,7 @@ TEST_CASE_FIXTURE(fixture, "a slow source of values is kept, and only a lost or 
   CHECK_FALSE(subject.needs_snapshot(1));
   SUBCASE("lost") {
     subject.set_lost({0});
+    subject.set_silent({0});
     CHECK(source(after_a_second()) == 2);
   }
   SUBCASE("reconnected") {
