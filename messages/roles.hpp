@@ -223,6 +223,7 @@ using leader_actor =
                      caf::reacts_to<message<schema::PreVote>>,                        // from an acceptor
                      caf::reacts_to<message<schema::Ping>>,                           // from another leader
                      caf::reacts_to<message<schema::TakeOver>>,                       // from another leader
+                     caf::reacts_to<message<schema::Health>>,                         // from its node, after each round
                      caf::reacts_to<lead_atom>,                                       // from its node, for an operator
                      caf::reacts_to<message<schema::Pong>>,                           // from another leader
                      caf::replies_to<caf::close_atom>::with<caf::ok_atom>,            // from its node, before a clean stop

@@ -39,6 +39,8 @@ void failure_detector::on_higher_ballot(ballot reported, time_point now) {
 
 void failure_detector::on_pong(schema::Pong::Reader pong, time_point now) {
   auto reported = ballot_of(pong.getBallot());
+  if (watched_ && pong.getNode() == watched_->leader)
+    max_deadline_ = {};
   if (reported > watched_.value_or(ballot{}) && reported.leader != self_)
     watch(reported, now);
   if (reported != watched_ || reported.leader != pong.getNode())
@@ -48,10 +50,16 @@ void failure_detector::on_pong(schema::Pong::Reader pong, time_point now) {
   is_stalled_ = pong.getFitness() == schema::Fitness::STALLED;
 }
 
+void failure_detector::on_bytes(node_id node, time_point start) {
+  if (watched_ && node == watched_->leader && node != self_)
+    deadline_ = std::max(deadline_, std::min(start + timeout_, max_deadline_));
+}
+
 void failure_detector::watch(ballot highest, time_point now) {
   watched_ = std::max(highest, watched_.value_or(ballot{}));
   is_stalled_ = false;
   deadline_ = now + timeout_ + jitter();
+  max_deadline_ = now + times_.role_silence();
   turn_.reset();
 }
 

@@ -18,6 +18,8 @@ namespace synod {
 ///
 /// - Each pong in which that leader is fit restarts a timeout with jitter. The timeout grows by half when this leader is
 ///   preempted in a conflict. It shrinks with each decision, and slowly during time without conflicts.
+/// - On a full link, a pong waits for bytes that it cannot overtake. Those bytes restart the timeout too, until a pong arrives or
+///   `timing::role_silence` has passed.
 /// - After a closed connection, the leaders suspect it in the order of their ids: the first one at once, and each further one a
 ///   ping interval later.
 class failure_detector {
@@ -45,6 +47,8 @@ public:
   /// This leader is already passive. Watches the ballot if it is the highest, and does not increase the timeout.
   void on_higher_ballot(ballot reported, time_point now);
   void on_pong(schema::Pong::Reader pong, time_point now);
+  /// Bytes have passed to and from `node` since `start`.
+  void on_bytes(node_id node, time_point start);
   void on_decisions(uint64_t count);
   /// Undoes the increase of the timeout that this ballot caused, because its election was no conflict.
   void on_planned(ballot by);
@@ -75,6 +79,7 @@ private:
   time_point last_contact_{};
   time_point alive_until_{};
   time_point deadline_{};
+  time_point max_deadline_{};      // for `on_bytes`
   std::optional<time_point> turn_; // set when the connection with the watched leader closes
 };
 

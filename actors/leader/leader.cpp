@@ -43,7 +43,7 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options s
 leader::behavior_type leader::make_behavior() {
   install_error_handlers(*this, environment_);
   detector_.start(options_.first, running_time());
-  delayed_send(this, tick_interval, tick_atom_v);
+  delayed_send(this, options_.times.leader_tick(), tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
@@ -69,6 +69,7 @@ leader::behavior_type leader::make_behavior() {
     [this](const message<schema::Ping>& ping) { on_ping(*ping); },
     [this](const message<schema::Pong>& pong) { on_pong(pong); },
     [this](const message<schema::TakeOver>& request) { on_take_over(request); },
+    [this](const message<schema::Health>& health) { on_health(*health); },
     [this](lead_atom) { on_lead(); },
     [this](caf::close_atom) { return on_retire(); },
     [this](later_atom) { on_deferral_timer(); },
@@ -369,7 +370,7 @@ void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
   if (report->getNode() == options_.node)
     transfer_.set_local_progress(below, report->getIsPaused());
-  proposer_.on_report(report->getNode(), !report->getIsCatchingUp() && !report->getQuarantined(), running_time());
+  judge_proposer(*report);
   auto list = report->getConfigurations().getList();
   if (list.size() == 0)
     return events_.ignored("Performed", "it contains no configuration", {{"replica", node_ref{report->getNode()}}});

@@ -85,8 +85,6 @@ public:
 private:
   using time_point = caf::actor_clock::time_point;
 
-  static constexpr std::chrono::milliseconds tick_interval{50};
-
   enum class open_requests { keep, remind }; // the unanswered p1a's and p2a's
 
   struct running_scout {
@@ -190,6 +188,7 @@ private:
 
   void send_heartbeats();
   void on_heartbeat_reply(const message<schema::HeartbeatReply>& reply);
+  void on_health(schema::Health::Reader health);
   void update_fitness();
   void log_fitness(const active& leading);
   /// Returns whether a quorum of acceptors answers the heartbeats.
@@ -244,6 +243,7 @@ private:
   void check_wall_clock(time_point now);
   void tick_while_active(active& leading, time_point now);
   void send_leading(const active& leading);
+  void judge_proposer(schema::Performed::Reader report);
   void on_peer(const peer& change);
   void on_leader_peer(const peer& change);
   /// Passes a new view to all scouts and commanders.

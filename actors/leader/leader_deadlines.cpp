@@ -12,11 +12,20 @@ void leader_deadlines::on_reply(schema::HeartbeatReply::Reader reply) {
     known->second = {std::nullopt, std::min<uint64_t>(reply.getP1bBytes(), message_limit_bytes), reply.getWaitsForDisk()};
 }
 
+void leader_deadlines::on_bytes(node_id node, time_point start) {
+  if (auto known = acceptors_.find(node); known != acceptors_.end())
+    known->second.bytes_at = start;
+}
+
 node_set leader_deadlines::answering(const peer_view& view, time_point now) const {
+  auto is_in_time = [&](const acceptor_state& state) {
+    auto asked_at = state.asked_at.value_or(now);
+    return now - std::max(asked_at, state.bytes_at) < times_.min_timeout && now - asked_at < times_.role_silence();
+  };
   node_set found;
   for (auto& connected : view.acceptors) {
     auto known = acceptors_.find(connected.node);
-    if (known == acceptors_.end() || now - known->second.asked_at.value_or(now) < times_.min_timeout)
+    if (known == acceptors_.end() || is_in_time(known->second))
       found.insert(connected.node);
   }
   return found;

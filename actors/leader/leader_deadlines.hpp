@@ -12,7 +12,7 @@ namespace synod {
 /// Judges whether the leader of one ballot is *fit*. An unfit leader continues its work, but others may replace it.
 ///
 /// - Contact: a quorum answers heartbeats within `min-timeout`, and a replica is connected. Heartbeats overtake values and
-///   need no disk, so sizes never extend this deadline.
+///   need no disk, so sizes never extend this deadline. Other bytes replace a late answer, for at most `timing::role_silence`.
 /// - Progress: the next decision, or the next chunk of a p1b, arrives within a timeout and `timing::allowance` for the bytes in
 ///   flight. Flow control bounds these bytes. The deadline restarts while every quorum waits for a disk, because no other
 ///   leader would be faster.
@@ -38,10 +38,12 @@ public:
 
   void on_heartbeat_sent(node_id acceptor, time_point now);
   void on_reply(schema::HeartbeatReply::Reader reply);
+  /// Bytes have passed to and from `node` since `start`.
+  void on_bytes(node_id node, time_point start);
   /// Call when the acceptor connects or disconnects.
   void forget(node_id acceptor) { acceptors_.erase(acceptor); }
 
-  /// Returns the connected acceptors that have left no heartbeat unanswered for `min-timeout`.
+  /// Returns the connected acceptors that meet the deadline for contact.
   node_set answering(const peer_view& view, time_point now) const;
   /// Call on every tick, because the allowance is for the most bytes that were in flight since the latest progress.
   schema::Fitness assess(const peer_view& view, const task& work, time_point now);
@@ -51,6 +53,7 @@ private:
     std::optional<time_point> asked_at; // the first heartbeat after the latest reply
     uint64_t p1b_bytes = 0;
     bool waits_for_disk = false;
+    time_point bytes_at{};
   };
 
   bool is_stalled(const peer_view& view, const node_set& answering, const task& work, time_point now);

@@ -36,6 +36,15 @@ void leader::on_heartbeat_reply(const message<schema::HeartbeatReply>& reply) {
     on_preempted(promised);
 }
 
+// Health: the node has completed a round. Its bytes may all have arrived at the start, so a crash is noticed no later.
+void leader::on_health(schema::Health::Reader health) {
+  auto start = running_time() - timing::probe_interval;
+  for (auto node : health.getRound().getContacts()) {
+    detector_.on_bytes(node, start);
+    deadlines_.on_bytes(node, start);
+  }
+}
+
 void leader::update_fitness() {
   auto now = running_time();
   leader_deadlines::task work{};

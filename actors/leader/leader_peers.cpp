@@ -1,6 +1,8 @@
 // Part of class leader: connects the additions to the paper with the acceptors, the replicas and the timer.
 #include "synod/actors/leader/leader.hpp"
 
+#include "synod/actors/role/transfer_watch.hpp"
+
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
@@ -16,13 +18,13 @@ std::optional<cluster_clock::interval> leader::cluster_time() {
 // -- peers and timer ----------------------------------------------------------
 
 void leader::on_tick() {
-  delayed_send(this, tick_interval, tick_atom_v);
+  delayed_send(this, options_.times.leader_tick(), tick_atom_v);
   auto now = running_time();
   send_acks(*this, acks_, options_.node);
   peers_->acceptors.ask_for_late_acks(*this, now);
   peers_->replicas.ask_for_late_acks(*this, now);
   if (leads() || detector_.watched_is_alive(now))
-    detector_.on_quiet_time(tick_interval);
+    detector_.on_quiet_time(options_.times.leader_tick());
   check_wall_clock(clock().now());
   update_fitness();
   if (auto* running = find_scout(scouts_); running && running->take_retry(now))
@@ -81,6 +83,20 @@ void leader::send_leading(const active& leading) {
   auto report = built.finish();
   for (auto& to : peers_->replicas)
     send(to.handle, report);
+}
+
+/// An idle leader misses no deadline for progress, so it applies that deadline to the values to and from the replica instead.
+void leader::judge_proposer(schema::Performed::Reader report) {
+  auto* replica = peers_->replicas.find(report.getNode());
+  if (!replica)
+    return;
+  auto now = running_time();
+  proposer_.on_report(replica->node, !report.getIsCatchingUp() && !report.getQuarantined(), now);
+  auto* leading = std::get_if<active>(&state_);
+  auto bytes = replica->flow->unacknowledged_bytes();
+  if (leading && leading->proposals.empty() && (report.getIsStalled() || transfer_watch::is_large(bytes))
+      && now - leading->decided_at > options_.times.min_timeout + timing::allowance(bytes))
+    proposer_.on_stalled(replica->node, now);
 }
 
 // Alive: replicas that reach this leader may have no link with each other, and no takeover would join them.

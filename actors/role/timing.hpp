@@ -22,6 +22,11 @@ struct timing {
 
   // -- leaders
 
+  /// Returns the interval of a leader's timer: at most 50 ms, and a whole fraction of the ping interval, so no heartbeat is late.
+  constexpr milliseconds leader_tick() const {
+    auto ticks = (ping_interval.count() + 49) / 50;
+    return milliseconds{(ping_interval.count() + ticks - 1) / ticks};
+  }
   /// Returns for how long a heartbeat proves that its sender is alive. An acceptor agrees to no election in that time.
   constexpr milliseconds support() const { return 3 * min_timeout / 5; }
   /// Returns the pause between two pongs that interrupts the contact between two leaders.
@@ -40,7 +45,7 @@ struct timing {
 
   /// Returns the least time between takeover number `count`, from 1, and the next one.
   static constexpr std::chrono::minutes takeover_pause(unsigned count) {
-    return std::chrono::minutes{std::min(1 << (count - 1), 10)};
+    return std::chrono::minutes{count <= 4 ? 1 << (count - 1) : 10};
   }
   /// The count of takeovers restarts after this time without a takeover.
   static constexpr std::chrono::minutes takeover_memory{20};
@@ -54,6 +59,7 @@ struct timing {
   constexpr milliseconds node_silence() const { return std::max(2 * min_timeout, 5 * probe_interval); }
   constexpr unsigned silent_rounds() const { return static_cast<unsigned>(node_silence() / probe_interval); }
   /// Returns the silence after which a replica has no leader, and a gateway no answering replica. This time covers an election.
+  /// Leaders wait that long for a pong or for the answer to a heartbeat, but only while other bytes arrive.
   constexpr milliseconds role_silence() const { return node_silence() + 5 * probe_interval; }
   /// Returns for how long the answer to a probe keeps a node ready, from the moment when the probe was sent.
   constexpr milliseconds probe_lifetime() const { return role_silence() + 2 * probe_interval; }

@@ -74,8 +74,9 @@ void node_health::on_probe_timer() {
     active.insert(other);
   auto judged = probes_.end_round(members_.known().all().latest(), active, now);
   links_.send_to_peers(judged);
-  if (auto replica = role("replica"))
-    caf::anon_send(replica, judged);
+  for (auto* name : {"replica", "leader"})
+    if (auto local = role(name))
+      caf::anon_send(local, judged);
   report(judged);
 }
 

@@ -15,7 +15,7 @@ uint64_t hash_of(std::span<const uint64_t> words, uint64_t seed) {
 }
 
 void count_change(auto& requests, uint32_t latest) {
-  if (std::exchange(requests.latest_copy, latest) != latest)
+  if (std::exchange(requests.latest, latest) != latest)
     ++requests.count;
 }
 

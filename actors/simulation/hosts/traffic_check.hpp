@@ -27,7 +27,7 @@ private:
 
   struct requests {
     unsigned count = 0;
-    std::optional<uint32_t> latest_copy;
+    std::optional<uint32_t> latest; // the copy that was requested, or the proposer that was named
   };
 
   void on_pvalue(const network::transmission& sent);

@@ -182,6 +182,19 @@ void one_disk_freezes(scripted_cluster& cluster) {
   expect_elections(cluster, 0);
 }
 
+// The leader misses its deadline, and cannot know that no other leader reaches the third acceptor.
+void needed_disk_is_slow(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.kill(other);
+  for (auto victim : {leader, passive}) {
+    cluster.host(victim).disk_jobs.log_bytes_per_second = 40'000;
+    cluster.expect(leader, set_command("key", 100'000), "OK", 3s);
+    cluster.host(victim).disk_jobs.log_bytes_per_second = 0;
+    cluster.wait(2s);
+  }
+  expect_elections(cluster, 0);
+}
+
 // -- bad links --------------------------------------------------------------------
 
 // With a fifth of the packets lost, each stream stalls for TCP's timeouts, which double.
@@ -213,6 +226,43 @@ void leader_trickles(scripted_cluster& cluster) {
   expect_elections(cluster, 2);
 }
 
+// The first replica that reports to the leader proposes, so each replica gets the fault.
+void proposing_replica_trickles(scripted_cluster& cluster) {
+  for (node slow : {0, 1}) {
+    cluster.context.net->uplink_of(slow).bytes_per_second = 400'000;
+    auto large = cluster.send(1 - slow, set_command("large", 6 * megabyte));
+    cluster.wait(100ms);
+    cluster.expect(1 - slow, "SET small value", "OK", 7700ms);
+    cluster.check(cluster.reply_to(large, 100ms) == "OK", "the large command succeeds");
+    cluster.context.net->uplink_of(slow).bytes_per_second = gbit_1;
+    cluster.wait(61s);
+  }
+  expect_elections(cluster, 0);
+}
+
+// The message travels in pages of 1 MiB. They delay the probes, so that the other replicas seem to answer faster.
+void large_message_reaches_gateway(scripted_cluster& cluster) {
+  constexpr node gateway = 3;
+  auto subscriber = cluster.send(gateway, "SUBSCRIBE news");
+  cluster.wait(1s);
+  for (node from : {0, 1, 2})
+    cluster.context.net->between(from, gateway).bytes_per_second = 1'200'000;
+  cluster.reply_to(cluster.send(0, "*3\r\n$7\r\nPUBLISH\r\n$4\r\nnews\r\n$6000000\r\n" + std::string(6 * megabyte, 'x')), 1s);
+  cluster.wait(5200ms);
+  cluster.check(cluster.received(subscriber).size() > 6 * megabyte, "the subscriber has the message");
+  cluster.expect(gateway, "SET small value", "OK", 100ms);
+}
+
+// A chunk needs 0.8 s, and the pongs wait for it. Flows that share an uplink can be that unequal.
+void one_link_trickles(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.context.net->between(leader, passive).bytes_per_second = 80'000;
+  send_among_writers(cluster, leader, set_command("large", megabyte), "+OK\r\n", {leader, other}, 300ms);
+  cluster.wait(15s);
+  cluster.expect(passive, "STRLEN large", "1000000", 100ms);
+  expect_elections(cluster, 0);
+}
+
 // Each copy needs 10 s, but the first leader gets only 4.5 s. Each election queues further copies.
 void all_links_trickle(scripted_cluster& cluster) {
   cluster.set_bandwidth(400'000);
@@ -239,9 +289,19 @@ constexpr scenario all_slow_scenarios[] = {
   {"all-disks-are-slow", "disks of 20 MB/s under writers of 4 MB cause no election, and the status names them",
    all_disks_are_slow},
   {"one-disk-freezes", "one frozen disk delays writes by at most 300 ms, and causes no election", one_disk_freezes},
+  {"needed-disk-is-slow", "a slow disk causes no election while another node is down", needed_disk_is_slow},
   {"follower-loses-packets", "a follower with a bad link delays the others by at most 300 ms, and causes at most one election",
    follower_loses_packets},
   {"leader-trickles", "a leader that needs 20 s for 8 MB is replaced within 9.5 s", leader_trickles},
+  {"proposing-replica-trickles",
+   "a proposing replica that needs 15 s for 6 MB is replaced within 7.7 s",
+   proposing_replica_trickles,
+   {.full_nodes = 2, .witnesses = 3, .full_nodes_vote = false, .full_nodes_lead = false}},
+  {"large-message-reaches-gateway",
+   "a published message crosses the slow link to a gateway once",
+   large_message_reaches_gateway,
+   {.gateways = 1}},
+  {"one-link-trickles", "a follower whose pongs are late asks for no election while bytes arrive", one_link_trickles},
   {"all-links-trickle", "if all links are too slow, the deadline grows, and the elections stop", all_links_trickle},
 };
 

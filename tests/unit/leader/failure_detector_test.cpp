@@ -46,6 +46,23 @@ TEST_CASE_FIXTURE(fixture, "the first leader becomes a candidate at once, the ot
   CHECK(subject.timed_out(now));
 }
 
+TEST_CASE_FIXTURE(fixture, "bytes from the active leader's node replace its late pong for two seconds, but no unfit pong") {
+  pong(1, of_one, true);
+  now += milliseconds{1000};
+  subject.on_bytes(2, now);
+  CHECK(subject.timed_out(now));
+  subject.on_bytes(1, now);
+  CHECK(time_left() == milliseconds{500});
+  now += milliseconds{900};
+  subject.on_bytes(1, now);
+  CHECK(time_left() == milliseconds{100});
+  pong(1, of_one, true);
+  now += milliseconds{750};
+  pong(1, of_one, false);
+  subject.on_bytes(1, now);
+  CHECK(subject.timed_out(now));
+}
+
 TEST_CASE_FIXTURE(fixture, "a pong of the active leader restarts the timeout") {
   pong(1, of_one, true);
   CHECK(subject.watched() == of_one);

@@ -12,7 +12,7 @@ namespace {
 
 struct fixture {
   /// Node 2 answers each ping for this time.
-  void hear(std::chrono::milliseconds time) {
+  void stay_in_contact(std::chrono::milliseconds time) {
     for (auto end = now + time; now < end; now += 100ms)
       subject.on_pong(2, false, now);
   }
@@ -27,29 +27,29 @@ struct fixture {
 
 TEST_CASE_FIXTURE(fixture, "a relay takes over only for a leader that has answered throughout the silence, or for ten seconds") {
   CHECK_FALSE(accepts(600ms));
-  hear(5s);
+  stay_in_contact(5s);
   CHECK(accepts(600ms));
   now += 300ms;
   CHECK_FALSE(accepts(600ms));
-  hear(500ms);
+  stay_in_contact(500ms);
   CHECK_FALSE(accepts(600ms));
-  hear(9400ms);
+  stay_in_contact(9400ms);
   CHECK_FALSE(accepts(1h));
-  hear(100ms);
+  stay_in_contact(100ms);
   CHECK(accepts(1h));
 }
 
 TEST_CASE_FIXTURE(fixture, "the pause between takeovers doubles from one minute to ten, and restarts after twenty") {
   auto expect_pause = [&](std::chrono::minutes pause) {
     earlier.add(now);
-    hear(pause - 100ms);
+    stay_in_contact(pause - 100ms);
     CHECK_FALSE(accepts(600ms));
-    hear(100ms);
+    stay_in_contact(100ms);
     CHECK(accepts(600ms));
   };
   for (auto pause : {1min, 2min, 4min, 8min, 10min, 10min})
     expect_pause(pause);
-  hear(10min);
+  stay_in_contact(10min);
   expect_pause(1min);
 }
 
