@@ -14,8 +14,11 @@ void election_check::on_send(const network::transmission& sent) {
     return;
   } else if (auto* leading = part<message<Leading>>(sent.content)) {
     on_leading(sent.from, ballot_of((*leading)->getBallot()));
-  } else if (part<message<PreVote>>(sent.content)) {
-    candidates_[sent.to].has_excuse |= spares(sent.from) && !is_calm(); // A paused leader may use it much later.
+  } else if (auto* reply = part<message<HeartbeatReply>>(sent.content)) {
+    if (spares(sent.from) && (*reply)->getWaitsForDisk())
+      slow_disk_at_ = context_.time.now();
+  } else if (part<message<PreVote>>(sent.content)) { // A paused leader may use it much later.
+    candidates_[sent.to].has_excuse |= spares(sent.from) ? !is_calm() : has_slow_disk();
   } else if (auto* request = part<message<TakeOver>>(sent.content)) {
     auto is_transfer = (*request)->getPing().getBallot().getLeader() == (*request)->getPing().getNode();
     (is_transfer ? candidates_[sent.to].has_excuse : candidates_[sent.to].has_takeover_request) = true;
@@ -42,6 +45,11 @@ bool election_check::is_calm() const {
   constexpr std::chrono::seconds min_length{2}; // Restarted nodes have connected, and earlier questions have expired.
   return calm_ && calm_->under == highest_ && context_.time.now() - calm_->since >= min_length && calm_->starts == spared_starts()
          && context_.hosts[calm_->leader]->inspect().leads();
+}
+
+/// A leader that reaches only the spared nodes is then stalled, and a successor with a further acceptor would be faster.
+bool election_check::has_slow_disk() const {
+  return slow_disk_at_ && context_.time.now() - *slow_disk_at_ < timing{}.support();
 }
 
 void election_check::on_election(uint32_t at, ballot under) {

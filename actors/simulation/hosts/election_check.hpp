@@ -25,7 +25,7 @@ private:
     std::optional<ballot> latest;
     unsigned elections = 0;
     // Since its latest election:
-    bool has_excuse = false; // a request of the active leader, or a pre-vote from before the calm
+    bool has_excuse = false; // a request of the active leader, or a pre-vote from before the calm or during a slow disk
     bool has_takeover_request = false;
   };
   /// The time in which one spared leader has been active, and no spared node has restarted.
@@ -41,6 +41,7 @@ private:
   std::optional<uint32_t> spared_starts() const;
   void on_leading(uint32_t from, ballot under);
   bool is_calm() const;
+  bool has_slow_disk() const;
   void on_election(uint32_t at, ballot under);
 
   run_context& context_;
@@ -49,6 +50,7 @@ private:
   ballot highest_;
   std::optional<calm_period> calm_;
   std::optional<duration> takeover_at_;
+  std::optional<duration> slow_disk_at_; // of a spared node
 };
 
 } // namespace synod::simulation

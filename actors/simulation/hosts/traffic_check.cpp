@@ -58,8 +58,9 @@ void traffic_check::on_pvalue(const network::transmission& sent) {
     return;
   auto is_repeated = [slot](auto& range) { return range.first <= slot && slot < range.second; };
   auto may_be_lost = purpose != p2a_atom::value || !context_.drawn.is_only_slow(); // A leader may refuse a proposal.
-  auto requested =
-    (may_be_lost ? resends_[{sent.from, sent.to, slot}].count : 0) + std::ranges::count_if(repeated_ranges_, is_repeated);
+  int64_t resends = may_be_lost ? resends_[{sent.from, sent.to, slot}].count : 0;
+  // Each DecideAgain may start another commander, which numbers its copies from the start.
+  auto requested = (1 + resends) * (1 + std::ranges::count_if(repeated_ranges_, is_repeated)) - 1;
   if (auto namings = resends_[{sent.from, sent.to, all_slots}].count; purpose == propose_atom::value && namings > 1)
     requested += namings - 1;
   if (copies > 1 + requested)
