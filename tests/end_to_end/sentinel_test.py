@@ -58,12 +58,20 @@ def connect(name, settings):
                        password=settings.get("password"), ssl="certificate" in settings, ssl_ca_certs=settings.get("certificate"))
 
 
+def known_masters(name, settings):
+    """A node that was silent resets all connections once, also those that were opened after its return."""
+    try:
+        return connect(name, settings).sentinel_masters()
+    except redis.ConnectionError:
+        return {}
+
+
 def agreed_master(settings):
     """Waits until all nodes know each other and name the same master. Returns its name."""
     named = set()
 
     def all_agree():
-        states = [connect(name, settings).sentinel_masters().get("mymaster", {}) for name in HOSTS]
+        states = [known_masters(name, settings).get("mymaster", {}) for name in HOSTS]
         named.clear()
         named.update(state.get("ip") for state in states)
         return len(named) == 1 and all(state.get("num-other-sentinels") == 2 for state in states)
@@ -145,7 +153,7 @@ def test_libraries_follow_the_new_master_and_lose_no_write(hosts, settings, pyte
             if fault == "cut-off-from-peers":
                 expect_unready(victim, subscribers[victim], settings)
             end(victim)
-            wait_until(lambda: connect(victim, settings).sentinel_masters(), "node %s is ready again" % victim, PATIENCE)
+            wait_until(lambda: known_masters(victim, settings), "node %s is ready again" % victim, PATIENCE)
         for application, seconds in pauses.items():
             print("%s, %s, node %s: longest pause %.2f s, median of %d trials %.2f s" % (
                 application.library, title, fault, max(seconds), len(seconds), statistics.median(seconds)), flush=True)
