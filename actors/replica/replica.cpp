@@ -279,6 +279,8 @@ void replica::on_operator_request(const char* subject, const message<Schema>& co
 
 // RepairLog: a comparison makes every replica write a snapshot. The acceptor repeats its request until its log is truncated.
 void replica::on_repair_log(const message<schema::RepairLog>& request) {
+  if (slot_out() > request->getAbove()) // This replica may have skipped a comparison that the proposing one counts as done.
+    snapshots_.want(request->getAbove() + 1);
   builder<schema::Compare> compare;
   compare->setAbove(request->getAbove());
   on_operator_request("RepairLog", compare.finish());

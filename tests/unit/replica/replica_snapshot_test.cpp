@@ -130,6 +130,17 @@ TEST_CASE_FIXTURE(snapshot_fixture, "a slow disk does not block commands, and ge
   CHECK(number("snapshots taken") >= 1);
 }
 
+TEST_CASE_FIXTURE(snapshot_fixture, "a replica that has passed the slot of a RepairLog needs no comparison for its snapshot") {
+  start();
+  leads(first_ballot);
+  decide_below(3);
+  builder<schema::RepairLog> request;
+  request->setAbove(2);
+  acceptors[0].send(subject, request.finish());
+  pass(milliseconds{1100});
+  CHECK(last_durable(acceptors[0])->getLatest() == 3);
+}
+
 TEST_CASE_FIXTURE(snapshot_fixture, "Durable is repeated every second, and sent when an acceptor connects") {
   start();
   for (auto& acceptor : acceptors)
