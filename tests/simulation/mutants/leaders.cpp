@@ -136,10 +136,11 @@ struct as_promise {
 /// Drops reports of higher ballots, so that an idle leader does not notice that it was preempted.
 struct ignores_higher_ballots {
   std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr&) {
-    auto has_ping = part<message<schema::Ping>>(content) || part<message<schema::TakeOver>>(content);
+    auto is_from_leader =
+      part<message<schema::Ping>>(content) || part<message<schema::Pong>>(content) || part<message<schema::TakeOver>>(content);
     auto* reply = part<message<schema::HeartbeatReply>>(content);
     if (!reply)
-      return self.leads() && has_ping ? std::nullopt : std::optional{content};
+      return self.leads() && is_from_leader ? std::nullopt : std::optional{content};
     builder<schema::HeartbeatReply> without_ballot;
     without_ballot->setAcceptor((*reply)->getAcceptor());
     return caf::make_message(without_ballot.finish());
@@ -296,7 +297,8 @@ std::vector<mutant> wrong_leaders() {
     {"unbounded-backoff", "after an outage, a leader waits as long as the outage has lasted", "recovery",
      with_filter<waits_as_long_as_outage>, "partition"},
     {"timed-copies", "a leader's timer repeats values", "traffic", with_filter<repeats_values>, "narrow"},
-    {"deaf-leader", "an idle active leader ignores higher ballots", "liveness, recovery", with_filter<ignores_higher_ballots>},
+    {"deaf-leader", "an idle active leader ignores higher ballots", "scenario", with_filter<ignores_higher_ballots>, nullptr,
+     nullptr, "idle-leader-steps-down"},
     {"first-chunk", "a scout treats the first chunk of a p1b as the whole reply", "adopted", with_filter<of_p1b<as_last_chunk>>},
     {"counts-refusals", "a scout counts an acceptor's higher ballot as a promise", "adopted", with_filter<of_p1b<as_promise>>},
     {"fills-decided-slots", "a leader proposes no-ops for slots that acceptors omitted as decided", "C2",

@@ -359,8 +359,8 @@ std::vector<mutant> wrong_replicas() {
   return {
     {"applies-across-hole", "a replica skips a gap in the decisions", "R2, R3", filtered<of_decisions<skips_the_hole>>},
     {"performs-another", "a replica performs a value that was not decided", "R3", filtered<of_decisions<empties_some>>},
-    {"replaces-no-session", "a replica keeps a replaced session open", "session-order", filtered<replaces_no_session>,
-     "stall,slow-node,pause,drop,reorder"},
+    {"replaces-no-session", "a replica keeps a replaced session open", "scenario", filtered<replaces_no_session>, nullptr,
+     nullptr, "receipts-outlive-replica"},
     {"keeps-silent-sessions", "a replica keeps the session of an unreachable gateway open", "late commands",
      filtered<drops_all<schema::Health>>},
     {"closes-live-sessions", "a replica closes the sessions of healthy gateways", "scenario", filtered<drops_all<schema::Alive>>,

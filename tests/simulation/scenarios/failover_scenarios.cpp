@@ -75,6 +75,25 @@ void follower_misses_last_slots(scripted_cluster& cluster) {
   cluster.expect(passive, "INCR n", "4", 950ms);
 }
 
+// The old leader gets no further proposal, so no p2b reveals the higher ballot.
+void idle_leader_steps_down(scripted_cluster& cluster) {
+  constexpr scripted_cluster::node first_witness = 2, end = 5;
+  auto old = first_witness;
+  while (!cluster.host(old).inspect().leads())
+    ++old;
+  for (auto other = first_witness; other < end; ++other)
+    if (other != old)
+      cluster.cut(old, other, true);
+  cluster.wait(900ms);
+  cluster.expect(0, "INCR n", "1", 10ms);
+  cluster.check(cluster.host(old).inspect().leads(), "the old leader is still active");
+  for (auto other = first_witness; other < end; ++other)
+    if (other != old)
+      cluster.repair(old, other);
+  cluster.wait(150ms);
+  cluster.check(!cluster.host(old).inspect().leads(), "the old leader is passive");
+}
+
 void leader_is_stopped(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   auto write = cluster.send(other, "INCR n");
@@ -130,6 +149,10 @@ constexpr scenario all_failover_scenarios[] = {
    leader_is_killed},
   {"leader-loses-power", "writes resume within 850 ms after a leader has become silent, and do not stop again",
    leader_loses_power},
+  {"idle-leader-steps-down",
+   "a replaced leader without proposals is passive 150 ms after its links are repaired",
+   idle_leader_steps_down,
+   {.full_nodes = 2, .witnesses = 3, .full_nodes_vote = false, .full_nodes_lead = false}},
   {"follower-misses-last-slots", "a node that lacks the last slots of a silent leader serves within 950 ms",
    follower_misses_last_slots},
   {"leader-is-stopped", "after SIGTERM, the leader hands over and no write waits for more than 30 ms", leader_is_stopped},
