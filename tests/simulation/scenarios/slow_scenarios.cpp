@@ -263,6 +263,19 @@ void one_link_trickles(scripted_cluster& cluster) {
   expect_elections(cluster, 0);
 }
 
+// In some runs, the leader hands over to the node that still lacks the large value.
+void lease_holder_lags(scripted_cluster& cluster) {
+  auto [leader, lagging, other] = cluster.nodes();
+  for (auto from : {leader, other})
+    cluster.context.net->between(from, lagging).bytes_per_second = 1'200'000;
+  cluster.expect(leader, set_command("large", 4 * megabyte), "OK", 300ms);
+  cluster.expect(leader, "SET small value", "OK", 300ms);
+  cluster.terminate(leader);
+  cluster.nodes();
+  cluster.wait(10ms); // A later read would wait for the node's probe, which has started without the lease.
+  cluster.expect(lagging, "STRLEN large", "4000000", 4s);
+}
+
 // Each copy needs 10 s, but the first leader gets only 4.5 s. Each election queues further copies.
 void all_links_trickle(scripted_cluster& cluster) {
   cluster.set_bandwidth(400'000);
@@ -302,6 +315,10 @@ constexpr scenario all_slow_scenarios[] = {
    large_message_reaches_gateway,
    {.gateways = 1}},
   {"one-link-trickles", "a follower whose pongs are late asks for no election while bytes arrive", one_link_trickles},
+  {"lease-holder-lags",
+   "a read under a lease waits for a large value that the new leader's replica lacks",
+   lease_holder_lags,
+   {.options = "[leader]\nlease = \"300ms\""}},
   {"all-links-trickle", "if all links are too slow, the deadline grows, and the elections stop", all_links_trickle},
 };
 
