@@ -445,7 +445,7 @@ void gateway::on_health(const message<schema::Health>& health) {
   extend_timeouts(*health);
   if (masters_.leader() != previous_leader)
     answered_ = now; // The replica has waited for the previous leader, and only now repeats its requests.
-  replicas_.on_health(health, now - answered_ < options_.times.role_silence());
+  replicas_.on_health(health, now - answered_ < options_.request_timeout); // Leaving would fail the commands in flight.
   replicas_.note_transfer(session_.bytes_at_replica());
   for (auto& replica : replicas_.start_latency_probes(now))
     send(replica, replica_selector::make_probe(replica_selector::latency_probe_number));
