@@ -76,9 +76,10 @@ TEST_CASE_FIXTURE(fixture, "the gateway leaves a silent replica only if its node
   in.pass(std::chrono::seconds{20});
   report_health();
   respond(local_replica, 77, 1, "OK");
+  in.pass(std::chrono::seconds{4});
   report_slow();
   CHECK_FALSE(remote_replica->has<message<schema::Request>>());
-  in.pass(std::chrono::seconds{2});
+  in.pass(std::chrono::seconds{1}); // request-timeout
   report_slow();
   open(remote_replica, 70);
 }
