@@ -58,7 +58,7 @@ struct timing {
   /// replica.
   constexpr milliseconds node_silence() const { return std::max(2 * min_timeout, 5 * probe_interval); }
   constexpr unsigned silent_rounds() const { return static_cast<unsigned>(node_silence() / probe_interval); }
-  /// Returns the silence after which a replica has no leader, and a gateway no answering replica. This time covers an election.
+  /// Returns the silence after which a replica has no leader. This time covers an election.
   /// Leaders wait that long for a pong or for the answer to a heartbeat, but only while other bytes arrive.
   constexpr milliseconds role_silence() const { return node_silence() + 5 * probe_interval; }
   /// Returns for how long the answer to a probe keeps a node ready, from the moment when the probe was sent.
