@@ -117,7 +117,7 @@ struct Opened {
     tooMany @3 :Void;        # the session limit is reached
     lagging @5 :Void;        # the replica is lagging and fetches a snapshot; try another replica
   }
-  reason @4 :Text;           # reason for the refusal; empty if the replica's queue is full
+  reason @4 :Text;           # the error for the client, with its code; empty if the replica's queue is full
   continues @6 :Bool;        # the replaced session was open until this one was opened; false if the replica cannot know
 }
 
@@ -130,7 +130,7 @@ struct CommandReplies {
   sessionEnded @4 :Bool;     # the session is unknown or closed, so no further commands of it will be performed
   refused @5 :Bool;          # the replica did not accept the commands; see `reason`
   ackOffset @6 :UInt64;      # flow control; the client returns it in Received
-  reason @7 :Text;           # reason for the refusal; empty if the replica's queue is full
+  reason @7 :Text;           # the error for the client, with its code; empty if the replica's queue is full
   commandTime @8 :UInt16;    # mean microseconds for performing one of the commands; saturates; 0 if short or unknown
 }
 

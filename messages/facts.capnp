@@ -60,6 +60,8 @@ struct ReplicaFacts {
     isQuarantined @13 :Bool; # a majority had another digest
   }
   memorySettings @14 :List(MemorySetting); # empty if the memory limit is unknown
+  latestSnapshot @15 :UInt64; # its slot_out; 0 without a snapshot
+  isLoading @16 :Bool;       # the replica loads a snapshot, so `slotOut` says nothing about its progress
   struct MemorySetting {
     name @0 :Text;           # of a replicated setting of the state machine
     bytes @1 :UInt64;        # its present value

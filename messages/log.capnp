@@ -78,6 +78,7 @@ struct KnownConfigurations {
   initial @0 :Configurations; # the initial configuration; empty if this node joined later
   last @1 :Configurations;   # the latest configurations
   left @2 :Bool;             # the node was removed and has shut down
+  isRestored @3 :Bool;       # synod-ctl restore has created this directory, and no second acceptor has become a member
 }
 
 struct Incarnation {

@@ -12,7 +12,7 @@ enum Standing {
   # Whether the roles of a node run, or why the node waits (admission.hpp).
   running @0;
   empty @1;                  # the node has no data
-  emptyMayNotFound @2;       # likewise, but it has belonged to a cluster, or its cluster file has may-found = false
+  emptyMayNotFound @2;       # likewise, but it has belonged to a cluster, or neither may-found nor synod-ctl init permits one
   unusable @3;               # the data directory is an older copy, is incomplete, or belongs to a removed node
 }
 
@@ -64,6 +64,7 @@ struct Change {
     removeNode @1 :Text;
     moveLeader @2 :Void;     # make the receiver's leader active; does not change the configuration
     raiseVersion @3 :Void;   # use the newest version that all replicas support; does not change the configuration
+    found @7 :Void;          # permit an empty node to found a cluster with its peers, for a few seconds
   }
   isDryRun @4 :Bool;         # with `apply`: only describe the changes
   waitedMs @5 :UInt32;       # the node trusts only reads and signs of life of this period, which lies within the command
@@ -146,6 +147,7 @@ struct Health {
   acceptQuorum @16 :UInt8;   # how many acceptors have synced a write when it is acknowledged
   roleObstacle @17 :Text;    # why a role keeps clients away from the node, or empty; Paxos is not affected
   lostNodes @18 :List(UInt32); # with an open but lost link; a replica that catches up does not wait for them
+  crashes @19 :UInt32;       # the node's crashes in a row, while it is in a crash loop (crash_count.hpp); otherwise 0
 }
 
 struct ProbeRound {
@@ -157,11 +159,17 @@ struct ProbeRound {
   isReplicaPaused @4 :Bool;  # the replica of this node is within a long command, or waits for large values
   pausedMs @5 :UInt32;       # how long the commands of this node's clients have waited for such a replica in this round
   contacts @6 :List(UInt32); # the active nodes that have also received bytes from this node, according to their latest report
+  isReplicaBacklogged @7 :Bool; # as in Performed
 }
 
 struct LastBackup {
   # The content of the file last-backup in a data directory.
   time @0 :Int64;            # milliseconds since 1970
+}
+
+struct Crashes {
+  # The content of the file crashes in a data directory.
+  count @0 :UInt32;          # the crashes in a row, if the process that wrote this is gone now
 }
 
 struct NodeStatus {
@@ -200,4 +208,5 @@ struct NodeStatus {
     text @2 :Text;           # of the problem
   }
   clientRoles @15 :List(Text); # the roles of the node's program that need a port, also if this node does not run them
+  membersFrom @16 :UInt64;   # the first slot to which `members` applies
 }

@@ -15,6 +15,7 @@ struct Leading {
   clusterTime @3 :Leadership.ClusterTime;
   full @4 :List(UInt32);     # acceptors whose full disks prevent a quorum; replicas refuse new requests unless this is empty
   proposer @5 :UInt32;       # if the leader's node has no replica: the replica to which the others forward requests, or else 0
+  awaitsAcceptor @6 :Bool;   # the leader's node was restored, and its cluster file names further acceptors
 }
 
 struct Received {
@@ -47,6 +48,10 @@ struct Performed {
   isPaused @13 :Bool;        # the replica is within a long command
   awaitsTransfer @14 :Bool;  # commands wait for large values in transit
   isStalled @15 :Bool;       # its proposals are undecided, and the allowance for these values has passed
+  isLoading @16 :Bool;       # the replica loads a snapshot, and has no state; `below` is then 0
+  loadedPercent @17 :UInt8;  # of that snapshot
+  isBacklogged @18 :Bool;    # long commands have followed each other for seconds, so they excuse no further wait
+  awaitsAcceptor @19 :Bool;  # the replica refuses writes, because the restored cluster has only one acceptor
 }
 
 struct Raise {
@@ -74,6 +79,19 @@ struct StateDigest {
   format @2 :UInt64;         # of the snapshot; only digests of the same format are compared
   digest @3 :UInt64;
   quarantined @4 :Bool;      # a majority of all replicas had another digest
+  failedWrites @5 :FailedWrites; # not stored
+}
+
+struct FailedWrites {
+  # The writes for which a replica's state machine has thrown an exception, by second of log time.
+  firstSecond @0 :Int64;     # the replica does not know the earlier seconds
+  lastSecond @1 :Int64;      # further slots may belong to this second
+  slotOut @2 :UInt64;        # the counts cover the lower slots
+  counts @3 :List(Count);    # only for seconds with failures
+  struct Count {
+    second @0 :Int64;
+    sum @1 :UInt64;          # each write adds a hash of its slot
+  }
 }
 
 struct AskHighest {

@@ -162,6 +162,7 @@ CAF_ADD_ATOM(synod, synod, explain_atom, "explain")
 CAF_ADD_ATOM(synod, synod, health_atom, "health")
 CAF_ADD_ATOM(synod, synod, peers_atom, "peers")       // the page to its node
 CAF_ADD_ATOM(synod, synod, record_atom, "record")     // node to its acceptor
+CAF_ADD_ATOM(synod, synod, loaded_atom, "loaded")     // a starting node to its replica
 CAF_ADD_ATOM(synod, synod, lead_atom, "lead")         // node to its leader: start an election
 CAF_ADD_ATOM(synod, synod, stopping_atom, "stopping") // process to its node; node to its peers
 CAF_ADD_ATOM(synod, synod, backup_atom, "backup")     // synod-ctl to a node
@@ -243,22 +244,23 @@ using replica_actor =
                      caf::reacts_to<decision_atom, message<schema::Pvalue>, uint64_t>, // from a leader, for a commander
                      caf::reacts_to<message<schema::Leading>>,                         // from the active leader
                      caf::reacts_to<message<schema::Heartbeat>>,                       // from the active leader or a candidate
-                     caf::reacts_to<message<schema::Reminder>>,      // from a replica that has forwarded a request
-                     caf::reacts_to<message<schema::Resend>>,        // from a leader or the proposing replica
-                     caf::reacts_to<message<schema::AskReceived>>,   // from a replica or leader, for flow control
-                     caf::reacts_to<message<schema::Received>>,      // from a replica, leader or client, for flow control
-                     caf::reacts_to<message<schema::Highest>>,       // from an acceptor
-                     caf::reacts_to<message<schema::Leased>>,        // from the local leader
-                     caf::reacts_to<message<schema::Learned>>,       // from an acceptor
-                     caf::reacts_to<message<schema::AskSnapshot>>,   // from a lagging replica
-                     caf::reacts_to<message<schema::SnapshotChunk>>, // from the replica that it asked
-                     caf::reacts_to<message<schema::Raise>>,         // from its node or another replica
-                     caf::reacts_to<message<schema::Compare>>,       // from synod-ctl or another replica
-                     caf::reacts_to<message<schema::RepairLog>>,     // from an acceptor
-                     caf::reacts_to<message<schema::StateDigest>>,   // from another replica
-                     caf::reacts_to<io_completed>,                   // from the disk, for snapshots
-                     caf::reacts_to<wake_atom>,                      // from itself
-                     caf::reacts_to<follow_atom, uint64_t>,          // from a follower, with its limit of unacknowledged bytes
+                     caf::reacts_to<message<schema::Reminder>>,        // from a replica that has forwarded a request
+                     caf::reacts_to<message<schema::Resend>>,          // from a leader or the proposing replica
+                     caf::reacts_to<message<schema::AskReceived>>,     // from a replica or leader, for flow control
+                     caf::reacts_to<message<schema::Received>>,        // from a replica, leader or client, for flow control
+                     caf::reacts_to<message<schema::Highest>>,         // from an acceptor
+                     caf::reacts_to<message<schema::Leased>>,          // from the local leader
+                     caf::reacts_to<message<schema::Learned>>,         // from an acceptor
+                     caf::reacts_to<message<schema::AskSnapshot>>,     // from a lagging replica
+                     caf::reacts_to<message<schema::SnapshotChunk>>,   // from the replica that it asked
+                     caf::reacts_to<message<schema::Raise>>,           // from its node or another replica
+                     caf::reacts_to<message<schema::Compare>>,         // from synod-ctl or another replica
+                     caf::reacts_to<message<schema::RepairLog>>,       // from an acceptor
+                     caf::reacts_to<message<schema::StateDigest>>,     // from another replica
+                     caf::reacts_to<io_completed>,                     // from the disk, for snapshots
+                     caf::reacts_to<wake_atom>,                        // from itself
+                     caf::replies_to<loaded_atom>::with<caf::ok_atom>, // from its starting node; answered after the first load
+                     caf::reacts_to<follow_atom, uint64_t>,            // from a follower, with its limit of unacknowledged bytes
                      caf::reacts_to<tick_atom>>;
 
 /// An actor that sends requests and queries to replicas.

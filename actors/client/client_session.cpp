@@ -60,10 +60,11 @@ void client_session::on_opened(const message<schema::Opened>& opened, time_point
     events_.delayed("opening a session", opened->isTooMany()   ? "there are too many sessions"
                                          : opened->isLagging() ? "the replica is lagging"
                                                                : "the replica refused it");
+  refusal_ = opened->isRefused() ? opened->getReason().cStr() : "";
   if (opened->isTooMany())
     return fail_unsent(session_failure::too_many_sessions, {}, to);
-  if (opened->isRefused() && opened->getReason().size() > 0) // Without a reason, the refusal is temporary.
-    return fail_unsent(session_failure::refused, opened->getReason().cStr(), to);
+  if (!refusal_.empty()) // Without a reason, the refusal is temporary.
+    return fail_unsent(session_failure::refused, refusal_, to);
   if (!opened->isSession())
     return;
   if (opened->getSession() == 0)

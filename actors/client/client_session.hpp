@@ -116,6 +116,8 @@ public:
   }
   bool can_submit() const { return outstanding_bytes() < options_.outstanding_limit_bytes; }
   bool can_read() const { return queries_.size() < max_queries && read_bytes() < options_.outstanding_limit_bytes; }
+  /// Returns the error with which a replica has refused the latest attempt to open a session, or an empty text.
+  const std::string& refusal() const { return refusal_; }
   /// Returns whether a full message is queued and should be sent now.
   bool full() const { return unsent_.full() || unsent_reads_.full(); }
 
@@ -246,6 +248,7 @@ private:
 
   // opening a session
   std::mt19937_64 random_;
+  std::string refusal_;
   uint64_t open_number_ = 0; // identifies the open request; retries reuse it, so that they open only one session
   uint64_t replaces_ = 0;    // the session that was lost last
   backoff opening_pauses_{first_pause, last_pause};

@@ -38,9 +38,9 @@ caf::expected<snapshot_description> check_backup(disk& files, const std::filesys
   return whole ? head : caf::expected<snapshot_description>{whole.error()};
 }
 
-/// Returns the reachable nodes that have a replica which is not quarantined. The active leader's node is last.
+/// Returns the reachable nodes that have a replica which is neither quarantined nor loading. The active leader's node is last.
 std::vector<node_report> sources(std::vector<node_report> found) {
-  std::erase_if(found, [](auto& report) { return !report.answers("replica") || report.is_quarantined(); });
+  std::erase_if(found, [](auto& report) { return !report.answers("replica") || report.is_quarantined() || report.is_loading(); });
   std::stable_partition(found.begin(), found.end(), [](auto& report) { return !report.leads(); });
   return found;
 }
@@ -153,7 +153,7 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
     return bad_arguments("unknown node '" + only + "'");
   if (from.empty())
     return failure(only.empty() ? "no node with a replica is reachable; check the addresses in the cluster file"
-                                : "node " + only + " is unreachable, or its replica is missing or quarantined");
+                                : "node " + only + " is unreachable, or its replica is missing, loading or quarantined");
   auto rate = file.options_of("replica").bytes("snapshot-rate");
   auto suffix = fmt::format(".{:016x}", random_number()); // Concurrent backups use different temporary files.
   remove_at_signal(download_path(to).string() + suffix + unfinished_suffix);

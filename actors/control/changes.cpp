@@ -134,7 +134,71 @@ int await_change(caf::scoped_actor& self, const cluster& file, endpoint where, s
   return stop_waiting("node at " + to_string(where) + " does not answer", poller.state().getConfiguration(), missed, json);
 }
 
+bool has_roles(const node_report& report) {
+  return report.status && report.status->getStanding() == schema::Standing::RUNNING;
+}
+
+/// Permits the founding if all nodes answer. Returns what is missing.
+std::string permit_founding(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
+  for (auto& report : reports)
+    if (!report.status)
+      return fmt::format("a founding needs all nodes, but node {} at {} is unreachable: {}", report.node.name,
+                         to_string(report.node.address), report.problem);
+  builder<schema::Change> built;
+  built->setFound();
+  auto permission = built.finish();
+  std::string missing = "the founder does not answer";
+  for (auto& report : reports)
+    if (auto state = node_connection{self, file, report.node.address}.ask(permission);
+        state && report.node.name == file.founder().name)
+      missing = fmt::format("node {} is {}", report.node.name, state->getText().cStr());
+  return missing;
+}
+
 } // namespace
+
+int init_cluster(const cluster& file, seconds patience, bool json) {
+  using outcome = schema::ChangeState::Outcome;
+  constexpr seconds quiet_time{2}; // A founding usually takes less.
+  system_config settings;
+  caf::actor_system system{settings};
+  caf::scoped_actor self{system};
+  auto started = clock::now();
+  auto has_permitted = false;
+  for (std::string shown;; self->receive([] {}, caf::after(change_poll_interval) >> [] {})) {
+    auto reports = ask_nodes(file, {});
+    std::erase_if(reports, [](auto& report) { return !report.node.has_paxos_role(); });
+    auto is_late = clock::now() - started >= patience;
+    auto wait_for = [&](const std::string& missing) {
+      if (!is_late && clock::now() - started >= quiet_time && std::exchange(shown, missing) != missing)
+        std::cerr << fmt::format("waiting up to {} s: {}", patience.count(), missing) << std::endl;
+      return missing;
+    };
+    if (auto member = std::ranges::find_if(reports, has_roles); member != reports.end()) {
+      auto reads = [](auto& report) { return has_roles(report) && report.status->getHealth().getNoReads().size() == 0; };
+      auto writes = [](auto& report) { return has_roles(report) && report.status->getHealth().getNoWrites().size() == 0; };
+      if (has_permitted ? std::ranges::all_of(reports, writes) : std::ranges::any_of(reports, reads))
+        return print_outcome(outcome::DONE,
+                             "cluster '" + file.name + (has_permitted ? "' is founded" : "' exists; nothing was changed"), json);
+      auto missing =
+        wait_for("the cluster exists, but node " + member->node.name + " or others do not serve; see synod-ctl status");
+      if (is_late)
+        return print_outcome(outcome::WAITS, missing, json);
+      continue;
+    }
+    for (auto& report : reports)
+      if (report.cluster_id != 0)
+        return print_outcome(outcome::REFUSED,
+                             "node " + report.node.name
+                               + " has belonged to a cluster, and init needs empty data directories on all "
+                                 "nodes; see synod-ctl status",
+                             json);
+    auto missing = wait_for(permit_founding(self, file, reports));
+    has_permitted |= all_reached(reports);
+    if (is_late)
+      return print_outcome(outcome::WAITS, missing, json);
+  }
+}
 
 int change_members(const cluster& file, const std::string& only, schema::Change::Reader goal, bool json) {
   system_config settings;
@@ -143,7 +207,7 @@ int change_members(const cluster& file, const std::string& only, schema::Change:
   auto where = find_proposer(self, file, only, goal);
   if (!where)
     return print_outcome(schema::ChangeState::Outcome::REFUSED,
-                         only.empty() ? "no member with a replica is reachable; check the addresses in the cluster file"
+                         only.empty() ? "no member with a replica is reachable; synod-ctl status shows why"
                                       : "node " + only + " is unreachable",
                          json);
   return await_change(self, file, *where, goal, json);

@@ -1,4 +1,4 @@
-// synod-ctl apply, remove-node, raise-version and move-leader.
+// synod-ctl init, apply, remove-node, raise-version and move-leader.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -8,6 +8,10 @@
 #include <string>
 
 namespace synod::ctl {
+
+/// Lets the empty nodes of the file found their cluster, and waits until it serves. Changes nothing if the cluster exists.
+/// Returns the exit status.
+int init_cluster(const cluster& file, std::chrono::seconds patience, bool json);
 
 /// Asks node `only`, or any member if `only` is empty, to make the change. Prints the progress to standard error, and then the
 /// result. Returns the exit status. For `apply`, this function fills in the nodes.

@@ -34,11 +34,12 @@ void print_created(const fs::path& directory, const cluster& file, const std::st
   std::cout << fmt::format("{}: node {} of cluster '{}' was restored from {}\n", directory.string(), file.founder().name,
                            file.name, source);
   if (file.nodes.size() > 1)
-    std::cout << "It is the only member. Start it, start the other nodes with empty data directories, and run synod-ctl apply.\n";
+    std::cout << "It is the only member. Start it, start the other nodes with empty data directories, and run synod-ctl apply.\n"
+              << (file.nodes_with("acceptor").size() > 1 ? "It refuses writes until apply has added a second acceptor.\n" : "");
 }
 
 /// Prints what an operator must know before using the new cluster.
-void print_report(const survivor_report& report, bool past_gaps) {
+void print_report(const survivor_report& report, bool past_gaps, bool fails_slots) {
   if (report.snapshot.empty())
     std::cout << "no snapshot: only the logs are restored\n";
   else
@@ -53,10 +54,22 @@ void print_report(const survivor_report& report, bool past_gaps) {
                            "session had ended.\n",
                            report.gaps.empty() || past_gaps ? "The" : "With --past-gaps, the", report.performed, report.skipped);
   if (report.failed > 0)
-    std::cout << report.failed << " other commands will fail without an effect, because of --fail-slot.\n";
-  std::cout << "Acknowledged writes may be missing, and writes that were never acknowledged may be present: too few logs survive "
-               "to prove which values were decided."
-            << std::endl;
+    std::cout << report.failed
+              << " other commands will fail without an effect, because of --fail-slot. Later commands will run on "
+                 "other data than before.\n";
+  else if (fails_slots)
+    std::cout << "WARNING: --fail-slot has no effect, because the named slots have no commands.\n";
+  for (auto& command : report.failed_commands)
+    std::cout << "FAILS: " << command << "\n";
+  if (report.failed > report.failed_commands.size())
+    std::cout << "FAILS: " << report.failed - report.failed_commands.size() << " further commands\n";
+  std::cout
+    << (!report.has_majority
+          ? "Acknowledged writes may be missing, because too few logs survive to prove which values were decided."
+        : !report.gaps.empty()
+          ? "Acknowledged writes may be missing, because of the gaps."
+          : "The logs of a majority were read, so no acknowledged write is missing, unless these directories are older copies.")
+    << " Writes that were never acknowledged may be present." << std::endl;
 }
 
 nlohmann::json json_of(const survivor_report& report) {
@@ -72,6 +85,8 @@ nlohmann::json json_of(const survivor_report& report) {
           {"performed", report.performed},
           {"skipped", report.skipped},
           {"failed", report.failed},
+          {"failed_commands", report.failed_commands},
+          {"has_majority", report.has_majority},
           {"warnings", report.warnings}};
 }
 
@@ -114,7 +129,7 @@ int restore_survivors(const registry& known, const cluster& file, const survivor
       std::cerr << "warning: " << warning << std::endl;
     summary = json_of(report);
     if (!json)
-      print_report(report, options.past_gaps);
+      print_report(report, options.past_gaps, !options.failed_slots.empty());
   });
   local.shown.clear();
   if (created)

@@ -96,7 +96,10 @@ int restore_from(const synod::registry& known, const synod::cluster& config, con
   options.directories.assign(paths.begin(), paths.end() - 1);
   std::error_code none;
   if (!std::filesystem::is_directory(options.directories.front(), none)) {
-    if (options.directories.size() > 1 || options.past_gaps || options.failed_slot)
+    if (options.past_gaps || !options.failed_slots.empty())
+      return synod::bad_arguments(options.directories.front().string()
+                                  + ": is not a data directory; --fail-slot and --past-gaps need logs, which a backup lacks");
+    if (options.directories.size() > 1)
       return synod::bad_arguments(options.directories.front().string()
                                   + ": is not a data directory, and restore takes one backup at a time");
     return synod::ctl::restore_backup(known, config, options.directories.front(), paths.back(), json);
@@ -141,9 +144,9 @@ int run(const synod::registry& known, int argc, char** argv) {
   std::string config_file = "/etc/synod/cluster.conf", node, directory, file, name;
   bool json = false;
   uint64_t slot = 0;
-  CLI::App app{
-    "Inspects a Synod cluster and its data directories, makes and restores backups, imports a Redis, and changes the members.",
-    "synod-ctl"};
+  CLI::App app{"Founds and inspects a Synod cluster, verifies data directories, makes and restores backups, imports a Redis, and "
+               "changes the members.",
+               "synod-ctl"};
   auto* config_option =
     app.add_option("--config-file", config_file, "The cluster file (not for verify, make-secret and hash-password)")
       ->capture_default_str();
@@ -154,6 +157,13 @@ int run(const synod::registry& known, int argc, char** argv) {
     "status", "Shows whether the cluster serves, each node, and the cause of each problem; exits with 1 if there is a problem");
   auto with_tables = false;
   status->add_flag("--tables", with_tables, "Also prints the figures of each role");
+  auto* init =
+    app.add_subcommand("init", "Founds a new, empty cluster; start all nodes of the cluster file first; changes nothing "
+                               "if the cluster exists");
+  int64_t init_seconds = 60;
+  init->add_option("--timeout", init_seconds, "Gives up after this many seconds")
+    ->check(CLI::Range(1, 86'400))
+    ->capture_default_str();
   auto* explain =
     app.add_subcommand("explain", "Shows the history of a slot: its proposer, the ballot of its decision, and when each node "
                                   "accepted and performed it");
@@ -182,8 +192,9 @@ int run(const synod::registry& known, int argc, char** argv) {
   restore->add_flag("--past-gaps", survivors.past_gaps,
                     "With surviving data directories: continue after lost slots, lost commands and damage");
   restore
-    ->add_option("--fail-slot", survivors.failed_slot,
-                 "With surviving data directories: all commands of this slot count as failed")
+    ->add_option("--fail-slot", survivors.failed_slots,
+                 "With surviving data directories: all commands of this slot count as failed; may be repeated")
+    ->allow_extra_args(false)
     ->check(CLI::Range(uint64_t{1}, uint64_t{std::numeric_limits<int64_t>::max()}, "UINT"));
   synod::ctl::import_options import_options;
   auto* import_command = add_import_command(app, import_options);
@@ -213,7 +224,7 @@ int run(const synod::registry& known, int argc, char** argv) {
   hash->add_flag("--stdin", own_password, "Reads the password from standard input instead: at least 16 random characters");
   app.require_subcommand(1);
   for (auto* subcommand :
-       {status, explain, compare, verify, backup, restore, import_command, apply, remove, lead, spare, raise, secret, hash})
+       {status, init, explain, compare, verify, backup, restore, import_command, apply, remove, lead, spare, raise, secret, hash})
     subcommand->fallthrough(); // Global options may also follow the subcommand.
   if (auto problem = synod::parse_command_line(app, argc, argv))
     return synod::report_error(problem);
@@ -257,6 +268,9 @@ int run(const synod::registry& known, int argc, char** argv) {
   if (spare->parsed())
     return node.empty() ? synod::ctl::ok_to_stop(*config, name, std::chrono::seconds{wait_seconds}, json)
                         : synod::bad_arguments("ok-to-stop always asks all nodes: omit --node");
+  if (init->parsed())
+    return node.empty() ? synod::ctl::init_cluster(*config, std::chrono::seconds{init_seconds}, json)
+                        : synod::bad_arguments("init always needs all nodes: omit --node");
   if (lead->parsed())
     return synod::ctl::move_leader(*config, name, json);
   synod::builder<synod::schema::Change> change{1024};

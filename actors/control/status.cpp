@@ -209,7 +209,11 @@ std::string verdict_of(reports_ref reports, const std::vector<cluster_problem>& 
   if (!any_server([](auto health) { return health.getNoWrites().size() == 0; }))
     return "The cluster serves only reads.\n";
   auto spare = failures_tolerated(reports).value_or(0);
-  return fmt::format("The cluster {}, and survives {} more failure{}.\n", problems.empty() ? "is healthy" : "serves", spare,
+  auto is_reliable = [](auto& report) {
+    return why_unready(report.status->getHealth()).empty() && report.status->getHealth().getCrashes() == 0;
+  };
+  auto is_healthy = problems.empty() && std::ranges::all_of(reports, is_reliable);
+  return fmt::format("The cluster {}, and survives {} more failure{}.\n", is_healthy ? "is healthy" : "serves", spare,
                      spare == 1 ? "" : "s");
 }
 
@@ -222,6 +226,8 @@ std::string state_of(reports_ref reports, const node_report& report) {
   auto text = why_unready(health, true).empty()
                 ? "ready"
                 : fmt::format("not ready{}: {}", why_unready(health).empty() ? " for writes" : "", why_unready(health, true));
+  if (health.getCrashes() > 0)
+    text += fmt::format(", has crashed {} times in a row", health.getCrashes());
   if (auto facts = report.leader(); report.leads())
     text += fmt::format(", leads under ballot {}{}", ballot_in(reports, ballot_of(facts.getBallot())),
                         facts.getLease() == lease_state::OFF ? "" : ", lease " + lease_text(facts));

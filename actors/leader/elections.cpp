@@ -33,8 +33,9 @@ bool elections::accepts_request(time_point now) const {
     events_.ignored("request to lead", "this leader has no contact with the active leader");
     return false;
   }
-  if (!may_lead()) {
-    events_.ignored("request to lead", "this leader is stopping, or is not in the latest configuration");
+  if (!may_compete()) {
+    events_.ignored("request to lead", may_lead() ? "the local replica is loading"
+                                                  : "this leader is stopping, or is not in the latest configuration");
     return false;
   }
   return true;
@@ -130,7 +131,7 @@ void elections::write_counts(schema::Pong::Builder to, time_point now) const {
 // -- other leaders' elections -------------------------------------------------
 
 std::optional<node_id> elections::take_relay(const node_set& connected, time_point now) {
-  auto relay = may_lead() && detector_.timed_out(now) ? takeovers_.take_relay(now) : std::nullopt;
+  auto relay = may_compete() && detector_.timed_out(now) ? takeovers_.take_relay(now) : std::nullopt;
   if (!relay)
     return std::nullopt;
   if (auto lost = detector_.watched().value_or(ballot{}); std::exchange(logged_loss_, lost) != lost)
@@ -142,7 +143,8 @@ std::optional<node_id> elections::take_relay(const node_set& connected, time_poi
 std::optional<node_id> elections::successor(slot_number decided_below, const node_set& connected, time_point now) {
   if (may_lead()) {
     if (auto best = transfer_.successor(decided_below, connected, now))
-      return chosen(*best, "the local replica lags too far to propose");
+      return chosen(*best,
+                    transfer_.is_local_loading() ? "the local replica is loading" : "the local replica lags too far to propose");
     return std::nullopt;
   }
   std::vector<node_id> eligible;

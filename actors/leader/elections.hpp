@@ -42,6 +42,8 @@ public:
   void retire() { is_retiring_ = true; }
   bool is_retiring() const { return is_retiring_; }
   bool may_lead() const { return !is_retiring_ && members_.latest().leaders().contains(latest_.leader); }
+  /// Returns false also while the local replica is loading, because all other replicas would forward their requests to it.
+  bool may_compete() const { return may_lead() && !transfer_.is_local_loading(); }
 
   // -- this leader's elections
 

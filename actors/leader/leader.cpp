@@ -368,9 +368,12 @@ void leader::on_recovered(active& leading, adopted& result) {
 // Performed: a replica reports its progress, and the configurations that apply to the next WINDOW slots.
 void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
+  auto was_loading = transfer_.is_local_loading();
   if (report->getNode() == options_.node)
-    transfer_.set_local_progress(below, report->getIsPaused());
+    report->getIsLoading() ? transfer_.set_local_loading() : transfer_.set_local_progress(below, report->getIsPaused());
   judge_proposer(*report);
+  if (report->getIsLoading())
+    return;
   auto list = report->getConfigurations().getList();
   if (list.size() == 0)
     return events_.ignored("Performed", "it contains no configuration", {{"replica", node_ref{report->getNode()}}});
@@ -385,6 +388,8 @@ void leader::on_performed(const message<schema::Performed>& report) {
     else
       events_.ignored("configurations", "the list in a progress report is invalid", {{"replica", node_ref{report->getNode()}}});
   }
+  if (was_loading)
+    seek_election();
 }
 
 // A candidate needs no promises from a configuration whose slots are all decided. Those acceptors may have left the cluster.

@@ -57,6 +57,7 @@ public:
     timing times;
     std::chrono::milliseconds clock_limit; ///< a larger difference between wall clock and cluster time is logged
     synod::lease::terms leasing{};
+    bool awaits_acceptor = false; ///< see `cluster::awaits_acceptor`; passed on to the replicas
 
     /// One window of adopted pvalues, one window of new proposals, and a reserve for slot recovery.
     size_t max_proposals() const { return 2 * window + 2 * slot_recovery::max_slots; }

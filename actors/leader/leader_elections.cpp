@@ -100,7 +100,7 @@ void leader::seek_election() {
   if (!std::holds_alternative<passive>(state_))
     return;
   auto now = running_time();
-  auto can_win = elections_.may_lead() && !peers_->replicas.empty()
+  auto can_win = elections_.may_compete() && !peers_->replicas.empty()
                  && peers_->is_promise_quorum(peers_->acceptors.nodes(), elections_.decided_below());
   if (!can_win && !detector_.watched()) // Otherwise all leaders of a starting cluster would compete when a quorum connects.
     detector_.start(options_.first, now);

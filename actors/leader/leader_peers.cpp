@@ -73,6 +73,7 @@ void leader::send_leading(const active& leading) {
   write(ballot_, built->initBallot());
   built->setDecidedBelow(leading.decided.below());
   built->setFreeSlot(leading.free_slot());
+  built->setAwaitsAcceptor(options_.awaits_acceptor);
   write(cluster_time(), built->initClusterTime());
   if (auto& replicas = peers_->members.latest().replicas(); !replicas.contains(options_.node))
     built->setProposer(proposer_.choose(replicas, running_time()));

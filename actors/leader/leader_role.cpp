@@ -44,6 +44,7 @@ leader::options leader_options(const role_context& context) {
     .times = config.times(),
     .clock_limit = own.duration("clock-limit"),
     .leasing = {own.duration("lease"), own.number("lease-clock-drift")},
+    .awaits_acceptor = config.awaits_acceptor,
   };
 }
 

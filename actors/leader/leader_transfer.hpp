@@ -15,7 +15,7 @@ namespace synod {
 /// requests to that replica. It proposes only within WINDOW slots of its `slot_out` (R5). If it lags further, all writes would
 /// wait until it has caught up.
 ///
-/// The progress of a replica is its `slot_out`, or 0 if the node has no replica or the replica has not reported.
+/// The progress of a replica is its `slot_out`, or 0 if the node has no replica or the replica is loading or has not reported.
 class leader_transfer {
 public:
   using time_point = caf::actor_clock::time_point;
@@ -30,7 +30,14 @@ public:
   void set_local_progress(slot_number below, bool is_paused = false) {
     local_below_ = below;
     is_paused_ = is_paused;
+    is_loading_ = false;
   }
+  /// A replica that loads a snapshot counts as lagging.
+  void set_local_loading() {
+    local_below_ = 0;
+    is_loading_ = true;
+  }
+  bool is_local_loading() const { return is_loading_; }
   slot_number local_progress() const { return local_below_; }
   /// Records the progress of the replica on the node of another leader.
   void set_remote_progress(node_id other, slot_number below, time_point now) { others_[other] = {below, now}; }
@@ -40,7 +47,7 @@ public:
   void on_proposal(time_point now) { last_healthy_ = now; }
   /// Returns the connected leader with the most advanced replica, or `nullopt` if a transfer is unnecessary or would not help.
   std::optional<node_id> successor(slot_number decided_below, const node_set& connected, time_point now) {
-    if (local_below_ == 0 || is_within_window(local_below_ + is_paused_, decided_below))
+    if (!is_loading_ && (local_below_ == 0 || is_within_window(local_below_ + is_paused_, decided_below)))
       last_healthy_ = now;
     if (now - last_healthy_ < grace_period)
       return std::nullopt;
@@ -74,6 +81,7 @@ private:
   std::chrono::milliseconds max_report_age_;
   slot_number local_below_ = 0;
   bool is_paused_ = false;
+  bool is_loading_ = false;
   std::map<node_id, progress_report> others_;
   time_point last_healthy_{}; // start of the grace period
 };

@@ -16,8 +16,8 @@ public:
 
   static constexpr std::chrono::seconds full_disks_lifetime{5};
 
-  active_leader(node_id here, std::chrono::milliseconds silence_limit, event_reporter events = {})
-    : here_{here}, silence_limit_{silence_limit}, events_{events} {}
+  active_leader(node_id here, std::chrono::milliseconds silence_limit, event_reporter events = {}, bool awaits_acceptor = false)
+    : here_{here}, silence_limit_{silence_limit}, events_{events}, awaits_acceptor_{awaits_acceptor} {}
 
   /// Returns the active ballot, or `nullopt` if none is known.
   const std::optional<ballot>& adopted() const { return adopted_; }
@@ -29,6 +29,8 @@ public:
   std::optional<ballot> fit_after(time_point start) const { return fit_at_ > start ? fit_ : std::nullopt; }
   const node_set& full_disks() const { return full_disks_; }
   bool refuses_writes(time_point now) const { return !full_disks_.empty() && now - *heartbeat_at_ < full_disks_lifetime; }
+  /// Returns `Leading.awaitsAcceptor`, or the constructor's argument until that message arrives.
+  bool awaits_acceptor() const { return awaits_acceptor_; }
 
   /// Returns the replica that a leader without a local replica has chosen to propose, or 0.
   node_id chosen_proposer() const { return chosen_; }
@@ -74,6 +76,7 @@ public:
 
   void on_leading(schema::Leading::Reader leading, time_point now) {
     heartbeat_at_ = now;
+    awaits_acceptor_ = leading.getAwaitsAcceptor();
     named_ = leading.getProposer();
     named_by_ = ballot_of(leading.getBallot());
     full_disks_.clear();
@@ -94,6 +97,7 @@ private:
   node_id here_;
   std::chrono::milliseconds silence_limit_;
   event_reporter events_;
+  bool awaits_acceptor_;
   std::optional<ballot> adopted_;
   std::optional<time_point> heartbeat_at_;
   std::optional<uint64_t> transit_bytes_;

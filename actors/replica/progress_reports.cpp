@@ -6,21 +6,22 @@ namespace synod {
 
 progress_reports::progress_reports(environment& host, const replicated_state& state, uint64_t window, option_values file_options)
   : host_{host}, state_{state}, window_{window}, file_options_{std::move(file_options)} {
-  memory_.check_settings(state.machine.memory());
   if (!state.members.empty())
     configuration_ = state.members.latest().number();
 }
 
-progress_reports::news progress_reports::take_news(slot_gap gap, time_point now) {
+progress_reports::news progress_reports::take_news(slot_gap gap, bool is_loading, time_point now) {
+  auto has_state = !state_.members.empty();
   if (now >= next_repetition_) {
     next_repetition_ = now + std::chrono::seconds{1};
     repeat(news::configuration);
-    memory_.check_settings(state_.machine.memory());
+    if (has_state)
+      memory_.check_settings(state_.machine.memory());
     if (!file_options_.empty() && state_.version.is_set() && gap.missing() == 0)
       log_changed_options();
   }
-  if (state_.members.empty())
-    return news::none;
+  if (!has_state)
+    return is_loading ? std::exchange(due_, news::none) : news::none;
   if (std::exchange(reported_slot_out_, gap.slot_out) != gap.slot_out)
     repeat(news::progress);
   if (auto lags = gap.missing() >= window_; std::exchange(reported_lagging_, lags) != lags) {

@@ -24,8 +24,8 @@ public:
   /// `host` and `state` must outlive this object.
   progress_reports(environment& host, const replicated_state& state, uint64_t window, option_values file_options);
 
-  /// Returns the reason to send Performed now.
-  news take_news(slot_gap gap, time_point now);
+  /// Returns the reason to send Performed now. A replica without a state reports only that it is loading.
+  news take_news(slot_gap gap, bool is_loading, time_point now);
   /// Makes a report due, for a peer that has just connected.
   void repeat(news what) { due_ = std::max(due_, what); }
   /// Call periodically. The node must learn of a lost leader at once, so that its gateway can use another replica.
@@ -39,8 +39,11 @@ public:
   uint64_t configuration() const { return configuration_.value_or(0); }
   /// Logs if `slot` has raised the version.
   void log_version(slot_number slot);
-  /// Call after installing a snapshot, whose version was raised in an unknown slot.
-  void on_installed() { version_ = state_.version; }
+  /// Call after loading a snapshot, whose version was raised in an unknown slot.
+  void on_loaded() {
+    version_ = state_.version;
+    repeat(news::configuration);
+  }
   const memory_watch& memory() const { return memory_; }
 
 private:

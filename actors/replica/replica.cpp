@@ -13,18 +13,23 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
   : observed{config},
     environment_{std::move(environment)},
     options_{std::move(opts)},
-    execution_{std::move(before.performed)},
     comparison_{*environment_,        *execution_,
                 options_.node,        options_.snapshots.directory,
                 comparison_schedule_, std::move(before.comparison)},
-    snapshots_{environment_->files(), options_.snapshots, std::move(before.snapshots), environment_->random()} {}
+    snapshots_{environment_->files(), options_.snapshots, before.snapshots, environment_->random()},
+    start_problems_{std::move(before.snapshots.problems)} {}
 
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
   execution_->use_clock(clock());
   execution_->on_failed = [this](const std::string& text) { failure_log_.log({}, text, clock().now()); };
+  execution_->on_warning = [this](std::string_view text) {
+    auto line = fmt::format("{} slot={}", text, slot_out());
+    warning_log_.log(line, line, clock().now());
+  };
   set_down_handler([this](const caf::down_msg& down) { on_client_down(down.source); });
   delayed_send(this, tick_interval, tick_atom_v);
+  continue_loading(loader_.start(std::exchange(start_problems_, {}), clock().now()));
   return {
     [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
@@ -54,6 +59,7 @@ replica::behavior_type replica::make_behavior() {
     [this](const message<schema::RepairLog>& request) { on_repair_log(request); },
     [this](const message<schema::StateDigest>& report) { on_state_digest(report); },
     [](const io_completed& completion) { completion.then(completion.failure); },
+    [this](loaded_atom) { return on_await_start(); },
     [this](wake_atom) { on_wake(); },
     [this](follow_atom, uint64_t window_bytes) { on_follow(window_bytes); },
     [this](tick_atom) { on_tick(); },
@@ -66,6 +72,9 @@ void replica::on_exit() {
   acceptors_.clear();
   replicas_.clear();
   execution_->abandon();
+  loader_.cancel();
+  if (started_.pending())
+    started_.deliver(caf::make_error(caf::sec::request_receiver_down));
   requests_.clear();
   request_service_.clear();
   read_rounds_.clear();
@@ -241,6 +250,8 @@ void replica::propose_forwarded(const request& request) {
     return ignore("it is too large");
   if (execution_->is_performed(*request))
     return ignore("it was already performed");
+  if (!request->isConfiguration() && request_service_.awaits_acceptor())
+    return ignore("the restored cluster has only one acceptor");
   if (request->isConfiguration() && leader_.refuses_writes(clock().now())) { // Blocked proposals may occupy the whole window.
     proposer_.restart(slot_out());
     request_service_.requeue(next_cids_known());
@@ -253,8 +264,8 @@ void replica::propose_forwarded(const request& request) {
 
 // The local node actor requests a reconfiguration. It repeats the request until it is decided, so it may be dropped here.
 void replica::on_configuration(const request& request) {
-  if (execution_->members().empty())
-    return request_service_.report(event_kind::ignored, request, "a joining replica needs a snapshot first");
+  if (!execution_->has_state())
+    return request_service_.report(event_kind::ignored, request, "this replica needs a snapshot first");
   if (execution_->is_performed(*request))
     return request_service_.report(event_kind::ignored, request, "the configuration was already decided");
   if (proposes())
@@ -365,8 +376,8 @@ void replica::store_decision(const message<schema::Pvalue>& pvalue) {
 std::optional<std::string_view> replica::cannot_perform_now(time_point now) const {
   if (!decisions_.has(slot_out()))
     return "an earlier decision is missing";
-  if (execution_->members().empty())
-    return "a joining replica needs a snapshot first";
+  if (!execution_->has_state())
+    return "this replica needs a snapshot first";
   if (execution_->is_paused() && snapshot_service_.holds_writes() && snapshots_.delays_writes())
     return "writes wait for a snapshot";
   if (clients_.should_pause(now))
@@ -386,6 +397,7 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
   history_.performed(decided, environment_->wall_clock_ms());
   announce_configuration();
   snapshots_.performed(decided.size_bytes(), execution_->last_batch_work());
+  comparison_.on_performed(execution_->take_failed_writes());
   auto mark = decided->getValue().getComparison();
   if (mark != comparison_schedule::mark::NONE && comparison_.start(mark, snapshots_.slot_in_progress(), now)) {
     snapshots_.restart_at(slot_out(), now);

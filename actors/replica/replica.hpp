@@ -4,6 +4,7 @@
 #include "synod/actors/replica/batch_stamps.hpp"
 #include "synod/actors/replica/comparison/comparison_service.hpp"
 #include "synod/actors/replica/decisions.hpp"
+#include "synod/actors/replica/long_commands.hpp"
 #include "synod/actors/replica/notifications/subscribers.hpp"
 #include "synod/actors/replica/performed_history.hpp"
 #include "synod/actors/replica/progress_reports.hpp"
@@ -11,6 +12,7 @@
 #include "synod/actors/replica/reads/read_service.hpp"
 #include "synod/actors/replica/request_service.hpp"
 #include "synod/actors/replica/snapshots/snapshot_service.hpp"
+#include "synod/actors/replica/snapshots/state_loader.hpp"
 #include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/step_observer.hpp"
 #include "synod/actors/role/transfer_watch.hpp"
@@ -38,7 +40,7 @@ namespace synod {
 ///     state/            `state`, `slot_out`; performs each command once and in order
 ///     reads/            linearizable reads without a slot (section 4.5): Query, Awaiting, Probe, AskHighest, Highest, Leased
 ///     catch_up/         obtains missed decisions: Learn, Learned, DecideAgain
-///     snapshots/        takes, serves and fetches snapshots (section 4.2): AskSnapshot, SnapshotChunk, Durable
+///     snapshots/        takes, serves, fetches and loads snapshots (section 4.2): AskSnapshot, SnapshotChunk, Durable
 ///     comparison/       quarantines a replica whose state differs: StateDigest
 ///     notifications/    Subscribe, Notifications
 ///     clients/          flow control for clients and followers
@@ -60,16 +62,17 @@ public:
     timing times{};
     std::chrono::milliseconds lease{0};            ///< of [leader]; delays elections
     std::map<std::string, int64_t> file_options{}; ///< the cluster file's values for `machine_limits::changeable_options`
+    bool is_alone = false;                         ///< the cluster has no other replica
+    bool awaits_acceptor = false;                  ///< see `cluster::awaits_acceptor`
 
     /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.
     decisions::limits decision_limits() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }
     static constexpr uint64_t min_slots_ahead = 64;
   };
 
-  /// The state that was recovered from snapshots before the actor starts.
+  /// The files that the replica has found before the actor starts. The actor loads the latest snapshot itself.
   struct recovered {
-    std::unique_ptr<execution> performed;
-    synod::snapshots::inventory snapshots;
+    synod::snapshots::inventory snapshots = {};
     state_comparison comparison = {};
   };
 
@@ -94,6 +97,7 @@ public:
   parts_view parts() const;
   slot_number slot_out() const { return execution_->slot_out(); }
   const execution& performed() const { return *execution_; }
+  bool is_loading() const { return loader_.awaits_state(); }
   message<schema::RoleStatus> status() const;
 
 private:
@@ -189,7 +193,13 @@ private:
   void fetch_snapshot();
   void on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk);
   void on_copied(const caf::error& failure);
+
+  // -- loading
+
   void install_snapshot();
+  void continue_loading(state_loader::outcome step);
+  void on_loaded();
+  caf::result<caf::ok_atom> on_await_start();
 
   // -- comparing states
 
@@ -208,6 +218,8 @@ private:
   // -- timers and turns
 
   void on_tick();
+  void watch_long_commands(time_point now);
+  std::string busy_text() const;
   void on_wake();
   void wake_at(time_point when);
   void schedule_expiry();
@@ -226,12 +238,12 @@ private:
   node_actor node_;
   pending_acks acks_; // to be sent
   transfer_watch transfers_;
-  active_leader leader_{options_.node, options_.times.role_silence() + options_.lease, events_};
+  active_leader leader_{options_.node, options_.times.role_silence() + options_.lease, events_, options_.awaits_acceptor};
   clients clients_{options_.peer_limit_bytes};
   client_outbox outbox_{clock(), clients_, events_};
 
   // A part refers only to parts that precede it.
-  std::unique_ptr<execution> execution_;
+  std::unique_ptr<execution> execution_ = std::make_unique<execution>(options_.fresh_state());
   comparison_schedule comparison_schedule_{options_.compare_interval, clock().now()};
   comparison_service comparison_;
   request_table requests_{*execution_, options_.waiting_limit_bytes};
@@ -250,11 +262,17 @@ private:
   snapshot_fetcher fetcher_{*environment_, snapshots_, *execution_, comparison_.digests(),
                             snapshot_copy::options{options_.snapshots.directory, options_.snapshots.origin,
                                                    options_.snapshot_bytes_per_second, options_.snapshot_chunk_bytes}};
+  state_loader loader_{
+    *environment_, snapshots_, *execution_, {options_.snapshots.origin, options_.fresh_state, options_.is_alone}};
   subscribers subscribers_;
   progress_reports progress_{*environment_, execution_->state(), options_.window, options_.file_options};
 
   performed_history history_;
   latency_histogram perform_times_;
+  long_commands long_commands_;
+  std::vector<std::string> start_problems_;           // of the snapshot files, until `make_behavior`
+  caf::typed_response_promise<caf::ok_atom> started_; // the node waits for the first load
+  log_throttle warning_log_{[this](const std::string& line) { environment_->log().warn("replica: {}", line); }};
   log_throttle failure_log_{[this](const std::string& line) { environment_->log().error("replica: {}", line); }};
   time_point wakes_at_{};                 // when the next wake_atom arrives
   std::optional<time_point> resumes_at_;  // set by `yield`

@@ -32,7 +32,7 @@ void replica::send_replies() {
     };
     std::visit(send_content, entry.content);
   });
-  if (!execution_->can_read() && !execution_->is_in_batch())
+  if (!execution_->can_read() && !execution_->is_in_batch() && execution_->has_state())
     yield();
 }
 
@@ -105,7 +105,7 @@ uint64_t replica::transit_bytes(uint64_t from_client, time_point now) const {
 void replica::on_probe(const message<schema::Probe>& probe) {
   if (!current_sender())
     return events_.ignored("Probe", "it has no sender");
-  if (!execution_->members().empty())
+  if (execution_->has_state() || loader_.awaits_state())
     send(caf::actor_cast<node_actor>(current_sender()), progress_report());
   builder<schema::Query> query;
   query->setNumber(probe->getNumber());
@@ -128,6 +128,8 @@ void replica::on_leased(const message<schema::Leased>& lease) {
 
 /// Starts or retries a read round if one is due, and answers the queries that are ready.
 void replica::serve_reads() {
+  if (!execution_->has_state())
+    return; // The queries wait, or their clients use another replica.
   auto now = clock().now();
   auto start_round = [this, now] {
     auto [ask_highest, nodes] = reads_.next_round(connected_acceptors_, now);
@@ -176,10 +178,12 @@ subscribers::source replica::notification_source() const {
 
 /// Returns whether new sessions should use another replica.
 bool replica::is_catching_up(time_point now) const {
-  return !replicas_.empty() && (fetcher_.is_catching_up() || catch_up_.is_lagging(now));
+  return !replicas_.empty() && (loader_.is_loading() || fetcher_.is_catching_up() || catch_up_.is_lagging(now));
 }
 
 void replica::continue_catching_up(time_point now) {
+  if (loader_.is_loading())
+    return;
   if (decisions_.has(slot_out()))
     catch_up_.note_busy(slot_out());
   catch_up_.set_fit_leader(leader_.fit_after(now - options_.times.support()));
@@ -188,8 +192,8 @@ void replica::continue_catching_up(time_point now) {
 }
 
 void replica::ask(const catch_up::plan& plan) {
-  // A joining replica could not perform the slots, and deciding them again would delay all writes.
-  auto asks_leader = plan.leader_below > 0 && !execution_->members().empty();
+  // A replica without a state could not perform the slots, and deciding them again would delay all writes.
+  auto asks_leader = plan.leader_below > 0 && execution_->has_state();
   if (auto* to = asks_leader ? leader_.route(leaders_) : nullptr)
     send(to->handle, catch_up_.decide_again(to->node, plan.leader_below, gap()));
   else if (asks_leader && gap().missing() > 0)
@@ -200,6 +204,8 @@ void replica::ask(const catch_up::plan& plan) {
 }
 
 void replica::on_learned(const message<schema::Learned>& learned) {
+  if (!execution_->has_state())
+    return events_.ignored("Learned", "this replica needs a snapshot first");
   catch_up_.report_if_late(*learned, slot_out());
   perform_learned(catch_up_.on_learned(learned), slot_out());
 }
@@ -267,7 +273,9 @@ void replica::on_snapshot_written(const caf::error& failure) {
 }
 
 void replica::report_durable() {
-  auto report = snapshot_service_.take_report(fetcher_.on_progress(gap()), clock().now());
+  auto needed =
+    loader_.is_loading() ? snapshot_fetcher::needed_log{loader_.slot_out(), loader_.slot_out()} : fetcher_.on_progress(gap());
+  auto report = snapshot_service_.take_report(needed, clock().now());
   if (!report)
     return;
   for (auto& to : acceptors_)
@@ -296,6 +304,8 @@ void replica::send_snapshot_chunks(const caf::strong_actor_ptr& to) {
 
 /// Requests further snapshot chunks and writes the received ones, if the replica can catch up only with a snapshot.
 void replica::fetch_snapshot() {
+  if (loader_.is_loading())
+    return;
   if (auto [source, ask_snapshot] =
         fetcher_.next_request(catch_up_, catch_up_.reachable(replicas_.nodes()), leader_.node(), clock().now());
       ask_snapshot)
@@ -318,35 +328,81 @@ void replica::on_copied(const caf::error& failure) {
     case outcome::needs_more:
       return fetch_snapshot();
     case outcome::complete:
-      return submit(fetcher_.restore(options_.fresh_state()), [this](auto& why) { on_copied(why); });
-    case outcome::restored:
+      return submit(fetcher_.verify(), [this](auto& why) { on_copied(why); });
+    case outcome::verified:
       return install_snapshot();
     case outcome::failed:
       return; // A later tick asks the next replica.
   }
 }
 
-/// Continues from the fetched snapshot, as if its slots had been performed here.
+// -- loading ------------------------------------------------------------------
+
+/// Replaces the state by the fetched snapshot, unless that has become useless.
 void replica::install_snapshot() {
-  auto now = clock().now();
-  if (!fetcher_.install(now))
+  auto fetched = fetcher_.take_if_useful();
+  if (!fetched)
     return;
   if (comparison_.has_digest()) {
     comparison_.set_digest({});
     report_digest();
   }
-  progress_.on_installed();
+  loader_.install(*fetched, clock().now());
+  continue_loading(state_loader::outcome::continues);
+}
+
+void replica::continue_loading(state_loader::outcome step) {
+  if (step == state_loader::outcome::loaded)
+    return on_loaded();
+  if (step == state_loader::outcome::continues) {
+    catch_up_.reconfigure({}); // Nothing can be learned without members.
+    learned_at_.reset();
+    submit(loader_.next_job(), [this](auto& failure) { continue_loading(loader_.on_job_done(failure)); });
+  } else if (!loader_.is_starting()) {
+    fetcher_.on_unusable(loader_.failure(), clock().now());
+  } else if (started_.pending()) {
+    started_.deliver(loader_.failure());
+  }
+  progress_.repeat(progress_reports::news::configuration);
+  report_performed();
+}
+
+/// Continues with the loaded state, as if its slots had been performed here.
+void replica::on_loaded() {
+  auto now = clock().now();
+  if (started_.pending())
+    started_.deliver(caf::ok_atom_v);
+  if (!snapshots_.latest()) // An operator ends a quarantine by removing the snapshots.
+    comparison_.forget_state();
+  else
+    fetcher_.on_loaded();
+  comparison_.on_loaded();
+  report_digest();
+  progress_.on_loaded();
   decisions_.skip_to(slot_out());
   proposer_.jump_to(slot_out());
   log_clock_.on_log_time(execution_->state().log_time, now);
+  read_rounds_.reconfigure(execution_->members());
+  catch_up_.reconfigure(execution_->members());
   announce_configuration();
+  report_performed();
   request_service_.requeue(next_cids_known());
   send_requests();
   perform_decided();
   serve_reads();
+  serve_subscribers();
   schedule_expiry();
   report_durable();
-  ask(catch_up_.on_progress(slot_out(), gap().target, connected_acceptors_, now));
+  ask(catch_up_.on_loaded(slot_out(), gap().target, connected_acceptors_, now));
+}
+
+// The node completes its start only when the state is loaded, or fails with the reason.
+caf::result<caf::ok_atom> replica::on_await_start() {
+  if (!loader_.is_starting())
+    return caf::ok_atom_v;
+  if (loader_.failure())
+    return loader_.failure();
+  return started_ = make_response_promise<caf::ok_atom>();
 }
 
 // -- comparing states ---------------------------------------------------------
@@ -394,6 +450,8 @@ void replica::on_peer(const peer& change) {
     node_ = caf::actor_cast<node_actor>(change.handle);
     progress_.repeat(progress_reports::news::progress);
     report_performed();
+    snapshot_service_.repeat_report();
+    report_durable();
   } else if (change.role == "acceptor") {
     acceptors_.renew(change);
     connected_acceptors_ = acceptors_.nodes();
@@ -452,13 +510,13 @@ void replica::note_ack_offset(uint64_t ack_offset) {
 /// Reports slot_out and the configurations to leaders and the node actor. A leader needs the configurations to count votes. It
 /// should also not stay active for long while its local replica lags too far to propose.
 void replica::report_performed() {
-  auto news = progress_.take_news(gap(), clock().now());
+  auto news = progress_.take_news(gap(), loader_.awaits_state(), clock().now());
   if (news == progress_reports::news::none)
     return;
   auto report = progress_report();
   // A leader gets progress from its local replica, or from all replicas if it has none. A replica that sends DecideAgain
   // reports too, because the leader would otherwise ignore the request for the next range.
-  auto is_for_all = news == progress_reports::news::configuration || catch_up_.asks_leader();
+  auto is_for_all = news == progress_reports::news::configuration || catch_up_.asks_leader() || !execution_->has_state();
   for (auto& to : leaders_)
     if (is_for_all || to.node == options_.node || !execution_->members().latest().replicas().contains(to.node))
       send(to.handle, report);
@@ -470,9 +528,17 @@ message<schema::Performed> replica::progress_report() const {
   auto now = clock().now();
   builder<schema::Performed> performed;
   performed->setNode(options_.node);
+  performed->setIsCatchingUp(is_catching_up(now) || loader_.awaits_state());
+  performed->setHasLeader(leader_.is_alive(now));
+  performed->setLeader(leader_.node().value_or(0));
+  performed->setQuarantined(comparison_.is_quarantined());
+  if (loader_.awaits_state()) {
+    performed->setIsLoading(true);
+    performed->setLoadedPercent(static_cast<uint8_t>(loader_.percent()));
+    return performed.finish();
+  }
   performed->setBelow(slot_out());
   performed->setMissing(gap().missing());
-  performed->setIsCatchingUp(is_catching_up(now));
   auto is_working = execution_->is_timed() ? execution_->is_in_batch() : execution_->is_paused();
   performed->setIsPaused(is_working || snapshots_.delays_writes());
   performed->setAwaitsTransfer(transfers_.excuses_delay(now));
@@ -481,10 +547,9 @@ message<schema::Performed> replica::progress_report() const {
   performed->setIsBehind(catch_up_.is_behind(gap(), now));
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());
-  performed->setHasLeader(leader_.is_alive(now));
-  performed->setLeader(leader_.node().value_or(0));
-  performed->setQuarantined(comparison_.is_quarantined());
+  performed->setIsBacklogged(long_commands_.is_backlogged());
   performed->setDisksAreFull(leader_.refuses_writes(now));
+  performed->setAwaitsAcceptor(request_service_.awaits_acceptor());
   performed->setMachineIsFull(execution_->state().machine.is_full());
   return performed.finish();
 }
@@ -495,6 +560,9 @@ void replica::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
   auto now = clock().now();
   failure_log_.flush(now);
+  warning_log_.flush(now);
+  loader_.on_tick();
+  watch_long_commands(now);
   comparison_schedule_.set_snapshot_bytes(snapshots_.latest_bytes());
   send_acks(*this, acks_, options_.node);
   if (!resumes_at_)
@@ -522,6 +590,20 @@ void replica::on_tick() {
   report_durable();
   report_digest();
   leader_.report_full_disks(now);
+}
+
+void replica::watch_long_commands(time_point now) {
+  auto was_busy = long_commands_.is_busy();
+  auto is_in_command = execution_->is_paused() && !snapshots_.delays_writes();
+  long_commands_.on_tick(is_in_command ? std::optional{execution_->commands_performed()} : std::nullopt, now);
+  if (long_commands_.is_busy() && !was_busy)
+    warning_log_.log("busy", fmt::format("{}; slot={}", busy_text(), slot_out()), now);
+}
+
+std::string replica::busy_text() const {
+  auto& activity = execution_->activity();
+  return fmt::format("long commands have made all others wait for {} s{}", long_commands_.busy_time().count(),
+                     activity.empty() ? "" : ", most recently " + activity);
 }
 
 void replica::on_wake() {

@@ -32,54 +32,25 @@ replica::options replica_options(const role_context& context) {
           own.duration("compare-interval"),
           config.times(),
           config.options_of("leader").duration("lease"),
-          std::move(file_options)};
+          std::move(file_options),
+          config.members().latest().replicas().size() == 1,
+          config.awaits_acceptor};
 }
 
-namespace {
-
-/// The stored digest describes the state in the replica's snapshots. An operator who removes them therefore ends a quarantine.
-caf::expected<state_comparison> restored_comparison(environment& here, const std::filesystem::path& directory,
-                                                    bool has_snapshots) {
+caf::expected<replica::recovered> recover_replica(environment& here, const replica::options& options) {
+  auto& directory = options.snapshots.directory;
+  auto found = find_snapshots(here.files(), directory, options.snapshots.origin);
+  if (!found)
+    return found.error();
   auto stored = read_comparison(here.files(), directory);
   if (!stored && stored.error() != caf::sec::invalid_argument)
-    return stored;
-  if (!stored) {
+    return stored.error();
+  if (!stored)
     here.log().error("replica: {}; run synod-ctl compare-states", text_of(stored.error()));
-    return state_comparison{};
-  }
-  if (stored->own().slot_out != 0 && !has_snapshots) {
-    stored = state_comparison{};
-    if (auto failure = write_in_place(here.files(), digest_path(directory), stored->report(0).content()))
-      return failure;
-  }
-  if (stored->is_quarantined())
+  else if (stored->is_quarantined() && !found->kept.empty())
     here.log().error("replica: is quarantined and serves no clients, because its state differs from that of a majority; the "
                      "runbook has the repair");
-  return stored;
-}
-
-} // namespace
-
-caf::expected<restored_snapshots> restored_state(const role_context& context, const replica::options& options) {
-  auto& here = *context.environment;
-  auto restored = restore_latest(here.files(), options.snapshots.directory, options.snapshots.origin, options.fresh_state,
-                                 log_progress(here, "replica: restoring its snapshot"));
-  if (!restored)
-    return restored;
-  for (auto& problem : restored->problems)
-    here.log().error("replica: {}", problem);
-  auto& found = restored->found;
-  auto is_alone = context.self.config->members().latest().replicas().size() == 1;
-  if (!restored->problems.empty() && found.kept.empty() && is_alone)
-    return caf::make_error(caf::sec::invalid_argument,
-                           restored->problems.front()
-                             + ": no snapshot can be used, and there is no other replica to fetch one from");
-  if (!restored->problems.empty() && found.kept.empty())
-    here.log().error(
-      "replica: no snapshot can be used; starting empty, and fetching a snapshot from another replica if the log was truncated");
-  else if (!restored->problems.empty())
-    here.log().warn("replica: skipped an unusable snapshot; continuing from the snapshot of slot {}", found.kept.back().slot_out);
-  return restored;
+  return replica::recovered{std::move(*found), stored ? std::move(*stored) : state_comparison{}};
 }
 
 namespace {
@@ -141,17 +112,11 @@ role_definition replica_role() {
            {"snapshot-chunk", kind::bytes, "256KiB", "", 1024, snapshot_serving::max_chunk_bytes}},
           [](const role_context& context) -> caf::expected<caf::actor> {
             auto options = replica_options(context);
-            auto before = restored_state(context, options);
+            auto before = recover_replica(*context.environment, options);
             if (!before)
               return before.error();
-            auto comparison = restored_comparison(*context.environment, options.snapshots.directory, !before->found.kept.empty());
-            if (!comparison)
-              return comparison.error();
-            return caf::actor_cast<caf::actor>(context.environment->system().spawn<replica>(
-              context.environment,
-              replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found),
-                                 std::move(*comparison)},
-              options));
+            return caf::actor_cast<caf::actor>(
+              context.environment->system().spawn<replica>(context.environment, std::move(*before), options));
           },
           [](const cluster& config) -> std::optional<std::string> {
             auto& own = config.options_of("replica");

@@ -10,7 +10,7 @@ role_definition replica_role();
 
 // These steps of the built-in role are exposed for variants of it.
 replica::options replica_options(const role_context& context);
-/// Restores the latest intact snapshot and logs damaged ones. Blocks.
-caf::expected<restored_snapshots> restored_state(const role_context& context, const replica::options& options);
+/// Reads the headers of the snapshots, and the stored digest. Blocks.
+caf::expected<replica::recovered> recover_replica(environment& here, const replica::options& options);
 
 } // namespace synod

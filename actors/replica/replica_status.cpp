@@ -34,7 +34,7 @@ message<schema::RoleStatus> replica::status() const {
   auto performed = execution_->commands_performed(), collisions = proposer_.collisions();
   all.gauge("slot_in", proposer_.slot_in(), "The next slot for a proposal")
     .gauge("slot_out", slot_out(), "All lower slots are performed")
-    .gauge("missing slots", gap().missing(), "Slots that are known to be decided and are not performed")
+    .gauge("missing slots", is_loading() ? 0 : gap().missing(), "Slots that are known to be decided and are not performed")
     .gauge("proposals", proposer_.in_flight(), "Proposals without a decision")
     .gauge("proposals limit", options_.window, "Limit for proposals without a decision (WINDOW)")
     .gauge("waiting decision bytes", in_bytes(decisions_.bytes()), "Decisions that wait for earlier slots")
@@ -57,10 +57,12 @@ message<schema::RoleStatus> replica::status() const {
     .histogram("decision duration", proposer_.decision_times(), "Time from a proposal of this replica to its decision")
     .histogram("perform duration", perform_times_, "Time to perform a batch and to send its replies")
     .gauge("log time", std::chrono::milliseconds{state.log_time}, "Time of the latest batch, since 1970")
-    .problem("replica-behind", catch_up_.is_behind(gap(), clock().now()),
+    .problem("replica-behind", !is_loading() && catch_up_.is_behind(gap(), clock().now()),
              fmt::format("the replica of this node lags by {} slots; wait for it to catch up, and check its log if the lag does "
                          "not shrink",
-                         gap().missing()));
+                         gap().missing()))
+    .problem("replica-busy", long_commands_.is_busy(),
+             "at the replica of this node, " + busy_text() + "; stop the clients that send them");
   all.flag("refuses writes", leader_.refuses_writes(clock().now()), "Whether too many acceptors have full disks")
     .gauge("sessions", execution_->sessions().size(), "Open sessions in the whole cluster")
     .gauge("sessions limit", session_table::limit, "Limit for open sessions")
@@ -80,10 +82,13 @@ message<schema::RoleStatus> replica::status() const {
   reads_.describe(all);
   snapshot_service_.describe(all);
   fetcher_.describe(all);
+  loader_.describe(all);
   builder<schema::RoleStatus> built{2 * status_bytes};
   auto facts = built->initReplica();
   facts.setSlotOut(slot_out());
   facts.setDurableBelow(snapshots_.durable_below());
+  facts.setLatestSnapshot(snapshots_.latest() ? snapshots_.latest()->slot_out : 0);
+  facts.setIsLoading(is_loading());
   facts.setSnapshotBytes(snapshots_.bytes());
   facts.setCommandsPerformed(performed);
   facts.setSessions(execution_->sessions().size());

@@ -47,8 +47,8 @@ request_service::admission request_service::admit(const request& request, const 
     return table_.queued() == queued_before ? admission::early : admission::queued;
   if (added == request_table::outcome::refused)
     refuse(request, client, obstacle.value_or(table_.refusal_reason()), now);
-  else if (request->isOpen() && leader_.refuses_writes(now))
-    refuse(request, client, "disks have become full since the first attempt", now);
+  else if (request->isOpen() && (leader_.refuses_writes(now) || awaits_acceptor()))
+    refuse(request, client, "the cluster has stopped accepting writes since the first attempt", now);
   else
     report(event_kind::ignored, request, "it is already in progress");
   return admission::finished;
@@ -58,11 +58,33 @@ std::optional<std::string_view> request_service::cannot_accept_now(const request
                                                                    time_point now) {
   if (leader_.refuses_writes(now))
     return "the disks of too many acceptors are full";
+  if (awaits_acceptor())
+    return "the restored cluster has only one acceptor";
   if (is_too_large(request))
     return "it is too large";
   if (!outbox_.can_answer_commands(client))
     return "the client has too many unacknowledged bytes";
   return std::nullopt;
+}
+
+bool request_service::awaits_acceptor() const {
+  auto& members = execution_.members();
+  return leader_.awaits_acceptor() && execution_.has_state() && members.for_slot(execution_.slot_out()).acceptors().size() == 1
+         && members.latest().removed().empty(); // An operator may have shrunk the cluster since.
+}
+
+/// Returns the error for clients, or an empty text if a quick retry may succeed.
+std::string request_service::lasting_refusal(time_point now) const {
+  if (awaits_acceptor())
+    return "NOREPLICAS the command was not performed: this cluster was restored, and has only one acceptor; start the other "
+           "nodes and run synod-ctl apply; to run alone, restart the node with a cluster file that names no other acceptor";
+  if (!leader_.refuses_writes(now))
+    return {};
+  std::string names;
+  for (auto node : leader_.full_disks())
+    names += (names.empty() ? "" : ", ") + execution_.name_of(node);
+  return "DISKFULL the command was not performed: the disks of too many nodes are full (" + names
+         + "): writes are refused until space is freed; reads still work";
 }
 
 bool request_service::is_too_large(const request& request) {
@@ -188,13 +210,7 @@ void request_service::refuse(const request& request, const caf::strong_actor_ptr
   if (!outbox_.can_refuse(client))
     return report(event_kind::ignored, request, "flow control allows no reply to this client");
   report(event_kind::refused, request, reason);
-  std::string why;
-  if (leader_.refuses_writes(now)) {
-    std::string names;
-    for (auto node : leader_.full_disks())
-      names += (names.empty() ? "" : ", ") + execution_.name_of(node);
-    why = "the disks of too many nodes are full (" + names + "): writes are refused until space is freed; reads still work";
-  }
+  auto why = lasting_refusal(now);
   if (request->isOpen()) {
     builder<schema::Opened> reply;
     reply->setNumber(request->getOpen().getNumber());

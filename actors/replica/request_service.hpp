@@ -51,6 +51,9 @@ public:
   /// Counts a round of probes. If this replica `proposes`, puts the closings of silent sessions at the front of the queue.
   void close_silent_sessions(schema::ProbeRound::Reader round, bool proposes, time_point now);
 
+  /// Returns whether writes are refused because a restored cluster would store them only once, although its operator plans more.
+  bool awaits_acceptor() const;
+
   /// Repeats the transport's size checks, because requests from the same process bypass the transport.
   static bool is_too_large(const request& request);
   /// Reports that a request was ignored, refused or delayed, with the fields that identify it.
@@ -74,6 +77,7 @@ private:
 
   admission admit(const request& request, const caf::strong_actor_ptr& client, bool next_cids_known, time_point now);
   std::optional<std::string_view> cannot_accept_now(const request& request, const caf::strong_actor_ptr& client, time_point now);
+  std::string lasting_refusal(time_point now) const;
   void note_continued(uint64_t session);
   bool answer_if_performed(const request& request, const caf::strong_actor_ptr& client);
   void redirect(const request& request, const caf::strong_actor_ptr& client, std::string_view reason);

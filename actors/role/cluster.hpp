@@ -86,7 +86,7 @@ struct cluster {
   bool self_healing = true;                            ///< false: only an operator replaces a member or its data directory
   /// The minimum time between two automatic replacements of one name.
   std::chrono::milliseconds healing_interval = std::chrono::minutes{10};
-  bool may_found = true;      ///< empty nodes may form a new cluster
+  bool may_found = false;     ///< empty nodes may form a new cluster without synod-ctl init
   std::filesystem::path path; ///< of the cluster file; empty if there is none
 
   uint64_t id = 0; ///< random, from the founding or a restore; 0 in a cluster file
@@ -95,6 +95,8 @@ struct cluster {
   /// The cluster's first configuration, for use when `decided` is set. Empty if this node joined later and must get its state
   /// from other nodes.
   configurations first_members;
+  /// This node was restored, has been the only acceptor since, and its cluster file names further ones.
+  bool awaits_acceptor = false;
 
   std::map<std::string, option_values> role_options;
   option_values machine_options;

@@ -85,6 +85,10 @@ public:
   /// must never affect replicated state. Takes some system calls.
   virtual std::optional<uint64_t> memory_limit() const { return std::nullopt; }
 
+  /// Makes the freed parts of the calling thread's memory available to other threads. Allocators keep them apart, so a state that
+  /// one thread loads and another one frees would otherwise count twice. Thread-safe.
+  virtual void share_freed_memory() {}
+
   /// Replaces a message from another node of this process by the copy that a link between hosts would deliver. Returns its size
   /// in bytes, or the error that such a link would report.
   virtual caf::expected<size_t> copy_like_link(caf::message& content) {

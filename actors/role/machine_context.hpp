@@ -4,6 +4,7 @@
 #include "synod/messages/position.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <string_view>
 
 namespace synod {
@@ -26,10 +27,15 @@ struct machine_context {
   uint64_t session = 0;              ///< of the command that `apply` performs, or else 0; ids are never reused
   uint16_t version = 1;              ///< the version of the state machine that the cluster uses; rises only between batches
   notification_sink* sink = nullptr; ///< the destination of `emit`; null drops the notifications
+  const std::function<void(std::string_view)>* on_warning = nullptr; ///< the destination of `warn`; null drops the warnings
 
   /// Sends a notification to the subscribers of every replica, and returns its position. The content must be deterministic.
   /// Throws `std::length_error` above `max_notification_bytes`.
   position emit(std::string_view content);
+
+  /// Writes a warning into the log of each replica, and again in a replay. End `text` with a semicolon or with a field such as
+  /// `user=anna`, because the replica appends `slot=N`. After 64 lines in five seconds, the replica only counts them.
+  void warn(std::string_view text) const;
 
   /// Lets the node's other actors run, and then returns. A long `apply` or `end_transaction` should call this every few
   /// milliseconds, or it causes an election. Never call it in a `catch` block or a destructor. Elsewhere it does nothing.
@@ -37,7 +43,9 @@ struct machine_context {
   /// All other commands and queries wait. Meanwhile, the replica calls only `describe`, `work`, `next_deadline`, and the
   /// functions of `machine_limits` and of an existing `snapshot_source`. If the replica discards this state instead, `pause`
   /// throws an exception that is no `std::exception`.
-  static void pause();
+  ///
+  /// `activity` names the work for the problem `replica-busy`, as in "script 5f2b". It must not contain the data of clients.
+  static void pause(std::string_view activity = {});
 };
 
 } // namespace synod

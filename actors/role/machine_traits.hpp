@@ -99,8 +99,8 @@ protected:
 
 /// The memory that a state machine uses and may use. Replicas compare it with the limit of their process.
 struct memory_demand {
-  /// The part of its memory that a replica can fill with data. A replica holds two states while it installs a snapshot.
-  static constexpr unsigned data_percent = 40;
+  /// The part of its memory that a replica can fill with data. Buffers, snapshots in progress and scripts need the rest.
+  static constexpr unsigned data_percent = 50;
 
   /// A replicated setting that limits memory.
   struct setting {

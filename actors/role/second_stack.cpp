@@ -115,10 +115,11 @@ void second_stack::abandon() {
     resume();
 }
 
-void second_stack::pause() {
+void second_stack::pause(std::string_view activity) {
   auto* self = running_stack;
   if (!self)
     return;
+  self->activity_ = activity;
   self->is_paused_ = true;
   self->contexts_->swap();
   if (self->is_abandoned_)

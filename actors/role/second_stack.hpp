@@ -4,6 +4,7 @@
 #include <exception>
 #include <functional>
 #include <memory>
+#include <string>
 
 namespace synod {
 
@@ -24,11 +25,13 @@ public:
   /// Continues the paused task, like `start`.
   void resume();
   bool is_paused() const { return is_paused_; }
+  /// Returns the argument of the latest `pause`.
+  const std::string& activity() const { return activity_; }
   /// Unwinds the paused task, if there is one: its `pause` throws an exception that is no `std::exception`.
   void abandon();
 
   /// Returns from the `start` or `resume` that runs the caller. Does nothing outside of a task.
-  static void pause();
+  static void pause(std::string_view activity = {});
 
 private:
   class contexts;
@@ -37,6 +40,7 @@ private:
 
   std::function<void()> task_;
   std::exception_ptr failure_;
+  std::string activity_;
   bool is_paused_ = false;
   bool is_abandoned_ = false;
   std::unique_ptr<contexts> contexts_;

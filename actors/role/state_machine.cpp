@@ -55,8 +55,13 @@ std::unique_ptr<snapshot_source> state_machine::begin_snapshot() {
   return std::make_unique<buffered_snapshot>(*this);
 }
 
-void machine_context::pause() {
-  second_stack::pause();
+void machine_context::warn(std::string_view text) const {
+  if (on_warning)
+    (*on_warning)(text);
+}
+
+void machine_context::pause(std::string_view activity) {
+  second_stack::pause(activity);
 }
 
 position machine_context::emit(std::string_view content) {

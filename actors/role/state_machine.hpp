@@ -29,7 +29,8 @@ public:
   /// case, and its length match a `command_spec`. The arguments are valid only during the call.
   ///
   /// If this throws a `std::exception`, the client gets an error, `what()` is logged, and earlier changes remain. A command must
-  /// therefore throw on all replicas or on none. `std::bad_alloc` and `std::system_error` stop the process.
+  /// therefore throw on all replicas or on none, or the odd replica is quarantined. `std::bad_alloc` and `std::system_error` stop
+  /// the process.
   virtual void apply(arguments command, reply result, context& at) = 0;
 
   /// Answers a command of kind `read` from the current state. After an exception of any type, the client gets an error.
@@ -41,7 +42,7 @@ public:
 
   /// Replaces the state with a snapshot that was taken under `version`, or throws a `std::exception` with the reason. `read`
   /// returns the chunks in order, and then empty strings. Reading until the first empty string is always safe: if data
-  /// remains, a second call gets no empty chunks. May run in another thread, before the state machine is used.
+  /// remains, a second call gets no empty chunks. Runs in another thread, before the state machine is used.
   virtual void restore(const chunk_reader& read, uint16_t version) = 0;
 
   /// Starts a snapshot of the current state. At most one `snapshot_source` exists at a time. The default copies the whole output

@@ -16,6 +16,14 @@ namespace {
 constexpr size_t max_user_name_bytes = 64;
 constexpr size_t hash_digits = 2 * sizeof(digest);
 
+bool is_printable(std::string_view name) {
+  return std::ranges::all_of(name, [](char c) { return c >= '!' && c <= '~'; });
+}
+
+bool is_command_name(std::string_view name) {
+  return !name.empty() && name.size() <= command_table<>::max_name_bytes && is_printable(name);
+}
+
 std::optional<user_rights> parse_rights(const std::string& text) {
   user_rights rights;
   std::istringstream words{text + ','};
@@ -30,13 +38,20 @@ std::optional<user_rights> parse_rights(const std::string& text) {
       rights.monitor = true;
     else if (word == "script")
       rights.script = true;
+    else if (word.starts_with('-') && is_command_name(word.substr(1)))
+      rights.denied.push_back(lower_case(word.substr(1)));
     else
       return std::nullopt;
   }
+  std::ranges::sort(rights.denied);
   return rights;
 }
 
 } // namespace
+
+bool user_rights::denies(std::string_view command) const {
+  return std::ranges::any_of(denied, [&](auto& name) { return name == command || name == command.substr(0, command.find('|')); });
+}
 
 caf::expected<user_table> user_table::parse(const std::string& text, const std::string& file) {
   user_table table;
@@ -54,13 +69,13 @@ std::optional<std::string> user_table::add(const std::string& line) {
   std::string name, rights_text;
   if (!(words >> name) || name.starts_with('#'))
     return std::nullopt;
-  if (name.size() > max_user_name_bytes || !std::all_of(name.begin(), name.end(), [](char c) { return c >= '!' && c <= '~'; }))
+  if (name.size() > max_user_name_bytes || !is_printable(name))
     return "expected a user name of at most " + std::to_string(max_user_name_bytes) + " printable ASCII characters";
   words >> rights_text;
   auto rights = parse_rights(rights_text);
   if (!rights)
     return "expected NAME RIGHTS HASH, where RIGHTS is read, write, script, admin or monitor, or several of them joined by "
-           "commas";
+           "commas; -COMMAND among them denies a command";
   std::vector<std::string> hashes;
   for (std::string word; words >> word;)
     hashes.push_back(lower_case(word));
@@ -87,10 +102,19 @@ std::string user_table::fingerprint() const {
     all << '\n'
         << name << ' ' << user.rights.read << user.rights.write << user.rights.admin << (user.rights.monitor ? "m" : "")
         << (user.rights.script ? "s" : "");
+    for (auto& command : user.rights.denied)
+      all << '-' << command << ' ';
     for (auto& accepted : std::set<std::string>{user.hashes.begin(), user.hashes.end()})
       all << accepted;
   }
   return hash(all.str());
+}
+
+std::set<std::string> user_table::denied_commands() const {
+  std::set<std::string> all;
+  for (auto& [name, user] : users_)
+    all.insert(user.rights.denied.begin(), user.rights.denied.end());
+  return all;
 }
 
 std::optional<login> user_table::authenticate(std::string_view user, const std::string& password_hash) const {

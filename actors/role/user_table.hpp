@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,11 +15,15 @@ namespace synod {
 
 /// No right includes another one.
 struct user_rights {
-  bool read = false;    ///< commands of the state machine that change nothing, and WATCH
-  bool write = false;   ///< all other commands of the state machine
-  bool admin = false;   ///< CLIENT LIST, CLIENT KILL, CONFIG and SLOWLOG
-  bool monitor = false; ///< /metrics at the HTTP port
-  bool script = false;  ///< EVAL, EVALSHA and SCRIPT; the commands of a script also need `read` or `write`
+  bool read = false;                 ///< commands of the state machine that change nothing, and WATCH
+  bool write = false;                ///< all other commands of the state machine
+  bool admin = false;                ///< CLIENT LIST, CLIENT KILL, CONFIG and SLOWLOG
+  bool monitor = false;              ///< /metrics at the HTTP port
+  bool script = false;               ///< EVAL, EVALSHA and SCRIPT; the commands of a script also need `read` or `write`
+  std::vector<std::string> denied{}; ///< commands that the user must not use despite these rights; sorted, in lower case
+
+  /// Returns whether `denied` has the command, or the parent of a subcommand such as "config|set".
+  bool denies(std::string_view command) const;
 };
 
 /// A successful login of one connection.
@@ -28,8 +33,8 @@ struct login {
   user_rights rights;
 };
 
-/// The content of a users file. Each line is `NAME RIGHTS HASH`, for example `app read,write 9f86…`. Lines that start with `#`
-/// are comments. A user may have several hashes, so that a password can be changed without downtime.
+/// The content of a users file. Each line is `NAME RIGHTS HASH`, for example `app read,write,-flushall 9f86…`. Lines that start
+/// with `#` are comments. A user may have several hashes, so that a password can be changed without downtime.
 class user_table {
 public:
   /// Returns the table, or an error that starts with `file` and the line number.
@@ -43,6 +48,8 @@ public:
   std::optional<std::string_view> find(std::string_view user) const;
   /// Returns a hash of the names, rights and passwords. Comments and the order in the file have no effect on it.
   std::string fingerprint() const;
+  /// Returns the commands that any user must not use.
+  std::set<std::string> denied_commands() const;
   size_t size() const { return users_.size(); }
 
 private:

@@ -110,7 +110,7 @@ def start_synod(processes, roles=(EVERY_ROLE,) * 3):
     with open(os.open(os.path.join(processes.directory, "secret"), os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:
         file.write(secrets.token_hex())
     with open(config, "w") as file:
-        file.write('cluster = "compare"\nsecret-file = "secret"\n')
+        file.write('cluster = "compare"\nmay-found = true\nsecret-file = "secret"\n')
         for i, own in enumerate(roles):
             file.write('[[node]]\nname = "n%d"\naddress = "127.0.0.1:%d"\nresp = "127.0.0.1:%d"\nroles = %s\n' % (i, ports.pop(), ports[i], json.dumps(own)))
     for i in range(len(roles)):

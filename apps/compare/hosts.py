@@ -164,7 +164,7 @@ class Synod(Store):
         (self.directory / "secret").touch(0o600)
         (self.directory / "secret").write_text(secrets.token_hex(32))
         self.config = self.directory / "cluster.conf"
-        self.config.write_text('cluster = "compare"\nsecret-file = "secret"\nallow-plain-traffic = true\n' + "".join(
+        self.config.write_text('cluster = "compare"\nmay-found = true\nsecret-file = "secret"\nallow-plain-traffic = true\n' + "".join(
             f'[[node]]\nname = "{server}"\naddress = "{address}:7301"\nresp = "{address}:{PORTS[server]}"\n'
             'roles = ["acceptor", "leader", "replica", "gateway"]\n' for server, address in SERVERS.items()))
 

@@ -19,9 +19,15 @@ x-config: &config {type: volume, source: config, target: /etc/synod, read_only: 
 services:
   a:
     <<: *node
-    command: synod-node --config-file=/etc/synod/cluster.conf --data-dir=/data/node --node=a
+    # Founds the cluster once. The marker has a volume of its own, so that nodes wait if they lose their data.
+    command:
+      - bash
+      - -c
+      - |
+        [ -e /var/tmp/founded ] || { until synod-ctl init; do sleep 1; done; touch /var/tmp/founded; } &
+        exec synod-node --config-file=/etc/synod/cluster.conf --data-dir=/data/node --node=a
     ports: ["127.0.0.1:7201:6379", "127.0.0.1:7401:7401"]
-    volumes: [*config, "data-a:/data"]
+    volumes: [*config, "data-a:/data", "founded:/var/tmp"]
   b:
     <<: *node
     command: synod-node --config-file=/etc/synod/cluster.conf --data-dir=/data/node --node=b
@@ -64,4 +70,4 @@ services:
         ]
         END
 
-volumes: {config: {}, data-a: {}, data-b: {}, data-c: {}}
+volumes: {config: {}, founded: {}, data-a: {}, data-b: {}, data-c: {}}

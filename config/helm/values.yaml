@@ -15,15 +15,15 @@ removedNodes: []       # to lower one of these three numbers, run synod-ctl remo
 roles: [gateway]       # of the first kind of nodes, in addition to replica, leader and acceptor
 stateMachine: key-value
 
-# Empty nodes may form a new cluster. Set it to false after the installation, so that losing all claims causes an outage instead of an empty store.
-# It then stays false for the life of the release.
+# At the installation, a Job runs synod-ctl init. Upgrades never do, so losing all claims causes an outage instead of an empty store.
+# helm template always renders an installation. With that command, as in Argo CD, set this to false once the cluster exists.
 mayFound: true
 
 secret: ""             # an existing Secret with the keys "secret" and "users"; default: the name of the release
 tls:
   secret: ""           # an existing Secret of the type kubernetes.io/tls, for clients; links between nodes are always encrypted
 
-# The request and the limit of each node, in Mi or Gi. The store starts with a quarter; later, only CONFIG SET maxmemory changes that.
+# The request and the limit of each node, in Mi or Gi. The store starts with 40 %, or less below 2560Mi; later, only CONFIG SET maxmemory changes that.
 memory: 2Gi
 cpu: 250m              # the request; a limit would pause nodes and cause elections
 storage:

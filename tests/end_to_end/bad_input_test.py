@@ -75,10 +75,10 @@ def test_bad_cluster_files_are_refused(cluster):
                            (valid.replace('"b"', '"a"', 1), "duplicate"), (valid.replace('"acceptor", ', ""), "no majority of acceptors"),
                            (valid.replace("127.0.0.1", "10.0.0.1", 1), "secret-file"), ("[[[", "bad.conf:1"),
                            (valid.replace("127.0.0.1", "127.evil.example.org", 1), "others can reach 127.evil.example.org"),
-                           (valid.replace('resp = "127.0.0.1', 'resp = "0.0.0.0', 1), ":6: key 'resp': node 'a': others can reach"),
-                           (valid.replace('resp = "127.0.0.1', 'resp = "elsewhere', 1), ":6: key 'resp': node 'a': others can reach elsewhere"),
-                           (valid.replace('resp = "127.0.0.1:', 'resp = "elsewhere/', 1), ":6: key 'resp': expected \"HOST:PORT\""),
-                           (valid.replace(str(cluster.resp["b"]), str(cluster.resp["a"])), "has the resp of node 'a' in line 6")]:
+                           (valid.replace('resp = "127.0.0.1', 'resp = "0.0.0.0', 1), ":7: key 'resp': node 'a': others can reach"),
+                           (valid.replace('resp = "127.0.0.1', 'resp = "elsewhere', 1), ":7: key 'resp': node 'a': others can reach elsewhere"),
+                           (valid.replace('resp = "127.0.0.1:', 'resp = "elsewhere/', 1), ":7: key 'resp': expected \"HOST:PORT\""),
+                           (valid.replace(str(cluster.resp["b"]), str(cluster.resp["a"])), "has the resp of node 'a' in line 7")]:
         with open(path, "w") as f:
             f.write(text)
         refused(2, expected, *options(cluster, config=path))
@@ -135,7 +135,7 @@ def test_with_port_zero_a_program_prints_the_port_that_it_has_chosen():
     with tempfile.TemporaryDirectory() as scratch:
         config = os.path.join(scratch, "cluster.conf")
         with open(config, "w") as f:
-            f.write('cluster = "one"\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nresp = "localhost:0"\n' % first[0])
+            f.write('cluster = "one"\nmay-found = true\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nresp = "localhost:0"\n' % first[0])
             f.write('roles = ["replica", "leader", "acceptor", "gateway"]\n')
         for program, extra, pattern in (("synod-node", ["--node=a"], r"ready node=a resp=127\.0\.0\.1:(\d+)\n"),
                                      ("synod-dev", [], r"redis-cli -h 127\.0\.0\.1 -p (\d+) set greeting hello\n")):

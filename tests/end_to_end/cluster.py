@@ -206,6 +206,8 @@ class Client:
 class Cluster:
     """One process per node, on free loopback ports. `layout` maps node names to roles."""
 
+    may_found = True  # False: the cluster needs synod-ctl init
+
     def __init__(self, layout=None, extra="", program="synod-node", state_machine=None, top="", secret=None, has_http=False):
         """`top` and `extra` are the first and the last lines of the cluster file."""
         self.dir = tempfile.mkdtemp(prefix="synod-test-")
@@ -253,7 +255,7 @@ class Cluster:
     def write_config(self, path, nodes):
         """Writes a cluster file with these nodes. Nodes that are not in the layout get every role."""
         with open(path, "w") as f:
-            f.write(self.top + 'cluster = "test"\n')
+            f.write(self.top + 'cluster = "test"\n' + ("may-found = true\n" if self.may_found else ""))
             if self.state_machine:
                 f.write('state-machine = "%s"\n' % self.state_machine)
             for each in nodes:

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from cluster import EVERY_ROLE, Cluster, ReplyError, free_ports, wait_until
-from members import change, wait_for_exit
+from members import change, ctl, refused, wait_for_exit
 
 QUICK_HEALING = 'healing-interval = "1s"\n'
 
@@ -102,20 +102,52 @@ def test_two_wiped_nodes_serve_nothing_until_the_survivor_is_restored(cluster):
     assert cluster.client("b").retry("GET", "key") == b"accepted by c"
 
 
-def test_may_found_keeps_empty_nodes_waiting_for_a_restore(cluster):
+class Explicit(Cluster):
+    """A cluster with the default of may-found."""
+
+    may_found = False
+
+    def __enter__(self):
+        for name in self.layout:
+            self.launch(name)
+        return self
+
+
+@pytest.mark.main_use
+@pytest.mark.parametrize("names", ["a", "abc"])
+def test_init_founds_once_and_nodes_without_their_volumes_wait(start, names):
+    cluster = start(Explicit({name: EVERY_ROLE for name in names}))
+    assert "is founded" in change(cluster, "init")
+    cluster.client("a")("SET", "key", "value")
+    assert "nothing was changed" in change(cluster, "init")
     change(cluster, "backup", cluster.dir + "/backup")
-    wipe(cluster, "abc")
-    cluster.top += "may-found = false\n"
-    cluster.write_config(cluster.config, "abc")
-    for name in "abc":
+    wipe(cluster, names)
+    for name in names:
         cluster.launch(name)
-    wait_for_log(cluster, "a", "%d: its data directory is empty. Start" % cluster.address["c"])
-    wait_for_problem(cluster, "waiting", "may-found = false")
+    wait_for_problem(cluster, "waiting", "with their volumes, or run synod-ctl restore. To found a new, empty cluster, run synod-ctl init")
     cluster.kill("a")
+    refused(cluster, "node a at", "init", "--timeout=1")
     change(cluster, "restore", cluster.dir + "/backup", cluster.data("a"))
     cluster.start("a")
-    cluster.wait_for_service()
-    assert cluster.client("c").retry("GET", "key") == b"value"
+    wait_until(lambda: ctl(cluster, "apply")[0] == 0, "the other nodes are members", 60)
+    assert cluster.client(names[-1]).retry("GET", "key") == b"value"
+
+
+def test_init_refuses_a_node_that_has_belonged_to_a_cluster(cluster):
+    wipe(cluster, "ab")
+    cluster.kill("c")
+    os.remove(cluster.data("c") + "/nodes")
+    for name in "abc":
+        cluster.launch(name)
+    refused(cluster, "node c has belonged to a cluster", "init")
+
+
+def test_init_fails_if_the_existing_cluster_cannot_serve(cluster):
+    wipe(cluster, "ab")
+    cluster.start(*"ab")
+    wait_for_problem(cluster, "data-lost")
+    wait_until(lambda: ctl(cluster, "init", "--timeout=1")[0] == 1, "init fails")
+    refused(cluster, "the cluster exists, but", "init", "--timeout=1")
 
 
 def test_the_error_for_join_names_its_successor(cluster):

@@ -54,7 +54,7 @@ class Hosts:
         write_private(os.path.join(self.dir, "secret"), ctl("make-secret"))
         self.config = os.path.join(self.dir, "cluster.conf")
         with open(self.config, "w") as f:
-            f.write('cluster = "test"\nsecret-file = "secret"\n' + self.extra)
+            f.write('cluster = "test"\nmay-found = true\nsecret-file = "secret"\n' + self.extra)
             for name, address in HOSTS.items():
                 f.write('[[node]]\nname = "%s"\naddress = "%s:7301"\n%s\n' % (name, address, self.ports.replace("HOST", address)))
                 f.write("roles = %s\n" % json.dumps(self.roles))

@@ -27,14 +27,14 @@ def test_a_node_warns_refuses_and_reports_but_stays_ready(set_limit, serving):
     set_limit(500)
     layout = {"a": EVERY_ROLE, "g": ["gateway"], "w": ["acceptor"]}
     cluster = serving(Cluster(layout, LONG_TIMEOUT + '[state-machine]\nscript-memory = "64MiB"\n', has_http=True))
-    assert cluster.logged("a", "maxmemory is 4096 MiB, but the memory limit of 500 MiB allows only 200 MiB") == 1
+    assert cluster.logged("a", "maxmemory is 4096 MiB, but the memory limit of 500 MiB allows only 250 MiB") == 1
     assert [cluster.logged(name, "the kernel may kill") for name in "agw"] == [1, 0, 0]
 
     client = cluster.client("a")
     expected = {"maxmemory 5gb": REFUSAL, "maxmemory 4gb": "OK", "maxmemory 2gb": "OK", "MaxMemory 3GB": REFUSAL,
-                "maxmemory 0": "0 is refused", "maxmemory x": "a memory value", "maxmemory 1mb": "OK", "maxmemory 200mb": "OK",
-                "maxmemory 201mb": REFUSAL, "timeout 0 maxmemory 5gb": "the only parameter",
-                "synod-script-memory 101mb": REFUSAL, "synod-script-memory 100mb": "OK"}
+                "maxmemory 0": "0 is refused", "maxmemory x": "a memory value", "maxmemory 1mb": "OK", "maxmemory 250mb": "OK",
+                "maxmemory 251mb": REFUSAL, "timeout 0 maxmemory 5gb": "the only parameter",
+                "synod-script-memory 76mb": REFUSAL, "synod-script-memory 75mb": "OK"}
     for (setting, part), reply in zip(expected.items(), replies(client, *["CONFIG SET " + each for each in expected])):
         assert part in reply, setting
     assert replies(client, "MULTI", "CONFIG SET maxmemory 1gb", "EXEC")[2].startswith("EXECABORT")
@@ -62,4 +62,4 @@ def test_the_replicas_of_one_process_share_its_limit(set_limit):
     assert "may kill" not in "".join(itertools.takewhile(lambda line: "Ctrl-C" not in line, dev.stdout))
     client = Client(port)
     assert client.retry("CONFIG", "GET", "maxmemory")[1] == b"%d" % (33 << 20)
-    assert "%s %d" % (REFUSAL, 40 << 20) in replies(client, "CONFIG SET maxmemory 41mb")[0]
+    assert "%s %d" % (REFUSAL, 50 << 20) in replies(client, "CONFIG SET maxmemory 51mb")[0]

@@ -2,9 +2,35 @@
 #include "synod/actors/library/embedding/run.hpp"
 #include "synod/actors/redis/with_gateway.hpp"
 #include "synod/actors/redis/with_store.hpp"
+#include "synod/actors/role/machine_wrapper.hpp"
 #include "synod/actors/simulation/plan/orders.hpp"
 
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
 #include <cstdlib>
+
+namespace {
+
+/// Loads a snapshot only while no process locks the file ORDERS_LOADING_LOCK. Throws ORDERS_LOADING_ERROR, if that is set.
+class controlled_loading : public synod::machine_wrapper {
+public:
+  using machine_wrapper::machine_wrapper;
+
+  void restore(const chunk_reader& read, uint16_t version) override {
+    if (auto* error = std::getenv("ORDERS_LOADING_ERROR"))
+      throw std::runtime_error{error};
+    if (auto* path = std::getenv("ORDERS_LOADING_LOCK")) {
+      auto file = ::open(path, O_RDONLY);
+      ::flock(file, LOCK_SH);
+      ::close(file);
+    }
+    machine_wrapper::restore(read, version);
+  }
+};
+
+} // namespace
 
 int main(int argc, char** argv) {
   auto number = [](const char* variable) { return std::getenv(variable) ? std::stoi(std::getenv(variable)) : 0; };
@@ -15,7 +41,7 @@ int main(int argc, char** argv) {
   auto orders = *known.machine("key-value");
   orders.name = "orders";
   orders.make = [inner = orders.make, release](auto& options, uint64_t seed) {
-    return synod::simulation::with_orders(inner(options, seed), release);
+    return synod::simulation::with_orders(std::make_unique<controlled_loading>(inner(options, seed)), release);
   };
   if (release.is_later) // A new option must not keep the releases apart.
     orders.options.push_back({"later-option", synod::option_spec::kind::number, "1", "has no effect"});

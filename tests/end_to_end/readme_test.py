@@ -85,6 +85,7 @@ MONITOR = commands(MONITORING, "Monitoring", "Rolling restarts")
 RAISE_VERSION = commands(UPGRADES, "Raising the version")
 BACK_UP = commands(BACKUP, "Backup and restore")
 RESTORE_COPIES = commands(RUNBOOK, "Older copies of several nodes")
+UNDO_FLUSH = commands(RUNBOOK, "Undoing a flush")
 CHANGE_MEMBERS = commands(MEMBERS, "Changing members")
 SECURE = commands(SECURITY, *SECURITY_TITLES)
 SIMULATE = commands("tests/README.md", "The simulator", "Scenarios")
@@ -109,8 +110,8 @@ def run(folder, *scripts):
     return text
 
 
-def wait_for(port):
-    return "until redis-cli -e -p %d del unused >/dev/null 2>&1; do sleep 0.1; done" % port
+def wait_for(port, command="del"):
+    return "until redis-cli -e -p %d %s unused >/dev/null 2>&1; do sleep 0.1; done" % (port, command)
 
 
 STOP_NODES = "for node in $(jobs -pr); do kill $node; wait $node; done"
@@ -211,9 +212,15 @@ def test_the_commands_for_monitoring_backups_and_disasters_work(folder):
     output = run(folder, *START_NODES, accepted, *inspect,
                  *MONITOR, *RAISE_VERSION, compare,
                  *BACK_UP, STOP_NODES, *RESTORE_COPIES,
-                 "%s || %s --past-gaps" % (restore, restore), start, wait_for(7201), STOP_NODES, repair)
+                 "%s || %s --past-gaps" % (restore, restore), start, wait_for(7201, "get"), STOP_NODES, repair)
     assert "\nOK\nhello\n" in output and "leads under ballot" in output, "three processes: %s" % output
     assert "identity" in os.listdir(folder + "/data/restored"), "restore creates a data directory"
+
+
+def test_the_commands_for_undoing_a_flush_work(folder):
+    mistake = "redis-cli -p 7201 flushall; until slot=$(grep -om1 'slot=[0-9]*$' <(grep FLUSHALL log)); do sleep 0.1; done; declare $slot"
+    output = run(folder, "{ %s } 2>log" % START_NODES[0], mistake, STOP_NODES, *UNDO_FLUSH, "redis-cli -p 7202 get greeting", STOP_NODES)
+    assert "FAILS: " in output and output.endswith("\nhello\n"), output
 
 
 @pytest.mark.long

@@ -128,5 +128,6 @@ def test_a_waiting_node_notifies_the_service_manager_and_a_piped_backup_is_resto
         ctl("--config-file=" + cluster.config, "restore", backup, cluster.data("a"))
         for name in "ab":
             cluster.launch(name)
+        wait_until(lambda: subprocess.run([CTL, "--config-file=" + cluster.config, "apply"]).returncode == 0, "node b is a member", 60)
         cluster.wait_for_service()
         assert cluster.client("b")("GET", "k") == b"v"

@@ -35,7 +35,7 @@ def files_of(directory):
 
 
 def restore(cluster, node, old, *options):
-    """Restores from the directories `old`, and replaces the node's directory by the result. Returns synod-ctl's report."""
+    """Restores from the directories `old`, and replaces the node's directory by the result. The node will run alone. Returns synod-ctl's report."""
     new = os.path.join(cluster.dir, "new")
     cluster.write_config(cluster.config, sorted(cluster.layout, key=lambda name: name != node))
     before = [files_of(each) for each in old]
@@ -45,6 +45,7 @@ def restore(cluster, node, old, *options):
     for name in cluster.layout:
         shutil.rmtree(cluster.data(name), ignore_errors=True)
     os.rename(new, cluster.data(node))
+    cluster.write_config(cluster.config, [node])
     return json.loads(out)
 
 

@@ -5,7 +5,7 @@ import os
 import pytest
 
 from cluster import ReplyError, wait_until
-from members import change, clean_status, ctl, join, refused
+from members import change, file_for, clean_status, ctl, join, refused
 from orders import orders_cluster, totals
 
 
@@ -124,7 +124,7 @@ def test_a_restore_from_survivors_keeps_the_version():
             for path in old:
                 os.rename(path[:-len(str(raises))], path)
             change(cluster, "--node=a", "restore", "--past-gaps", *old, cluster.data("a"))
-            cluster.start("a")
+            cluster.launch("a", config=file_for(cluster, "a", ""))
             cluster.wait_for_service("a")
             if raises:
                 assert reply(cluster, "a", "ORDER", 7) == 14, "the restored log has the raised version"

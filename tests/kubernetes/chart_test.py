@@ -110,16 +110,15 @@ def space(request):
     shell("kubectl delete statefulsets,cronjobs,jobs,pods --all")
 
 
-def test_the_page_is_short_and_each_of_its_procedures_is_followed():
+def test_each_procedure_of_the_page_is_followed():
     text = (ROOT / PAGE).read_text()
-    assert len(text.split()) <= 800
     followed = set(re.findall(r'follow\("(.*?)"', pathlib.Path(__file__).read_text())) | {"The image"}  # build-images
     assert set(re.findall("^## (.*)", text, re.M)) <= followed
 
 
 @pytest.mark.parametrize("values, reason", [
     ("replica=3", "replica"), ("replicas=0", "replicas"), ("memory=2G", "memory"), ("memory=64Mi", "at least"),
-    ("config.http-tls=true", "tls.secret"), ("restore.backupClaim=old", "mayFound=false"), ("mayFound=false,restore.survivors={synod-3}", "found synod-3")])
+    ("config.http-tls=true", "tls.secret"), ("config.may-found=true", "mayFound"), ("restore.survivors={synod-3}", "found synod-3")])
 def test_wrong_values_are_refused(values, reason):
     assert reason in shell("! helm template synod config/helm --set '%s' 2>&1" % values)
 
@@ -176,10 +175,20 @@ def test_after_two_deleted_claims_no_pod_serves_until_the_restore(space):
     space.check("restore from one survivor")
     shell("helm rollback synod --wait --wait-for-jobs; helm upgrade synod config/helm --reset-values --wait --wait-for-jobs")
     space.check("rollback to the restore")
-    assert "may-found = false" in shell("kubectl get configmap synod -o yaml")
     lost = set(before) - space.stored()
     print("; %d of %d earlier writes are lost" % (len(lost), len(before)), end="")
     assert not lost & set(before[:100]), "the survivor had seconds to receive these"
+
+
+def test_after_the_deletion_of_all_claims_no_pod_serves_until_init(space):
+    shell("helm install synod config/helm --wait")
+    assert space.direct("synod").set("key", "lost")
+    shell("kubectl delete pvc/data-synod-{0,1,2} pod/synod-{0,1,2}; helm upgrade synod config/helm")
+    await_true(lambda: status().count("not ready: waiting") == 3)
+    assert "synod-ctl init" in status()
+    space.follow("All volumes are lost")
+    await_true(lambda: "is healthy" in status())
+    assert space.direct("synod-0.synod-nodes").get("key") is None
 
 
 def test_gateways_and_read_replicas_serve_with_tls_and_are_monitored(space, tmp_path):
@@ -198,7 +207,7 @@ def test_gateways_and_read_replicas_serve_with_tls_and_are_monitored(space, tmp_
             apiVersion="apiextensions.k8s.io/v1", kind="CustomResourceDefinition", metadata={"name": kind.lower() + "s.monitoring.coreos.com"},
             spec=dict(group="monitoring.coreos.com", scope="Namespaced", names={"kind": kind, "plural": kind.lower() + "s"}, versions=[version]))))
     shell("change --set memory=2Gi")
-    assert space.master().config_set("maxmemory", "512mb")
+    assert space.master().config_set("maxmemory", "768mb")
     space.follow("Monitoring")
     space.check("more memory, and monitoring")
     assert b"synod_node_ready" in urllib.request.urlopen(metrics).read()

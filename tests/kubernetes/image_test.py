@@ -87,7 +87,7 @@ def test_all_programs_run_without_root_on_a_read_only_file_system():
     ("synod-sim", "--view", "Ctrl-C stops")])
 def test_a_server_stops_cleanly_as_process_1(tmp_path, program, options, started):
     file = tmp_path / "cluster.conf"
-    file.write_text('cluster = "one"\nnode = [{name = "a", address = "127.0.0.1:7301", roles = ["replica", "leader", "acceptor"]}]')
+    file.write_text('cluster = "one"\nmay-found = true\nnode = [{name = "a", address = "127.0.0.1:7301", roles = ["replica", "leader", "acceptor"]}]')
     file.chmod(0o644)
     shell("docker run --detach --name one --read-only --read-only-tmpfs=false --network none --volume %s:/cluster.conf:ro "
           "--entrypoint %s localhost/synod %s" % (file, program, options))
@@ -137,3 +137,6 @@ def test_the_nodes_of_compose_fail_over_and_keep_their_data():
         shell(documented("Stopping the three nodes"))
         assert shell("docker ps --all --quiet") == ""
         assert shell(start).split() == ["2", password]
+        shell(documented("Stopping the three nodes") + "; docker volume rm synod_data-{a,b,c}; " + COMPOSE + "up --detach a b c")
+        wait_until(lambda: shell(COMPOSE + "exec -T b synod-ctl status || true").count("not ready: waiting") == 3, "all nodes wait", PATIENCE)
+        assert "synod-ctl" not in shell("docker top synod-a-1")

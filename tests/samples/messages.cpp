@@ -202,7 +202,8 @@ void read_messages(sample_folder& from) {
   }
   using namespace schema;
   describe_layouts<Promise, Truncation, SegmentStart, LogExtent, Identity, KnownNodes, KnownConfigurations, Incarnation,
-                   LastBackup, SnapshotHead, SnapshotSessions, SnapshotNotifications, SnapshotState, SnapshotEnd>(kinds.layouts);
+                   LastBackup, Crashes, SnapshotHead, SnapshotSessions, SnapshotNotifications, SnapshotState, SnapshotEnd>(
+    kinds.layouts);
   from.results.insert(from.results.end(), kinds.layouts.begin(), kinds.layouts.end());
 }
 

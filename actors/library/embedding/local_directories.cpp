@@ -28,6 +28,7 @@ found_cluster cluster_of_nodes(const std::map<std::string, startup>& nodes, cons
 } // namespace
 
 void prepare_directories(cluster& file, const std::filesystem::path& parent) {
+  file.may_found = true; // synod-ctl init could not reach these nodes.
   local_disk files;
   std::deque<directory_lock> locks;
   std::map<std::string, startup> nodes;

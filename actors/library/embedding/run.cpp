@@ -2,6 +2,7 @@
 
 #include "synod/actors/library/embedding/embedding.hpp"
 #include "synod/actors/library/embedding/local_cluster.hpp"
+#include "synod/actors/node/health/crash_count.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/config_files.hpp"
@@ -29,6 +30,7 @@
 #include <chrono>
 #include <exception>
 #include <filesystem>
+#include <future>
 #include <iostream>
 #include <latch>
 #include <mutex>
@@ -52,7 +54,7 @@ std::string describe_options(const registry& known) {
   std::string text = "Options of the cluster file, with their defaults:\n"
                      "drain-time = \"2s\"  # after SIGTERM, a node is unready and keeps serving for this time; without the key "
                      "http, the default is 0\n"
-                     "may-found = true  # empty nodes may form a new cluster; set it to false after the first start\n"
+                     "may-found = false  # empty nodes found a new cluster without synod-ctl init; only for trials\n"
                      "self-healing = true  # a node with an empty or outdated data directory becomes a member again by itself\n"
                      "healing-interval = \"10min\"  # least time between two such replacements of one node\n"
                      "http-tls = false  # the HTTP ports use the certificate of [resp-tls]\n"
@@ -205,6 +207,12 @@ public:
     std::thread{[this] { run(); }}.detach();
   }
 
+  /// `work` runs if a signal ends the start. It gets at most a second, because a disk may hang.
+  void on_abandoned_start(std::function<void()> work) {
+    std::lock_guard guard{mutex_};
+    on_abandoned_ = std::move(work);
+  }
+
   /// Call it after all nodes have started. An earlier SIGHUP needs no reload, because changed files are also found by polling.
   void mark_started(process& running, std::chrono::milliseconds drain_time) {
     std::lock_guard guard{mutex_};
@@ -219,8 +227,11 @@ private:
     for (int received = 0; sigwait(&waited_for_, &received) == 0 && received == SIGHUP && hangup_ == on_hangup::reload;)
       if (std::lock_guard guard{mutex_}; running_)
         running_->reload_credentials();
-    if (std::lock_guard guard{mutex_}; !running_)
+    if (std::lock_guard guard{mutex_}; !running_) {
+      auto done = std::async(std::launch::async, on_abandoned_);
+      done.wait_for(std::chrono::seconds{1});
       abandon_start();
+    }
     drain();
     has_drained_.count_down();
     std::this_thread::sleep_for(max_shutdown_time);
@@ -244,8 +255,18 @@ private:
   std::chrono::milliseconds drain_time_{0};
   std::mutex mutex_;
   process* running_ = nullptr; // null during the start
+  std::function<void()> on_abandoned_ = [] {};
   std::latch has_drained_{1};
 };
+
+/// A node counts as crashed as soon as it runs. Returns the function that corrects this if a signal ends a long start.
+std::function<void()> crash_undo_for(const std::filesystem::path& directory) {
+  local_disk files;
+  return [directory, before = crash_count::read(files, directory)] {
+    local_disk later;
+    crash_count::take_back_start(later, directory, before);
+  };
+}
 
 void print_dev_banner(const registry& known, const process& running, const cluster& config, const std::string& where,
                       const std::optional<endpoint>& http) {
@@ -273,7 +294,7 @@ void print_dev_banner(const registry& known, const process& running, const clust
 void fit_into_memory(cluster& config) {
   auto mebibytes = static_cast<int64_t>((memory_limits{}.lowest().value_or(UINT64_MAX) >> 20) / config.nodes.size());
   auto& options = config.machine_options;
-  for (auto [name, divisor] : {std::pair{"store-limit", 3}, {"script-memory", 6}})
+  for (auto [name, divisor] : {std::pair{"store-limit", 3}, {"script-memory", 7}})
     if (std::ranges::count(options.first_values(), name) > 0)
       options.set(name, std::min(options.number(name), std::max<int64_t>(1, mebibytes / divisor) << 20));
 }
@@ -355,6 +376,7 @@ int run_node(const registry& known, int argc, char** argv) try {
     if (auto file = read_cluster(options.config_file, known, options.secret_file);
         !file || !file->find(name) || !file->self_healing)
       return report_removed(name, options.data_directory);
+  signal.on_abandoned_start(crash_undo_for(options.data_directory));
   process* running = nullptr;
   std::chrono::milliseconds drain_time{0};
   std::vector<client_port> ports;

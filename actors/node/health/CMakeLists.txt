@@ -1,5 +1,6 @@
 synod_sources(synod
   cluster_status.cpp
+  crash_count.cpp
   health_history.cpp
   health_probes.cpp
   node_report.cpp

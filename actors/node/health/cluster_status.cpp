@@ -167,7 +167,7 @@ void keep_first_wait(std::vector<cluster_problem>& all, reports_ref reports) {
 std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, bool covers_all_nodes) {
   std::vector<cluster_problem> all;
   auto slot_out = highest_slot_out(reports);
-  auto knows_progress = covers_all_nodes && slot_out != 0;
+  auto knows_progress = covers_all_nodes && slot_out != 0 && std::ranges::none_of(reports, &node_report::is_loading);
   for (auto& node_status : reports) {
     auto& name = node_status.node.name;
     auto report = [&](const char* code, std::string text) { all.push_back({code, name, std::move(text)}); };
@@ -187,7 +187,8 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
       report("not-performed",
              fmt::format("slots below {} are decided, but no replica has performed slot {}; check the logs of the replicas",
                          decided, slot_out));
-    if (auto lag = slot_out - node_status.replica().getSlotOut(); node_status.answers("replica") && lag >= window)
+    if (auto lag = slot_out - node_status.replica().getSlotOut();
+        node_status.answers("replica") && !node_status.is_loading() && lag >= window)
       report("replica-behind",
              fmt::format(
                "the replica of node {} lags by {} slots; wait for it to catch up, and check its log if the lag does not shrink",

@@ -29,6 +29,7 @@ status_entries health_history::describe(schema::Health::Reader health, const con
     .gauge("members limit", configuration::max_nodes, "Limit for the nodes of a configuration")
     .gauge("acceptors", members.acceptors().size(), "Acceptors in the latest configuration")
     .gauge("answering acceptors", answering, "Acceptors that have answered a recent probe")
+    .gauge("crashes in a row", health.getCrashes(), "Crashes of this node while it is in a crash loop; otherwise 0")
     .gauge("uptime ms", uptime, "Time since the roles have started");
   all.problem("no-majority", !health.getHasMajority() && now - majority_at_ >= absence_warning_delay,
               "no majority of acceptors answers this node; start or reconnect the missing acceptors");

@@ -88,7 +88,8 @@ bool health_probes::needs_other_replicas() const {
   return self_.serves_clients() && (!self_.has("replica") || has_failed);
 }
 
-message<schema::Health> health_probes::end_round(const configuration& members, const node_set& active, time_point now) {
+message<schema::Health> health_probes::end_round(const configuration& members, const node_set& active, time_point now,
+                                                 const node_weaknesses& known) {
   links_.end_round(active);
   auto any_serves = std::ranges::any_of(replicas_, [&](auto& entry) { return serves(entry.second, now); });
   for (auto& [node, replica] : replicas_) {
@@ -97,7 +98,7 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
     replica.slow_rounds = has_failed && any_serves ? replica.slow_rounds + 1 : 0;
   }
   builder<schema::Health> health{512};
-  write_health(*health, members, active, now);
+  write_health(*health, members, active, now, known);
   auto round = health->initRound();
   round.setNode(self_.id);
   write_nodes(active, round.initActiveNodes(static_cast<unsigned>(active.size())));
@@ -109,7 +110,8 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
   return health.finish();
 }
 
-/// Commands wait for the replica that their client uses, and for the one that proposes.
+/// Commands wait for the replica that their client uses, and for the one that proposes. A backlog of long commands excuses no
+/// wait, or clients would never time out.
 void health_probes::count_pauses(const node_set& active, schema::Health::Builder health, time_point now) {
   auto leader = health.getLastLeader();
   auto any_may_propose = active.contains(leader) && !replicas_.contains(leader);
@@ -118,17 +120,21 @@ void health_probes::count_pauses(const node_set& active, schema::Health::Builder
       continue;
     if (replica.confirmed)
       replica.confirmed = std::min(now, *replica.confirmed + timing::probe_interval);
-    if (node == self_.id)
+    if (node == self_.id) {
       health.getRound().setIsReplicaPaused(true);
-    if (node == self_.id || node == leader || !self_.has("replica") || any_may_propose)
+      health.getRound().setIsReplicaBacklogged(replica.is_backlogged);
+    }
+    if (!replica.is_backlogged && (node == self_.id || node == leader || !self_.has("replica") || any_may_propose))
       health.getRound().setPausedMs(timing::probe_interval.count());
   }
 }
 
 void health_probes::on_round_of_peer(schema::ProbeRound::Reader round) {
   links_.on_report(round.getNode(), lists_node(round.getActiveNodes(), self_.id));
-  if (auto found = replicas_.find(round.getNode()); found != replicas_.end())
+  if (auto found = replicas_.find(round.getNode()); found != replicas_.end()) {
     found->second.is_paused = round.getIsReplicaPaused();
+    found->second.is_backlogged = round.getIsReplicaBacklogged();
+  }
 }
 
 void health_probes::on_highest(schema::Highest::Reader highest, time_point now) {
@@ -158,6 +164,7 @@ void health_probes::on_report(const message<schema::Performed>& report) {
   if (auto found = replicas_.find(report->getNode()); found != replicas_.end()) {
     found->second.report = report;
     found->second.is_paused = report->getIsPaused() || report->getAwaitsTransfer();
+    found->second.is_backlogged = report->getIsBacklogged();
   }
 }
 
@@ -187,14 +194,14 @@ node_set health_probes::voters(const configuration& members, time_point now) con
 }
 
 bool health_probes::is_usable(const replica_state& replica, const configuration& members, time_point now) const {
-  if (!replica.confirmed || is_quarantined(replica) || now - *replica.confirmed >= read_lifetime_)
+  if (!replica.confirmed || is_out_of_service(replica) || now - *replica.confirmed >= read_lifetime_)
     return false;
   return is_recent(replica.confirmed, now) || members.quorum().satisfied_by(answering(members, now));
 }
 
 /// Returns whether the replica answers reads and can pass writes on.
 bool health_probes::serves(const replica_state& replica, time_point now) const {
-  return is_recent(replica.confirmed, now) && replica.report && replica.report->getHasLeader() && !is_quarantined(replica);
+  return is_recent(replica.confirmed, now) && replica.report && replica.report->getHasLeader() && !is_out_of_service(replica);
 }
 
 /// A node without a replica needs no link to acceptors while another node's replica serves it.
@@ -206,7 +213,7 @@ bool health_probes::is_cut_off(const configuration& members, time_point now) con
 /// Requires that the node is unready.
 bool health_probes::is_busy(const configuration& members, time_point now) const {
   auto may_serve = [this](auto& entry) {
-    return (self_.has("replica") ? entry.first == self_.id : !links_.is_lost(entry.first)) && !is_quarantined(entry.second);
+    return (self_.has("replica") ? entry.first == self_.id : !links_.is_lost(entry.first)) && !is_out_of_service(entry.second);
   };
   return !is_stopping() && obstacles_.empty() && members.find(self_.id) && !is_cut_off(members, now)
          && std::ranges::any_of(replicas_, may_serve);
@@ -220,13 +227,17 @@ const health_probes::replica_state* health_probes::serving_replica(const configu
   return nullptr;
 }
 
-std::string health_probes::why_no_reads(const configuration& members, time_point now) const {
+std::string health_probes::why_no_reads(const configuration& members, time_point now, const node_weaknesses& known) const {
   if (is_stopping())
     return "stopping: the node was asked to stop";
   if (!members.find(self_.id) && self_.has_paxos_role())
     return members.has_removed(self_.id) ? "removed: the node is no longer a member"
            : members.find(self_.name)    ? "joining: the node waits to replace the member of its name"
                                          : "joining: the node becomes a member with synod-ctl apply";
+  if (auto local = replicas_.find(self_.id); local != replicas_.end() && is_loading(local->second))
+    return fmt::format("loading: the replica has read {} % of its snapshot", local->second.report->getLoadedPercent());
+  if (known.awaits_snapshots)
+    return "joining: the node is a new member, and waits for the snapshots of that change";
   if (!self_.has("replica") && !self_.serves_clients())
     return !self_.has("acceptor") || answering(members, now).contains(self_.id) ? "" : "silent: the acceptor does not answer";
   auto* replica = serving_replica(members, now);
@@ -254,6 +265,8 @@ std::string health_probes::why_no_writes(const configuration& members, time_poin
   if (report.getDisksAreFull() || !members.quorum().satisfied_by(can_vote))
     return fmt::format("disks full: {} of {} acceptors can vote; the others have full or stalled disks, or do not answer",
                        can_vote.size(), members.acceptors().size());
+  if (report.getAwaitsAcceptor())
+    return "restored: the cluster has only one acceptor; start the other nodes, and run synod-ctl apply";
   if (!report.getHasLeader())
     return "no leader: no heartbeat of an active leader arrives";
   return report.getMachineIsFull() ? "store full: the state machine refuses commands that add data" : "";
@@ -261,17 +274,21 @@ std::string health_probes::why_no_writes(const configuration& members, time_poin
 
 /// Writes need a quorum of acceptors, one leader and one replica. A node with a replica knows the state of no other replica, so
 /// the lowest result of all nodes is the true one.
-size_t health_probes::failures_tolerated(const configuration& members, const node_set& linked, time_point now) const {
+size_t health_probes::failures_tolerated(const configuration& members, const node_set& linked, time_point now,
+                                         const node_weaknesses& known) const {
   auto answered = answering(members, now);
   auto stays = [&](node_id node) {
-    return !stopping_.contains(node) && (members.acceptors().contains(node) ? answered : linked).contains(node);
+    auto may_end = stopping_.contains(node) || (node == self_.id && known.crashes > 0);
+    return !may_end && (members.acceptors().contains(node) ? answered : linked).contains(node);
   };
   auto spare = [&](const node_set& nodes, size_t needed) { return std::max(select_nodes(nodes, stays).size(), needed) - needed; };
   auto quorum_size = members.quorum().needed();
-  auto replicas = select_nodes(members.replicas(), [this](node_id node) {
+  auto replicas = select_nodes(members.replicas(), [&](node_id node) {
+    if (known.without_snapshot.contains(node))
+      return false;
     auto found = replicas_.find(node);
     return found == replicas_.end() || !found->second.report
-           || !(is_quarantined(found->second) || found->second.report->getIsBehind());
+           || !(is_out_of_service(found->second) || found->second.report->getIsBehind());
   });
   return std::min({spare(voters(members, now), quorum_size), spare(members.leaders(), 1), spare(replicas, 1)});
 }
@@ -288,7 +305,7 @@ void health_probes::write_replicas(schema::Health::Builder health, time_point no
     // Such a replica may still answer reads, but it cannot pass writes on. If its node reaches the leader, it is only overloaded.
     auto lacks_leader = replica.slow_rounds >= max_failed_rounds && replica.report && !replica.report->getHasLeader()
                         && !(is_local && reaches_leader);
-    if (links_.is_lost(node) || lacks_leader || (is_quarantined(replica) && (is_local || needs_other_replicas())))
+    if (links_.is_lost(node) || lacks_leader || (is_out_of_service(replica) && (is_local || needs_other_replicas())))
       unusable.insert(node);
     if (replica.slow_rounds >= max_slow_rounds)
       slow.insert(node);
@@ -311,20 +328,22 @@ void health_probes::write_replicas(schema::Health::Builder health, time_point no
   write_nodes(leaving, health.initStoppingReplicas(static_cast<unsigned>(leaving.size())));
 }
 
-message<schema::Health> health_probes::judge(const configuration& members, const node_set& linked, time_point now) const {
+message<schema::Health> health_probes::judge(const configuration& members, const node_set& linked, time_point now,
+                                             const node_weaknesses& known) const {
   builder<schema::Health> health{512};
-  write_health(*health, members, linked, now);
+  write_health(*health, members, linked, now, known);
   return health.finish();
 }
 
 void health_probes::write_health(schema::Health::Builder health, const configuration& members, const node_set& linked,
-                                 time_point now) const {
-  auto no_reads = why_no_reads(members, now);
+                                 time_point now, const node_weaknesses& known) const {
+  auto no_reads = why_no_reads(members, now, known);
+  health.setCrashes(known.crashes);
   if (!obstacles_.empty())
     health.setRoleObstacle(fmt::format("role {}: {}", obstacles_.begin()->first, obstacles_.begin()->second));
   health.setNoReads(no_reads);
   health.setIsCutOff(is_cut_off(members, now));
-  health.setIsBusy(!no_reads.empty() && is_busy(members, now));
+  health.setIsBusy(!no_reads.empty() && !known.awaits_snapshots && is_busy(members, now));
   health.setNoWrites(no_reads.empty() ? why_no_writes(members, now) : no_reads);
   auto* replica = serving_replica(members, now);
   health.setHasMajority(members.quorum().satisfied_by(answering(members, now)) || (replica && !self_.has("replica")));
@@ -334,7 +353,7 @@ void health_probes::write_health(schema::Health::Builder health, const configura
     if (replica->report->getHasLeader())
       health.setLeader(name_or_id(replica->report->getLeader(), &members));
   }
-  health.setFailuresTolerated(static_cast<uint32_t>(failures_tolerated(members, linked, now)));
+  health.setFailuresTolerated(static_cast<uint32_t>(failures_tolerated(members, linked, now, known)));
   health.setAcceptQuorum(static_cast<uint8_t>(members.quorum().needed()));
   health.setIsStopping(is_stopping());
   auto staying = select_nodes(voters(members, now), [this](node_id node) { return !stopping_.contains(node); });

@@ -13,6 +13,13 @@
 
 namespace synod {
 
+/// The reasons not to rely on a node that no probe shows.
+struct node_weaknesses {
+  uint32_t crashes = 0;          ///< `crash_count::in_loop` of this node
+  bool awaits_snapshots = false; ///< `membership::awaits_snapshots` of this node
+  node_set without_snapshot{};   ///< the replicas that would need the acceptors of an earlier configuration after a restart
+};
+
 /// Plans a node's probes, and judges its health from their answers. The state of links would not suffice, because a frozen peer
 /// stays connected for 20 s. In each round, there are two kinds of probes:
 ///
@@ -55,7 +62,8 @@ public:
 
   /// Call it in each round. `active` has this node, and those from which bytes have arrived since the previous call.
   /// Returns the result of `judge`, with the round.
-  message<schema::Health> end_round(const configuration& members, const node_set& active, time_point now);
+  message<schema::Health> end_round(const configuration& members, const node_set& active, time_point now,
+                                    const node_weaknesses& known = {});
   void on_round_of_peer(schema::ProbeRound::Reader round);
 
   void on_highest(schema::Highest::Reader highest, time_point now);
@@ -79,7 +87,8 @@ public:
 
   /// `members` is the latest configuration. `linked` has the reachable nodes; it matters only
   /// for nodes without an acceptor.
-  message<schema::Health> judge(const configuration& members, const node_set& linked, time_point now) const;
+  message<schema::Health> judge(const configuration& members, const node_set& linked, time_point now,
+                                const node_weaknesses& known = {}) const;
 
   /// Drops all handles.
   void clear();
@@ -98,6 +107,7 @@ private:
     std::optional<time_point> answered{};  // when the latest answered read was sent
     std::optional<time_point> confirmed{}; // the same, plus the pauses since
     bool is_paused = false;
+    bool is_backlogged = false;
     message<schema::Performed> report{}; // may be null
     unsigned failed_rounds = 0;          // consecutive rounds in which it did not serve
     unsigned slow_rounds = 0;            // the same, while another replica did
@@ -105,6 +115,8 @@ private:
 
   bool is_recent(const std::optional<time_point>& sent, time_point now) const { return sent && now - *sent < lifetime_; }
   static bool is_quarantined(const replica_state& replica) { return replica.report && replica.report->getQuarantined(); }
+  static bool is_loading(const replica_state& replica) { return replica.report && replica.report->getIsLoading(); }
+  static bool is_out_of_service(const replica_state& replica) { return is_quarantined(replica) || is_loading(replica); }
   bool is_usable(const replica_state& replica, const configuration& members, time_point now) const;
   bool serves(const replica_state& replica, time_point now) const;
   bool is_cut_off(const configuration& members, time_point now) const;
@@ -112,12 +124,14 @@ private:
   void count_pauses(const node_set& active, schema::Health::Builder health, time_point now);
   const replica_state* serving_replica(const configuration& members, time_point now) const;
   node_set voters(const configuration& members, time_point now) const;
-  std::string why_no_reads(const configuration& members, time_point now) const;
+  std::string why_no_reads(const configuration& members, time_point now, const node_weaknesses& known) const;
   std::string why_no_writes(const configuration& members, time_point now) const;
-  size_t failures_tolerated(const configuration& members, const node_set& linked, time_point now) const;
+  size_t failures_tolerated(const configuration& members, const node_set& linked, time_point now,
+                            const node_weaknesses& known) const;
   bool is_busy(const configuration& members, time_point now) const;
   void write_replicas(schema::Health::Builder health, time_point now) const;
-  void write_health(schema::Health::Builder health, const configuration& members, const node_set& linked, time_point now) const;
+  void write_health(schema::Health::Builder health, const configuration& members, const node_set& linked, time_point now,
+                    const node_weaknesses& known) const;
 
   node_description self_;
   std::chrono::milliseconds lifetime_;

@@ -29,17 +29,40 @@ node_set voters_of(const node_status& status) {
 }
 
 /// Returns why a member that answers, or null for one that does not, cannot be relied on. Returns `nullopt` if it can.
-std::optional<std::string> weakness_of(const node_status* status) {
+std::optional<std::string> weakness_of(const node_status* status, bool excuses_crashes) {
   if (!status || !(*status)->hasHealth())
     return "does not answer";
   if (auto reason = (*status)->getHealth().getNoReads(); reason.size() > 0)
     return fmt::format("is not ready ({})", reason.cStr());
+  if (auto crashes = (*status)->getHealth().getCrashes(); crashes > 0 && !excuses_crashes)
+    return fmt::format("has crashed {} times in a row, and has run for less than a minute", crashes);
   if (runs_role(*status, "acceptor") && !voters_of(*status).contains((*status)->getId()))
     return "has a full or stalled disk";
   for (auto role : (*status)->getRoles())
     if (role.getAcceptor().getDoubtedSlot() != 0)
       return "is repairing its damaged log";
   return std::nullopt;
+}
+
+/// Returns the slot below which a restarted replica cannot rely on the log. The acceptors have truncated these slots, or the
+/// slots belong to an earlier configuration, whose majority may be gone.
+slot_number first_learnable_slot(const std::vector<node_status>& reached) {
+  slot_number first = 1;
+  for (auto& status : reached) {
+    if (status->getMembers().getNumber() > 0)
+      first = std::max(first, status->getMembersFrom());
+    for (auto role : status->getRoles())
+      first = std::max(first, role.getAcceptor().getFirstKept());
+  }
+  return first;
+}
+
+/// Returns the slot_out with which the node's replica would restart, or 0 if the node has none.
+slot_number restart_slot_of(const node_status& status) {
+  for (auto role : status->getRoles())
+    if (role.getRole() == "replica")
+      return std::max<slot_number>(1, role.getReplica().getLatestSnapshot());
+  return 0;
 }
 
 /// Returns 0 if the node has no acceptor, or has not measured its disk.
@@ -76,13 +99,19 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
     if (status->getNode() == name.c_str() && members.acceptors().contains(status->getId())
         && voters_of(status).contains(status->getId()))
       stopping_us = sync_us_of(status);
+  // If a bad release crashes everywhere, its fix must be able to roll out.
+  auto is_crashing = std::ranges::any_of(
+    reached, [&](auto& status) { return status->getNode() == name.c_str() && status->getHealth().getCrashes() > 0; });
   std::vector<node_status> remaining;
   std::string causes;
   for (auto& node : members.nodes()) {
     if (node.name == name)
       continue;
     auto found = std::find_if(reached.begin(), reached.end(), [&](auto& status) { return status->getId() == node.id; });
-    if (auto weakness = weakness_of(found == reached.end() ? nullptr : &*found))
+    auto has_its_name = [&](auto& status) { return status->getNode() == node.name.c_str(); };
+    if (found == reached.end() && std::ranges::any_of(reached, has_its_name))
+      causes += fmt::format("; node {} runs without its earlier data, and is not yet a member again", node.name);
+    else if (auto weakness = weakness_of(found == reached.end() ? nullptr : &*found, is_crashing))
       causes += fmt::format("; node {} {}", node.name, *weakness);
     else
       remaining.push_back(*found);
@@ -111,6 +140,11 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
     if (std::none_of(remaining.begin(), remaining.end(),
                      [&](auto& status) { return runs_role(status, role) && quorum.satisfied_by(voters_seen_by(status)); }))
       return fmt::format("no other ready {} reaches a majority of the remaining acceptors{}", role, causes);
+  auto first = first_learnable_slot(reached);
+  if (std::ranges::none_of(remaining, [&](auto& status) { return restart_slot_of(status) >= first; }))
+    return fmt::format("no other ready replica has a snapshot of the slots below {}, which a restart would need; synod-ctl "
+                       "compare-states causes snapshots{}",
+                       first, causes);
   // A node that a role keeps unready has no clients to lose. If a bad release does that everywhere, its fix must be able to roll
   // out.
   if (std::ranges::any_of(

@@ -18,6 +18,9 @@ namespace synod {
 /// counts if its node is ready and not about to stop, and its disk can take a vote. Each role with a port must also run on
 /// another ready node. The answer describes one moment, so two callers may both get a yes.
 ///
+/// The remaining nodes must also serve after their own restart, so one of their replicas needs a snapshot from which the log
+/// continues. A node in a crash loop (`crash_count`) does not count, unless the node `name` is in one too.
+///
 /// A slow disk does not count if it takes more than three times as long as that of the node `name`. Nodes with equally slow
 /// disks may therefore stop.
 std::optional<std::string> why_not_stop(const std::string& name, const std::vector<message<schema::NodeStatus>>& reached);

@@ -19,6 +19,12 @@ bool explains(const cluster_problem& cause, const cluster_problem& effect) {
     return true;
   if (cause.code == "no-space-for-snapshot")
     return has_code(effect, {"replacing", "replica-behind", "disk-full"}) && effect.node == cause.node;
+  if (cause.code == "replica-loading")
+    return has_code(effect, {"no-leader", "truncation-waits", "awaiting-snapshots"});
+  if (cause.code == "replica-busy")
+    return has_code(effect, {"replica-behind", "not-performed"});
+  if (effect.code == "truncation-waits" && cause.code == "awaiting-snapshots")
+    return true;
   if (cause.code == "older-copy-voted" && has_code(effect, {"node-refused", "not-replaced", "waiting"}))
     return true;
   if (cause.code == "state-lost" && effect.code == "data-lost")
@@ -55,7 +61,8 @@ bool repeats(const cluster_problem& first, const cluster_problem& second) {
   if (!first.peer.empty())
     return concerns(second, first.node);
   return first.text == second.text
-         || has_code(first, {"no-leader", "store-full", "states-differ", "file-differs", "truncation-waits", "slot-blocked"});
+         || has_code(first, {"no-leader", "store-full", "states-differ", "file-differs", "truncation-waits", "slot-blocked",
+                             "replica-busy", "script-at-limit"});
 }
 
 } // namespace

@@ -8,6 +8,14 @@
 
 namespace synod {
 
+namespace {
+
+bool names_cluster(const admission::answers& all) {
+  return std::ranges::any_of(all, [](auto& entry) { return entry.second.hello->getClusterId() != 0; }); // Null reads as empty.
+}
+
+} // namespace
+
 std::vector<node_description> admission::peers() const {
   auto others = own_.file.nodes;
   std::erase_if(others, [this](auto& node) { return node.name == own_.name || !node.has_paxos_role(); });
@@ -20,15 +28,12 @@ message<schema::Hello> admission::hello() const {
   write_sender(own_.file, self(), *built);
   write_roles(self().roles, *built);
   built->setSharedSettings(founding_terms_of(own_.file));
-  built->setStanding(own_.defect                                ? Standing::UNUSABLE
-                     : own_.file.may_found && own_.file.id == 0 ? Standing::EMPTY
-                                                                : Standing::EMPTY_MAY_NOT_FOUND);
+  built->setStanding(own_.defect ? Standing::UNUSABLE : may_found() ? Standing::EMPTY : Standing::EMPTY_MAY_NOT_FOUND);
   return built.finish();
 }
 
 std::optional<found_cluster> admission::on_poll(const answers& all) {
-  auto has_cluster = [](auto& entry) { return entry.second.hello->getClusterId() != 0; }; // A null message reads as an empty one.
-  if (own_.file.id == 0 && own_.file.may_found && std::ranges::none_of(all, has_cluster))
+  if (may_found() && !names_cluster(all))
     return try_to_found(all);
   round_ = {};
   first_round_ = {};
@@ -54,7 +59,7 @@ std::vector<message<schema::Hello>> admission::select(const answers& all, peer_c
 
 std::optional<std::string> admission::check_empty(schema::Hello::Reader hello) const {
   if (hello.getStanding() != schema::Standing::EMPTY)
-    return "its cluster file has may-found = false";
+    return "it founds a cluster only with synod-ctl init";
   return check_settings(founding_terms_of(own_.file), hello);
 }
 
@@ -137,13 +142,14 @@ std::optional<std::string> admission::check_serving(schema::Hello::Reader hello,
 }
 
 std::optional<found_cluster> admission::try_to_join(const answers& all) {
-  auto running =
-    select(all, &admission::check_running,
-           own_.defect           ? "waiting for a majority that serves without its data (" + *own_.defect + ")"
-           : own_.file.may_found ? "waiting for a running node of the cluster"
-                                 : "waiting for a running node of the cluster, because may-found = false forbids a new one");
+  auto running = select(all, &admission::check_running,
+                        own_.defect ? "waiting for a majority that serves without its data (" + *own_.defect + ")"
+                                    : "waiting for a running node of the cluster, because its data directory is empty");
   if (running.empty()) {
-    reason_ += ". Start the nodes that have their data; if a majority has lost it, run synod-ctl restore";
+    reason_ += is_new() && !names_cluster(all)
+                 ? ". If the cluster had data, start the nodes with their volumes, or run synod-ctl "
+                   "restore. To found a new, empty cluster, run synod-ctl init"
+                 : ". Start the nodes that have their data; if a majority has lost it, run synod-ctl restore";
     return std::nullopt;
   }
   auto best = running.front();

@@ -20,6 +20,7 @@ struct found_cluster {
 /// - An empty node enters the cluster of any peer that has one.
 /// - The file's first Paxos node founds a cluster once all others have answered "empty" in two rounds, with the same ids. They
 ///   were then all empty at one moment. After a single round, or with a majority, another cluster may exist.
+///   A node answers "empty" only with may-found, or while synod-ctl init permits it, because its volume may just be missing.
 /// - A node with an unusable directory never answers "empty". It enters its own cluster again once a member serves without it.
 class admission {
 public:
@@ -46,6 +47,11 @@ public:
   /// Returns this node's answer to the polls of others.
   message<schema::Hello> hello() const;
 
+  /// Returns whether the node has never belonged to a cluster, as far as its directory shows.
+  bool is_new() const { return own_.file.id == 0 && !own_.defect; }
+  /// Gives or withdraws the permission of synod-ctl init.
+  void permit_founding(bool is_permitted) { is_permitted_ = is_permitted; }
+
   /// Returns the cluster to enter, or `nullopt` if the node must wait. The requests must have been sent after the previous call.
   std::optional<found_cluster> on_poll(const answers& all);
 
@@ -58,6 +64,7 @@ public:
 private:
   using peer_check = std::optional<std::string> (admission::*)(schema::Hello::Reader) const;
 
+  bool may_found() const { return is_new() && (own_.file.may_found || is_permitted_); }
   std::optional<found_cluster> try_to_found(const answers& all);
   std::optional<found_cluster> try_to_join(const answers& all);
   std::vector<message<schema::Hello>> select(const answers& all, peer_check check, std::string goal);
@@ -66,6 +73,7 @@ private:
   std::optional<std::string> check_serving(schema::Hello::Reader hello, const configurations& members) const;
 
   applicant own_;
+  bool is_permitted_ = false;
   std::map<std::string, member> first_round_; // complete or empty
   std::map<std::string, member> round_;       // the empty peers so far; a round may take several polls
   std::string reason_ = "waiting for the answers of the other nodes";

@@ -118,7 +118,9 @@ private:
 };
 
 change_step change_answer::make() {
-  if (request_.isMoveLeader())
+  if (request_.isFound())
+    finish(outcome::DONE, "the cluster exists");
+  else if (request_.isMoveLeader())
     move_leader();
   else if (!node_.self.has("replica"))
     finish(outcome::REFUSED, "this node has no replica: choose another node (--node)");

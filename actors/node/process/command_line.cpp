@@ -31,12 +31,31 @@ void print(spdlog::level::level_enum level, const char* prefix, const std::strin
 
 } // namespace
 
+namespace {
+
+/// The library would read "010" as octal, but the names of snapshots show slots with leading zeros.
+void read_numbers_as_decimal(CLI::App& app) {
+  auto strip_zeros = [](std::string text) {
+    if (!text.empty() && text.find_first_not_of("0123456789") == std::string::npos)
+      text.erase(0, std::min(text.find_first_not_of('0'), text.size() - 1));
+    return text;
+  };
+  for (auto* option : app.get_options())
+    if (auto type = option->get_type_name(); type.starts_with("INT") || type.starts_with("UINT"))
+      option->transform(strip_zeros);
+  for (auto* subcommand : app.get_subcommands({}))
+    read_numbers_as_decimal(*subcommand);
+}
+
+} // namespace
+
 caf::error parse_command_line(CLI::App& app, int argc, char** argv) {
   // For "--name=" the library would take the next argument as the value.
   for (int i = 1; i < argc; ++i)
     if (std::string_view text{argv[i]}; text.starts_with("--") && text.ends_with('=') && text.find('=') == text.size() - 1)
       return invalid_input(std::string{text.substr(0, text.size() - 1)} + " has an empty value\nSee " + app.get_name()
                            + " --help.");
+  read_numbers_as_decimal(app);
   try {
     app.parse(argc, argv);
     return caf::none;

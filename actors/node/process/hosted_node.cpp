@@ -22,6 +22,7 @@
 #include <caf/all.hpp>
 #include <spdlog/spdlog.h>
 
+#include <malloc.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -30,6 +31,10 @@
 #include <future>
 #include <mutex>
 #include <random>
+
+// These functions are null unless the program links the allocator mimalloc.
+extern "C" [[gnu::weak]] void mi_collect(bool force) noexcept;
+extern "C" [[gnu::weak]] void mi_thread_done() noexcept;
 
 namespace synod {
 
@@ -170,6 +175,17 @@ public:
     return of_process ? std::optional{*of_process / replicas} : std::nullopt;
   }
 
+  void share_freed_memory() override {
+    if (loop_scheduler::of(options_.system).in_loop()) {
+      if (mi_collect)
+        mi_collect(false);
+    } else if (mi_thread_done) {
+      mi_thread_done(); // Other threads can then reuse the free parts of this thread's pages.
+    } else {
+      ::malloc_trim(0);
+    }
+  }
+
   caf::expected<size_t> copy_like_link(caf::message& content) override {
     auto bytes = copy_through_bytes(options_.system, content);
     if (auto text = bytes ? "" : text_of(bytes.error()); !bytes)
@@ -265,7 +281,9 @@ caf::error hosted_node::enter(const found_cluster& found) {
     return problem;
   run_in_loop(options_.system, [&] { environment_->start = std::move(entered); }); // The client already uses the environment.
   auto problem = start_roles();
-  return problem ? problem : publish();
+  if (!problem)
+    problem = publish();
+  return problem ? problem : finish_start();
 }
 
 caf::error hosted_node::start_roles() {
@@ -405,6 +423,16 @@ caf::error hosted_node::publish() {
     return cannot_listen_for_nodes(self(), problem);
   log_listening(log(), "nodes", self().node_port(), peer_listener_->bound(), "listen");
   return caf::none;
+}
+
+caf::error hosted_node::finish_start() {
+  if (is_waiting())
+    return caf::none;
+  caf::error loaded;
+  if (caf::scoped_actor asker{options_.system}; find_role(roles_, "replica"))
+    asker->request(find_role(roles_, "replica"), caf::infinite, loaded_atom_v)
+      .receive([](caf::ok_atom) {}, [&](const caf::error& why) { loaded = why; });
+  return environment_->start.finish(environment_->files(), loaded);
 }
 
 // -- other nodes of the process -------------------------------------------------

@@ -47,6 +47,8 @@ public:
   caf::error enter(const found_cluster& found);
   /// Lets other nodes, and synod-ctl, connect.
   caf::error publish();
+  /// Waits until the replica has loaded its state. Call it after `publish`, so that the other roles take part meanwhile.
+  caf::error finish_start();
 
   /// Checks and stores the identity of a node of the same process, as the hello does between processes. Fails if its data
   /// directory is an older copy.

@@ -31,13 +31,28 @@ message<schema::Health> node_health::judge() const {
   auto linked = links_.table().active_since({}, now);
   for (auto other : in_process_)
     linked.insert(other);
-  return probes_.judge(members, watch().reachable(linked), now);
+  return probes_.judge(members, watch().reachable(linked), now, weaknesses());
+}
+
+node_weaknesses node_health::weaknesses() const {
+  node_weaknesses found{.crashes = crashes_.in_loop()};
+  auto& known = members_.known();
+  if (known.number() == 0 || !options_.connects)
+    return found;
+  found.without_snapshot = known.replicas_without_snapshot();
+  found.awaits_snapshots = known.awaits_snapshots(options_.self, links_.table().active_since({}, actor_.clock().now()));
+  return found;
 }
 
 status_entries node_health::describe(schema::Health::Reader judged) const {
   auto now = actor_.clock().now();
   auto& latest = members_.known().all().latest();
-  return history_.describe(judged, latest, probes_.answering(latest, now).size(), uptime(), running_time());
+  auto all = history_.describe(judged, latest, probes_.answering(latest, now).size(), uptime(), running_time());
+  all.problem(
+    "awaiting-snapshots", weaknesses().awaits_snapshots,
+    "this node is a new member, and cannot replace another one until the replicas have written snapshots; stop no node, "
+    "and keep the data of removed nodes");
+  return all;
 }
 
 void node_health::on_peer(const peer& change) {
@@ -58,6 +73,25 @@ void node_health::on_round_of_peer(schema::ProbeRound::Reader round) {
   probes_.on_round_of_peer(round);
 }
 
+void node_health::start() {
+  schedule_round();
+  store_crashes(crashes_.after_crash());
+  if (crashes_.in_loop() > 0)
+    options_.log->warn("this node has crashed {0} times in a row, so ok-to-stop relies on it only after {1} s; crashes={0}",
+                       crashes_.in_loop(), crash_count::stable_after.count());
+}
+
+void node_health::stop(bool is_clean) {
+  probes_.clear();
+  if (is_clean)
+    store_crashes(crashes_.after_clean_stop());
+}
+
+/// A failure is ignored, because the node must run on a full disk, and the count protects no data.
+void node_health::store_crashes(uint32_t count) {
+  options_.files->submit(disk::lane::background, crash_count::store(*options_.files, options_.directory, count), {});
+}
+
 void node_health::schedule_round() {
   actor_.delayed_send(&actor_, timing::probe_interval, wake_atom_v);
 }
@@ -72,7 +106,9 @@ void node_health::on_probe_timer() {
   auto active = links_.table().active_since(std::exchange(round_start_, now) - std::chrono::milliseconds{1}, now);
   for (auto other : in_process_)
     active.insert(other);
-  auto judged = probes_.end_round(members_.known().all().latest(), active, now);
+  if (crashes_.on_uptime(uptime()))
+    store_crashes(crashes_.after_crash());
+  auto judged = probes_.end_round(members_.known().all().latest(), active, now, weaknesses());
   links_.send_to_peers(judged);
   for (auto* name : {"replica", "leader"})
     if (auto local = role(name))

@@ -1,6 +1,7 @@
 // The part of the node actor that sends probes and reports the node's health.
 #pragma once
 
+#include "synod/actors/node/health/crash_count.hpp"
 #include "synod/actors/node/health/health_history.hpp"
 #include "synod/actors/node/process/node_links.hpp"
 
@@ -22,10 +23,10 @@ public:
   const link_watch& watch() const { return probes_.links(); }
   status_entries describe(schema::Health::Reader judged) const;
 
-  /// Sets the timer that leads to `on_probe_timer`.
-  void schedule_round();
+  /// Sets the timer that leads to `on_probe_timer`. From now on, any end of the process except a clean `stop` counts as a crash.
+  void start();
   /// Drops all handles.
-  void stop() { probes_.clear(); }
+  void stop(bool is_clean);
   /// Reports the health without waiting for the end of the round.
   void report_now() { report(judge()); }
 
@@ -43,6 +44,9 @@ public:
 private:
   bool defines(const std::string& name, bool role_definition::*flag) const;
   health_probes::time_point running_time() const { return options_.host->running_time(actor_.clock()); }
+  node_weaknesses weaknesses() const;
+  void store_crashes(uint32_t count);
+  void schedule_round();
   void send_probes();
   void report(const message<schema::Health>& judged);
   void log_majority(bool has_quorum);
@@ -54,6 +58,7 @@ private:
   health_probes::time_point round_start_{};
   health_probes::time_point started_ = actor_.clock().now();
   health_history history_;
+  crash_count crashes_{options_.crashes};
 };
 
 } // namespace synod

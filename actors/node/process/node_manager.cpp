@@ -49,7 +49,7 @@ node_manager::behavior_type node_manager::make_behavior() {
   links_.start();
   if (options_.connects)
     delayed_send(this, node_tick_interval, tick_atom_v);
-  health_.schedule_round();
+  health_.start();
   return {
     [this](const message<schema::Hello>& hello, const node_links::handles& roles) { return links_.on_hello(hello, roles); },
     [this](tick_atom) { on_tick(); },
@@ -84,7 +84,7 @@ node_manager::behavior_type node_manager::make_behavior() {
 void node_manager::on_exit() {
   links_.stop();
   options_.roles.clear();
-  health_.stop();
+  health_.stop(fail_state() == caf::exit_reason::user_shutdown);
 }
 
 void node_manager::on_down(const caf::down_msg& down) {
@@ -168,6 +168,8 @@ change_context node_manager::knowledge() const {
 // or from another replica in reply to a probe.
 void node_manager::on_performed(const message<schema::Performed>& reported) {
   health_.on_performed(reported);
+  if (reported->getIsLoading()) // The report has neither progress nor members.
+    return;
   if (reported->getNode() != options_.self)
     return links_.on_progress_of_peer(*reported);
   if (members_.note_report(reported))
@@ -245,6 +247,7 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
   auto judged = health_.judge();
   built->setHealth(*judged);
   write(latest, built->initMembers());
+  built->setMembersFrom(members().all().latest_from());
   write_client_roles(*options_.definitions, *built);
   auto roles = built->initRoles(static_cast<unsigned>(replies.received.size()));
   for (unsigned i = 0; i < roles.size(); ++i)

@@ -53,6 +53,7 @@ struct node_actor_options {
   /// Adds memory, credentials and the entries of the process to a status. May be empty.
   std::function<void(schema::NodeStatus::Builder, status_entries&)> describe_process;
   int64_t last_backup_ms = 0; ///< as stored in `last_backup_file`
+  uint32_t crashes = 0;       ///< the result of `crash_count::read`
 };
 
 /// A part of the node actor. Each part owns the state of one concept, and holds its conversations in the actor's name.

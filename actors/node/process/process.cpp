@@ -180,6 +180,9 @@ caf::error process::publish() {
   for (auto& node : nodes_)
     if (auto problem = node->publish())
       return problem;
+  for (auto& node : nodes_)
+    if (auto problem = node->finish_start())
+      return problem;
   is_running_ = true;
   if (nodes_.front()->is_waiting())
     starter_ = std::thread{[this] { enter_cluster(); }};
@@ -280,6 +283,8 @@ caf::error process::set_running(const std::string& name, bool runs) {
     problem = introduce([&](auto& other) { return &other == node.get(); });
   if (!problem)
     problem = node->publish();
+  if (!problem)
+    problem = node->finish_start();
   if (problem) {
     node->log().error("cannot start: {}", text_of(problem));
     stop_alone(*node);

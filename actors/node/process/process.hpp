@@ -45,7 +45,8 @@ public:
   /// needs no login.
   caf::expected<endpoint> open_dev_http(uint16_t port, bool in_container);
 
-  /// Lets other nodes, and synod-ctl, connect to the nodes of this process. Called last.
+  /// Lets other nodes, and synod-ctl, connect to the nodes of this process. Then waits until their replicas have loaded their
+  /// states. Called last.
   caf::error publish();
   /// Returns whether `publish` has left the start of the roles to a thread. Not thread-safe.
   bool has_waited() const { return starter_.joinable(); }

@@ -110,10 +110,7 @@ caf::error startup::open(disk& files, const std::function<node_id()>& draw_id, u
   if (!must_wait() || !rule().peers().empty())
     return caf::none;
   auto founded = rule().on_poll({});
-  return founded ? enter(files, *founded)
-                 : invalid_input(path().string()
-                                 + ": is empty, the node may not found a cluster (may-found), and the cluster file "
-                                   "names no other node; mount the node's volume, or run synod-ctl restore");
+  return founded ? enter(files, *founded) : caf::error{};
 }
 
 caf::error startup::enter(disk& files, const found_cluster& found) {
@@ -143,6 +140,7 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
   auto commands = check_stored_commands(host->files(), path(), machine, may_have_log);
   if (!commands)
     return commands.error();
+  commands_ = std::move(*commands);
   auto actors = steps.start_actor_directory();
   for (auto& role : self().roles) {
     auto spawn = [&] {
@@ -154,10 +152,13 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
       return with_context(fmt::format("node {}: role {} failed to start{}", name_, role, hint), problem);
     }
   }
-  if (auto problem = store_commands(host->files(), path(), *commands))
-    return problem;
   auto record_number = self().has("acceptor") ? steps.last_record() : uint64_t{0};
   return record_number ? seal(host->files(), host->random(), *record_number) : record_number.error();
+}
+
+caf::error startup::finish(disk& files, const caf::error& loaded) const {
+  return loaded ? with_context(fmt::format("node {}: role replica failed to start", name_), loaded)
+                : store_commands(files, path(), commands_);
 }
 
 caf::error startup::count_start(disk& files) {
@@ -167,6 +168,7 @@ caf::error startup::count_start(disk& files) {
     return problem;
   if (auto stored = read_message<schema::LastBackup>(files, path() / node_manager::last_backup_file)) // The file is optional.
     last_backup_ms_ = (*stored)->getTime();
+  crashes_ = crash_count::read(files, path());
   return caf::none;
 }
 
@@ -189,6 +191,7 @@ node_manager::options startup::node_options(environment& host) const {
   options.mark_as_older_copy = [marked = directory_, &host]() mutable { return marked.mark_as_older_copy(host.files()); };
   options.known = known_;
   options.last_backup_ms = last_backup_ms_;
+  options.crashes = crashes_;
   options.own_release = release_;
   options.host = &host;
   options.files = &host.files();

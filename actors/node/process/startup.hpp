@@ -9,7 +9,8 @@
 namespace synod {
 
 /// Takes one start of a node through its steps, in a real process and in the simulator:
-/// `open`, `enter` if `must_wait`, and `start_roles`. The caller then spawns the node actor with `node_options`.
+/// `open`, `enter` if `must_wait`, and `start_roles`. The caller then spawns the node actor with `node_options`, and calls
+/// `finish` when the replica has loaded its state.
 ///
 /// The data directory overrides the cluster file: it determines the node's id and the members. The file provides the node's own
 /// address and roles, and further addresses for its peers. All steps block. Errors in the file or directory are `invalid_input`.
@@ -35,8 +36,8 @@ public:
 
   /// Reads the ids, the members and the first values of options. Writes no file, so the caller needs no lock.
   caf::error load(disk& files);
-  /// Calls `load`, and gives an empty directory its id. A node without peers founds its cluster at once. `random` becomes the id
-  /// of a new cluster.
+  /// Calls `load`, and gives an empty directory its id. A node without peers founds its cluster at once, if it may. `random`
+  /// becomes the id of a new cluster.
   caf::error open(disk& files, const std::function<node_id()>& draw_id, uint64_t random);
 
   /// Returns whether the directory is empty or unusable. The caller must then poll the peers of `rule`.
@@ -53,6 +54,9 @@ public:
   /// history. Stops at the first error.
   caf::error start_roles(const registry& definitions, const environment_ptr& host, const machine_traits& machine,
                          launcher& steps);
+
+  /// Completes the start. `loaded` is the replica's reply to `loaded_atom`, or no error if the node has no replica.
+  caf::error finish(disk& files, const caf::error& loaded) const;
 
   /// Returns the options that follow from this start. The caller adds the roles, the transport, the log and the ways to exit.
   node_manager::options node_options(environment& host) const;
@@ -86,6 +90,8 @@ private:
   node_id next_id_ = 0;
   uint64_t random_ = 0;
   int64_t last_backup_ms_ = 0;
+  uint32_t crashes_ = 0;
+  std::string commands_; // for `store_commands`
   release release_;
   membership members_;
   data_directory directory_;

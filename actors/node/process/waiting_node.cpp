@@ -26,7 +26,10 @@ public:
     return {
       [this](wake_atom) { poll(); },
       [this](tick_atom) { on_tick(); },
-      [this](caf::get_atom) { return rule_.hello(); },
+      [this](caf::get_atom) {
+        expire_permission();
+        return rule_.hello();
+      },
       [this](health_atom) { return health(); },
       [this](status_atom) { return status(); },
       [this](explain_atom, uint64_t) { return status(); },
@@ -34,11 +37,7 @@ public:
       [this](const message<schema::Hello>&, const std::vector<caf::strong_actor_ptr>&) {
         return runtime_failure(rule_.reason());
       },
-      [this](const message<schema::Change>&) {
-        builder<schema::ChangeState> waits;
-        waits->setText(rule_.reason());
-        return waits.finish();
-      },
+      [this](const message<schema::Change>& requested) { return on_change(*requested); },
     };
   }
 
@@ -50,8 +49,24 @@ public:
 private:
   static constexpr std::chrono::seconds reply_timeout{3};
   static constexpr std::chrono::seconds repeat_warning_after{60};
+  /// A permission that outlived synod-ctl init could found a cluster much later, when other nodes have lost their volumes.
+  static constexpr std::chrono::seconds permission_lifetime{5};
+
+  message<schema::ChangeState> on_change(schema::Change::Reader requested) {
+    if (requested.isFound()) {
+      rule_.permit_founding(true);
+      permitted_until_ = clock().now() + permission_lifetime;
+    }
+    builder<schema::ChangeState> waits;
+    waits->setText(rule_.reason());
+    return waits.finish();
+  }
+
+  void expire_permission() { rule_.permit_founding(clock().now() < permitted_until_); }
 
   void poll() {
+    if (connectors_.empty())
+      return finish_poll();
     for (auto& node : rule_.peers())
       request(connectors_.at(node.name), caf::infinite, caf::connect_atom::value, node.address.host, node.address.port)
         .then([this, node](const caf::strong_actor_ptr& actor) { ask(node.name, actor); },
@@ -71,8 +86,12 @@ private:
   void on_answer(const std::string& peer_name, const caf::strong_actor_ptr& actor, admission::answer received) {
     options_.links.close_of(actor);
     answers_[peer_name] = std::move(received);
-    if (answers_.size() < connectors_.size())
-      return;
+    if (answers_.size() == connectors_.size())
+      finish_poll();
+  }
+
+  void finish_poll() {
+    expire_permission();
     if (auto found = rule_.on_poll(std::exchange(answers_, {}))) {
       has_found_ = true;
       options_.service.report_status("the cluster is found");
@@ -132,6 +151,7 @@ private:
   backoff retry_{std::chrono::milliseconds{10}, std::chrono::milliseconds{250}};
   caf::actor_clock::time_point started_at_ = clock().now();
   caf::actor_clock::time_point logged_at_ = started_at_;
+  caf::actor_clock::time_point permitted_until_{};
   bool has_found_ = false;
   std::string logged_ = rule_.reason();
 };

@@ -38,7 +38,7 @@ public:
       return write_slot(slot.values.front(), {}, false);
     last_model_ = *model;
     auto found = commands_in(slot);
-    if (options_.failed == slot.number || last_model_->getValue().getFailed())
+    if (options_.failed.contains(slot.number) || last_model_->getValue().getFailed())
       return write_slot(last_model_, take(found, UINT64_MAX, SIZE_MAX), true);
     waiting_.merge(found);
     return write_slot(last_model_, take(waiting_, (slot.number + 1) * max_requests, request_limit_bytes), false);

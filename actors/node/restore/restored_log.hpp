@@ -4,14 +4,16 @@
 #include "synod/actors/node/restore/surviving_commands.hpp"
 #include "synod/actors/role/definition.hpp"
 
+#include <set>
+
 namespace synod {
 
 struct restored_log_options {
-  node_id node;                      ///< of the new cluster's only acceptor
-  uint64_t configuration;            ///< number of the new cluster's first configuration
-  slot_number first;                 ///< first slot of the new log
-  std::optional<slot_number> failed; ///< `--fail-slot`: the commands of this slot crash replicas, and are marked as failed
-  const session_table& sessions;     ///< of the snapshot
+  node_id node;                  ///< of the new cluster's only acceptor
+  uint64_t configuration;        ///< number of the new cluster's first configuration
+  slot_number first;             ///< first slot of the new log
+  std::set<slot_number> failed;  ///< `--fail-slot`: the commands of these slots are marked as failed
+  const session_table& sessions; ///< of the snapshot
 };
 
 /// Passes the pvalues of the new log to `append`, one per slot, in order. A slot keeps its number and its time, or is marked as

@@ -6,6 +6,8 @@
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/message_description.hpp"
+#include "synod/messages/operations.hpp"
 
 #include <spdlog/fmt/fmt.h>
 #include <spdlog/fmt/ranges.h>
@@ -27,6 +29,28 @@ cluster with_first_values(disk& files, cluster file, const survivor_options& opt
   for (auto& directory : options.directories)
     adopt_first_values(file, data_directory::shared_settings_in(files, directory));
   return file;
+}
+
+/// The index continues through all values of a diverged slot.
+schema::Request::Reader request_at(const surviving_slot& slot, uint64_t index) {
+  for (auto& value : slot.values) {
+    auto requests = value->getValue().getRequests();
+    if (index < requests.size())
+      return requests[static_cast<unsigned>(index)];
+    index -= requests.size();
+  }
+  return {};
+}
+
+std::string text_of_operation(const operation& failed) {
+  constexpr size_t max_bytes = 200;
+  auto is_transaction = failed.what() == operation::kind::transaction;
+  std::string text = is_transaction ? "MULTI" : "";
+  for (size_t i = 0; i < (is_transaction ? failed.commands() : 1); ++i)
+    for (auto separator = is_transaction ? "; " : ""; auto word : is_transaction ? failed.command(i) : failed.texts())
+      if (text.size() <= max_bytes)
+        text.append(std::exchange(separator, " ")).append(word.substr(0, max_bytes + 1));
+  return printable(text, max_bytes);
 }
 
 /// The steps of one restore.
@@ -58,14 +82,15 @@ public:
         fmt::format("stopped at a gap ({}): nothing was created; --past-gaps continues after gaps", gaps.front().text));
     if (report_.snapshot.empty() && slots_.size() == 0)
       return runtime_failure("nothing to restore: there is neither a snapshot nor an accepted slot");
-    if (options_.failed_slot && !slots_.has(*options_.failed_slot))
-      return runtime_failure(fmt::format("--fail-slot: slot {} is not among the accepted ones", *options_.failed_slot));
+    for (auto slot : options_.failed_slots)
+      if (!slots_.has(slot))
+        return runtime_failure(fmt::format("--fail-slot: slot {} is not among the accepted ones", slot));
     // Skips a gap after the snapshot, which may be too large to fill.
     auto first = report_.snapshot.empty() ? 1 : slots_.first().value_or(report_.slot_out);
     if (auto lost = slots_.end() - first - slots_.size(); lost > max_lost_slots)
       return runtime_failure(fmt::format("cannot restore: {} slots are lost, and the limit is {}", lost, max_lost_slots));
     auto config = restored_cluster(tools_, file_);
-    restored_log_options log{config.founder().id, 0, first, options_.failed_slot, state_.sessions};
+    restored_log_options log{config.founder().id, 0, first, options_.failed_slots, state_.sessions};
     auto decided = [&](const restore_context::append& append) {
       return write_restored_log(slots_, pieces_, log, append, tools_.progress_of("writing the accepted slots"));
     };
@@ -111,7 +136,8 @@ private:
     return caf::none;
   }
 
-  /// Selects the latest usable snapshot. Those of quarantined replicas are the last choice.
+  /// Selects the latest usable snapshot that lacks the effects of the failed slots. Those of quarantined replicas are the last
+  /// choice.
   void read_snapshot() {
     std::vector<std::tuple<bool, slot_number, fs::path>> all;
     for (auto& node : nodes_)
@@ -127,6 +153,10 @@ private:
       }
     std::sort(all.begin(), all.end(), std::greater<>{});
     for (auto& [is_trusted, slot, path] : all) {
+      if (!options_.failed_slots.empty() && slot > *options_.failed_slots.begin()) {
+        has_later_snapshot_ = true;
+        continue;
+      }
       auto state = read_state(tools_, path, file_);
       if (!state) {
         report_.warnings.push_back(text_of(state.error()));
@@ -150,14 +180,19 @@ private:
         std::max(acceptors, node.members.empty() ? file_.nodes_with("acceptor").size()
                                                  : node.members.all().acceptors(state_.slot_out, configurations::no_end).size());
     slots_.select(state_.slot_out, acceptors / 2 + 1);
+    if (has_later_snapshot_ && !slots_.has(state_.slot_out))
+      return runtime_failure(
+        fmt::format("--fail-slot: it is too late for slot {}: the snapshots contain its effects, and the log before them "
+                    "is gone; name all surviving directories, or restore a backup from before that slot",
+                    *options_.failed_slots.begin()));
     report_.warnings.insert(report_.warnings.end(), slots_.harmless_damage().begin(), slots_.harmless_damage().end());
     surviving_commands::start start{state_.sessions, state_.slot_out, state_.log_time,
                                     file_.options_of("replica").duration("session-lifetime").count()};
     surviving_commands commands{start};
-    std::set<slot_number> failed_slots; // includes those of --fail-slot in an earlier restore
+    std::map<slot_number, surviving_slot> failed_slots; // includes those of --fail-slot in an earlier restore
     auto add = [&](const surviving_slot& slot) {
-      if (slot.number == options_.failed_slot || slot.values.front()->getValue().getFailed())
-        failed_slots.insert(slot.number);
+      if (options_.failed_slots.contains(slot.number) || slot.values.front()->getValue().getFailed())
+        failed_slots.emplace(slot.number, slot);
       commands.add(slot);
       return caf::error{};
     };
@@ -171,7 +206,9 @@ private:
     report_.gaps = slots_.gaps();
     report_.gaps.insert(report_.gaps.end(), selected.gaps.begin(), selected.gaps.end());
     for (auto& piece : pieces_)
-      report_.failed += failed_slots.contains(piece.source / max_requests) ? piece.count : 0;
+      if (auto found = failed_slots.find(piece.source / max_requests); found != failed_slots.end())
+        report_failed(piece, found->second);
+    report_.has_majority = has_majority();
     report_.performed = selected.performed - report_.failed;
     report_.skipped = selected.skipped;
     if (!report_.gaps.empty() && selected.watching > 0)
@@ -181,12 +218,34 @@ private:
     return caf::none;
   }
 
+  void report_failed(const surviving_commands::piece& piece, const surviving_slot& slot) {
+    report_.failed += piece.count;
+    auto& listed = report_.failed_commands;
+    operation_reader all{request_at(slot, piece.source % max_requests).getCommands().getOperations()};
+    for (uint32_t offset = 0; offset < piece.offset + piece.count && listed.size() < survivor_report::max_listed && all.next();
+         ++offset)
+      if (offset >= piece.offset)
+        listed.push_back(fmt::format("slot {}: {}", slot.number, text_of_operation(*all)));
+  }
+
+  bool has_majority() const {
+    auto& newest = *std::ranges::max_element(nodes_, {}, [](auto& node) {
+      return std::pair{!node.members.empty(), node.members.number()};
+    });
+    node_set with_log;
+    for (auto& node : nodes_)
+      if (node.has_log)
+        with_log.insert(node.id);
+    return !newest.members.empty() && newest.members.all().latest().quorum().satisfied_by(with_log);
+  }
+
   const restore_tools& tools_;
   const cluster file_;
   const survivor_options& options_;
   std::vector<surviving_node> nodes_;
   surviving_slots slots_;
-  replicated_state state_; // of the snapshot
+  replicated_state state_;          // of the snapshot
+  bool has_later_snapshot_ = false; // with the effects of a failed slot
   std::vector<surviving_commands::piece> pieces_;
   survivor_report report_;
 };

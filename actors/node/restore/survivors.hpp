@@ -4,12 +4,14 @@
 #include "synod/actors/node/restore/restore.hpp"
 #include "synod/actors/node/restore/surviving_commands.hpp"
 
+#include <set>
+
 namespace synod {
 
 struct survivor_options {
   std::vector<std::filesystem::path> directories; ///< of stopped nodes of one cluster
   bool past_gaps = false;                         ///< continue after gaps, instead of refusing
-  std::optional<slot_number> failed_slot{};       ///< the commands of this slot count as failed
+  std::set<slot_number> failed_slots{}; ///< their commands count as failed, so the restore starts from an earlier snapshot
 };
 
 /// The contents of the surviving directories, and what the new cluster will do with them.
@@ -19,10 +21,14 @@ struct survivor_report {
   uint64_t accepted = 0;          ///< slots from `slot_out` on that have a pvalue
   slot_number end = 1;            ///< after the last of them
   std::vector<restore_gap> gaps;
-  uint64_t performed = 0; ///< commands after the snapshot; a transaction counts as one
-  uint64_t skipped = 0;   ///< duplicates, and commands of sessions that had ended
-  uint64_t failed = 0;    ///< commands of slots that are marked as failed
+  uint64_t performed = 0;                   ///< commands after the snapshot; a transaction counts as one
+  uint64_t skipped = 0;                     ///< duplicates, and commands of sessions that had ended
+  uint64_t failed = 0;                      ///< commands of slots that are marked as failed
+  std::vector<std::string> failed_commands; ///< describes the first `max_listed` of them, each with its slot
+  bool has_majority = false;                ///< the logs of a majority of the latest acceptors were read
   std::vector<std::string> warnings;
+
+  static constexpr size_t max_listed = 1000;
 };
 
 /// Creates the data directory of a new cluster's only node. Calls `on_report` before it creates anything, also if it then stops

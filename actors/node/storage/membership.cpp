@@ -40,6 +40,7 @@ caf::error membership::read(disk& files, const std::filesystem::path& directory)
   all_ = std::move(reported);
   initial_ = std::move(initial);
   left_ = (*found)->getLeft();
+  is_restored_ = (*found)->getIsRestored();
   return caf::none;
 }
 
@@ -56,6 +57,7 @@ bool membership::learn(const configurations& reported, node_id self) {
   auto was_known = is_member(self) || was_removed(self);
   all_ = reported;
   left_ |= was_known && !is_member(self) && !was_removed(self);
+  is_restored_ &= all_.latest().acceptors().size() == 1;
   std::erase_if(snapshots_, [this](auto& entry) { return !is_member(entry.first); });
   return true;
 }
@@ -77,6 +79,16 @@ bool membership::is_self_sufficient() const {
   return all_.latest().replicas().size() - replicas_without_snapshot().size() >= all_.latest().durable_needed();
 }
 
+bool membership::awaits_snapshots(node_id node, const node_set& connected) const {
+  auto* added = is_member(node) ? all_.latest().find(node) : nullptr;
+  if (!added || number() == 0 || added->since != number() || is_self_sufficient())
+    return false;
+  auto lacking = replicas_without_snapshot();
+  if (added->has("replica"))
+    return lacking.contains(node);
+  return added->has("acceptor") && std::ranges::any_of(lacking, [&](auto replica) { return connected.contains(replica); });
+}
+
 bool membership::may_leave(node_id node) const {
   if (!was_removed(node))
     return false;
@@ -91,6 +103,7 @@ std::function<caf::error()> membership::remember(disk& files, const std::filesys
   write(initial_, known->initInitial());
   write(all_, known->initLast());
   known->setLeft(left_);
+  known->setIsRestored(is_restored_);
   return
     [&files, path = directory / file_name, content = known.finish().content()] { return write_in_place(files, path, content); };
 }
@@ -136,6 +149,7 @@ cluster membership::now(const cluster& file, node_id self) const {
   auto current = file;
   current.decided = all_;
   current.first_members = initial_;
+  current.awaits_acceptor = is_restored_ && file.nodes_with("acceptor").size() > 1;
   current.nodes.clear();
   for (auto& node : all_.latest().nodes())
     if (node.id != self)

@@ -49,9 +49,15 @@ public:
   /// Returns whether enough current replicas have such a snapshot (section 4.2). The data of removed nodes is then not needed.
   bool is_self_sufficient() const;
 
+  /// Returns whether the latest configuration has added this node, and still needs the other old members instead of it. That ends
+  /// with the node's own snapshot, or when all `connected` replicas have theirs.
+  bool awaits_snapshots(node_id node, const node_set& connected) const;
+
   /// Returns whether the node was removed and is not needed. A replica at the same address cannot run, so it is not awaited.
   bool may_leave(node_id node) const;
 
+  /// Call it for the directory that a restore creates. See `cluster::awaits_acceptor`.
+  void mark_restored() { is_restored_ = true; }
   void leave() { left_ = true; }
   /// Returns a disk job that stores the current state. The job may outlive this object. Run jobs in the order of their creation.
   std::function<caf::error()> remember(disk& files, const std::filesystem::path& directory) const;
@@ -70,6 +76,7 @@ private:
   configurations all_;
   configurations initial_; // empty if this node joined later
   bool left_ = false;
+  bool is_restored_ = false;                 // until a second acceptor becomes a member
   std::map<node_id, slot_number> snapshots_; // by replica: slot_out of its latest durable snapshot
 };
 

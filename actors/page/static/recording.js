@@ -58,7 +58,7 @@ function withoutPrefixes(text) {
   if (!name) return text.replace(/^config\|/, "CONFIG ");
   if (name === "subscribers") return `a count of subscribers${more}`;
   if (name === "settle") return `a settlement of receipts${more}`;
-  return excerpt(rest.replace(name === "restrict" ? /^[rw]? / : /^gateway\|\w+ \d+ /, "")) + (database === "0" ? "" : ` in database ${database}`) + more;
+  return excerpt(rest.replace(name === "restrict" ? /^\S* / : /^gateway\|\w+ \d+ /, "")) + (database === "0" ? "" : ` in database ${database}`) + more;
 }
 
 // -- loading ------------------------------------------------------------------------

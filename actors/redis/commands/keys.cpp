@@ -4,6 +4,8 @@
 #include "synod/actors/redis/commands/scanning.hpp"
 #include "synod/actors/redis/commands/table.hpp"
 
+#include <spdlog/fmt/fmt.h>
+
 namespace synod::redis {
 
 namespace {
@@ -188,11 +190,16 @@ void flush(machine& m, arguments args, reply result) {
   for (auto index : indexes)
     m.budget().spend(m.database(index).size() > 0 ? shard_count : 0, cost::step);
   m.budget().spend(indexes.size() * m.receipts().size(), 4 * cost::step);
+  size_t keys = 0;
   for (auto index : indexes) {
+    keys += m.database(index).size();
     m.database(index).clear();
     m.receipts().erase_database(index, m.data().removed().trees);
   }
   m.changes().flushed(IsForAll ? std::nullopt : std::optional{m.selected()});
+  m.warn(fmt::format(
+    "{}; the runbook shows how to undo a flush soon afterwards; keys={}",
+    IsForAll ? "FLUSHALL has emptied all databases" : fmt::format("FLUSHDB has emptied database {}", m.selected()), keys));
   result.status("OK");
 }
 
@@ -340,8 +347,8 @@ std::span<const command> key_commands() {
     {{"scan", -2, r}, nullptr, scan},
     {{"randomkey", 1, r}, nullptr, randomkey},
     {{"dbsize", 1, r}, nullptr, dbsize},
-    {{"flushdb", -1, w}, flush<false>},
-    {{"flushall", -1, w}, flush<true>},
+    {.spec = {"flushdb", -1, w}, .apply = flush<false>, .logs_caller = true},
+    {.spec = {"flushall", -1, w}, .apply = flush<true>, .logs_caller = true},
     {{"expire", -3, w, 1, 1, 1}, expire},
     {{"pexpire", -3, w, 1, 1, 1}, pexpire},
     {{"expireat", -3, w, 1, 1, 1}, expireat},

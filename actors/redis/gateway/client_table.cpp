@@ -290,9 +290,9 @@ void client_table::limit_unread() {
 }
 
 /// `give_up_waiting` marks all waiters in any order. They are served apart from woken waiters, which must keep their order.
-void client_table::on_tick() {
+void client_table::on_tick(const std::string& refusal) {
   serve_all();
-  give_up_waiting(shared_.now);
+  give_up_waiting(shared_.now, refusal.empty() ? not_performed : refusal.c_str());
   serve_all();
   close_inactive(shared_.now);
 }
@@ -304,7 +304,7 @@ void client_table::extend_timeouts(std::chrono::milliseconds by) {
 }
 
 /// Resumes stalled connections, and fails commands that have waited for a full session for longer than `request_timeout`.
-void client_table::give_up_waiting(time_point now) {
+void client_table::give_up_waiting(time_point now, const char* error) {
   for (auto& [id, client] : clients_) {
     if (client.state.is_stalled() || client.state.is_changing_subscriptions())
       mark_dirty(client, id);
@@ -314,7 +314,7 @@ void client_table::give_up_waiting(time_point now) {
       client.waits_since = now;
     else if (now - *client.waits_since > limits_.request_timeout)
       while (client.state.waits_for_session()) // The following commands have waited just as long.
-        client.state.give_up(not_performed);
+        client.state.give_up(error);
   }
 }
 

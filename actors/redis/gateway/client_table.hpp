@@ -69,7 +69,8 @@ public:
   bool collect_ready();
   void serve_all();
   /// Applies the timeouts. Call it ten times a second.
-  void on_tick();
+  /// `refusal` is the error for commands that have waited too long for the session, if the cause is known.
+  void on_tick(const std::string& refusal = {});
   /// Applies changed users to all logins.
   void renew_logins();
 
@@ -121,7 +122,7 @@ private:
   bool send_output(uint64_t id, connection& state);
   void count_unread(uint64_t id, client_entry& entry);
   void limit_unread();
-  void give_up_waiting(time_point now);
+  void give_up_waiting(time_point now, const char* error);
   void close_inactive(time_point now);
   bool has_received_element(uint64_t id, const client_entry& entry) const;
   bool has_vanished(uint64_t id, client_entry& entry);

@@ -45,15 +45,6 @@ bool uses_database(const gateway_command& command) {
   return command.how == gateway_command::kind::machine && command.needs != gateway_command::requirement::admin;
 }
 
-/// Returns the RIGHTS for `for_gateways::restrict`, or null if the command needs no restriction. Replicas cannot look them up,
-/// because users files differ between hosts.
-const char* restriction_of(const gateway_command& command, const client_state& client) {
-  if (command.needs != gateway_command::requirement::script || !client.login)
-    return nullptr;
-  auto& rights = client.login->rights;
-  return !rights.write ? (rights.read ? "r" : "") : rights.read ? nullptr : "w";
-}
-
 /// Returns the text for INFO. An error of the state machine adds nothing to the gateway's sections.
 std::string whole_info(info_sections of_gateway, schema::Reply::Reader machine_reply) {
   auto of_machine = parse_info(machine_reply.isBulk() ? view(machine_reply.getBulk()) : "");
@@ -390,8 +381,8 @@ std::optional<std::string> connection::denial_of(const gateway_command& command)
     for (auto& waiting : transaction_.commands()) {
       if (auto denial = denial_of(*waiting.command))
         return denial;
-      if (auto* rights = restriction_of(*waiting.command, client_);
-          rights && (waiting.args[0] != redis::for_gateways::restrict || waiting.args[2] != rights))
+      if (waiting.command->needs == gateway_command::requirement::script
+          && (waiting.args[0] != redis::for_gateways::restrict || waiting.args[2] != redis::caller_view::text_of(*client_.login)))
         return "NOPERM the rights of this user have changed since the script was queued";
     }
   return std::nullopt;
@@ -644,9 +635,10 @@ std::span<std::string_view> connection::with_prefix(const char* prefix, size_t d
 
 /// Returns the command with the prefix that its database and this client's rights need, if any.
 arguments connection::for_replicas(const gateway_command& command, arguments args, size_t database) {
-  if (auto* rights = restriction_of(command, client_)) {
+  if (command.needs_caller && client_.login) {
+    caller_text_ = redis::caller_view::text_of(*client_.login);
     with_prefix(redis::for_gateways::restrict, database, args);
-    prefixed_.insert(prefixed_.begin() + 2, rights);
+    prefixed_.insert(prefixed_.begin() + 2, caller_text_);
     return prefixed_;
   }
   return database != 0 && uses_database(command) ? with_prefix(redis::for_gateways::select, database, args) : args;

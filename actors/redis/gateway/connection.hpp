@@ -194,6 +194,7 @@ private:
   unsigned turns_to_await_ = 0; // how often the next read may still yield to waiters that this client's writes have woken
   std::vector<std::string_view> prefixed_; // the result of `with_prefix`
   std::string database_text_;              // a word of `prefixed_`
+  std::string caller_text_;                // likewise
 };
 
 } // namespace synod

@@ -21,9 +21,7 @@ std::string error_of(session_failure failure, std::string_view why) {
     case session_failure::not_sent:
       return "TRYAGAIN no majority answered within the time limit: the command was not performed";
     case session_failure::refused:
-      return why.empty()
-               ? "TRYAGAIN the replica's queue is full: the command was not performed"
-               : "DISKFULL the command was not performed: " + std::string{why}; // Not TRYAGAIN, because a quick retry is useless.
+      return why.empty() ? "TRYAGAIN the replica's queue is full: the command was not performed" : std::string{why};
     case session_failure::too_many_sessions:
       return "TRYAGAIN there are too many sessions: the command was not performed";
     case session_failure::timed_out:
@@ -69,6 +67,7 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
 
 gateway::behavior_type gateway::make_behavior() {
   install_error_handlers(*this, environment_);
+  check_denied_commands();
   set_exit_handler([this](caf::exit_msg& exit_message) { on_exit_message(exit_message); });
   now_ = rate_.since = clock().now();
   readiness_.start(now_);
@@ -98,6 +97,14 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
   return result;
 }
 
+/// A misspelled name would silently deny nothing. It is no error, because another release may have that command.
+void gateway::check_denied_commands() {
+  for (auto& name : access_.users() ? access_.users()->denied_commands() : std::set<std::string>{})
+    if (!profile_.commands.find(name))
+      environment_->log().warn("gateway knows no command {0}, which the users file denies; check its spelling; command={0}",
+                               name);
+}
+
 void gateway::on_tick() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   auto now = now_ = clock().now();
@@ -105,9 +112,11 @@ void gateway::on_tick() {
   rate_.measure(session_.submitted(), now);
   access_.on_tick();
   listening_.on_tick(now);
-  clients_.on_tick();
-  if (access_.replace_users(environment_->users()))
+  clients_.on_tick(session_.refusal());
+  if (access_.replace_users(environment_->users())) {
+    check_denied_commands();
     clients_.renew_logins();
+  }
   warnings_.flush(now);
   replicas_.send_acks(*this);
   flush();
@@ -255,7 +264,7 @@ void gateway::on_command_replies(const message<schema::CommandReplies>& replies)
   }
   if (session_.on_command_replies(replies, clock().now(), *this))
     return;
-  auto* cause = replies->getRefused() ? "the replica refused a write because of full disks or overload" : "replies are missing";
+  auto* cause = replies->getRefused() ? "the replica refused a write" : "replies are missing";
   events_.changed("without a session", cause);
   environment_->log().warn("gateway opens a new session: {}; the writes in flight fail; replica={}", cause,
                            name_or_id(replicas_.node(), options_.config.get()));

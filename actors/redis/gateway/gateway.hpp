@@ -121,6 +121,7 @@ private:
   void fail(ticket origin, session_failure failure, std::string_view why) override;
 
   void on_tick();
+  void check_denied_commands();
   void flush();
   void on_opened(const message<schema::Opened>& opened);
   bool may_have_missed_closing(schema::Opened::Reader opened) const;

@@ -32,6 +32,7 @@ gateway_command row_of(const command_spec& spec) {
     if (known->is_scripting)
       row.needs = gateway_command::requirement::script;
     row.has_machine_subcommands = known->has_subcommands;
+    row.needs_caller = known->needs_caller;
   }
   return row;
 }

@@ -44,8 +44,11 @@ struct gateway_command {
   const gateway_command* (*replicated_form)(arguments args) = nullptr;
   redis::wait_function waits = nullptr; ///< set for a blocking command
   bool has_machine_subcommands = false;
+  bool needs_caller = false; ///< see `gateway_traits`
 
   bool is_permitted(const user_rights& rights) const {
+    if (rights.denies(spec.name))
+      return false;
     if (needs == requirement::admin)
       return rights.admin;
     if (needs == requirement::script)

@@ -5,6 +5,10 @@
 
 #include <chrono>
 
+namespace synod {
+struct login;
+} // namespace synod
+
 namespace synod::redis {
 
 /// The numbers are part of snapshots and notifications.
@@ -51,6 +55,31 @@ struct gateway_traits {
   wait_function waits; ///< null unless the command can block
   bool is_scripting;   ///< needs the right to use scripts
   bool has_subcommands;
+  bool needs_caller = false; ///< a gateway with users sends the command within `for_gateways::restrict`
+};
+
+/// The user of a command. Replicas cannot look the rights up, because users files differ between hosts.
+///
+/// The text has up to three parts, as in "rw,-flushall,-flushdb,@anna": the rights to read and to write, the denied commands, and
+/// the name. The name comes last, because it may contain commas.
+class caller_view {
+public:
+  /// Describes a client of a cluster without users.
+  caller_view() = default;
+  /// `text` must outlive this object.
+  explicit caller_view(std::string_view text);
+  static std::string text_of(const login& user);
+
+  bool may_read() const { return rights_.starts_with('r'); }
+  bool may_write() const { return rights_.ends_with('w'); }
+  /// Returns whether the command is denied, or the parent of a subcommand such as "xgroup|destroy". Ignores the case.
+  bool denies(std::string_view command) const;
+  std::string_view user() const { return user_; }
+
+private:
+  std::string_view rights_ = "rw";
+  std::string_view denied_; // each name follows ",-"
+  std::string_view user_ = "default";
 };
 
 /// Returns the SHA-1 of `text` in hexadecimal digits, which is the name of a script.
@@ -66,7 +95,7 @@ constexpr const char* select = "gateway|select";
 constexpr const char* attempt = "gateway|attempt";
 /// `gateway|retry DATABASE COMMAND...` is a later attempt, for which a key of another type counts as empty.
 constexpr const char* retry = "gateway|retry";
-/// `gateway|restrict DATABASE RIGHTS COMMAND...` runs a script for a user who lacks a right. RIGHTS is "r", "w" or empty.
+/// `gateway|restrict DATABASE CALLER COMMAND...` performs the command for a user. CALLER is the text of a `caller_view`.
 constexpr const char* restrict = "gateway|restrict";
 /// `gateway|subscribers NODE START [KIND NAME COUNT]...` calls `subscriber_counts::report`, and returns its result.
 constexpr const char* subscribers = "gateway|subscribers";

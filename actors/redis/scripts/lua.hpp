@@ -83,7 +83,7 @@ void pause_before(uint64_t units);
 inline void charge(uint64_t units) {
   auto& budget = running->budget;
   if (!budget.try_spend(units))
-    stop(work_budget::transaction_error);
+    stop(budget.limit_error());
   if (budget.is_pause_due()) [[unlikely]]
     pause_before(units);
 }

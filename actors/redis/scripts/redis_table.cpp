@@ -13,6 +13,7 @@ namespace {
 // -- commands; this part never calls Lua --------------------------------------
 
 constexpr const char* not_allowed = "ERR This Redis command is not allowed from script";
+constexpr const char* not_permitted = "ERR The user executing the script can't run this command or subcommand";
 constexpr const char* wrong_count = "ERR Wrong number of args calling Redis command from script";
 
 /// Answers a command that a gateway answers outside of scripts. Returns false for any other command.
@@ -48,7 +49,8 @@ const command* find_command(const machine& m, arguments args) {
 }
 
 bool is_permitted(const machine& m, const command& found) {
-  return found.spec.access == command_spec::write ? m.caller().may_write : m.caller().may_read;
+  auto& caller = m.caller();
+  return (found.spec.access == command_spec::write ? caller.may_write() : caller.may_read()) && !caller.denies(found.spec.name);
 }
 
 bool is_for_clients_only(std::string_view name) {
@@ -69,7 +71,7 @@ std::optional<std::string> objection_to(const command* found, arguments args, co
   if (found->is_scripting || (found->waits && !name.starts_with("xread")))
     return not_allowed;
   if (!is_permitted(*run.target, *found))
-    return "ERR The user executing the script can't run this command or subcommand";
+    return not_permitted;
   if (found->spec.access == command_spec::write && run.call->is_read_only)
     return "ERR Write commands are not allowed from read-only scripts.";
   try {
@@ -109,6 +111,8 @@ void clear_answer(script_run& run) {
   clear_answer(run);
   reply result{**run.answer, reply_bytes};
   auto* found = find_command(*run.target, args);
+  if (!found && run.target->caller().denies(args[0]))
+    return result.error(not_permitted);
   if (!found && answer_gateway_command(*run.target, args, result))
     return;
   if (auto objection = objection_to(found, args, run))

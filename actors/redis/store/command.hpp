@@ -19,6 +19,7 @@ struct command {
   wait_function waits = nullptr;                             ///< set for a blocking command
   bool is_scripting = false;                                 ///< needs the right to use scripts, and is not allowed in one
   bool stores_arguments = false;                             ///< each argument after the key must respect the limit on values
+  bool logs_caller = false;                                  ///< the command names its user in a warning
 };
 
 /// Returns all commands, of all versions.

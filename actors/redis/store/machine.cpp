@@ -45,23 +45,29 @@ machine_traits machine::traits() {
     std::vector<command_spec> list;
     static auto& extensions = never_destroyed(std::deque<std::any>{});
     for (auto& row : all_commands())
-      list.emplace_back(row.spec).extension =
-        &extensions.emplace_back(gateway_traits{row.waits, row.is_scripting, !row.apply && !row.query});
+      list.emplace_back(row.spec).extension = &extensions.emplace_back(
+        gateway_traits{row.waits, row.is_scripting, !row.apply && !row.query, row.is_scripting || row.logs_caller});
     return list;
   }());
-  return {
-    .commands = specs, .needs_aligned_arguments = false, .transactions = this, .expiry = this, .work = this, .limits = this};
+  return {.commands = specs,
+          .versions = version_range{1, script_penalties::first_version},
+          .needs_aligned_arguments = false,
+          .transactions = this,
+          .expiry = this,
+          .work = this,
+          .limits = this};
 }
 
 // -- batches ------------------------------------------------------------------
 
 void machine::begin_batch(context& at) {
   now_ = at.now;
-  slot_ = at.slot;
+  batch_ = at;
   version_in_use_ = at.version;
-  decided_seed_ = slot_ * 48271;
-  changes_.begin_batch(slot_, at.sink);
+  decided_seed_ = slot() * 48271;
+  changes_.begin_batch(slot(), at.sink);
   subscribers_.expire(now_);
+  penalties_.expire(now_);
   for_each_database([&](store& created) {
     created.set_time(now_);
     created.listen(this);
@@ -100,10 +106,12 @@ void machine::end_session(uint64_t id, std::optional<uint64_t> successor, contex
 
 std::optional<int64_t> machine::next_deadline() const {
   auto first = subscribers_.next_deadline();
-  for_each_database([&](const store& created) {
-    if (auto deadline = created.next_deadline())
+  auto consider = [&](const auto& part) {
+    if (auto deadline = part.next_deadline())
       first = std::min(first.value_or(INT64_MAX), *deadline);
-  });
+  };
+  consider(penalties_);
+  for_each_database(consider);
   return first;
 }
 
@@ -140,7 +148,7 @@ const command& machine::resolve(arguments& args) const {
                : name == for_gateways::retry ? attempt_kind::retry
                                              : attempt_kind::none;
     if (name == for_gateways::restrict)
-      caller_ = {args[2] == "r", args[2] == "w"};
+      caller_ = caller_view{args[2]};
     args = args.subspan(name == for_gateways::restrict ? 3 : 2);
     auto inner = all_commands().look_up(args);
     // An earlier release does not know the command.
@@ -172,15 +180,35 @@ std::optional<std::string> machine::begin_transaction(const operation& transacti
 }
 
 std::optional<std::string> machine::end_transaction() {
-  auto error = transaction_->end(*this);
-  transaction_.reset();
+  auto error = finish_transaction();
   return error ? discarded_prefix + *error : error;
+}
+
+std::optional<std::string> machine::finish_transaction() {
+  auto error = transaction_->end(*this);
+  if (!error)
+    for (auto& warning : transaction_->warnings())
+      batch_.warn(warning);
+  transaction_.reset();
+  return error;
+}
+
+void machine::warn(std::string text) {
+  text += " user=" + excerpt(caller_.user());
+  transaction_ ? transaction_->add_warning(std::move(text)) : batch_.warn(text);
+}
+
+void machine::penalize(std::string_view sha) {
+  batch_.warn("a script has exceeded a limit after long work, and was undone; script=" + std::string{sha}
+              + " user=" + excerpt(caller_.user()));
+  if (version_in_use_ >= script_penalties::first_version)
+    penalties_.add(sha, now_ + script_penalties::length_ms(limits_.script_work));
 }
 
 void machine::apply(arguments args, reply result, context& at) {
   constexpr uint64_t cheap_work = 64u << 10, work_per_allocation = 128;
   session_ = at.session;
-  random_ = ++decided_seed_ ^ slot_ << 32;
+  random_ = ++decided_seed_ ^ slot() << 32;
   reply_or_refuse(result, budget_, [&] {
     auto& found = resolve(args);
     if (transaction_ || found.is_scripting)
@@ -210,11 +238,8 @@ void machine::perform_whole(const command& found, arguments args, reply result) 
   }
   budget_.count(cost::step);
   budget_.pause_if_due();
-  if (whole.is_single_script()) {
-    if (auto error = whole.end(*this))
-      result.replace_by_error(error->c_str(), taken);
-    transaction_.reset();
-  }
+  if (auto error = whole.is_single_script() ? finish_transaction() : std::nullopt)
+    result.replace_by_error(error->c_str(), taken);
   if (failure)
     std::rethrow_exception(failure);
 }
@@ -375,11 +400,14 @@ void machine::describe(status_entries& to) const {
     .counter("dropped receipts", receipts_.dropped, "Popped elements that could not return, because their keys had another type")
     .counter("expired keys", expired, "Keys that were removed because their time to live ended")
     .counter("keyspace hits", read_lookups_.hits, "Keys that the reads of this replica have found")
-    .counter("keyspace misses", read_lookups_.misses, "Keys that the reads of this replica have not found");
+    .counter("keyspace misses", read_lookups_.misses, "Keys that the reads of this replica have not found")
+    .problem("script-at-limit", penalties_.next_deadline().has_value(),
+             "script " + penalties_.names()
+               + " has recently exceeded a limit, which has made all clients wait; correct the script, or stop its callers");
 }
 
 memory_demand machine::memory() const {
-  constexpr unsigned script_percent = 20; // A script needs twice its limit, which then equals the space of a second state.
+  constexpr unsigned script_percent = 15; // A script can need twice its limit.
   return {bytes(),
           {{"maxmemory", limits_.store_bytes, memory_demand::data_percent},
            {"synod-script-memory", limits_.script_bytes, script_percent}}};

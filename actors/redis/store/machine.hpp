@@ -6,6 +6,7 @@
 #include "synod/actors/redis/store/command.hpp"
 #include "synod/actors/redis/store/receipt_table.hpp"
 #include "synod/actors/redis/store/script_cache.hpp"
+#include "synod/actors/redis/store/script_penalties.hpp"
 #include "synod/actors/redis/store/store.hpp"
 #include "synod/actors/redis/store/store_transaction.hpp"
 #include "synod/actors/redis/store/work_budget.hpp"
@@ -71,7 +72,7 @@ public:
   // -- for commands
 
   int64_t now() const { return now_; }
-  uint64_t slot() const { return slot_; }
+  uint64_t slot() const { return batch_.slot; }
   uint64_t session() const { return session_; }
   uint16_t version_in_use() const { return version_in_use_; }
   const limits& bounds() const { return limits_; }
@@ -120,6 +121,9 @@ public:
   const subscriber_counts& subscribers() const { return subscribers_; }
   receipt_table& receipts() const { return receipts_; }
 
+  /// Logs `text` with the current user. Within a script or transaction, the line waits for the commit.
+  void warn(std::string text);
+
   /// Returns a random number below `limit`, which must not be 0.
   size_t random_below(size_t limit) const;
 
@@ -131,18 +135,20 @@ public:
   /// Returns the place of this replica's interpreter, which the first script fills.
   std::shared_ptr<scripts::interpreter>& interpreter() { return interpreter_; }
 
-  struct caller_rights {
-    bool may_read = true;
-    bool may_write = true;
-  };
-  /// Returns the rights that the gateway has put into the current command.
-  caller_rights caller() const { return caller_; }
+  script_penalties& penalties() { return penalties_; }
+  const script_penalties& penalties() const { return penalties_; }
+  /// Logs that a script has reached the work limit, and starts its penalty.
+  void penalize(std::string_view sha);
+
+  /// Returns the user that the gateway has put into the current command.
+  const caller_view& caller() const { return caller_; }
   /// Performs a command in the selected database, even in a full store. Aborts the transaction at a limit.
   void perform_in_transaction(const command& found, arguments args, reply result);
 
 private:
   store& create_database(size_t index) const;
   size_t remove_expired(size_t max_keys);
+  std::optional<std::string> finish_transaction();
   const command& resolve(arguments& args) const;
   void perform_whole(const command& found, arguments args, reply result);
   void perform(const command& found, arguments args, reply result);
@@ -159,17 +165,18 @@ private:
   subscriber_counts subscribers_;
   mutable receipt_table receipts_;
   script_cache known_scripts_;
+  script_penalties penalties_;
   int64_t now_ = 0;
   uint16_t version_in_use_ = 1;
 
   // The current batch and command.
-  uint64_t slot_ = 0;
+  context batch_;
   uint64_t session_ = 0;
   uint64_t decided_seed_ = 0;                    // differs from command to command, and is the same at every replica
   std::optional<store_transaction> transaction_; // also for a single script
   mutable size_t selected_ = 0;
   mutable attempt_kind attempt_ = attempt_kind::none;
-  mutable caller_rights caller_;
+  mutable caller_view caller_;
   mutable work_budget budget_;
   mutable uint64_t random_;
 

@@ -175,6 +175,7 @@ public:
     add_tree(snapshot_format::change_feed_space, 0, of.changes().feed.items());
     add_tree(snapshot_format::scripts_space, 0, of.known_scripts().items());
     add_tree(snapshot_format::receipts_space, 0, of.receipts().items());
+    add_tree(snapshot_format::penalties_space, 0, of.penalties().items());
     for (auto& [node, gateway] : of.subscribers().all())
       add_tree(snapshot_format::subscribers_space, node, gateway.counts);
   }

@@ -31,6 +31,13 @@ public:
   /// Aborts the transaction if it needs too much memory. Call after each write.
   void check_memory(const machine& target);
 
+  /// Keeps a log line for the commit. Lines after the first `max_warnings` are dropped.
+  void add_warning(std::string text) {
+    if (warnings_.size() < max_warnings)
+      warnings_.push_back(std::move(text));
+  }
+  const std::vector<std::string>& warnings() const { return warnings_; }
+
   /// Only the first error counts.
   void abort(const std::string& error) { error_ = error_.value_or(error); }
   bool is_aborted() const { return error_ || reply_bytes_.exceeded(); }
@@ -38,6 +45,8 @@ public:
   std::optional<std::string> end(machine& target);
 
 private:
+  static constexpr size_t max_warnings = 16;
+
   bool is_single_script_;
   store_limits limits_; // at the start
   tree receipts_;       // likewise
@@ -48,6 +57,7 @@ private:
   uint64_t work_before_;
   reply_budget reply_bytes_{reply_limit_bytes};
   std::optional<std::string> error_;
+  std::vector<std::string> warnings_;
 };
 
 } // namespace synod::redis

@@ -33,6 +33,8 @@ public:
   static constexpr const char* exceeded_error = "ERR the command exceeds the work limit; read or change fewer elements at once";
   static constexpr const char* transaction_error =
     "ERR the script or transaction exceeds the work limit; split it, or raise synod-script-limit";
+  static constexpr const char* penalty_error = "ERR the script has recently exceeded a limit, and gets only a hundredth of the "
+                                               "work limit for a while; split it, or raise synod-script-limit";
 
   /// Starts the budget of the next command. Before the first call, the work is only counted.
   void renew() {
@@ -46,6 +48,7 @@ public:
     left_ = units;
     pause_at_ = total_ + work_between_pauses;
     ++transactions_;
+    script_.clear();
   }
   void end_transaction() {
     pause_at_ = never;
@@ -63,20 +66,32 @@ public:
     has_reply_discount_ = false;
     left_ += std::exchange(reserved_, 0);
   }
+  /// Calls `perform` with a budget of at most `units`. Returns the units that it has used.
+  uint64_t limit_script(std::string_view sha, uint64_t units, auto perform) {
+    script_ = sha;
+    withheld_ = left_ - std::min(left_, units);
+    left_ -= withheld_;
+    KJ_DEFER(left_ += std::exchange(withheld_, 0));
+    auto before = left_;
+    perform();
+    return before - left_;
+  }
+  /// Returns the error for a script or transaction that has used up its budget.
+  const char* limit_error() const { return withheld_ > 0 ? penalty_error : transaction_error; }
   bool is_pause_due() const { return total_ >= pause_at_; }
   /// Call only between two commands, because a snapshot reads the store during the pause.
   void pause_if_due() {
     if (!is_pause_due())
       return;
     pause_at_ = total_ + work_between_pauses;
-    machine_context::pause();
+    machine_context::pause(script_.empty() ? "a transaction" : "script " + script_);
   }
 
   /// Pays for `count` times `price`. Throws `refusal` if the rest of the budget is too small.
   void spend(uint64_t count, uint64_t price) {
     uint64_t units = 0;
     if (!try_spend(__builtin_mul_overflow(count, price, &units) ? UINT64_MAX : units))
-      refuse_at_limit(pause_at_ == never || reserved_ > 0 ? exceeded_error : transaction_error);
+      refuse_at_limit(pause_at_ == never || reserved_ > 0 ? exceeded_error : limit_error());
   }
   /// Like `spend`, but returns false instead of throwing.
   bool try_spend(uint64_t units) {
@@ -117,6 +132,8 @@ private:
   uint64_t total_ = 0;
   uint64_t pause_at_ = never; // a value of `total_`
   uint64_t reserved_ = 0;     // for the later commands of the transaction
+  uint64_t withheld_ = 0;     // the part of the budget that a script with a penalty must not use
+  std::string script_;        // the SHA-1 of the transaction's latest script, if any
   bool has_reply_discount_ = false;
   uint64_t transactions_ = 0;
 };

@@ -100,6 +100,11 @@ public:
   std::vector<message<schema::Pvalue>> next_chosen(slot_number slot_out);
   /// Call if a reply advanced slot_out. Requests the next slots.
   plan on_progress(slot_number slot_out, slot_number target, const node_set& connected, time_point now);
+  /// Call after loading a snapshot. The first request after a start is sent even if no slot is known to be missing.
+  plan on_loaded(slot_number slot_out, slot_number target, const node_set& connected, time_point now) {
+    stranded_ = 0;
+    return has_reply_ ? on_progress(slot_out, target, connected, now) : ask(slot_out, connected);
+  }
   /// Returns true while the replica catches up by DecideAgain.
   bool asks_leader() const { return asked_leader_; }
   /// Returns true if the replica has performed the range that the leader decides for one DecideAgain.

@@ -1,4 +1,5 @@
 synod_sources(synod
   comparison_service.cpp
+  failure_counts.cpp
   state_comparison.cpp
 )

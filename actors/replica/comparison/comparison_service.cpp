@@ -26,37 +26,71 @@ void comparison_service::set_digest(state_digest digest) {
   next_report_ = {};
 }
 
+void comparison_service::forget_state() {
+  if (!has_digest())
+    return;
+  digests_ = {};
+  set_digest({});
+}
+
+void comparison_service::on_report(schema::StateDigest::Reader report) {
+  digests_.on_report(report);
+  failures_.on_report(report);
+}
+
 void comparison_service::on_peer(node_id replica) {
   digests_.forget(replica);
+  failures_.forget(replica);
   next_report_ = {};
 }
 
 state_comparison::verdict comparison_service::verdict() const {
-  auto& members = execution_.members();
-  return members.empty() ? state_comparison::verdict::none : digests_.judge(members.latest().replicas(), here_);
+  if (!execution_.has_state())
+    return state_comparison::verdict::none;
+  return std::max(digests_.judge(execution_.members().latest().replicas(), here_), verdict_of_failures());
+}
+
+state_comparison::verdict comparison_service::verdict_of_failures() const {
+  return execution_.has_state() ? failures_.judge(execution_.members().latest().replicas(), here_)
+                                : state_comparison::verdict::none;
+}
+
+/// Returns the slot before which the verdict applies.
+slot_number comparison_service::judged_slot() const {
+  auto is_by_failures = !is_quarantined() && verdict_of_failures() >= state_comparison::verdict::disputed;
+  return is_by_failures ? execution_.slot_out() : digests_.own().slot_out;
 }
 
 std::string comparison_service::differing_replicas() const {
+  if (!execution_.has_state())
+    return {};
+  auto& replicas = execution_.members().latest().replicas();
+  auto nodes = digests_.differing(replicas);
+  for (auto node : failures_.differing(replicas))
+    nodes.insert(node);
   std::string names;
-  if (auto& members = execution_.members(); !members.empty())
-    for (auto node : digests_.differing(members.latest().replicas()))
-      names += (names.empty() ? "" : ", ") + execution_.name_of(node);
+  for (auto node : nodes)
+    names += (names.empty() ? "" : ", ") + execution_.name_of(node);
   return names;
 }
 
 bool comparison_service::judge() {
-  auto slot = digests_.own().slot_out;
+  auto slot = judged_slot();
   auto result = verdict();
-  if (result == state_comparison::verdict::disputed && std::exchange(logged_dispute_, slot) != slot)
+  if (result == state_comparison::verdict::disputed
+      && std::exchange(logged_dispute_, digests_.own().slot_out) != digests_.own().slot_out)
     host_.log().warn("replica: the state before slot {0} differs from that of node {1}; see synod-ctl status; slot={0}", slot,
                      differing_replicas());
   if (result != state_comparison::verdict::outvoted || is_quarantined())
     return false;
   mark_rare<"replica: is quarantined">();
-  digests_.quarantine();
-  host_.log().error("replica: the state before slot {0} differs from that of a majority ({1}); the replica is quarantined "
+  auto is_by_failures = verdict_of_failures() == state_comparison::verdict::outvoted;
+  host_.log().error("replica: the state before slot {0} differs from that of a majority ({1}){2}; the replica is quarantined "
                     "and serves no clients; the runbook has the repair; slot={0}",
-                    slot, differing_replicas());
+                    slot, differing_replicas(), is_by_failures ? ", because other writes have thrown an exception there" : "");
+  if (is_by_failures)
+    digests_.set_own({slot}); // The stored quarantine needs a slot. No real digest has the format 0.
+  digests_.quarantine();
   events_.changed("quarantined", "a majority has another state", {{"slot_out", slot}});
   is_stored_ = false;
   next_report_ = {};
@@ -64,14 +98,18 @@ bool comparison_service::judge() {
 }
 
 std::optional<comparison_service::due_report> comparison_service::take_report(time_point now) {
-  if ((digests_.own().slot_out == 0 && is_stored_) || now < next_report_)
+  if ((!has_digest() && is_stored_ && !failures_.has_failures()) || now < next_report_)
     return std::nullopt;
   next_report_ = now + report_interval;
-  auto report = digests_.report(here_);
+  auto digest = digests_.report(here_);
+  builder<schema::StateDigest> report;
+  report.setRoot(*digest);
+  if (execution_.has_state())
+    failures_.write(report.getRoot<schema::StateDigest>().initFailedWrites());
   if (std::exchange(is_stored_, true))
-    return due_report{report};
-  auto store = [&files = host_.files(), path = path_, report] { return write_in_place(files, path, report.content()); };
-  return due_report{report, disk_work{disk::lane::bulk, store}};
+    return due_report{report.finish()};
+  auto store = [&files = host_.files(), path = path_, digest] { return write_in_place(files, path, digest.content()); };
+  return due_report{report.finish(), disk_work{disk::lane::bulk, store}};
 }
 
 void comparison_service::describe(status_entries& to, schema::ReplicaFacts::Comparison::Builder facts,
@@ -100,7 +138,7 @@ void comparison_service::describe(status_entries& to, schema::ReplicaFacts::Comp
     .problem("states-differ", is_disputed && !is_quarantined(),
              fmt::format("the state of this node before slot {} differs from that of node {}, and no state has a majority, so "
                          "clients may get different replies; see the runbook",
-                         digest.slot_out, differing_replicas()));
+                         judged_slot(), differing_replicas()));
 }
 
 } // namespace synod

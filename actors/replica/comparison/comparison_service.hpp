@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/comparison/comparison_schedule.hpp"
-#include "synod/actors/replica/comparison/state_comparison.hpp"
+#include "synod/actors/replica/comparison/failure_counts.hpp"
 #include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/environment.hpp"
 
@@ -10,8 +10,9 @@ namespace synod {
 
 /// Runs a comparison: a marked batch starts a snapshot, the snapshot yields a digest, and the replicas exchange and judge their
 /// digests. The StateDigest is repeated every second, because messages may be lost. A failed write of it is repeated too.
+/// The same message carries the `failure_counts`, which can quarantine the replica between two comparisons.
 ///
-/// Bounds: those of `state_comparison`.
+/// Bounds: those of `state_comparison` and `failure_counts`.
 class comparison_service {
 public:
   using time_point = backoff::time_point;
@@ -41,10 +42,16 @@ public:
   bool start(comparison_schedule::mark mark, std::optional<slot_number> snapshot, time_point now);
   /// Replaces this replica's digest. An empty digest means that the state has been replaced.
   void set_digest(state_digest digest);
-  void on_report(schema::StateDigest::Reader report) { digests_.on_report(report); }
+  /// Forgets the digest and ends the quarantine, because the replica has no snapshot of the state that they describe.
+  void forget_state();
+  /// Call after loading a state.
+  void on_loaded() { failures_.restart(execution_.slot_out(), execution_.state().log_time); }
+  /// Call after each batch, with the number of its writes that have thrown.
+  void on_performed(uint64_t failed_writes) { failures_.add(execution_.slot_out(), execution_.state().log_time, failed_writes); }
+  void on_report(schema::StateDigest::Reader report);
   /// Call when a replica connects or disconnects. Forgets its digest, because it may have been repaired.
   void on_peer(node_id replica);
-  /// Call after each new digest. Returns true if the replica enters the quarantine.
+  /// Call after each new digest or report. Returns true if the replica enters the quarantine.
   bool judge();
 
   /// Returns the report, or `nullopt` if none is due. Call periodically, and after each change.
@@ -56,6 +63,8 @@ public:
 private:
   static constexpr std::chrono::seconds report_interval{1};
 
+  state_comparison::verdict verdict_of_failures() const;
+  slot_number judged_slot() const;
   std::string differing_replicas() const;
 
   environment& host_;
@@ -65,9 +74,10 @@ private:
   std::filesystem::path path_;
   comparison_schedule& schedule_;
   state_comparison digests_;
+  failure_counts failures_;
   time_point next_report_{};
   bool is_stored_ = true;
-  slot_number logged_dispute_ = 0;
+  std::optional<slot_number> logged_dispute_; // the slot_out of the digest at that time
 };
 
 } // namespace synod

@@ -24,16 +24,23 @@ void state_comparison::on_report(schema::StateDigest::Reader report) {
 }
 
 state_comparison::verdict state_comparison::judge(const node_set& replicas, node_id self) const {
-  std::map<uint64_t, size_t> votes; // by hash
+  std::map<node_id, uint64_t> hashes;
   for (auto& [node, digest] : others_)
     if (replicas.contains(node) && digest.is_comparable_with(own_))
-      ++votes[digest.hash];
-  if (votes.empty())
+      hashes[node] = digest.hash;
+  return vote(own_.hash, hashes, replicas, self);
+}
+
+state_comparison::verdict state_comparison::vote(uint64_t own, const std::map<node_id, uint64_t>& others,
+                                                 const node_set& replicas, node_id self) {
+  if (others.empty())
     return verdict::none;
-  votes[own_.hash] += replicas.contains(self);
-  for (auto& [hash, count] : votes)
+  std::map<uint64_t, size_t> votes{{own, replicas.contains(self)}}; // by value
+  for (auto& [node, value] : others)
+    ++votes[value];
+  for (auto& [value, count] : votes)
     if (2 * count > replicas.size())
-      return hash == own_.hash ? verdict::agreed : verdict::outvoted;
+      return value == own ? verdict::agreed : verdict::outvoted;
   return votes.size() == 1 ? verdict::agreed : verdict::disputed;
 }
 

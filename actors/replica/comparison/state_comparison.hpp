@@ -32,6 +32,7 @@ struct state_digest {
 /// Bound: one digest for each connected replica.
 class state_comparison {
 public:
+  /// From harmless to grave.
   enum class verdict : uint8_t {
     none,     ///< no other replica has a comparable digest
     agreed,   ///< all comparable digests are equal, or a majority of all replicas has this replica's digest
@@ -49,6 +50,8 @@ public:
 
   /// Only the digests of `replicas` count. `self` is the node of this replica.
   verdict judge(const node_set& replicas, node_id self) const;
+  /// Judges `own` by the comparable values of other nodes among `replicas`.
+  static verdict vote(uint64_t own, const std::map<node_id, uint64_t>& others, const node_set& replicas, node_id self);
   /// Returns those of `replicas` whose digest is comparable with this replica's and differs from it.
   node_set differing(const node_set& replicas) const;
 

@@ -5,4 +5,5 @@ synod_sources(synod
   snapshot_service.cpp
   snapshot_serving.cpp
   snapshots.cpp
+  state_loader.cpp
 )

@@ -15,8 +15,8 @@ void snapshot_copy::next_source() {
 }
 
 void snapshot_copy::reset_download() {
-  if (current_.file || current_.state)
-    dropped_.push_back(std::exchange(current_, {}));
+  if (file_)
+    dropped_.push_back(std::exchange(file_, {}));
   info_ = {};
   written_ = received_ = 0;
   end_offset_ = 1;
@@ -72,7 +72,7 @@ std::optional<snapshot_copy::chunk_request> snapshot_copy::to_ask(const node_set
 std::optional<std::string_view> snapshot_copy::on_chunk(schema::SnapshotChunk::Reader chunk) {
   if (!wanted_ || chunk.getNode() != source_)
     return "no chunk is expected from this replica";
-  if (working_ && chunk.getToken() != info_.token)
+  if ((working_ || (in_progress() && received_ == info_.bytes)) && chunk.getToken() != info_.token)
     return "a disk job uses the current download";
   if (chunk.getToken() == 0) {
     next_source();
@@ -100,7 +100,7 @@ std::optional<std::string_view> snapshot_copy::store(schema::SnapshotChunk::Read
       return "it is not the start of a snapshot above slot_out";
     reset_download();
     info_ = {chunk.getSlotOut(), chunk.getToken(), chunk.getFileBytes()};
-    current_.file = std::make_shared<unfinished_file>(files_, snapshot_path(options_.directory, info_.slot_out), ".fetched");
+    file_ = std::make_shared<unfinished_file>(files_, snapshot_path(options_.directory, info_.slot_out), ".fetched");
   }
   if (chunk.getOffset() != received_ || received_ >= end_offset_)
     return "it does not have the requested offset";
@@ -117,7 +117,7 @@ std::optional<disk_work> snapshot_copy::next_write() {
   working_ = true;
   writing_bytes_ = unwritten_.size();
   auto bytes = std::make_shared<std::vector<std::byte>>(std::exchange(unwritten_, {}));
-  return disk_work{disk::lane::bulk, [to = current_.file, bytes] {
+  return disk_work{disk::lane::bulk, [to = file_, bytes] {
                      std::span<const std::byte> part{*bytes};
                      return to->append({&part, 1});
                    }};
@@ -125,47 +125,42 @@ std::optional<disk_work> snapshot_copy::next_write() {
 
 snapshot_copy::outcome snapshot_copy::done(const caf::error& failure, time_point now) {
   working_ = false;
-  auto is_first = written_ == 0;
-  written_ += std::exchange(writing_bytes_, 0);
+  auto bytes = std::exchange(writing_bytes_, 0);
   if (failure) {
-    problem_ = text_of(failure);
-    lacked_space_ = is_disk_full(failure);
-    next_source();
-    if (is_first && is_disk_full(failure)) // Retrying the first chunk is cheap, and space may be freed soon.
+    if (written_ == 0 && is_disk_full(failure)) // Retrying the first chunk is cheap, and space may be freed soon.
       after_failure_.reset();
-    after_failure_.tried(now);
+    fail(failure, now);
     return outcome::failed;
   }
-  if (current_.state)
-    return outcome::restored;
-  return written_ == info_.bytes ? outcome::complete : outcome::needs_more;
+  written_ += bytes;
+  return bytes == 0 ? outcome::verified : written_ == info_.bytes ? outcome::complete : outcome::needs_more;
 }
 
-disk_work snapshot_copy::restore(replicated_state fresh) {
-  current_.state = std::make_shared<replicated_state>(std::move(fresh));
+disk_work snapshot_copy::verify() {
   working_ = true;
-  return {disk::lane::bulk,
-          [&files = files_, origin = options_.origin, info = info_, from = current_.file, into = current_.state]() -> caf::error {
-            auto path = from->flush();
+  return {disk::lane::bulk, [&files = files_, origin = options_.origin, info = info_, file = file_]() -> caf::error {
+            auto path = file->flush();
             if (!path)
               return path.error();
-            auto found = restore_snapshot(files, *path, origin, *into);
-            auto failure = found ? caf::error{} : found.error();
-            if (found && *found != info)
-              failure = caf::make_error(caf::sec::invalid_argument, path->string() + ": is not the requested snapshot");
-            return failure ? failure : from->finish();
+            auto found = check_snapshot(files, *path, origin);
+            if (!found)
+              return found.error();
+            return *found == info ? file->finish() : invalid_input(path->string() + ": is not the requested snapshot");
           }};
 }
 
-snapshot_copy::restored snapshot_copy::take() {
-  restored result{std::move(*current_.state), info_};
-  current_ = {};
+void snapshot_copy::finish() {
+  file_.reset();
   after_failure_.reset();
-  wanted_ = false;
-  source_.reset();
   sources_ = 0;
-  reset_download();
-  return result;
+  give_up();
+}
+
+void snapshot_copy::fail(const caf::error& why, time_point now) {
+  problem_ = text_of(why);
+  lacked_space_ = is_disk_full(why);
+  next_source();
+  after_failure_.tried(now);
 }
 
 void snapshot_copy::give_up() {
@@ -179,11 +174,10 @@ void snapshot_copy::give_up() {
 std::optional<disk_work> snapshot_copy::discard() {
   if (dropped_.empty())
     return std::nullopt;
-  auto these = std::make_shared<std::vector<download>>(std::exchange(dropped_, {}));
+  auto these = std::make_shared<decltype(dropped_)>(std::exchange(dropped_, {}));
   return disk_work{disk::lane::bulk, [these]() -> caf::error {
                      for (auto& abandoned : *these)
-                       if (abandoned.file)
-                         abandoned.file->discard();
+                       abandoned->discard();
                      these->clear();
                      return caf::none;
                    }};

@@ -10,7 +10,7 @@
 
 namespace synod {
 
-/// Downloads a snapshot when the missing slots cannot be learned from the log, and then restores the file like a local snapshot.
+/// Downloads a snapshot when the missing slots cannot be learned from the log, and verifies the file.
 /// One replica streams the chunks. That source may run `window_chunks` ahead of the local disk, at no more than
 /// `bytes_per_second`. The caller sends the requests and runs the disk jobs.
 ///
@@ -43,7 +43,7 @@ public:
   }
   /// Cancels the download. Has no effect while a disk job is in flight.
   void give_up();
-  /// Returns true from `want` until `take` or `give_up`.
+  /// Returns true from `want` until `finish` or `give_up`.
   bool wanted() const { return wanted_; }
   bool in_progress() const { return wanted_ && info_.token != 0; }
   /// Returns the slot_out of the snapshot that is being fetched, or 0 if there is none.
@@ -66,11 +66,11 @@ public:
   std::optional<std::string_view> on_chunk(schema::SnapshotChunk::Reader chunk);
   /// Returns the disk job that writes the accepted chunks, or `nullopt` if there are none or a job is in flight.
   std::optional<disk_work> next_write();
-  /// The next step after a disk job of `next_write` or `restore`.
+  /// The next step after a disk job of `next_write` or `verify`.
   enum class outcome {
     needs_more, ///< call `to_ask` and `next_write`
-    complete,   ///< call `restore`
-    restored,   ///< call `take`
+    complete,   ///< call `verify`
+    verified,   ///< the file is durable under its final name; call `finish` or `fail`
     failed,     ///< see `problem`; the download restarts from the next replica after a pause
   };
   outcome done(const caf::error& failure, time_point now);
@@ -78,20 +78,20 @@ public:
   /// Returns whether a full disk has stopped an attempt to fetch the snapshot that is wanted now.
   bool lacks_space() const { return wanted() && lacked_space_; }
 
-  /// Returns the disk job that loads the downloaded file into `fresh`.
-  disk_work restore(replicated_state fresh);
-  struct restored {
-    replicated_state state;
-    snapshot_info info;
-  };
-  restored take();
+  /// Returns the disk job that checks, syncs and renames the downloaded file.
+  disk_work verify();
+  const snapshot_info& info() const { return info_; }
+  /// Ends the download.
+  void finish();
+  /// Restarts the download from the next replica, after a pause.
+  void fail(const caf::error& why, time_point now);
   /// Returns the disk job that removes abandoned downloads, or `nullopt` if there are none. Call periodically, and ignore the
   /// job's result.
   std::optional<disk_work> discard();
 
   // -- catching up after the download
 
-  /// Records that the replica has installed the state from `take`.
+  /// Records that the replica has loaded a snapshot.
   void installed() {
     if (catching_up_)
       ++repeated_installs_;
@@ -120,12 +120,6 @@ private:
   static constexpr std::chrono::milliseconds max_credit{100};
   static constexpr std::chrono::seconds first_wait{10}, max_wait{60}; // see `should_report_no_source`
 
-  /// The resources of a download. Only disk jobs access the file or destroy the state, because both may block.
-  struct download {
-    std::shared_ptr<unfinished_file> file;
-    std::shared_ptr<replicated_state> state;
-  };
-
   void next_source();
   void reset_download();
   bool extend_window(time_point now);
@@ -146,10 +140,10 @@ private:
   uint64_t received_ = 0;
   uint64_t end_offset_ = 1; // the source may send the chunks that start below this offset
   std::vector<std::byte> unwritten_;
-  bool working_ = false;       // a disk job is in flight
-  uint64_t writing_bytes_ = 0; // the bytes that this job writes
-  download current_;
-  std::vector<download> dropped_;
+  bool working_ = false;                  // a disk job is in flight
+  uint64_t writing_bytes_ = 0;            // the bytes that this job writes
+  std::shared_ptr<unfinished_file> file_; // accessed only by disk jobs
+  std::vector<std::shared_ptr<unfinished_file>> dropped_;
   backoff after_failure_; // delays the next download after a failed one
   std::string problem_;
   bool lacked_space_ = false; // at the latest failure

@@ -11,12 +11,12 @@ std::pair<node_id, message<schema::AskSnapshot>> snapshot_fetcher::next_request(
   if (!was_wanted && execution_.is_paused())
     return {}; // The client of the long command would lose its result.
   if (learning.needs_snapshot(execution_.slot_out()) && !comparison_.is_quarantined())
-    copy_.want(execution_.slot_out());
+    copy_.want(execution_.highest_slot_out());
   else if (copy_.wanted())
     copy_.give_up();
-  auto* cause = execution_.members().empty() ? "it is joining and has no state"
-                : learning.is_stranded()     ? "the connected acceptors cannot provide the missing slots"
-                                             : "the missing slots were truncated";
+  auto* cause = !execution_.has_state()  ? "it has no state"
+                : learning.is_stranded() ? "the connected acceptors cannot provide the missing slots"
+                                         : "the missing slots were truncated";
   if (copy_.wanted() && !was_wanted)
     events_.changed("looking for a snapshot", cause, {{"slot_out", execution_.slot_out()}});
   else if (!copy_.wanted() && was_wanted)
@@ -55,42 +55,41 @@ void snapshot_fetcher::on_chunk(const message<schema::SnapshotChunk>& chunk) {
 snapshot_copy::outcome snapshot_fetcher::on_job_done(const caf::error& failure, time_point now) {
   auto next = copy_.done(failure, now);
   if (next == snapshot_copy::outcome::failed)
-    host_.log().warn("replica: cannot use the fetched snapshot: {}; trying the next replica after a pause", copy_.problem());
+    log_failure();
   return next;
 }
 
-bool snapshot_fetcher::install(time_point now) {
-  auto fetched = copy_.take();
-  if (comparison_.is_quarantined()) { // The fetch has started before the quarantine.
-    dispose(std::move(fetched.state));
-    return false;
-  }
-  local_.add(fetched.info);
-  if (fetched.state.slot_out <= execution_.slot_out()) {
-    mark_rare<"replica: has passed the snapshot that it has fetched">();
-    events_.ignored("fetched snapshot", "its slots were already performed",
-                    {{"snapshot", fetched.state.slot_out}, {"slot_out", execution_.slot_out()}});
-    dispose(std::move(fetched.state));
-    return false;
-  }
-  events_.changed("continuing from a snapshot", "the fetched file is intact", {{"slot_out", fetched.state.slot_out}});
-  host_.log().info("replica: installed a snapshot of slot {}, skipping {} slots", fetched.state.slot_out,
-                   fetched.state.slot_out - execution_.slot_out());
-  mark_rare<"replica: installs a snapshot">();
-  local_.give_up(now); // A snapshot in progress refers to the old state.
-  copy_.installed();
-  dispose(execution_.install(std::move(fetched.state)));
-  return true;
+void snapshot_fetcher::log_failure() {
+  host_.log().warn("replica: cannot use the fetched snapshot: {}; trying the next replica after a pause", copy_.problem());
 }
 
-/// Destroys a state in a disk job, because freeing a large state would block the replica.
-void snapshot_fetcher::dispose(replicated_state obsolete) {
-  auto moved = std::make_shared<std::optional<replicated_state>>(std::move(obsolete));
-  auto destroy = [moved] {
-    moved->reset();
-    return caf::error{};
-  };
-  host_.files().submit(disk::lane::bulk, destroy, {});
+std::optional<snapshot_info> snapshot_fetcher::take_if_useful() {
+  auto fetched = copy_.info();
+  if (comparison_.is_quarantined()) { // The fetch has started before the quarantine.
+    copy_.finish();
+    return std::nullopt;
+  }
+  if (fetched.slot_out <= execution_.highest_slot_out()) {
+    mark_rare<"replica: has passed the snapshot that it has fetched">();
+    events_.ignored("fetched snapshot", "its slots were already performed",
+                    {{"snapshot", fetched.slot_out}, {"slot_out", execution_.slot_out()}});
+    local_.add(fetched);
+    copy_.finish();
+    return std::nullopt;
+  }
+  return fetched;
+}
+
+void snapshot_fetcher::on_loaded() {
+  if (copy_.in_progress())
+    copy_.finish();
+  copy_.installed();
+}
+
+void snapshot_fetcher::on_unusable(const caf::error& why, time_point now) {
+  local_.discard(copy_.info());
+  copy_.fail(why, now);
+  log_failure();
 }
 
 // Acceptors keep the slots after a fetched snapshot until the replica has caught up, or it would need another snapshot.

@@ -7,8 +7,9 @@
 
 namespace synod {
 
-/// Decides when the replica needs a snapshot, builds AskSnapshot, and installs the state that `snapshot_copy` has downloaded.
-/// The caller submits the returned disk jobs, and reports their results. A quarantined replica installs no snapshot.
+/// Decides when the replica needs a snapshot, builds AskSnapshot, and judges the file that `snapshot_copy` has downloaded.
+/// `state_loader` then installs it. The caller submits the returned disk jobs, and reports their results. A quarantined replica
+/// installs no snapshot.
 ///
 /// Bounds: those of `snapshot_copy`.
 class snapshot_fetcher {
@@ -22,7 +23,7 @@ public:
   };
 
   /// The environment and the three parts must outlive this object.
-  snapshot_fetcher(environment& host, snapshots& local, execution& state, const state_comparison& comparison,
+  snapshot_fetcher(environment& host, snapshots& local, const execution& state, const state_comparison& comparison,
                    snapshot_copy::options settings)
     : host_{host}, local_{local}, execution_{state}, comparison_{comparison}, copy_{host.files(), std::move(settings)} {}
 
@@ -33,13 +34,16 @@ public:
   void on_chunk(const message<schema::SnapshotChunk>& chunk);
   /// Returns the disk job that writes the received chunks, or `nullopt` if none is due.
   std::optional<disk_work> next_write() { return copy_.next_write(); }
-  /// Returns the disk job that loads the complete file into `fresh`.
-  disk_work restore(replicated_state fresh) { return copy_.restore(std::move(fresh)); }
-  /// Call after a job of `next_write` or `restore`. Returns the next step, and logs a failure.
+  /// Returns the disk job that checks and syncs the complete file.
+  disk_work verify() { return copy_.verify(); }
+  /// Call after a job of `next_write` or `verify`. Returns the next step, and logs a failure.
   snapshot_copy::outcome on_job_done(const caf::error& failure, time_point now);
-  /// Replaces the state by the fetched one, unless the replica has passed that state in the meantime (R4). Returns true if it
-  /// did.
-  bool install(time_point now);
+  /// Returns the verified snapshot to load, or `nullopt` if the replica has passed it (R4) or is quarantined by now.
+  std::optional<snapshot_info> take_if_useful();
+  /// Call when the replica has loaded any snapshot.
+  void on_loaded();
+  /// Call if the replica cannot load the fetched snapshot. Removes its file.
+  void on_unusable(const caf::error& why, time_point now);
 
   /// Notes whether the replica has caught up after a snapshot. Returns the slots that it still needs.
   needed_log on_progress(slot_gap gap);
@@ -53,12 +57,12 @@ public:
 private:
   static constexpr uint32_t max_repeated_installs = 3;
 
-  void dispose(replicated_state obsolete);
+  void log_failure();
 
   environment& host_;
   event_reporter events_{host_, "replica"};
   snapshots& local_;
-  execution& execution_;
+  const execution& execution_;
   const state_comparison& comparison_;
   snapshot_copy copy_;
 };

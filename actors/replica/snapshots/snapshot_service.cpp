@@ -21,27 +21,28 @@ snapshot_service::snapshot_service(environment& host, snapshots& local, executio
     here_{settings.node},
     origin_{settings.origin},
     local_{local},
-    serving_{host.files(), here_, settings.chunk_bytes} {
-  if (auto& members = state.members(); !members.empty() && members.latest().number() > 0)
-    local_.want(members.latest_from()); // Removed nodes may leave once this snapshot is durable.
-}
+    serving_{host.files(), here_, settings.chunk_bytes} {}
 
 // -- taking -------------------------------------------------------------------
+
+bool snapshot_service::is_due(time_point now) const {
+  return execution_.has_state() && !comparison_.is_quarantined() && local_.due(execution_.slot_out(), now);
+}
 
 bool snapshot_service::update_hold(bool has_proposals, time_point now) {
   if (!may_delay_writes_)
     return false;
-  auto is_due = local_.due(execution_.slot_out(), now) && !comparison_.is_quarantined();
-  hold_.update(is_due || local_.delays_writes(), has_proposals, execution_.slot_out(), now);
+  hold_.update(is_due(now) || local_.delays_writes(), has_proposals, execution_.slot_out(), now);
   return hold_.is_active();
 }
 
 std::optional<disk_work> snapshot_service::next_write(time_point now) {
   if (comparison_.is_quarantined())
     return std::nullopt;
-  local_.expire_pins(now);
-  mark_rare<"replica: a snapshot is due within a batch">(execution_.is_in_batch() && local_.due(execution_.slot_out(), now));
-  if (local_.due(execution_.slot_out(), now) && !hold_.is_draining() && !execution_.is_in_batch()) {
+  if (execution_.has_state()) // An old file may be the only usable one.
+    local_.expire_pins(now);
+  mark_rare<"replica: a snapshot is due within a batch">(execution_.is_in_batch() && is_due(now));
+  if (is_due(now) && !hold_.is_draining() && !execution_.is_in_batch()) {
     local_.begin(execution_.begin_snapshot<state_snapshot>(origin_, std::max<uint64_t>(1, host_.random())));
     events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested",
                     {{"slot_out", execution_.slot_out()}});
@@ -82,7 +83,7 @@ message<schema::Durable> snapshot_service::take_report(snapshot_fetcher::needed_
   reported_ = {below, needed.snapshot};
   builder<schema::Durable> durable;
   durable->setNode(here_);
-  if (!execution_.members().empty())
+  if (execution_.has_state())
     write(execution_.members(), durable->initConfigurations());
   if (auto* latest = local_.latest(); latest && !comparison_.is_quarantined())
     durable->setLatest(latest->slot_out);
@@ -96,8 +97,8 @@ message<schema::Durable> snapshot_service::take_report(snapshot_fetcher::needed_
 
 message<schema::SnapshotChunk> snapshot_service::on_ask(const message<schema::AskSnapshot>& request,
                                                         const caf::strong_actor_ptr& from, time_point now) {
-  if (comparison_.is_quarantined()) {
-    events_.refused("AskSnapshot", "this replica is quarantined");
+  if (comparison_.is_quarantined() || !execution_.has_state()) { // A load would delay the chunks.
+    events_.refused("AskSnapshot", execution_.has_state() ? "this replica is quarantined" : "this replica has no state");
     return serving_.empty_reply();
   }
   auto* latest = local_.latest();
@@ -112,8 +113,10 @@ message<schema::SnapshotChunk> snapshot_service::on_ask(const message<schema::As
 message<schema::SnapshotChunk> snapshot_service::on_read(const caf::strong_actor_ptr& from, const caf::error& failure) {
   if (failure)
     events_.refused("AskSnapshot", "the snapshot file cannot be read");
-  if (failure == caf::sec::invalid_argument && local_.replace_damaged(serving_.token_for(from)))
+  if (failure == caf::sec::invalid_argument && local_.replace_damaged(serving_.token_for(from))) {
+    mark_rare<"snapshots: a source finds damage">();
     host_.log().error("replica: {}; a new snapshot replaces it; check the disk", text_of(failure));
+  }
   auto chunk = serving_.done(from, failure);
   return comparison_.is_quarantined() ? serving_.empty_reply() : chunk;
 }

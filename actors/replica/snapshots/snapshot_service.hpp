@@ -57,6 +57,8 @@ public:
   void clear() { serving_.clear(); }
 
 private:
+  bool is_due(time_point now) const;
+
   environment& host_;
   event_reporter events_{host_, "replica"};
   execution& execution_;

@@ -17,7 +17,6 @@ snapshots::snapshots(disk& files, options opts, inventory existing, uint64_t see
   for (auto& path : refused_)
     want(snapshot_slot(path.filename()).value_or(0));
   set_threshold();
-  retire_old();
 }
 
 void snapshots::set_threshold() {
@@ -145,7 +144,6 @@ bool snapshots::replace_damaged(log_token token) {
   auto* info = find(token);
   if (!info)
     return false;
-  mark_rare<"snapshots: a source finds damage">();
   ++damaged_;
   want(info->slot_out);
   refused_.push_back(path_of(*info));
@@ -184,9 +182,8 @@ uint64_t snapshots::bytes() const {
 
 // -- recovery at the start ----------------------------------------------------
 
-caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesystem::path& directory,
-                                                 const snapshot_origin& origin, const std::function<replicated_state()>& fresh,
-                                                 const progress& on_progress) {
+caf::expected<snapshots::inventory> find_snapshots(disk& files, const std::filesystem::path& directory,
+                                                   const snapshot_origin& origin) {
   if (auto failure = files.make_directory(directory))
     return failure;
   auto names = files.list(directory);
@@ -198,27 +195,20 @@ caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesys
       static_cast<void>(files.remove(directory / name)); // Nothing refers to this file, so a failure is harmless.
     else if (auto slot = snapshot_slot(name))
       slots.push_back(*slot);
-  std::sort(slots.begin(), slots.end(), std::greater<>{});
-  restored_snapshots result{fresh(), {}, {}};
-  auto& kept = result.found.kept;
+  std::ranges::sort(slots);
+  snapshots::inventory found;
   for (auto slot : slots) {
     auto path = snapshot_path(directory, slot);
-    auto is_latest = kept.empty();
-    auto info =
-      is_latest ? restore_snapshot(files, path, origin, result.state, on_progress) : read_snapshot_header(files, path, origin);
-    if (info) {
-      kept.insert(kept.begin(), *info);
-      continue;
+    if (auto info = read_snapshot_header(files, path, origin)) {
+      found.kept.push_back(*info);
+    } else if (info.error() == caf::sec::invalid_argument) {
+      found.problems.push_back(text_of(info.error()));
+      found.refused.push_back(path);
+    } else {
+      return info.error(); // A file that cannot be opened may be intact.
     }
-    if (info.error() != caf::sec::invalid_argument) // A file that cannot be opened may be intact.
-      return info.error();
-    mark_rare<"snapshots: a start skips a damaged file">();
-    result.problems.push_back(text_of(info.error()));
-    result.found.refused.push_back(path);
-    if (is_latest)
-      result.state = fresh();
   }
-  return result;
+  return found;
 }
 
 } // namespace synod

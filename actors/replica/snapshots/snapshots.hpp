@@ -38,10 +38,11 @@ public:
   static constexpr auto& held_limit_bytes = shrinkable<"snapshots: held bytes", 64u << 20, 256>();
   static constexpr uint64_t work_per_byte = 32;
 
-  /// The snapshot files that `restore_latest` found at the start.
+  /// The snapshot files that `find_snapshots` found at the start.
   struct inventory {
     std::vector<snapshot_info> kept;            ///< oldest first
     std::vector<std::filesystem::path> refused; ///< unusable files; removed once a new snapshot exists
+    std::vector<std::string> problems;          ///< one error text for each of them
   };
   /// `files` must outlive this object and all its disk jobs.
   snapshots(disk& files, options opts, inventory existing, uint64_t seed);
@@ -91,6 +92,11 @@ public:
 
   /// Registers a complete snapshot file, such as one fetched from another replica.
   void add(const snapshot_info& info);
+  /// Schedules a complete file for removal that `add` has not registered.
+  void discard(const snapshot_info& info) { obsolete_.files.push_back(path_of(info)); }
+  /// Schedules all but the latest `max_kept` snapshots for removal, unless they are pinned. After a start, call it only when a
+  /// snapshot has proved usable.
+  void retire_old();
   /// Stops counting a damaged snapshot, and requests a new one. The file stays until that is complete. Returns false if the
   /// snapshot is not kept.
   bool replace_damaged(log_token token);
@@ -133,7 +139,6 @@ private:
 
   uint64_t min_threshold_bytes() const { return std::max<uint64_t>(options_.after_bytes, latest_bytes() / 4); }
   void set_threshold();
-  void retire_old();
   disk_work remove_obsolete();
   disk_work write(std::vector<snapshot_record> records);
   disk_work finish();
@@ -164,17 +169,9 @@ private:
   std::map<log_token, time_point> pinned_;
 };
 
-/// The result of `restore_latest`.
-struct restored_snapshots {
-  replicated_state state; ///< from the latest intact snapshot, or fresh if there is none
-  snapshots::inventory found;
-  std::vector<std::string> problems; ///< one error text for each unusable file
-};
-
-/// Restores the latest intact snapshot into a state from `fresh`, and reads only the headers of older ones. Creates `directory`
-/// if necessary, and removes unfinished files that a crash left. Blocks.
-caf::expected<restored_snapshots> restore_latest(disk& files, const std::filesystem::path& directory,
-                                                 const snapshot_origin& origin, const std::function<replicated_state()>& fresh,
-                                                 const progress& on_progress = {});
+/// Reads the headers of the snapshots in `directory`. Creates it if necessary, and removes unfinished files that a crash left.
+/// Blocks.
+caf::expected<snapshots::inventory> find_snapshots(disk& files, const std::filesystem::path& directory,
+                                                   const snapshot_origin& origin);
 
 } // namespace synod

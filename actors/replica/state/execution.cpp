@@ -38,14 +38,16 @@ std::optional<std::string> replicated_state::cannot_use(cluster_version wanted) 
 
 execution::execution(replicated_state initial) : state_{std::move(initial)}, commands_{state_.machine.traits().commands} {}
 
-replicated_state execution::install(replicated_state later) {
+replicated_state execution::install(replicated_state next) {
   mark_rare<"replica: installs a snapshot while a command is paused">(is_paused());
   abandon();
-  commands_ = command_table<>{later.machine.traits().commands}; // The names belong to the state machine.
+  commands_ = command_table<>{next.machine.traits().commands}; // The names belong to the state machine.
   mark_rare<"replica: installs a snapshot within a batch">(is_in_batch());
   batch_.reset();
-  counted_work_ = later.machine.work();
-  return std::exchange(state_, std::move(later));
+  counted_work_ = next.machine.work();
+  failed_writes_ = 0;
+  replaced_slot_out_ = highest_slot_out();
+  return std::exchange(state_, std::move(next));
 }
 
 std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>& decided, replies& to) {
@@ -97,7 +99,8 @@ machine_context execution::batch_context(uint64_t session) {
           .slot = slot_out(),
           .session = session,
           .version = state_.machine_version(),
-          .sink = &state_.notifications};
+          .sink = &state_.notifications,
+          .on_warning = &on_warning};
 }
 
 /// Continues with the batch until the turn ends. Runs on the second stack.
@@ -377,6 +380,7 @@ void execution::apply_to_machine(arguments command, reply result) {
   } catch (const std::exception&) {
     fail_command(command, result, taken);
     ++state_.commands_failed;
+    failed_writes_ += commands_.find(command[0])->access == command_spec::write;
   } catch (...) {
     throw std::runtime_error{describe_exception(command) + restore_hint};
   }
@@ -462,7 +466,7 @@ bool execution::is_performed(schema::Request::Reader request) const {
   if (request.isClose())
     return !state_.sessions.known(request.getClose());
   if (request.isConfiguration())
-    return request.getConfiguration().getNumber() <= state_.members.latest().number();
+    return has_state() && request.getConfiguration().getNumber() <= state_.members.latest().number();
   auto commands = request.getCommands();
   auto last = commands.getFirstCid() + commands.getOperations().getCount() - 1;
   return state_.sessions.turn_of(commands.getSession(), last) == session_table::turn::performed;

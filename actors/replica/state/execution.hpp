@@ -30,7 +30,7 @@ struct replicated_state {
   session_table sessions;
   int64_t log_time = 0; ///< milliseconds since 1970; the highest time of any performed batch
   slot_number slot_out = 1;
-  configurations members = {}; ///< the decided configurations; empty in a joining replica until it installs a snapshot
+  configurations members = {}; ///< the decided configurations; empty while the replica waits for a snapshot, or loads one
   uint64_t window = 1;         ///< WINDOW: a configuration that is decided in slot s applies from s + WINDOW on
   uint64_t commands_failed = 0;
   cluster_version version = {}; ///< the version in use: the highest of any performed batch
@@ -92,6 +92,8 @@ public:
   bool is_in_batch() const { return batch_.has_value(); }
   /// Returns whether `perform` has even stopped within a command, at `machine_context::pause`.
   bool is_paused() const { return stack_.is_paused(); }
+  /// Returns the argument of the latest pause.
+  const std::string& activity() const { return stack_.activity(); }
   /// Unwinds a paused command. The state is unusable afterwards.
   void abandon() { stack_.abandon(); }
   /// Counts nanoseconds of `clock` as the work of a state machine that counts none itself. `clock` must outlive this object.
@@ -101,7 +103,7 @@ public:
   /// Allows `machine_work::work_per_turn` for batches, and the same for reads.
   void begin_turn() { batch_work_ = read_work_ = 0; }
   bool can_perform() const { return batch_work_ < work_per_turn; }
-  bool can_read() const { return read_work_ < work_per_turn && !is_in_batch(); }
+  bool can_read() const { return read_work_ < work_per_turn && !is_in_batch() && has_state(); }
   /// Returns the work by which batches and reads have exceeded their turn, and forgets it. The turn stays used up.
   uint64_t take_excess_work();
   /// Returns the work of the batch that was completed last.
@@ -121,8 +123,12 @@ public:
   /// See `machine_work::background_step`.
   bool background_step() { return state_.machine.background_step(); }
 
-  /// Replaces the state by that of a snapshot. Returns the previous state.
-  replicated_state install(replicated_state later);
+  /// Replaces the state by that of a snapshot, or by one without members. Returns the previous state.
+  replicated_state install(replicated_state next);
+  /// Returns false while the state is only a stand-in, because the replica joins or loads. `slot_out` is then 1.
+  bool has_state() const { return !state_.members.empty(); }
+  /// Returns the highest slot_out of any state so far. Reads may rely on it, so no later state may be older (R4).
+  slot_number highest_slot_out() const { return std::max(replaced_slot_out_, slot_out()); }
 
   const replicated_state& state() const { return state_; }
   slot_number slot_out() const { return state_.slot_out; }
@@ -137,6 +143,10 @@ public:
 
   /// Called with a description of each command that throws.
   std::function<void(const std::string& text)> on_failed;
+  /// The destination of `machine_context::warn`.
+  std::function<void(std::string_view text)> on_warning = [](auto) {};
+  /// Returns how many writes have thrown since the last call. Reads do not count, because a replica may skip their work.
+  uint64_t take_failed_writes() { return std::exchange(failed_writes_, 0); }
 
   uint64_t commands_performed() const { return performed_; }
   uint64_t commands_skipped() const { return skipped_; }
@@ -205,6 +215,8 @@ private:
   uint64_t performed_ = 0;
   uint64_t skipped_ = 0;
   uint64_t reads_ = 0;
+  uint64_t failed_writes_ = 0;
+  slot_number replaced_slot_out_ = 1;
   second_stack stack_; // Comes last, because a paused command refers to the other members.
 };
 

@@ -188,6 +188,7 @@ private:
   bool is_blocked_by_damage() const;
   void check_leader(uint32_t node);
   void check_replica(uint32_t node);
+  void check_slots(uint32_t node);
   void compare_state(uint32_t node, slot_number slot_out, uint64_t expected);
   void on_notifications(uint32_t from, schema::Notifications::Reader sent);
   void check_gateway(uint32_t node);

@@ -150,30 +150,14 @@ void invariants::check_replica(uint32_t node) {
   auto& role = *view.role;
   if (view.restored && role.performed().state().machine.get() == view.restored)
     switch_to_restored(node, role.slot_out());
-  auto is_in_batch = role.performed().is_in_batch();
-  if (!is_in_batch)
+  if (!role.performed().is_in_batch())
     check_performed_slot(node);
   auto parts = role.parts();
   auto& limits = parts.limits;
   if (auto* latest = parts.snapshots.latest())
     durable_[node] = std::max(durable_[node], latest->slot_out);
-  if (view.next_slot == 0)
-    view.next_slot = role.slot_out();
-  if (role.slot_out() != view.slot_out) {
-    if (role.slot_out() < view.slot_out)
-      fail("R4", fmt::format("replica {} went back from slot_out {} to {}", name(node), view.slot_out, role.slot_out()));
-    view.slot_out = role.slot_out();
-    trace_.record(timeline_.now(), "replica {} has slot_out {}", name(node), view.slot_out);
-    if (parts.comparison.is_quarantined() || parts.comparison.verdict() == state_comparison::verdict::disputed)
-      fail("one state", fmt::format("replica {} reports that its state differs from that of another replica", name(node)));
-    if (view.next_slot != view.slot_out + is_in_batch)
-      fail("R3", fmt::format("replica {} has slot_out {}, but performed the slots below {}", name(node), view.slot_out,
-                             view.next_slot));
-  }
-  auto last_proposed = parts.proposals.last_proposed();
-  if (last_proposed >= role.slot_out() + limits.window)
-    fail("R5", fmt::format("replica {} proposes for slot {} with slot_out {} and WINDOW {}", name(node), last_proposed,
-                           role.slot_out(), limits.window));
+  if (role.performed().has_state())
+    check_slots(node);
   check_bound(node, "unacknowledged bytes from the replica to a peer", parts.max_unacknowledged_peer_bytes,
               limits.peer_limit_bytes + max_message_bytes_);
   check_bound(node, "requests of clients, bytes", parts.requests.client_bytes(), limits.waiting_limit_bytes);
@@ -186,6 +170,31 @@ void invariants::check_replica(uint32_t node) {
   // Refusals and errors may exceed each limit by one message. The bound is loose enough to include them.
   check_bound(node, "unacknowledged bytes from the replica to a client", parts.clients.max_unacknowledged_bytes(),
               10 * limits.peer_limit_bytes + limits.waiting_limit_bytes + message_limit_bytes);
+}
+
+/// A replica has no slot_out while it loads a state. That state is compared with the previous one.
+void invariants::check_slots(uint32_t node) {
+  auto& view = replicas_[node];
+  auto& role = *view.role;
+  auto parts = role.parts();
+  auto& limits = parts.limits;
+  if (view.next_slot == 0)
+    view.next_slot = role.slot_out();
+  if (role.slot_out() != view.slot_out) {
+    if (role.slot_out() < view.slot_out)
+      fail("R4", fmt::format("replica {} went back from slot_out {} to {}", name(node), view.slot_out, role.slot_out()));
+    view.slot_out = role.slot_out();
+    trace_.record(timeline_.now(), "replica {} has slot_out {}", name(node), view.slot_out);
+    if (parts.comparison.is_quarantined() || parts.comparison.verdict() == state_comparison::verdict::disputed)
+      fail("one state", fmt::format("replica {} reports that its state differs from that of another replica", name(node)));
+    if (view.next_slot != view.slot_out + role.performed().is_in_batch())
+      fail("R3", fmt::format("replica {} has slot_out {}, but performed the slots below {}", name(node), view.slot_out,
+                             view.next_slot));
+  }
+  auto last_proposed = parts.proposals.last_proposed();
+  if (last_proposed >= role.slot_out() + limits.window)
+    fail("R5", fmt::format("replica {} proposes for slot {} with slot_out {} and WINDOW {}", name(node), last_proposed,
+                           role.slot_out(), limits.window));
 }
 
 void invariants::check_gateway(uint32_t node) {

@@ -9,5 +9,6 @@ synod_sources(synod_simulation
   nemesis_copies.cpp
   nemesis_members.cpp
   restore_checks.cpp
+  stop_trials.cpp
   upgrades.cpp
 )

@@ -64,7 +64,7 @@ void nemesis::stop() {
     auto& host = *hosts_[i];
     host.disk().behaviour().error_per_million = 0;
     host.disk().fill(std::nullopt);
-    host.disk_jobs.stall = duration{0};
+    host.disk_jobs.stall = host.disk_jobs.next_bulk_delay = duration{0};
     host.disk_jobs.log_bytes_per_second = context_.net->uplink_of(i).bytes_per_second = 0;
     host.slow_down(duration{0});
     host.pause(false);
@@ -366,6 +366,8 @@ void nemesis::await_handover(uint32_t node, uint32_t start, const std::shared_pt
 void nemesis::start_node(uint32_t node) {
   if (has_shut_down_ || hosts_[node]->runs() || hosts_[node]->has_left())
     return;
+  if (!stopped_ && has(fault::stall) && !context_.drawn.spares(node) && stream(fault::stall).below(2) == 0)
+    hosts_[node]->disk_jobs.next_bulk_delay = stream(fault::stall).around(seconds{2});
   auto& random = stream(fault::power);
   if (!stopped_ && has(fault::power) && random.below(4) == 0)
     hosts_[node]->start(random.below(40));

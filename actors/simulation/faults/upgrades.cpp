@@ -3,14 +3,7 @@
 namespace synod::simulation {
 
 upgrades::upgrades(run_context& context, std::vector<simulated_host*> hosts, uint32_t client, installer install)
-  : context_{context},
-    hosts_{std::move(hosts)},
-    client_{client},
-    install_{std::move(install)},
-    first_version_{context.drawn.make_machine(context.known, *context.drawn.config, orders_release{}, 0)
-                     ->traits()
-                     .supported_versions()
-                     .newest} {
+  : context_{context}, hosts_{std::move(hosts)}, client_{client}, install_{std::move(install)} {
   random_stream random{context.drawn.options.seed, "upgrades"};
   later_.snapshot_format = static_cast<uint32_t>(random.between(1, 2));
   completes_from_ = random.between(duration{0}, duration{context.drawn.options.virtual_time} * 2 / 3);

@@ -27,7 +27,7 @@ private:
   void send_order(random_stream& random);
   void try_release(random_stream& random);
   void complete_upgrade();
-  bool is_raised() const { return context_.checks->expected().version().machine > first_version_; }
+  bool is_raised() const { return context_.checks->expected().version().machine > 1; }
 
   void on_connected(uint64_t connection) override { context_.connections->write(connection, "ORDER 7\r\n"); }
   void on_bytes(uint64_t connection, std::string_view) override { context_.connections->close(connection); }
@@ -38,7 +38,6 @@ private:
   uint32_t client_;
   installer install_;
   orders_release later_{.is_later = true};
-  uint16_t first_version_;
   duration completes_from_{0};
   bool may_rise_ = false;
   std::shared_ptr<change_command> raise_;

@@ -33,6 +33,7 @@ public:
 
   duration stall{0};                   ///< the approximate duration of a stalled job; 0: no stalls
   duration delay{0};                   ///< is added to each job
+  duration next_bulk_delay{0};         ///< is added to the next job of the bulk lane; before a start, it slows the loading down
   uint64_t log_bytes_per_second = 0;   ///< of the durable lane; 0: unlimited
   std::function<void()> on_next_write; ///< called once, during the next durable write
 

@@ -163,6 +163,34 @@ void simulated_host::start(std::optional<uint64_t> operations) {
     context_.checks->on_start(index_, found, inspect().find<leader>(), inspect().find<replica>(), inspect().find<gateway>());
   context_.net->on_start(index_);
   spawn_node();
+  await_state();
+}
+
+void simulated_host::await_state() {
+  auto finish = [this, process = main_.process](const caf::message& reply) {
+    auto loaded = reply.match_elements<caf::error>() ? reply.get_as<caf::error>(0) : caf::error{};
+    context_.time.after(duration{0}, [this, process, loaded] {
+      if (auto problem = alive_ && main_.process == process ? start_->finish(environment_->files(), loaded) : caf::error{})
+        die(text_of(problem));
+    });
+  };
+  auto found = std::ranges::find(roles_, "replica", &role::name);
+  found == roles_.end() ? finish({})
+                        : send_request(context_.time, main_, found->handle, caf::make_message(loaded_atom_v), finish);
+}
+
+simulated_host::image simulated_host::copy() const {
+  return {disk_.copy(), file_, node_name_, installed};
+}
+
+void simulated_host::start_from(const image& earlier) {
+  has_left_ = heals_copy = is_hidden = false;
+  runs_copy = true;
+  installed = earlier.installed;
+  disk_.put_back(earlier.files);
+  assign(earlier.file, earlier.node_name);
+  drop_packets(false);
+  start();
 }
 
 /// Stops the process if a step of its start has failed, or the power has failed during the step.
@@ -429,7 +457,10 @@ void simulated_host::stop(stop_mode how) {
   context_.net->on_stop(index_, how == stop_mode::power);
   context_.connections->on_stop(index_, how == stop_mode::power);
   for (auto& role : roles_)
-    time.as(*role.on, [&] { caf::anon_send_exit(role.handle, caf::exit_reason::kill); });
+    time.as(*role.on, [&] {
+      caf::anon_send_exit(role.handle, how == stop_mode::clean && role.name == "node" ? caf::exit_reason::user_shutdown
+                                                                                      : caf::exit_reason::kill);
+    });
   time.drain({&main_});
   if (how == stop_mode::clean)
     disk_jobs.complete();

@@ -114,6 +114,17 @@ public:
   /// Makes every step of the process take `cost`.
   void slow_down(duration cost);
 
+  /// All that a start depends on.
+  struct image {
+    simulated_disk::image files;
+    std::shared_ptr<const cluster> file;
+    std::string node_name;
+    std::optional<orders_release> installed;
+  };
+  image copy() const;
+  /// Starts the stopped host as it was, even if it has left. Sets `runs_copy`.
+  void start_from(const image& earlier);
+
   /// Erases the disk. The process must be stopped.
   void lose_disk();
   /// Cuts the power and erases the disk. The host never starts again.
@@ -183,6 +194,7 @@ private:
   caf::expected<uint64_t> last_record() override;
   void drop_packets(bool on);
   void spawn_node();
+  void await_state();
   void leave();
   void die(const std::string& why);
   void exit(const std::string& why);

@@ -16,16 +16,18 @@ public:
     : machine_wrapper{std::move(inner)}, release_{release} {
     auto inherited = machine_wrapper::traits().commands;
     commands_.assign(inherited.begin(), inherited.end());
+    for (auto& command : commands_)
+      command.since = 1;
     commands_.push_back({"total", 1, command_spec::read});
     commands_.push_back({"order.local", 1, command_spec::write});
-    auto since = static_cast<uint16_t>(release.forgets_version ? inner_newest_ : inner_newest_ + 1);
+    auto since = static_cast<uint16_t>(release.forgets_version ? 1 : 2);
     if (release.is_later)
       commands_.push_back({.name = "order", .arity = 2, .access = command_spec::write, .since = since});
   }
 
   machine_traits traits() override {
     auto all = machine_wrapper::traits();
-    all.versions = version_range{all.supported_versions().oldest, std::max(inner_newest_, commands_.back().since)};
+    all.versions = version_range{1, commands_.back().since};
     all.commands = commands_;
     all.snapshot_format = release_.snapshot_format;
     return all;
@@ -61,15 +63,15 @@ public:
     std::istringstream first{read()};
     if (!(first >> total_) || (counts() && !(first >> count_)) || !first.eof())
       throw std::runtime_error{"the total does not have the format of version " + std::to_string(version)};
-    machine_wrapper::restore(read, std::min(version, inner_newest_));
+    machine_wrapper::restore(read, inner_newest_);
   }
 
 private:
   context for_inner(context at) const {
-    at.version = std::min(at.version, inner_newest_);
+    at.version = inner_newest_;
     return at;
   }
-  bool counts() const { return version_ > inner_newest_; }
+  bool counts() const { return version_ > 1; }
   std::optional<std::string> own_state() const override {
     return std::to_string(total_) + (counts() ? " " + std::to_string(count_) : "");
   }

@@ -38,7 +38,7 @@ enum class fault : uint8_t {
   kill,             ///< processes are killed and started again
   power,            ///< one host or all hosts lose power; unsynced data may be lost
   torn,             ///< any subset of the unsynced writes survives a power cut
-  stall,            ///< a disk is temporarily slow
+  stall,            ///< a disk is temporarily slow, or a replica needs seconds to load its state
   disk_error,       ///< a write or a sync fails
   lost_disk,        ///< a host restarts with an empty disk, and must become a member again
   clock,            ///< one wall clock at a time jumps and drifts

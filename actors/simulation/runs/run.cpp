@@ -3,6 +3,7 @@
 #include "synod/actors/simulation/checks/end_checks.hpp"
 #include "synod/actors/simulation/faults/disasters.hpp"
 #include "synod/actors/simulation/faults/nemesis.hpp"
+#include "synod/actors/simulation/faults/stop_trials.hpp"
 #include "synod/actors/simulation/hosts/simulated_cluster.hpp"
 #include "synod/actors/simulation/hosts/user_roles.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
@@ -67,6 +68,7 @@ public:
                   drawn.cluster_file);
     nemesis_->start();
     disasters_.start();
+    stop_trials_.start();
     random_stream random{drawn.options.seed, "begin"};
     for (auto& host : hosts)
       time.after(random.between(milliseconds{0}, milliseconds{300}), [this, &host] { nemesis_->start_node(host->index()); });
@@ -112,6 +114,7 @@ public:
     disasters_.restore_all(acknowledged_in(histories_));
     for (auto& client : clients_)
       client->end_process();
+    stop_trials_.run_all(*steady_);
     if (time.running() > 0)
       checks->fail("bounds", fmt::format("{} actors outlive their processes", time.running()));
     return result();
@@ -389,6 +392,7 @@ private:
   std::unique_ptr<data_type_clients> data_types_;
   std::unique_ptr<nemesis> nemesis_;
   disasters disasters_{*this};
+  stop_trials stop_trials_{*this};
   uint64_t undecided_ = 0;
 };
 

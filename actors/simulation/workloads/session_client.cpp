@@ -73,7 +73,7 @@ void session_client::end_process() {
 }
 
 void session_client::on_peer(uint32_t other, const std::string& role_name, const caf::strong_actor_ptr& handle) {
-  if (role_name != "replica")
+  if (role_name != "replica" || roles_.empty())
     return;
   auto node = context_.drawn.config->nodes[other].id;
   context_.time.as(strand_, [&] { caf::anon_send(roles_.front().handle, peer{node, role_name, handle}); });

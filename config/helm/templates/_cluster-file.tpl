@@ -14,7 +14,7 @@
 {{- $mebibytes := mul (regexFind "[0-9]+" .Values.memory) (hasSuffix "Gi" .Values.memory | ternary 1024 1) }}
 {{- if lt $mebibytes 1024 }}{{ fail (printf "memory: expected at least 1Gi, found %s" .Values.memory) }}{{ end }}
 {{- if eq .Values.stateMachine "key-value" }}
-state-machine: {store-limit: {{ div $mebibytes 4 }}MiB, script-memory: {{ min 512 (div $mebibytes 16) }}MiB}
+state-machine: {store-limit: {{ min (div (mul $mebibytes 2) 5) (div (sub $mebibytes 512) 2) }}MiB, script-memory: {{ min 512 (div $mebibytes 16) }}MiB}
 {{- end }}
 {{- if or (has "gateway" .Values.roles) .Values.gateways }}
 gateway: {unread-limit: {{ div $mebibytes 8 }}MiB}

@@ -1,9 +1,8 @@
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" .Release.Name) }}
 {{- fail "the name of the release must start with a letter, and have at most 40 letters, digits and hyphens" }}
 {{- end }}
-{{- if hasKey .Values.config "may-found" }}{{ fail "config.may-found: set mayFound instead" }}{{ end }}
+{{- if hasKey .Values.config "may-found" }}{{ fail "config.may-found: a Job founds the cluster once; see mayFound" }}{{ end }}
 {{- if and (get .Values.config "http-tls") (not .Values.tls.secret) }}{{ fail "config.http-tls needs tls.secret" }}{{ end }}
-{{- $before := lookup "v1" "ConfigMap" .Release.Namespace .Release.Name | dig "data" "cluster.conf" "" }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -11,5 +10,4 @@ metadata:
   labels: {{- include "synod.labels" . | nindent 4 }}
 data:
   cluster.conf: |
-    may-found = {{ and .Values.mayFound (not (hasPrefix "may-found = false" $before)) }}
     {{- print (include "synod.settings" .) (include "synod.nodes" .) | trim | nindent 4 }}

@@ -49,9 +49,6 @@ template:
 {{- if not (regexMatch (printf "^%s-[0-%d]$" $.Release.Name (sub $.Values.replicas 1)) .) }}
 {{- fail (printf "restore.survivors: expected a pod of the StatefulSet %s first, found %s" $.Release.Name .) }}
 {{- end }}
-{{- if $.Values.mayFound }}
-{{- fail "a restore needs mayFound=false, because the nodes would serve an empty store if it failed" }}
-{{- end }}
 {{ include "synod.job" (list $ "restore" (include "synod.restore" $)) }}
 {{- if $.Values.restore.backupClaim }}
 ---

@@ -64,6 +64,12 @@ void set_aside_without_majority(waiting_options& options) {
   options.rule = admission{own};
 }
 
+void found_without_permission(waiting_options& options) {
+  auto own = options.rule.own();
+  own.file.may_found = true;
+  options.rule = admission{own};
+}
+
 mutant waiting_mutant(const char* name, const char* what, const char* found_by, void (*tamper)(waiting_options&),
                       const char* scenario) {
   return {.name = name, .what = what, .found_by = found_by, .role = {}, .scenario = scenario, .tamper_with_waiting = tamper};
@@ -77,6 +83,8 @@ std::vector<mutant> wrong_nodes() {
                    "founding-survives-power-cuts"),
     waiting_mutant("sets-aside-without-majority", "a node sets its data aside as soon as any peer runs", "scenario",
                    set_aside_without_majority, "unusable-directories-stay"),
+    waiting_mutant("founds-without-init", "empty nodes found a cluster without synod-ctl init", "founding",
+                   found_without_permission, "founding-is-explicit"),
     {"admits-clones", "a node admits a member whatever address it announces", "identities", {}, nullptr, ignore_addresses},
     {"keeps-evidence-private",
      "a node does not pass on the starts and records that it has seen",

@@ -16,20 +16,19 @@ using simulation::rewriting;
 
 namespace {
 
-using state_change = void (*)(replicated_state&, const role_context&);
+using state_change = void (*)(replicated_state&, const replica::options&);
 
-/// Spawns a replica with custom options. `change` may alter the state with which it starts.
+/// Spawns a replica with custom options. `change` may alter the files that it has found.
 template <class Replica = replica>
 caf::expected<caf::actor> spawn_replica(const role_context& context, const replica::options& options,
-                                        state_change change = nullptr) {
-  auto before = restored_state(context, options);
+                                        void (*change)(replica::recovered&) = nullptr) {
+  auto before = recover_replica(*context.environment, options);
   if (!before)
     return before.error();
   if (change)
-    change(before->state, context);
-  return caf::actor_cast<caf::actor>(context.environment->system().spawn<Replica>(
-    context.environment, replica::recovered{std::make_unique<execution>(std::move(before->state)), std::move(before->found)},
-    options));
+    change(*before);
+  return caf::actor_cast<caf::actor>(
+    context.environment->system().spawn<Replica>(context.environment, std::move(*before), options));
 }
 
 template <class Filter>
@@ -41,10 +40,38 @@ role_definition filtered() {
   return role;
 }
 
+/// Alters the state that the replica has loaded at its start.
+template <state_change Change>
+struct after_first_load {
+  std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* completed = part<io_completed>(content);
+    if (!completed || !self.is_loading() || self.performed().highest_slot_out() > 1)
+      return content;
+    auto altered = *completed;
+    altered.then = [&self, then = completed->then](const caf::error& failure) {
+      auto was_loading = self.is_loading();
+      then(failure);
+      if (was_loading && self.performed().has_state())
+        Change(const_cast<replicated_state&>(self.performed().state()), self.parts().limits);
+    };
+    return caf::make_message(altered);
+  }
+};
+
 template <state_change Change>
 role_definition at_start() {
+  return filtered<after_first_load<Change>>();
+}
+
+/// Starts from the second newest snapshot, although its status has named the newest.
+role_definition starts_from_older_snapshot() {
   auto role = replica_role();
-  role.spawn = [](const role_context& context) { return spawn_replica(context, replica_options(context), Change); };
+  role.spawn = [](const role_context& context) {
+    return spawn_replica(context, replica_options(context), [](replica::recovered& found) {
+      if (found.snapshots.kept.size() > 1)
+        found.snapshots.kept.pop_back();
+    });
+  };
   return role;
 }
 
@@ -115,11 +142,11 @@ role_definition takes_limit_from_file() {
 }
 
 /// Returns to the first store-limit after restoring a snapshot.
-void forgets_the_store_limit(replicated_state& state, const role_context& context) {
-  store_of(state.machine).bounds().store_bytes = context.self.config->machine_options.bytes("store-limit");
+void forgets_the_store_limit(replicated_state& state, const replica::options& options) {
+  store_of(state.machine).bounds().store_bytes = static_cast<size_t>(options.file_options.at("store-limit"));
 }
 
-void forgets_scripts(replicated_state& state, const role_context&) {
+void forgets_scripts(replicated_state& state, const replica::options&) {
   store_of(state.machine).known_scripts().clear();
 }
 
@@ -158,7 +185,7 @@ struct snapshots_within_batches {
 };
 
 /// Starts without the version of its snapshot, so that it may propose the version for a new cluster.
-void forgets_the_version(replicated_state& state, const role_context&) {
+void forgets_the_version(replicated_state& state, const replica::options&) {
   state.version = {};
 }
 
@@ -207,12 +234,12 @@ struct empties_some {
 };
 
 /// Discards the sessions of the restored snapshot.
-void restores_no_sessions(replicated_state& state, const role_context&) {
+void restores_no_sessions(replicated_state& state, const replica::options&) {
   state.sessions.clear();
 }
 
 /// Skips one slot after restoring a snapshot.
-void restores_a_slot_too_far(replicated_state& state, const role_context&) {
+void restores_a_slot_too_far(replicated_state& state, const replica::options&) {
   if (state.slot_out > 1)
     ++state.slot_out;
 }
@@ -264,6 +291,18 @@ struct an_hour_ahead {
   }
 };
 
+struct writes_with_one_copy {
+  std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* report = part<message<schema::Leading>>(content);
+    if (!report)
+      return content;
+    builder<schema::Leading> altered;
+    altered.setRoot(**report);
+    altered.getRoot<schema::Leading>().setAwaitsAcceptor(false);
+    return caf::make_message(altered.finish());
+  }
+};
+
 /// Drops acknowledgements, so that flow control blocks the replica after a few large replies.
 struct drops_acks {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -307,11 +346,11 @@ struct takes_any_round {
   void operator()(replica& self, schema::Highest::Builder report) { report.setRound(self.parts().reads.round()); }
 };
 
-void forgets_singletons(replicated_state& state, const role_context&) {
+void forgets_singletons(replicated_state& state, const replica::options&) {
   state.singletons = {};
 }
 
-void forgets_notifications(replicated_state& state, const role_context&) {
+void forgets_notifications(replicated_state& state, const replica::options&) {
   state.notifications.keep(0);
 }
 
@@ -371,6 +410,12 @@ std::vector<mutant> wrong_replicas() {
     {"snapshot-without-copies", "a snapshot lacks the entries that change while it is written", "snapshot",
      filtered<saves_nothing_for_snapshots>, nullptr, nullptr, "collections-change-during-snapshot"},
     {"fails-alone", "a state machine throws at only one replica", "R3", fails_here, "none"},
+    {"ignores-failed-writes", "a replica does not compare its failed writes with those of others", "scenario",
+     filtered<drops_all<schema::StateDigest>>, nullptr, nullptr, "apply-throws-on-one-host"},
+    {"starts-from-older-snapshot", "a replica does not use the snapshot on which ok-to-stop has relied", "ok-to-stop",
+     starts_from_older_snapshot, "lost-disk"},
+    {"writes-with-one-copy", "a restored replica accepts writes before a second acceptor has joined", "scenario",
+     filtered<writes_with_one_copy>, nullptr, nullptr, "restored-node-waits-for-acceptor"},
     {"forgets-version", "a replica forgets the version in use on restart", "scenario", at_start<forgets_the_version>, nullptr,
      nullptr, "all-nodes-go-back"},
     {"store-limit-from-file", "a replica takes the store's limit from a changed cluster file", "scenario", takes_limit_from_file,

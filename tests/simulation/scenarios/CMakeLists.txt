@@ -12,6 +12,7 @@ synod_sources(scenarios
   queue_scenarios.cpp
   rare_scenarios.cpp
   replacement_scenarios.cpp
+  restart_scenarios.cpp
   restore_scenarios.cpp
   scenarios.cpp
   script_scenarios.cpp

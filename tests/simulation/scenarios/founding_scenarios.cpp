@@ -165,11 +165,32 @@ void majority_is_wiped(scripted_cluster& cluster) {
   cluster.expect(cluster.start(restored), "GET started", "yes");
 }
 
-void founding_is_forbidden(scripted_cluster& cluster) {
-  edit_file(cluster, c, [](auto& file) { file.may_found = false; });
+/// Sends the request of synod-ctl init.
+void permit_founding(scripted_cluster& cluster, std::initializer_list<node> nodes) {
+  builder<schema::Change> built;
+  built->setFound();
+  auto permission = built.finish();
+  for (auto one : nodes)
+    cluster.host(one).ask(caf::make_message(permission), [](const caf::message&) {});
+}
+
+void founding_is_explicit(scripted_cluster& cluster) {
+  for (auto one : {a, b, c})
+    edit_file(cluster, one, [](auto& file) { file.may_found = false; });
+  for (auto one : {a, b, c})
+    cluster.kill(one);
   wipe(cluster, {a, b, c});
   expect_waiting(cluster, {a, b, c});
-  expect_problem(cluster, c, "may-found = false");
+  for (auto* way_out : {"volumes", "synod-ctl restore", "synod-ctl init"})
+    expect_problem(cluster, c, way_out);
+  for (auto one : {a, b, c}) { // Each permission expires before the next one.
+    permit_founding(cluster, {one});
+    expect_waiting(cluster, {a, b, c});
+  }
+  cluster.allow_lost_writes();
+  permit_founding(cluster, {a, b, c});
+  await_roles(cluster, {a, b, c});
+  cluster.expect(c, "GET started", "(nil)");
 }
 
 void empty_gateway(scripted_cluster& cluster) {
@@ -280,7 +301,8 @@ constexpr scenario all[] = {
   {"cluster-evades-one-round", "nodes that were empty at different times found no cluster", cluster_evades_one_round},
   {"new-nodes-join", "two new nodes in the file of a single node join its cluster", new_nodes_join, {.full_nodes = 1}},
   {"majority-is-wiped", "two wiped nodes of three serve nothing, and report the way to a restore", majority_is_wiped},
-  {"founding-is-forbidden", "may-found = false on one node prevents a new cluster", founding_is_forbidden},
+  {"founding-is-explicit", "nodes that have all lost their volumes wait, until synod-ctl init permits a new cluster",
+   founding_is_explicit},
   {"empty-gateway", "a node with only a gateway needs no data directory of an earlier start", empty_gateway, {.gateways = 1}},
   {"older-copy-is-set-aside", "an older copy is set aside once a majority serves without it", older_copy_is_set_aside},
   {"moving-survives-power-cuts", "an incomplete directory is set aside intact, despite power cuts", moving_survives_power_cuts},

@@ -21,6 +21,7 @@ std::span<const scenario> overload_scenarios();
 std::span<const scenario> queue_scenarios();
 std::span<const scenario> rare_scenarios();
 std::span<const scenario> replacement_scenarios();
+std::span<const scenario> restart_scenarios();
 std::span<const scenario> restore_scenarios();
 std::span<const scenario> script_scenarios();
 std::span<const scenario> sentinel_scenarios();

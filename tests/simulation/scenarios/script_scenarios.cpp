@@ -1,6 +1,7 @@
 // Scenarios about scripts that take seconds.
 #include "simulation/scenarios/library_client.hpp"
 #include "simulation/scenarios/scenarios.hpp"
+#include "synod/actors/redis/protocol/store_contract.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {
@@ -104,6 +105,49 @@ void endless_script(scripted_cluster& cluster) {
     cluster.expect(restarted, "GET n", "1");
 }
 
+void expect_problem(scripted_cluster& cluster, node at, const std::string& code, int steps) {
+  auto problems = cluster.problems(at);
+  auto line = problems.substr(std::min(problems.size(), problems.find(code)));
+  cluster.check(line.find("script " + redis::sha1_of(source_of(steps))) < line.find('\n'),
+                fmt::format("{} names the script (status has '{}')", code, problems));
+}
+
+void clients_retry_endless_script(scripted_cluster& cluster) {
+  auto [leader, passive, other] = with_speeds(cluster, 1ns, 1ns, 1ns);
+  for (int attempt = 0; attempt < 5; ++attempt) {
+    std::vector<scripted_cluster::request> sent;
+    for (node client = 0; client < 10; ++client)
+      sent.push_back(cluster.send(client % 3, eval_of(endless)));
+    cluster.wait(1s);
+    for (auto request : sent)
+      cluster.give_up(request);
+  }
+  cluster.expect(passive, "INCR n", "1", 500ms);
+  expect_problem(cluster, leader, "script-at-limit", endless);
+  for (auto at : {leader, passive, other}) {
+    cluster.kill(at);
+    cluster.start(at);
+  }
+  cluster.expect(other, "GET n", "1", 5s);
+  cluster.wait(60s);
+  cluster.check(cluster.problems(leader).empty(), "the penalty ends in an idle cluster");
+}
+
+void slow_scripts_queue_up(scripted_cluster& cluster) {
+  auto [leader, passive, other] = with_speeds(cluster, 1ns, 1ns, 1ns);
+  for (int i = 0; i < 8; ++i)
+    cluster.send(passive, eval_of(near_limit));
+  cluster.wait(1s);
+  auto waiting = cluster.send(other, "SET key value");
+  cluster.wait(3s);
+  expect_problem(cluster, other, "replica-busy", near_limit);
+  cluster.check(cluster.reply_to(waiting, 12s).starts_with("UNKNOWN"), "other clients do not wait for the whole queue");
+  cluster.wait(8s);
+  cluster.expect(leader, "GET n", "16");
+  cluster.wait(2s);
+  cluster.check(cluster.elections() == 0 && cluster.problems(other).empty(), "the cluster is calm");
+}
+
 void script_publishes_much(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   auto subscriber = cluster.send(passive, "SUBSCRIBE quiet");
@@ -167,6 +211,10 @@ constexpr scenario all_script_scenarios[] = {
   {"election-during-script", "a script's client gets its result although the leader is killed meanwhile", election_during_script,
    with_scripts},
   {"endless-script", "an endless script ends within 2.2 s and changes nothing, also in a replay", endless_script, with_scripts},
+  {"clients-retry-endless-script", "after ten clients have retried an endless script for 5 s, a write takes at most 0.5 s",
+   clients_retry_endless_script, with_scripts},
+  {"slow-scripts-queue-up", "a queue of slow scripts is a problem that names the script, and other clients time out",
+   slow_scripts_queue_up, with_scripts},
   {"script-publishes-much", "a script that publishes 50 MB disconnects no subscriber of another channel", script_publishes_much,
    with_scripts},
   {"snapshot-overtakes-script", "a slow replica abandons a script for a fetched snapshot", snapshot_overtakes_script,

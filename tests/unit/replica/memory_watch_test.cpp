@@ -46,10 +46,10 @@ TEST_CASE_FIXTURE(fixture, "a setting above the memory limit is logged once, and
 }
 
 TEST_CASE_FIXTURE(fixture, "the memory limit is compared with the data, or else with the latest snapshot") {
-  CHECK_FALSE(is_low(340, 999));
-  CHECK(is_low(341, 0));
-  CHECK_FALSE(is_low(std::nullopt, 340));
-  CHECK(is_low(std::nullopt, 341));
+  CHECK_FALSE(is_low(425, 999));
+  CHECK(is_low(426, 0));
+  CHECK_FALSE(is_low(std::nullopt, 425));
+  CHECK(is_low(std::nullopt, 426));
   host.limit.reset();
   CHECK_FALSE(is_low(999, 999));
 }

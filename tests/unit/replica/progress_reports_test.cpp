@@ -24,11 +24,11 @@ struct fixture : actor_world {
 
 TEST_CASE_FIXTURE(fixture, "progress is reported when slot_out or the lag changes, and to all leaders every second") {
   using news = progress_reports::news;
-  CHECK(subject.take_news({1, 1}, start) == news::configuration);
-  CHECK(subject.take_news({1, 9}, start) == news::none);
-  CHECK(subject.take_news({2, 9}, start) == news::progress);
-  CHECK(subject.take_news({2, 258}, start) == news::progress);
-  CHECK(subject.take_news({2, 258}, start + 1s) == news::configuration);
+  CHECK(subject.take_news({1, 1}, false, start) == news::configuration);
+  CHECK(subject.take_news({1, 9}, false, start) == news::none);
+  CHECK(subject.take_news({2, 9}, false, start) == news::progress);
+  CHECK(subject.take_news({2, 258}, false, start) == news::progress);
+  CHECK(subject.take_news({2, 258}, false, start + 1s) == news::configuration);
 }
 
 } // namespace synod::progress_reports_test

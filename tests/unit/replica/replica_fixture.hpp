@@ -22,7 +22,7 @@ inline constexpr uint64_t session = session_of(1);
 
 struct replica_fixture : actor_world {
   void start() {
-    subject = spawn<replica>(outside, replica::recovered{std::make_unique<execution>(limits.fresh_state()), {}}, limits);
+    subject = spawn<replica>(outside, replica::recovered{}, limits);
     run();
     for (uint32_t i = 0; i < 3; ++i)
       caf::anon_send(subject, peer{i, "acceptor", acceptors[i].ptr()});

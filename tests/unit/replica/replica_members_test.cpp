@@ -168,7 +168,7 @@ TEST_CASE_FIXTURE(fixture, "a joining replica requests a snapshot, and neither p
   CHECK_FALSE(has_proposal());
   CHECK_FALSE(acceptors[0]->has<message<schema::Learn>>());
   CHECK(other->has<message<schema::AskSnapshot>>());
-  CHECK(outside->reported("replica is now looking for a snapshot: it is joining"));
+  CHECK(outside->reported("replica is now looking for a snapshot: it has no state"));
 }
 
 } // namespace synod::replica_members_test

@@ -60,7 +60,7 @@ struct two_replicas : snapshot_fixture {
     other_disk.emplace();
     other_outside = std::make_shared<test_environment>(system, &other_disk->files());
     limits.node = 2;
-    subject = spawn<replica>(other_outside, replica::recovered{std::make_unique<execution>(limits.fresh_state()), {}}, limits);
+    subject = spawn<replica>(other_outside, replica::recovered{}, limits);
     run();
     for (uint32_t i = 0; i < 3; ++i)
       caf::anon_send(subject, peer{i, "acceptor", acceptors[i].ptr()});

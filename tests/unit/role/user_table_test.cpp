@@ -31,4 +31,16 @@ TEST_CASE("an error in a users file names the line and quotes no password") {
   }
 }
 
+TEST_CASE("a denied command includes its subcommands, and changes the fingerprint") {
+  auto hash = user_table::hash("abc");
+  auto table = user_table::parse("a read,-FLUSHALL,write,-xgroup,-config|set " + hash, "users");
+  REQUIRE(table);
+  auto rights = table->authenticate("a", hash)->rights;
+  for (auto* command : {"flushall", "xgroup|destroy", "config|set"})
+    CHECK(rights.denies(command));
+  CHECK_FALSE((rights.denies("flushdb") || rights.denies("config|get")));
+  CHECK(table->fingerprint() != user_table::parse("a read,write " + hash, "users")->fingerprint());
+  CHECK_FALSE(user_table::parse("a read,- " + hash, "users"));
+}
+
 } // namespace synod::user_table_test

@@ -167,14 +167,15 @@ TEST_CASE("a run uses the given numbers of nodes and clients and the given fault
   CHECK(x.numbers.slots > 10);
 }
 
-TEST_CASE("without faults, all outcomes are known and nodes restart only for the founding and the final read") {
+TEST_CASE(
+  "without faults, all outcomes are known and nodes restart only for the founding, the final read and one trial of ok-to-stop") {
   auto options = seed(5);
   options.faults.reset();
   auto x = run(options, test::with_redis());
   CHECK(!x.broken);
   CHECK(x.numbers.faults_injected == 0);
   CHECK(x.numbers.unknown == 0);
-  CHECK(x.numbers.starts == 3 * draw(options, test::with_redis()).config->nodes.size());
+  CHECK(x.numbers.starts == 4 * draw(options, test::with_redis()).config->nodes.size() - 1);
 }
 
 TEST_CASE("clock drift within the bound is harmless, and drift beyond it makes leased reads stale" * long_runs) {

@@ -44,8 +44,8 @@ TEST_CASE("a program adds the new node of its cluster file, and removes it again
   auto first = cluster.options("a");
   first.client.timeout = patience;
   first.config_file += ".first";
-  std::ofstream{first.config_file} << "cluster = 'test'\n[[node]]\nname = 'a'\naddress = '127.0.0.1:" << cluster.ports[0]
-                                   << "'\nroles = ['replica', 'leader', 'acceptor']\n";
+  std::ofstream{first.config_file} << "cluster = 'test'\nmay-found = true\n[[node]]\nname = 'a'\naddress = '127.0.0.1:"
+                                   << cluster.ports[0] << "'\nroles = ['replica', 'leader', 'acceptor']\n";
   node a{counting, first};
   a.client().call(add{5}).get();
   std::ofstream{first.config_file} << "no TOML";

@@ -26,12 +26,15 @@ struct fixture {
       status->setId(id);
       status->setClientRoles({"gateway", "tally"});
       status->setNode(nodes[id - 1].name);
-      write(configuration{0, nodes}, status->initMembers());
+      write(configuration{members_from > 1, nodes}, status->initMembers());
+      status->setMembersFrom(members_from);
       status->initHealth().setVoters(kj::arrayPtr(seen.data(), seen.size()));
       auto roles = status->initRoles(static_cast<unsigned>(nodes[id - 1].roles.size()));
       for (unsigned i = 0; i < roles.size(); ++i)
         roles[i].setRole(nodes[id - 1].roles[i]);
       roles[0].initAcceptor().setDoubtedSlot(id == damaged ? 7 : 0);
+      roles[0].getAcceptor().setFirstKept(first_kept);
+      roles[roles.size() - 1].initReplica().setLatestSnapshot(snapshots[id - 1]);
       if (nodes[id - 1].has("acceptor"))
         roles[0].getAcceptor().setSyncUs(1000 * sync_ms[id - 1]);
       reached.push_back(status.finish());
@@ -41,6 +44,8 @@ struct fixture {
 
   std::vector<member> nodes;
   node_id damaged = 0;
+  slot_number members_from = 1, first_kept = 1;
+  std::array<slot_number, 5> snapshots{};
   std::array<uint64_t, 5> sync_ms{1, 1, 1, 1, 1};
   std::map<node_id, std::vector<uint32_t>> voters; // as each node that answers sees them
 };
@@ -116,6 +121,19 @@ TEST_CASE("slow disks do not keep a node that does not vote from stopping") {
   CHECK(four.answer("a") != "yes");
   four.voters[1] = {2, 3};
   CHECK(four.answer("a") == "yes");
+}
+
+TEST_CASE("the only replica whose snapshot reaches the log or the latest configuration may not stop") {
+  fixture three{{every_role, every_role, every_role}};
+  SUBCASE("a change of the members") {
+    three.members_from = 300;
+  }
+  SUBCASE("a truncated log") {
+    three.first_kept = 300;
+  }
+  three.snapshots = {300, 299, 0};
+  CHECK(three.answer("a").starts_with("no other ready replica has a snapshot of the slots below 300"));
+  CHECK(three.answer("b") == "yes");
 }
 
 } // namespace synod::ok_to_stop_test

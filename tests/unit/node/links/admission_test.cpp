@@ -26,7 +26,11 @@ struct fixture {
     return {hello_exchange{config, id, known}.describing(*health, false)};
   }
 
-  cluster file = dev_cluster(3, 7101, test::with_redis());
+  cluster file = [] {
+    auto made = dev_cluster(3, 7101, test::with_redis());
+    made.may_found = true;
+    return made;
+  }();
   admission subject{{file, "a", 77}};
   builder<schema::Health> health;
   std::shared_ptr<peer_identities> known = std::make_shared<peer_identities>();
@@ -43,6 +47,22 @@ TEST_CASE_FIXTURE(fixture, "the founder needs two rounds with the same ids, and 
   REQUIRE(founded);
   CHECK(founded->id == 77);
   CHECK(founded->members == file.members());
+}
+
+TEST_CASE_FIXTURE(fixture, "without may-found, a founding needs the permission on every node") {
+  auto permitted = both_empty();
+  file.may_found = false;
+  subject = admission{{file, "a", 77}};
+  auto founds = [&](const admission::answers& all) { return subject.on_poll(all) || subject.on_poll(all); };
+  CHECK_FALSE(founds(permitted));
+  CHECK(subject.reason().ends_with("run synod-ctl init"));
+  subject.permit_founding(true);
+  CHECK_FALSE(founds(both_empty()));
+  CHECK(founds(permitted));
+  file.id = 5; // The node has set its data aside.
+  subject = admission{{file, "a", 77}};
+  subject.permit_founding(true);
+  CHECK_FALSE(founds(permitted));
 }
 
 TEST_CASE_FIXTURE(fixture, "different settings and equal ids found nothing, and are reported") {

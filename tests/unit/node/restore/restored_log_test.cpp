@@ -37,7 +37,7 @@ struct fixture {
   }
 
   /// Restores the logs and performs the result. Returns the value of the key "log", to which commands append.
-  std::string perform(std::optional<slot_number> failed = {}) {
+  std::string perform(std::set<slot_number> failed = {}) {
     surviving_slots slots{*files};
     for (auto& node : std::exchange(nodes, {}))
       REQUIRE(!slots.add({"/" + node, "test", node}, {}));
@@ -330,7 +330,7 @@ TEST_CASE_FIXTURE(fixture, "a slot can be marked as failed, and membership chang
   auto session = first + 1;
   write("a", {at{1}.with({change.finish(), open_request(5)}), appending(2, session, 1, {"a"}), appending(3, session, 2, {"b"}),
               appending(4, session, 3, {"c"})});
-  CHECK(perform(3) == "ac");
+  CHECK(perform({3}) == "ac");
 }
 
 } // namespace synod::restored_log_test

@@ -57,7 +57,7 @@ struct fixture {
   }
 
   /// Returns whether the directory `target` was created.
-  bool restore(std::vector<std::filesystem::path> from, const char* target = "/new", std::optional<slot_number> failed = {}) {
+  bool restore(std::vector<std::filesystem::path> from, const char* target = "/new", std::set<slot_number> failed = {}) {
     auto keep = [this](const survivor_report& found) { report = found; };
     return static_cast<bool>(restore_survivors(tools, config, {std::move(from), false, failed}, target, keep));
   }
@@ -102,12 +102,32 @@ TEST_CASE_FIXTURE(fixture, "a quarantined replica's snapshot is restored only as
 
 TEST_CASE_FIXTURE(fixture, "the commands of a failed slot are not reported as performed, also by a second restore") {
   create("a");
-  REQUIRE(restore({"/a"}, "/new", 3));
+  REQUIRE(restore({"/a"}, "/new", {3}));
   CHECK(report.performed == 6);
   CHECK(report.failed == 3);
   REQUIRE(restore({"/new"}, "/again"));
   CHECK(report.performed == 6);
   CHECK(report.failed == 3);
+}
+
+TEST_CASE_FIXTURE(fixture, "failed slots need a snapshot without their effects, and their commands are listed") {
+  create("a");
+  auto earlier = add_snapshot("a", 1, false);
+  add_snapshot("a", 3, false);
+  REQUIRE(restore({"/a"}, "/new", {2, 3}));
+  CHECK(report.snapshot == earlier);
+  CHECK(report.performed == 4);
+  REQUIRE(report.failed_commands.size() == 5);
+  CHECK(report.failed_commands.front() == "slot 2: INCR n");
+}
+
+TEST_CASE_FIXTURE(fixture, "the report says whether the logs of a majority survive") {
+  create("a");
+  create("b");
+  REQUIRE(restore({"/a"}));
+  CHECK_FALSE(report.has_majority);
+  REQUIRE(restore({"/a", "/b"}, "/other"));
+  CHECK(report.has_majority);
 }
 
 } // namespace synod::survivors_test

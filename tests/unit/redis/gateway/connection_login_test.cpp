@@ -119,7 +119,18 @@ TEST_CASE_FIXTURE(fixture,
   set_user("read,script");
   CHECK(say("EXEC").starts_with("-EXECABORT Transaction discarded because of: NOPERM"));
   say("SELECT 3\r\nEVAL x 0");
-  CHECK(services_.all.back().what == "decide gateway|restrict 3 r EVAL x 0");
+  CHECK(services_.all.back().what == "decide gateway|restrict 3 r,@app EVAL x 0");
+}
+
+TEST_CASE_FIXTURE(fixture,
+                  "a denied command fails also in a transaction, and a flush names its user" * doctest::skip(!has_scripts)) {
+  set_user("read,write");
+  CHECK(say("AUTH app right\r\nMULTI\r\nFLUSHALL") == "+OK\r\n+OK\r\n+QUEUED\r\n");
+  set_user("read,write,-flushall");
+  CHECK(say("EXEC").starts_with("-EXECABORT Transaction discarded because of: NOPERM"));
+  CHECK(say("flushALL").starts_with("-NOPERM"));
+  say("FLUSHDB");
+  CHECK(services_.all.back().what == "decide gateway|restrict 0 rw,-flushall,@app FLUSHDB");
 }
 
 TEST_CASE_FIXTURE(fixture, "a login ends when its password is deleted") {

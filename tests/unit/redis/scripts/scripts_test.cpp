@@ -136,3 +136,59 @@ TEST_CASE_FIXTURE(scripts_fixture, "the cache evicts unused scripts of EVAL, is 
     CHECK(cache.add(sha1_of(std::to_string(i)), large, true) == (i < 63));
   CHECK_FALSE(cache.find(hot));
 }
+
+TEST_CASE_FIXTURE(scripts_fixture, "a script cannot use the commands that are denied to its user") {
+  auto call = [&](const std::string& words) {
+    return run(
+      {"gateway|restrict", "0", "rw,-flushall,-select,-xgroup,@a,-get", "EVAL", "return redis.call(" + words + ")", "0"});
+  };
+  for (auto* words : {"'FlushAll'", "'SELECT', 1", "'xgroup', 'destroy', 's', 'g'"})
+    CHECK(call(words).starts_with("-ERR The user executing the script can't run"));
+  CHECK(call("'flushdb'") == "+OK");
+  CHECK(call("'get', 'k'") == "nil");
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "a flush is logged with its user, unless it is undone") {
+  std::string logged;
+  const std::function<void(std::string_view)> log = [&](auto text) { logged = text.starts_with("FLUSH") ? text : logged; };
+  context.on_warning = &log;
+  at(2000);
+  run({"SET", "k", "v"});
+  eval("redis.call('flushdb') return redis.call('set', 'k', ('x'):rep(9e6))");
+  CHECK(logged.empty());
+  run({"gateway|restrict", "0", "rw,@anna", "EVAL", "redis.call('flushall')", "0"});
+  CHECK((logged.starts_with("FLUSHALL") && logged.ends_with("keys=1 user=anna")));
+  run({"gateway|select", "3", "FLUSHDB"});
+  CHECK((logged.starts_with("FLUSHDB has emptied database 3") && logged.ends_with("user=default")));
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "a script that has reached the limit gets a hundredth of it for a while") {
+  auto count_to = [&](const char* end) { return run({"EVAL", "for i = 1, tonumber(ARGV[1]) do end return 1", "0", end}); };
+  CHECK(count_to("1e12").starts_with(work_error));
+  CHECK(count_to("1e6") == ":1"); // Version 1 has no penalties.
+  context.version = 2;
+  at(2000);
+  CHECK(count_to("1e12").starts_with(work_error));
+  REQUIRE(!restore(chunks_of(subject)));
+  at(61'999);
+  CHECK(count_to("1e6").starts_with("-ERR the script has recently exceeded a limit"));
+  CHECK(count_to("10") == ":1");
+  CHECK(eval("for i = 1, 1e6 do end return 2") == ":2");
+  CHECK(subject.next_deadline() == 62'000);
+  SUBCASE("the time passes") {
+    at(62'000);
+  }
+  SUBCASE("the limit changes") {
+    run({"config|set", "synod-script-limit", "160000000"});
+  }
+  CHECK(count_to("1e6") == ":1");
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "a script that has reached the memory limit after long work gets a penalty too") {
+  context.version = 2;
+  at(2000);
+  run({"config|set", "synod-script-memory", "16mb"});
+  auto* script = "for i = 1, 5e6 do end local t = {} while true do t[#t + 1] = ('x'):rep(1e5) .. #t end";
+  CHECK(eval(script).find("memory limit") != std::string::npos);
+  CHECK(eval(script).starts_with("-ERR the script has recently exceeded a limit"));
+}

@@ -80,10 +80,7 @@ struct fixture : actor_world {
     }
   }
 
-  snapshot_copy::outcome restore() {
-    auto work = subject.restore(fresh());
-    return subject.done(work.run(), now);
-  }
+  snapshot_copy::outcome verify() { return subject.done(subject.verify().run(), now); }
 
   snapshot_origin origin{"test", "key-value"};
   std::string value = std::string(9000, 'v');
@@ -99,16 +96,15 @@ struct fixture : actor_world {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a snapshot is fetched in chunks, and yields a file and a state") {
+TEST_CASE_FIXTURE(fixture, "a snapshot is fetched in chunks, and yields a verified file") {
   CHECK_FALSE(to_ask());
   subject.want(7);
   CHECK(fetch() == snapshot_copy::outcome::complete);
   CHECK(subject.slot_out() == 100);
   CHECK_FALSE(to_ask());
-  CHECK(restore() == snapshot_copy::outcome::restored);
-  auto [restored, info] = subject.take();
-  CHECK(restored.slot_out == 100);
-  CHECK(dynamic_cast<const redis::machine&>(*restored.machine).data().find("k")->value() == value);
+  CHECK(verify() == snapshot_copy::outcome::verified);
+  auto info = subject.info();
+  subject.finish();
   CHECK(info == *available.latest());
   CHECK(*check_snapshot(*files_here, snapshot_path("/h", 100), origin) == info);
   CHECK_FALSE(subject.wanted());
@@ -214,8 +210,8 @@ TEST_CASE_FIXTURE(fixture, "a transfer keeps its snapshot, and restarts with the
   CHECK(subject.slot_out() == 300);
   CHECK(subject.fetched_bytes() == 1000);
   CHECK(fetch() == snapshot_copy::outcome::complete);
-  CHECK(restore() == snapshot_copy::outcome::restored);
-  CHECK(subject.take().state.slot_out == 300);
+  CHECK(verify() == snapshot_copy::outcome::verified);
+  CHECK(subject.info().slot_out == 300);
 }
 
 TEST_CASE_FIXTURE(fixture, "a source sends no damaged byte, and wants a new snapshot") {
@@ -248,7 +244,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged snapshot is discarded, and the next replic
   take(answer(*to_ask())); // The source has now validated the large record.
   there.damage(available.path_of(*available.latest()), 40'000, simulation::simulated_disk::harm::flipped_bit);
   CHECK(fetch() == snapshot_copy::outcome::complete);
-  CHECK(restore() == snapshot_copy::outcome::failed);
+  CHECK(verify() == snapshot_copy::outcome::failed);
   CHECK(subject.problem().find("damaged") != std::string::npos);
   auto discard = subject.discard();
   REQUIRE(discard);
@@ -274,7 +270,7 @@ TEST_CASE_FIXTURE(fixture, "an intact snapshot is refused if its first chunk ann
   mislabelled->setChecksum(chunk->getChecksum());
   REQUIRE(take(mislabelled.finish()) == snapshot_copy::outcome::needs_more);
   REQUIRE(fetch() == snapshot_copy::outcome::complete);
-  CHECK(restore() == snapshot_copy::outcome::failed);
+  CHECK(verify() == snapshot_copy::outcome::failed);
   CHECK(subject.problem().find("is not the requested snapshot") != std::string::npos);
 }
 
@@ -301,8 +297,8 @@ TEST_CASE_FIXTURE(fixture, "a download and a local snapshot of the same slot do 
   while (auto work = own.next_work())
     REQUIRE_FALSE(own.done(work->run(), now));
   CHECK(fetch() == snapshot_copy::outcome::complete);
-  CHECK(restore() == snapshot_copy::outcome::restored);
-  CHECK(subject.take().info.token == 101);
+  CHECK(verify() == snapshot_copy::outcome::verified);
+  CHECK(subject.info().token == 101);
 }
 
 TEST_CASE_FIXTURE(fixture, "a download obeys its rate limit") {

@@ -1,8 +1,9 @@
 #include "harness.hpp"
 #include "machine_calls.hpp"
 #include "replica/fresh_state.hpp"
+#include "test_environment.hpp"
 
-#include "synod/actors/replica/snapshots/snapshots.hpp"
+#include "synod/actors/replica/snapshots/state_loader.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
@@ -14,18 +15,27 @@ using namespace synod::test;
 
 namespace {
 
-struct fixture {
+struct fixture : actor_world {
   fixture() { begin(); }
 
   /// Simulates a start of the replica.
   void begin() {
     subject.reset();
     files = on.plug();
-    auto found = restore_latest(*files, "/s", origin, [] { return fresh(); });
+    auto found = find_snapshots(*files, "/s", origin);
     REQUIRE(found);
-    state = std::make_unique<replicated_state>(std::move(found->state));
-    problems = found->problems;
-    subject = std::make_unique<snapshots>(*files, snapshots::options{"/s", origin, 1000}, std::move(found->found), 1);
+    subject = std::make_unique<snapshots>(*files, snapshots::options{"/s", origin, 1000}, *found, 1);
+    test_environment host{system, files.get()};
+    execution performed{fresh()};
+    state_loader loader{host, *subject, performed, {origin, [] { return fresh(); }, is_alone}};
+    auto step = loader.start(found->problems, now);
+    while (step == state_loader::outcome::continues) {
+      CHECK((loader.is_loading() && !performed.has_state()));
+      step = loader.on_job_done(loader.next_job().run());
+    }
+    failure = loader.failure();
+    logged = host.logged();
+    state = std::make_unique<replicated_state>(performed.install(fresh()));
   }
 
   void set(const std::string& key, const std::string& value) {
@@ -80,7 +90,8 @@ struct fixture {
   snapshot_origin origin{"test", "key-value"};
   std::unique_ptr<replicated_state> state;
   std::unique_ptr<snapshots> subject;
-  std::vector<std::string> problems;
+  std::string logged; // by the latest start
+  bool is_alone = false;
   caf::error failure;
   snapshots::time_point now{std::chrono::hours{1}};
 };
@@ -146,8 +157,8 @@ TEST_CASE_FIXTURE(fixture, "a damaged snapshot is skipped at the start, and remo
   take(9);
   damage(9);
   begin();
-  REQUIRE(problems.size() == 1);
-  CHECK(problems[0].find(name_of(9)) != std::string::npos);
+  REQUIRE(subject->damaged() == 1);
+  CHECK(logged.find(name_of(9)) != std::string::npos);
   CHECK(state->slot_out == 5);
   CHECK(get("k") == "1");
   CHECK(subject->durable_below() == 1);
@@ -157,9 +168,18 @@ TEST_CASE_FIXTURE(fixture, "a damaged snapshot is skipped at the start, and remo
   damage(5);
   damage(7);
   begin();
-  CHECK(problems.size() == 2);
+  CHECK(subject->damaged() == 2);
   CHECK(state->slot_out == 1);
   CHECK(get("k").empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "the only replica does not start without a usable snapshot, and keeps its files") {
+  take(5);
+  damage(5);
+  is_alone = true;
+  begin();
+  CHECK(text_of(failure).find("there is no other replica") != std::string::npos);
+  CHECK(names() == std::vector<std::string>{name_of(5)});
 }
 
 TEST_CASE_FIXTURE(fixture, "a power failure at any point of a snapshot leaves an intact snapshot and no unfinished file") {
@@ -174,7 +194,7 @@ TEST_CASE_FIXTURE(fixture, "a power failure at any point of a snapshot leaves an
     on.cut_power();
     begin();
     INFO("disk operations before the power failure: ", operations);
-    CHECK(problems.empty());
+    CHECK(subject->damaged() == 0);
     CHECK((state->slot_out == 5 || state->slot_out == 9));
     CHECK(get("k") == (state->slot_out == 5 ? "1" : "2"));
     for (auto& name : names())
@@ -236,11 +256,11 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that overwrites a damaged file is not rem
   take(9);
   damage(9);
   begin();
-  CHECK(problems.size() == 1);
+  CHECK(subject->damaged() == 1);
   take(9);
   CHECK(names() == std::vector<std::string>{name_of(9)});
   begin();
-  CHECK(problems.empty());
+  CHECK(subject->damaged() == 0);
   CHECK(state->slot_out == 9);
 }
 

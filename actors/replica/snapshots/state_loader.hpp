@@ -1,0 +1,96 @@
+// Gives a replica the state of a snapshot file.
+#pragma once
+
+#include "synod/actors/replica/snapshots/snapshots.hpp"
+#include "synod/actors/role/environment.hpp"
+
+#include <atomic>
+#include <optional>
+
+namespace synod {
+
+/// Loads the latest usable snapshot at the start, and each fetched snapshot later. Disk jobs first free the old state and then
+/// read the file, so the replica never holds two states, and the other roles keep working.
+///
+/// Meanwhile the replica has no state, like one that joins. With an empty state instead, it would perform the log from slot 1,
+/// and report obsolete members.
+///
+/// - At the start, a damaged file leads to the next older one, and finally to slot 1. Any other error fails the start, and
+///   leaves all files as they are.
+/// - If a fetched file cannot be loaded, the replica stays without a state until it has fetched another one. Its older files
+///   serve only the next start, because its slot_out must not fall (R4).
+///
+/// The caller submits the disk jobs, and reports their results.
+class state_loader {
+public:
+  using time_point = backoff::time_point;
+
+  struct options {
+    snapshot_origin origin;
+    std::function<replicated_state()> fresh_state; ///< creates the state before slot 1
+    bool is_alone = false;                         ///< no other replica could provide a snapshot
+  };
+
+  enum class outcome {
+    continues, ///< submit `next_job`
+    loaded,
+    failed, ///< see `failure`
+  };
+
+  /// The environment and both parts must outlive this object.
+  state_loader(environment& host, snapshots& local, execution& state, options settings)
+    : host_{host}, local_{local}, execution_{state}, options_{std::move(settings)} {}
+
+  /// Starts with the latest kept snapshot. `problems` describes the files that are already known to be unusable.
+  outcome start(const std::vector<std::string>& problems, time_point now);
+  /// Drops the state, and starts to load a verified file that is not among the kept ones.
+  void install(const snapshot_info& fetched, time_point now);
+  disk_work next_job();
+  outcome on_job_done(const caf::error& failure);
+  /// Call periodically.
+  void on_tick();
+  /// Makes a running job fail soon, so that the node can stop.
+  void cancel();
+
+  /// Returns true from `start` or `install` until the outcome is known, and for good after a failed start.
+  bool is_loading() const { return file_.has_value(); }
+  /// Returns true from `start` or `install` until some load has succeeded.
+  bool awaits_state() const { return is_loading() || failure_; }
+  /// Returns true until the load of `start` has succeeded.
+  bool is_starting() const { return is_starting_; }
+  const caf::error& failure() const { return failure_; }
+  /// Returns the slot_out of the snapshot that is being loaded, or 0 if there is none.
+  slot_number slot_out() const { return file_ ? file_->slot_out : 0; }
+  unsigned percent() const;
+
+  void describe(status_entries& to) const;
+
+private:
+  /// The data of one disk job. The loop uses `state` only before and after the job.
+  struct job {
+    std::optional<replicated_state> state;
+    std::atomic<uint64_t> loaded_bytes = 0;
+    std::atomic<bool> is_cancelled = false;
+  };
+
+  void drop_state(const snapshot_info& next, time_point now);
+  outcome skip_damaged(const caf::error& damage);
+  outcome start_empty();
+  outcome finish(replicated_state loaded);
+  uint64_t loaded_bytes() const { return job_ ? job_->loaded_bytes.load() : 0; }
+
+  environment& host_;
+  event_reporter events_{host_, "replica"};
+  snapshots& local_;
+  execution& execution_;
+  options options_;
+  std::optional<snapshot_info> file_;
+  std::shared_ptr<job> job_; // null unless a job is due or in flight
+  bool is_freeing_ = false;  // `job_` has the old state
+  bool is_starting_ = true;
+  std::string skipped_problem_; // of the latest file that the start has skipped
+  caf::error failure_;
+  progress log_progress_;
+};
+
+} // namespace synod

@@ -1,0 +1,299 @@
+// Scenarios about the time after a restart, a replacement or a restore, and about state machines that throw.
+#include "simulation/scenarios/scenarios.hpp"
+#include "synod/actors/node/health/cluster_status.hpp"
+#include "synod/actors/redis/with_store.hpp"
+#include "synod/actors/role/machine_wrapper.hpp"
+#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+
+namespace synod::simulation {
+
+namespace restart_stories {
+
+using namespace std::chrono_literals;
+using node = scripted_cluster::node;
+
+constexpr node a = 0, b = 1, c = 2;
+
+void expect_text(scripted_cluster& cluster, const std::string& found, const std::string& part) {
+  cluster.check(found.find(part) != found.npos, fmt::format("the answer contains '{}' (it is '{}')", part, found));
+}
+
+/// Returns the codes of the causes that synod-ctl status prints.
+std::string causes(scripted_cluster& cluster) {
+  std::string codes;
+  for (auto& problem : problems_of({cluster.host(a).report(), cluster.host(b).report(), cluster.host(c).report()}, 256))
+    if (!problem.is_consequence)
+      codes += "[" + problem.code + "]";
+  return codes;
+}
+
+void expect_causes(scripted_cluster& cluster, const std::string& expected) {
+  cluster.check(causes(cluster) == expected, fmt::format("status reports '{}' (it has '{}')", expected, causes(cluster)));
+}
+
+uint32_t tolerated(scripted_cluster& cluster) {
+  return failures_tolerated({cluster.host(a).report(), cluster.host(b).report(), cluster.host(c).report()}).value_or(0);
+}
+
+void truncate_log(scripted_cluster& cluster, node at) {
+  for (int i = 0; i < 300; ++i)
+    cluster.expect(at, set_command("filler", 1000), "OK");
+  cluster.wait(2s);
+}
+
+const replica& replica_of(scripted_cluster& cluster, node at) {
+  return *cluster.host(at).inspect().find<replica>();
+}
+
+// -- loading ----------------------------------------------------------------------
+
+void start_slowly(scripted_cluster& cluster, node at, duration loading_time) {
+  cluster.kill(at);
+  cluster.host(at).disk_jobs.next_bulk_delay = loading_time;
+  cluster.start(at);
+}
+
+// The loading node has led, and is the first of the file in some runs.
+void votes_while_loading(scripted_cluster& cluster) {
+  auto [loading, other, down] = cluster.nodes();
+  truncate_log(cluster, other);
+  cluster.kill(down);
+  start_slowly(cluster, loading, 16s);
+  auto loaded_at = cluster.now() + 16s;
+  cluster.expect(other, "INCR n", "1", 2s);
+  cluster.wait(1s);
+  for (int count = 2; cluster.now() < loaded_at - 1s; cluster.wait(500ms)) {
+    for (auto at : {other, loading})
+      cluster.expect(at, "INCR n", std::to_string(count++), 100ms);
+    expect_text(cluster, cluster.readiness(loading), "loading: the replica has read 0 %");
+    cluster.check(!cluster.host(loading).inspect().leads() && cluster.readiness(other, true) == "ok", "the other node leads");
+    expect_text(cluster, causes(cluster), "[replica-loading]");
+  }
+  cluster.start(down);
+  cluster.wait(3s);
+  expect_causes(cluster, "");
+  cluster.expect(loading, "GET started", "yes");
+}
+
+void all_nodes_load(scripted_cluster& cluster) {
+  truncate_log(cluster, a);
+  for (auto at : {a, b, c})
+    start_slowly(cluster, at, at == b ? 8s : 20s);
+  cluster.wait(7s);
+  expect_causes(cluster, "[replica-loading][replica-loading][replica-loading]");
+  cluster.wait(1s);
+  cluster.expect(b, "SET key value", "OK", 2500ms);
+  cluster.wait(1s);
+  cluster.check(tolerated(cluster) == 0 && cluster.ok_to_stop(b) != "yes", "a loading replica replaces no other one");
+}
+
+void frees_state_before_loading(scripted_cluster& cluster) {
+  auto [leader, lagging, other] = cluster.nodes();
+  cluster.cut(leader, lagging);
+  cluster.cut(other, lagging);
+  truncate_log(cluster, leader);
+  cluster.host(lagging).slow_down_disk(100ms);
+  cluster.repair(leader, lagging);
+  cluster.repair(other, lagging);
+  cluster.wait_until("the replica loads a fetched snapshot", 20s, [&] { return replica_of(cluster, lagging).is_loading(); });
+  cluster.check(replica_of(cluster, lagging).performed().state().machine.memory().data_bytes == 0, "it has given up its state");
+  cluster.wait_until("the node is ready", 10s, [&] { return cluster.readiness(lagging) == "ok"; });
+  cluster.expect(lagging, "GET started", "yes");
+}
+
+// -- which nodes count as survivors -------------------------------------------
+
+void new_member_needs_snapshots(scripted_cluster& cluster) {
+  cluster.kill(a);
+  cluster.host(a).lose_disk();
+  cluster.start(a);
+  cluster.wait_until("a has a state", 10s,
+                     [&] { return cluster.host(a).has_roles() && replica_of(cluster, a).performed().has_state(); });
+  for (auto at : {a, b, c})
+    cluster.host(at).disk_jobs.next_bulk_delay = 8s;
+  cluster.wait_until("a is replaced", 3s, [&] { return cluster.host(a).members().is_member(cluster.host(a).id()); });
+  cluster.wait(2s);
+  expect_text(cluster, cluster.readiness(a), "joining: the node is a new member");
+  cluster.check(cluster.readiness(b, true) == "ok" && cluster.readiness(c, true) == "ok", "the other nodes are ready");
+  expect_causes(cluster, "[awaiting-snapshots]");
+  cluster.check(tolerated(cluster) == 0, "status does not count the new member");
+  for (auto end = cluster.now() + 8s; cluster.ok_to_stop(b) != "yes"; cluster.wait(10ms))
+    cluster.check(cluster.now() < end, "ok-to-stop agrees after the snapshots");
+  for (auto at : {a, b, c})
+    cluster.kill(at);
+  for (auto at : {a, c})
+    cluster.start(at);
+  cluster.expect(a, "INCR n", "1");
+}
+
+void crash_loop(scripted_cluster& cluster) {
+  auto restart = [&](node at, bool crashes) {
+    for (int i = 0; i < 5; ++i) {
+      crashes ? cluster.kill(at) : cluster.terminate(at);
+      cluster.start(at);
+      cluster.wait(3s);
+    }
+  };
+  restart(c, false);
+  cluster.check(cluster.ok_to_stop(a) == "yes", "clean restarts do not count");
+  restart(c, true);
+  cluster.wait(55s);
+  expect_text(cluster, cluster.ok_to_stop(a), "node c has crashed 5 times in a row");
+  cluster.check(tolerated(cluster) == 0, "status does not count the node");
+  cluster.check(cluster.readiness(c) == "ok" && cluster.ok_to_stop(c) == "yes", "the node serves, and may itself stop");
+  cluster.wait(3s);
+  cluster.check(cluster.ok_to_stop(a) == "yes" && tolerated(cluster) == 1, "the node counts after a minute");
+  cluster.kill(c);
+  cluster.start(c);
+  cluster.wait(3s);
+  cluster.check(cluster.ok_to_stop(a) == "yes", "a single crash is no loop");
+  for (auto at : {a, b, c})
+    restart(at, true);
+  cluster.check(cluster.ok_to_stop(a) == "yes", "a fix can roll out if all nodes crash");
+}
+
+void restored_node_waits_for_acceptor(scripted_cluster& cluster) {
+  cluster.wait(1s);
+  auto restored = cluster.start(cluster.restore({cluster.host(a).disk().copy()}, false));
+  auto alone = cluster.host(restored).file();
+  auto restart_with = [&](const synod::cluster& file) {
+    cluster.kill(restored);
+    cluster.host(restored).assign(std::make_shared<const synod::cluster>(file), "restored");
+    cluster.start(restored);
+  };
+  auto with_others = *alone;
+  with_others.nodes.push_back({"second", 1001, {"127.0.0.9", 7001}, {}, {"acceptor"}});
+  restart_with(with_others);
+  cluster.expect(restored, "GET started", "yes");
+  expect_text(cluster, cluster.reply_to(cluster.send(restored, "SET key value")), "NOREPLICAS");
+  cluster.wait(1s);
+  expect_text(cluster, cluster.reply_to(cluster.send(restored, "SET key value")), "synod-ctl apply");
+  expect_text(cluster, cluster.readiness(restored), "ok");
+  expect_text(cluster, cluster.readiness(restored, true), "restored: ");
+  restart_with(*alone);
+  cluster.expect(restored, "SETNX key value", "1");
+}
+
+// -- state machines that throw ------------------------------------------------------
+
+/// The store, with faults that a story switches on.
+class faulty_store : public machine_wrapper {
+public:
+  static inline std::function<bool()> fails_append;
+  static inline bool fails_restore = false;
+
+  using machine_wrapper::machine_wrapper;
+
+  void apply(arguments command, reply result, context& at) override {
+    if (command[0] == "APPEND" && fails_append && fails_append())
+      throw std::runtime_error{"a file is missing"};
+    machine_wrapper::apply(command, result, at);
+  }
+
+  void restore(const chunk_reader& read, uint16_t version) override {
+    if (fails_restore)
+      throw std::runtime_error{"the schema is unknown (simulated)"};
+    machine_wrapper::restore(read, version);
+  }
+
+  static state_machine_definition definition() {
+    fails_append = {};
+    fails_restore = false;
+    auto store = *with_store().machine("key-value");
+    store.name = "faulty";
+    store.make = [make = store.make](auto& options, uint64_t seed) {
+      return std::make_unique<faulty_store>(make(options, seed));
+    };
+    return store;
+  }
+};
+
+void apply_throws_on_one_host(scripted_cluster& cluster) {
+  auto [leader, faulty, other] = cluster.nodes();
+  auto is_quarantined = [&](node at) { return replica_of(cluster, at).parts().comparison.is_quarantined(); };
+  cluster.allow_different_states();
+  faulty_store::fails_append = [] { return true; };
+  cluster.expect(leader, "APPEND key x", "ERR");
+  cluster.wait(5s);
+  expect_causes(cluster, "");
+  faulty_store::fails_append = [&host = cluster.host(faulty), &time = cluster.context.time] {
+    return host.runs_on(*time.current());
+  };
+  cluster.expect(leader, "APPEND key x", "1");
+  cluster.wait_until("the replica is quarantined", 2500ms, [&] { return is_quarantined(faulty); });
+  cluster.wait(1s);
+  cluster.expect(faulty, "GET key", "x");
+  expect_causes(cluster, "[replica-quarantined]");
+  cluster.check(!is_quarantined(leader) && !is_quarantined(other), "the other replicas serve");
+}
+
+void restore_throws(scripted_cluster& cluster) {
+  truncate_log(cluster, a);
+  auto snapshots_of = [&](node at) {
+    auto files = cluster.host(at).disk().copy();
+    std::erase_if(files, [](auto& file) { return !file.first.ends_with(".snapshot"); });
+    return files;
+  };
+  faulty_store::fails_restore = true;
+  for (auto at : {a, b, c}) {
+    cluster.kill(at);
+    auto before = snapshots_of(at);
+    cluster.start(at);
+    cluster.wait_until("the start fails", 1s, [&] { return !cluster.host(at).runs(); });
+    expect_text(cluster, cluster.host(at).exit_reason(), "the schema is unknown");
+    cluster.check(snapshots_of(at) == before, "all snapshots stay");
+  }
+  faulty_store::fails_restore = false;
+  for (auto at : {a, b, c})
+    cluster.start(at);
+  cluster.expect(a, "GET started", "yes");
+}
+
+void fetched_snapshot_is_refused(scripted_cluster& cluster) {
+  auto [leader, lagging, other] = cluster.nodes();
+  cluster.cut(leader, lagging);
+  cluster.cut(other, lagging);
+  truncate_log(cluster, leader);
+  faulty_store::fails_restore = true;
+  cluster.repair(leader, lagging);
+  cluster.repair(other, lagging);
+  cluster.wait(10s);
+  cluster.check(!replica_of(cluster, lagging).performed().has_state() && cluster.readiness(lagging) != "ok",
+                "the node is unready");
+  expect_causes(cluster, "[replica-loading]");
+  cluster.expect(lagging, "GET started", "yes");
+  faulty_store::fails_restore = false;
+  cluster.wait(30s);
+  expect_causes(cluster, "");
+  cluster.check(cluster.readiness(lagging) == "ok", "the replica has fetched another snapshot");
+}
+
+constexpr scenario_cluster with_snapshots{.options = "[replica]\nsnapshot-after = \"32KiB\""};
+constexpr scenario_cluster with_faulty_store{.options = with_snapshots.options, .machine = faulty_store::definition};
+
+constexpr scenario all[] = {
+  {"votes-while-loading", "a node that needs 16 s to load its state votes within 2 s, and reports its progress",
+   votes_while_loading, with_snapshots},
+  {"all-nodes-load", "after a restart of all nodes, the first loaded replica serves", all_nodes_load, with_snapshots},
+  {"frees-state-before-loading", "a lagging replica gives up its state before it loads a fetched one", frees_state_before_loading,
+   with_snapshots},
+  {"new-member-needs-snapshots", "status and ok-to-stop count a wiped node only when it can replace another one",
+   new_member_needs_snapshots},
+  {"crash-loop", "a node that keeps crashing counts as a survivor only after a minute", crash_loop},
+  {"restored-node-waits-for-acceptor", "a restored node serves only reads while its cluster file names a further acceptor",
+   restored_node_waits_for_acceptor},
+  {"apply-throws-on-one-host", "a replica whose apply throws alone is quarantined within 2.5 s", apply_throws_on_one_host,
+   with_faulty_store},
+  {"restore-throws", "a start fails with the text of restore's exception, and keeps all snapshots", restore_throws,
+   with_faulty_store},
+  {"fetched-snapshot-is-refused", "a replica that cannot load a fetched snapshot is unready, and tries again",
+   fetched_snapshot_is_refused, with_faulty_store},
+};
+
+} // namespace restart_stories
+
+std::span<const scenario> restart_scenarios() {
+  return restart_stories::all;
+}
+
+} // namespace synod::simulation
