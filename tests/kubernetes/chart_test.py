@@ -183,7 +183,7 @@ def test_after_two_deleted_claims_no_pod_serves_until_the_restore(space):
 def test_after_the_deletion_of_all_claims_no_pod_serves_until_init(space):
     shell("helm install synod config/helm --wait")
     assert space.direct("synod").set("key", "lost")
-    shell("kubectl delete pvc/data-synod-{0,1,2} pod/synod-{0,1,2}; helm upgrade synod config/helm")
+    shell("kubectl delete --wait=false pvc/data-synod-{0,1,2} pod/synod-{0,1,2}; helm upgrade synod config/helm")
     await_true(lambda: status().count("not ready: waiting") == 3)
     assert "synod-ctl init" in status()
     space.follow("All volumes are lost")

@@ -139,4 +139,4 @@ def test_the_nodes_of_compose_fail_over_and_keep_their_data():
         assert shell(start).split() == ["2", password]
         shell(documented("Stopping the three nodes") + "; docker volume rm synod_data-{a,b,c}; " + COMPOSE + "up --detach a b c")
         wait_until(lambda: shell(COMPOSE + "exec -T b synod-ctl status || true").count("not ready: waiting") == 3, "all nodes wait", PATIENCE)
-        assert "synod-ctl" not in shell("docker top synod-a-1")
+        assert "synod-ctl" not in shell(COMPOSE + "exec -T a sh -c 'cat /proc/*/comm; true'")
