@@ -57,8 +57,10 @@ void acceptor::on_ask_received(const message<schema::AskReceived>& question) {
 // keeps the support for an unfit leader, because a successor that needs this acceptor would wait for the same disk.
 void acceptor::on_heartbeat(const message<schema::Heartbeat>& heartbeat) {
   auto waits_for_disk = pending_write_time() >= options_.times.ping_interval;
-  support_.on_heartbeat(ballot_of(heartbeat->getBallot()), heartbeat->getIsFit() || waits_for_disk,
-                        environment_->running_time(clock()));
+  auto now = environment_->running_time(clock());
+  if (waits_for_disk)
+    support_.on_slow_disk(now);
+  support_.on_heartbeat(ballot_of(heartbeat->getBallot()), heartbeat->getIsFit(), now);
   builder<schema::HeartbeatReply> reply;
   reply->setAcceptor(options_.node);
   write(replies_.durable_ballot(), reply->initBallot());

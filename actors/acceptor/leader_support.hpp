@@ -33,8 +33,10 @@ public:
     if (under < supported_ && now < until_)
       return;
     supported_ = under;
-    until_ = is_fit ? now + duration_ : now;
+    until_ = is_fit ? now + duration_ : slow_until_;
   }
+  /// An unfit leader keeps the support while the disk is slow, also between two slow writes.
+  void on_slow_disk(time_point now) { slow_until_ = now + duration_; }
   void on_disconnected(node_id leader) {
     if (leader == supported_.leader)
       until_ = {};
@@ -67,6 +69,7 @@ private:
   timing::milliseconds duration_;
   ballot supported_;
   time_point until_{};
+  time_point slow_until_{};
   std::optional<question> held_;
   time_point held_until_{};
 };

@@ -91,6 +91,19 @@ TEST_CASE_FIXTURE(fixture, "an acceptor answers heartbeats while its disk hangs,
   CHECK(std::get<0>(leader->take<message<schema::P2b>>())->getAckOffset() == 9);
 }
 
+TEST_CASE_FIXTURE(fixture, "an acceptor supports an unfit leader until 300 ms after a slow write") {
+  storage.waits = true;
+  leader.send(subject, p2a_atom_v, value_of(high, 1, 10), uint64_t{1});
+  pass(150ms);
+  beat(high, false);
+  finish();
+  pass(200ms);
+  beat(high, false);
+  CHECK_FALSE(agrees(5));
+  pass(100ms);
+  CHECK(agrees(5));
+}
+
 TEST_CASE_FIXTURE(fixture, "an acceptor agrees to no election for 300 ms after a fit heartbeat, not counting its own pauses") {
   CHECK(agrees(5));
   beat(high);
