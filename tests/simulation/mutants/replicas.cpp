@@ -409,7 +409,7 @@ std::vector<mutant> wrong_replicas() {
     {"snapshot-within-batch", "a replica starts a snapshot within a batch", "atomic batches", filtered<snapshots_within_batches>},
     {"snapshot-without-copies", "a snapshot lacks the entries that change while it is written", "snapshot",
      filtered<saves_nothing_for_snapshots>, nullptr, nullptr, "collections-change-during-snapshot"},
-    {"fails-alone", "a state machine throws at only one replica", "R3", fails_here, "none"},
+    {"fails-alone", "a state machine throws at only one replica", "R3, one state", fails_here, "none"},
     {"ignores-failed-writes", "a replica does not compare its failed writes with those of others", "scenario",
      filtered<drops_all<schema::StateDigest>>, nullptr, nullptr, "apply-throws-on-one-host"},
     {"starts-from-older-snapshot", "a replica does not use the snapshot on which ok-to-stop has relied", "ok-to-stop",
