@@ -52,6 +52,8 @@ struct Performed {
   loadedPercent @17 :UInt8;  # of that snapshot
   isBacklogged @18 :Bool;    # long commands have followed each other for seconds, so they excuse no further wait
   awaitsAcceptor @19 :Bool;  # the replica refuses writes, because the restored cluster has only one acceptor
+  isBlocked @20 :Bool;       # the replica waits for its own disk, query or blocking call, so other replicas may get ahead
+  isMachineStalled @21 :Bool; # a blocking call has lasted too long for the node to stay ready
 }
 
 struct Raise {
@@ -158,6 +160,7 @@ struct Durable {
   configurations @3 :Configurations; # the latest known configurations, which determine whose reports count
   latest @4 :UInt64;         # slot_out of the latest snapshot, which may exceed `below`; 0 without a snapshot
   cannotSnapshot @5 :Bool;   # the latest attempt to write a snapshot has failed
+  databaseBytes @6 :UInt64;  # size of a state on disk, whose retention points take the place of the snapshots; otherwise 0
 }
 
 struct AskSnapshot {
@@ -181,4 +184,5 @@ struct SnapshotChunk {
   checksum @6 :UInt64;       # XXH3 over the bytes, seeded with token + offset
   stream @7 :UInt32;         # of the request
   kind @8 :ReplyKind;        # the answer to a reminder has no bytes, and its offset is that of the stream's next chunk
+  isPreparing @9 :Bool;      # with token 0: the sender exports its database, and `fileBytes` shows the progress; ask it again
 }

@@ -27,6 +27,13 @@ struct SnapshotHead {
     renewals @2 :Int64;
     ttlMs @3 :Int64;         # 0: no holder
   }
+  mark @13 :Mark;            # set only in the mark of a database, which has no chunks
+  struct Mark {
+    clusterId @0 :UInt64;    # a restored cluster has the same name, but another id
+    olderPoint @1 :UInt64;   # slot_out of the second newest retention point
+    newerPoint @2 :UInt64;
+    bytesSincePoint @3 :UInt64; # of the values that were performed after the newer point
+  }
 }
 
 struct SnapshotSessions {

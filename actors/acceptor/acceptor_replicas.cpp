@@ -53,6 +53,7 @@ void acceptor::on_durable(const message<schema::Durable>& report) {
   reconfigure(report->getConfigurations());
   if (!truncation_.on_report(report->getNode(), report->getBelow(), report->getKeepFrom(), clock().now()))
     events_.ignored("snapshot report", "the replica is not a member", {{"replica", node_ref{report->getNode()}}});
+  truncation_.note_database_bytes(report->getNode(), report->getDatabaseBytes());
   if (!report->getCannotSnapshot())
     truncation_.note_working(report->getNode(), clock().now());
   auto lost = accepted_.lost();
@@ -90,13 +91,16 @@ void acceptor::reconfigure(schema::Configurations::Reader report) {
 }
 
 /// Honours the reservations of replicas that fetch a snapshot, unless they cost more than `spare_limit_bytes` of extra log.
+/// A database may be much larger than that, so its reservations may cost its size, or half of the free space.
 slot_number acceptor::first_to_keep() const {
   auto now = clock().now();
   auto spared = truncation_.first_kept(log_truncation::reservations::honour, now);
   auto needed = truncation_.first_kept(log_truncation::reservations::ignore, now);
   auto segment_of = [this](slot_number slot) { return accepted_.first_segment(slot).value_or(log_->last_segment()); };
   auto bytes = (segment_of(needed) - segment_of(spared)) * log_->segment_bytes();
-  return bytes <= options_.spare_limit_bytes ? spared : needed;
+  auto free_bytes = disk_space_.free_bytes().value_or(0);
+  auto for_database = std::min(truncation_.database_bytes(), free_bytes - std::min<uint64_t>(free_bytes, options_.reserve_bytes));
+  return bytes <= std::max<uint64_t>(options_.spare_limit_bytes, for_database) ? spared : needed;
 }
 
 bool acceptor::is_truncated(slot_number slot) const {

@@ -46,6 +46,18 @@ public:
     return true;
   }
 
+  void note_database_bytes(node_id replica, uint64_t bytes) {
+    if (members_.replicas().contains(replica))
+      database_bytes_[replica] = bytes;
+  }
+  /// Returns the size of the largest database, or 0 if the replicas have none.
+  uint64_t database_bytes() const {
+    uint64_t largest = 0;
+    for (auto& [replica, bytes] : database_bytes_)
+      largest = std::max(largest, bytes);
+    return largest;
+  }
+
   /// Records that `replica` is running and that its latest snapshot has not failed.
   void note_working(node_id replica, time_point now) {
     if (members_.replicas().contains(replica))
@@ -72,6 +84,7 @@ public:
     auto was_removed = [this](auto& entry) { return !members_.replicas().contains(entry.first); };
     std::erase_if(reports_, was_removed);
     std::erase_if(worked_at_, was_removed);
+    std::erase_if(database_bytes_, was_removed);
   }
 
   enum class reservations { honour, ignore };
@@ -101,6 +114,7 @@ private:
   std::map<node_id, slot_number> reports_;
   std::map<node_id, reservation> reservations_;
   std::map<node_id, time_point> worked_at_;
+  std::map<node_id, uint64_t> database_bytes_;
 };
 
 } // namespace synod

@@ -387,6 +387,8 @@ void client::flush() {
   if (auto* why = waits_to_leave_ ? replicas_.reason_to_leave() : nullptr) {
     if (session_.in_flight() > 0 && !replicas_.must_leave())
       return; // The next replica may not have kept large results.
+    if (session_.has_pending_reads() && running_time() - busy_at_ < options_.session.replica_timeout)
+      return; // A slow query would block the next replica too.
     leave_replica();
     replicas_.choose();
     return use_chosen_replica(why);

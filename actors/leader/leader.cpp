@@ -370,7 +370,8 @@ void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
   auto was_loading = transfer_.is_local_loading();
   if (report->getNode() == options_.node)
-    report->getIsLoading() ? transfer_.set_local_loading() : transfer_.set_local_progress(below, report->getIsPaused());
+    report->getIsLoading() ? transfer_.set_local_loading()
+                           : transfer_.set_local_progress(below, report->getIsPaused() && !report->getIsBlocked());
   judge_proposer(*report);
   if (report->getIsLoading())
     return;

@@ -92,7 +92,8 @@ void leader::judge_proposer(schema::Performed::Reader report) {
   if (!replica)
     return;
   auto now = running_time();
-  proposer_.on_report(replica->node, !report.getIsCatchingUp() && !report.getQuarantined(), now);
+  auto has_full_window = report.getIsBlocked() && report.getMissing() >= options_.window;
+  proposer_.on_report(replica->node, !report.getIsCatchingUp() && !report.getQuarantined() && !has_full_window, now);
   auto* leading = std::get_if<active>(&state_);
   auto bytes = replica->flow->unacknowledged_bytes();
   if (leading && leading->proposals.empty() && (report.getIsStalled() || transfer_watch::is_large(bytes))

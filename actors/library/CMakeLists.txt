@@ -13,7 +13,6 @@ synod_sources(synod
   singleton.cpp
   singleton_election.cpp
   singleton_threads.cpp
-  snapshot_stream.cpp
   subscription.cpp
   tenure.cpp
   type_facts.cpp
@@ -36,7 +35,6 @@ synod_headers(synod
   role_client.hpp
   role_of.hpp
   singleton.hpp
-  snapshot_sink.hpp
   subscription.hpp
   tenure.hpp
   type_checks.hpp

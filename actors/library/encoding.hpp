@@ -2,9 +2,9 @@
 #pragma once
 
 #include "synod/actors/library/errors.hpp"
-#include "synod/actors/library/snapshot_sink.hpp"
 #include "synod/actors/library/type_checks.hpp"
 #include "synod/actors/library/type_facts.hpp"
+#include "synod/actors/role/snapshot_sink.hpp"
 
 #include <bit>
 #include <cstddef>

@@ -54,7 +54,7 @@ public:
 };
 
 /// The state machine has performed the command and returned an error. An `apply` or `query` may throw this exception to send its
-/// text to the caller. Changes up to the exception remain, so check before you change.
+/// text to the caller. Changes up to the exception remain, so check before you change. Only SQLite undoes them.
 class command_error : public error {
 public:
   using error::error;

@@ -2,13 +2,12 @@
 
 #include "synod/actors/library/layout_builder.hpp"
 #include "synod/actors/library/replies.hpp"
-#include "synod/actors/library/snapshot_stream.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/snapshot_stream.hpp"
 
 #include <algorithm>
-#include <system_error>
 
 namespace synod {
 
@@ -49,7 +48,10 @@ private:
 } // namespace
 
 /// Runs a `machine` through the interface that replicas use.
-class basic_machine::adapter final : public state_machine, private machine_work, private notification_sink {
+class basic_machine::adapter final : public state_machine,
+                                     private machine_storage,
+                                     private machine_work,
+                                     private notification_sink {
 public:
   adapter(std::shared_ptr<const basic_machine> described, std::string types, size_t kept_bytes)
     : described_{std::move(described)}, layout_{std::move(types)}, kept_bytes_{kept_bytes} {}
@@ -72,8 +74,10 @@ public:
             .layout = layout_,
             .kept_notification_bytes = kept_bytes_,
             .needs_aligned_arguments = false,
-            .snapshots_may_delay_writes = !functions_.begin_snapshot,
-            .work = this};
+            .snapshots_may_delay_writes = !functions_.begin_snapshot && !described_->may_block_,
+            .may_block = described_->may_block_,
+            .storage = functions_.open ? this : nullptr,
+            .work = described_->may_block_ ? nullptr : this};
   }
 
   void begin_batch(context& at) override {
@@ -82,23 +86,29 @@ public:
   }
 
   void apply(arguments command, reply result, context& at) override {
-    if (reading_)
-      wait_for_snapshot();
+    while (reading_)
+      context::pause();
     auto& entry = entry_of(command);
     writes_ += !entry.is_read;
-    const uint64_t seed[] = {last_.slot, writes_, static_cast<uint64_t>(at.now)};
     applying_ = &at;
-    step current{std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{at.now}}, last_, at.version,
-                 hash_for_digest({reinterpret_cast<const char*>(seed), sizeof seed}), *this};
+    auto current = step_of(at, last_, writes_);
     perform(entry, command, at.version, &current, result);
   }
 
   void query(arguments command, reply result, const context& at) const override {
-    if (auto& entry = entry_of(command); entry.is_read)
-      perform(entry, command, at.version, nullptr, result);
-    else
-      result.error(std::string{not_a_read_error});
+    auto& entry = entry_of(command);
+    if (!entry.is_read)
+      return result.error(std::string{not_a_read_error});
+    if (!functions_.enclose)
+      return perform(entry, command, at.version, nullptr, result);
+    auto current = const_cast<adapter&>(*this).step_of(at, {at.slot}, 0); // Only `enclose` sees it, which must not emit.
+    perform(entry, command, at.version, &current, result);
   }
+
+  std::string open(const std::filesystem::path& folder) override { return functions_.open(state_.get(), folder); }
+  void commit(std::string_view mark) override { functions_.commit(state_.get(), mark); }
+  void close() override { state_ = functions_.make(); }
+  std::optional<storage_failure> failure() const override { return functions_.failure(state_.get()); }
 
   void describe(status_entries& to) const override {
     if (functions_.describe)
@@ -108,7 +118,7 @@ public:
   void snapshot(const chunk_writer& write) const override { write_at_once(state_writer(), write); }
   std::unique_ptr<snapshot_source> begin_snapshot() override {
     auto state = functions_.begin_snapshot ? functions_.begin_snapshot(state_.get())
-                                           : std::make_unique<snapshot_stream>(state_writer(), reading_);
+                                           : std::make_unique<snapshot_stream>(state_writer(), &reading_);
     return std::make_unique<snapshot_with_layout>(layout_, std::move(state));
   }
 
@@ -129,7 +139,8 @@ public:
         throw std::runtime_error{*problem};
       first.reset();
     }
-    state_ = functions_.make();
+    if (!functions_.open)
+      state_ = functions_.make();
     const std::function<std::string()> read_state = [&] { return first ? *std::exchange(first, std::nullopt) : read(); };
     encoding::reader::chunk_source chunks{read_state};
     encoding::reader from{std::string_view{}};
@@ -163,12 +174,11 @@ private:
     };
   }
 
-  /// If the replica resumes the command early, the disk is too slow, and the rest of the snapshot moves into memory.
-  void wait_for_snapshot() try {
-    for (context::pause(); reading_; context::pause())
-      reading_->advance();
-  } catch (const std::exception& why) { // This must be fatal, because the command would fail only on this replica.
-    throw std::system_error{std::make_error_code(std::errc::state_not_recoverable), std::string{"snapshot: "} + why.what()};
+  /// `writes` counts within the batch. The seed is replicated state, so its computation must never change.
+  step step_of(const context& at, position last, uint64_t writes) {
+    const uint64_t seed[] = {last.slot, writes, static_cast<uint64_t>(at.now)};
+    return {std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{at.now}}, last, at.version,
+            hash_for_digest({reinterpret_cast<const char*>(seed), sizeof seed}), *this};
   }
 
   const command_entry& entry_of(arguments command) const { return *table_.find(command[0])->entry; }
@@ -176,14 +186,24 @@ private:
   void perform(const command_entry& entry, arguments command, uint16_t version, step* at, reply result) const try {
     if (command.size() > described_->arity_in(version, entry))
       return result.error(wrong_arity_error(entry.name) + "; a new field needs a raised version");
-    write_reply(entry.perform(state_.get(), command, at, {&described_->appended_, version}), result);
+    auto run = [&] { return entry.perform(state_.get(), command, at, {&described_->appended_, version}); };
+    write_reply(functions_.enclose ? enclosed(*at, !entry.is_read, run) : run(), result);
   } catch (const command_error& refusal) {
     result.error(std::string{refused_prefix} + refusal.what());
+  } catch (const second_stack::abandoned&) {
+    throw;
   } catch (...) {
     if (!entry.is_read || !at)
       throw;
     // A read in a slot, as in a transaction, changes no state. A fatal exception would stop all replicas, also in each replay.
     throw std::runtime_error{text_of(std::current_exception())};
+  }
+
+  template <class Run>
+  reply_value enclosed(step& at, bool is_write, const Run& run) const {
+    reply_value value;
+    functions_.enclose(state_.get(), at, is_write, [&] { value = run(); });
+    return value;
   }
 
   position emit(std::string_view content) override {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/library/command_encoding.hpp"
+#include "synod/actors/role/machine_storage.hpp"
 #include "synod/messages/position.hpp"
 
 #include <functional>
@@ -31,8 +32,9 @@ public:
 
   /// Lets the node send heartbeats and votes, while all other commands and reads wait. A long `apply` should call this every few
   /// milliseconds. Never call it in a `catch` block or a destructor. `describe` may run meanwhile. If the replica discards this
-  /// state instead, the function throws an exception that is no `std::exception`, which `apply` must pass on.
-  void pause();
+  /// state instead, the function throws an exception that is no `std::exception`, which `apply` must pass on. A long `query`
+  /// calls it as `synod::step::pause()`. A state machine that may block does not need it.
+  static void pause();
 
   /// Sends a notification to all subscribers of its type. Throws `std::length_error` if its encoding exceeds 1 MiB.
   ///
@@ -113,6 +115,25 @@ concept describes = requires(State& state, status_entries& to) {
   state.describe(to);
 };
 
+template <class State>
+concept opens = requires(State& state, const std::filesystem::path& folder) {
+  { state.open(folder) } -> std::same_as<std::string>;
+};
+template <class State>
+concept commits = requires(State& state, std::string_view mark) {
+  state.commit(mark);
+};
+template <class State>
+concept reports_failure = requires(const State& state) {
+  { state.failure() } -> std::same_as<std::optional<storage_failure>>;
+};
+template <class State>
+concept is_stored = opens<State> && commits<State> && reports_failure<State>;
+template <class State>
+concept encloses = requires(State& state, step& at, const std::function<void()>& command) {
+  state.enclose(at, true, command);
+};
+
 /// Reports optional members of a state that would otherwise be ignored. Fields may have any name.
 template <class State>
 void check_optional_members() {
@@ -127,6 +148,11 @@ void check_optional_members() {
     state.begin_snapshot();
   };
   static_assert(can_begin, "Declare the function as std::unique_ptr<synod::snapshot_source> begin_snapshot().");
+  constexpr bool wants_storage = reports_failure<State> || (opens<State> && commits<State>);
+  constexpr bool has_storage = is_stored<State> && SYNOD_DECLARES(begin_snapshot);
+  static_assert(has_storage || !wants_storage,
+                "A state on disk needs std::string open(const std::filesystem::path&), void commit(std::string_view), "
+                "std::optional<synod::storage_failure> failure() const, and begin_snapshot.");
   constexpr bool wants_status = describes<State> || (SYNOD_DECLARES(describe) && !requires(State & state) { state.describe(); });
   constexpr bool can_describe = describes<const State> || !wants_status;
   static_assert(can_describe, "Declare the function as void describe(synod::status_entries&) const, or rename it.");
@@ -197,6 +223,11 @@ protected:
     void (*restore)(void* state, encoding::reader& from) = nullptr;
     std::unique_ptr<snapshot_source> (*begin_snapshot)(void* state) = nullptr; // may stay null
     void (*describe)(const void* state, status_entries& to) = nullptr;         // may stay null
+    // These three are null for a state in memory.
+    std::string (*open)(void* state, const std::filesystem::path& folder) = nullptr;
+    void (*commit)(void* state, std::string_view mark) = nullptr;
+    std::optional<storage_failure> (*failure)(const void* state) = nullptr;
+    void (*enclose)(void* state, step& at, bool is_write, const std::function<void()>& command) = nullptr; // may stay null
   };
 
   explicit basic_machine(std::string name);
@@ -213,6 +244,7 @@ protected:
   const encoding::type_facts* state_facts_ = nullptr; // null if the state has its own snapshots
   uint16_t newest_version_ = 1;
   size_t kept_notification_bytes_ = 1u << 20;
+  bool may_block_ = false;
   /// \endcond
 
 private:
@@ -243,6 +275,15 @@ private:
 ///     std::unique_ptr<snapshot_source> begin_snapshot();        // optional: lets writes continue
 ///     void describe(status_entries& to) const;                  // optional: status and metrics
 ///
+/// A state on disk defines the first three of these, and the next three, which `machine_storage` describes. Its destructor closes
+/// it, without a commit. `synod::sqlite::database` is such a state.
+///
+///     std::string open(const std::filesystem::path& folder);
+///     void commit(std::string_view mark);
+///     std::optional<storage_failure> failure() const;
+///     // Optional: must call `command`, which runs one `apply` or `query`. It may undo the changes of a command that throws.
+///     void enclose(step& at, bool is_write, const std::function<void()>& command);
+///
 /// A `machine` is an immutable value. Each function returns an extended copy.
 template <class State>
 class machine : public basic_machine {
@@ -271,6 +312,14 @@ public:
       state_.begin_snapshot = [](void* state) -> decltype(of(state).begin_snapshot()) { return of(state).begin_snapshot(); };
     if constexpr (internal::describes<const State>)
       state_.describe = [](const void* state, status_entries& to) { of(state).describe(to); };
+    if constexpr (internal::is_stored<State>) {
+      state_.open = [](void* state, const std::filesystem::path& folder) { return of(state).open(folder); };
+      state_.commit = [](void* state, std::string_view mark) { of(state).commit(mark); };
+      state_.failure = [](const void* state) { return of(state).failure(); };
+      may_block_ = true;
+    }
+    if constexpr (internal::encloses<State>)
+      state_.enclose = [](void* state, step& at, bool is_write, auto& command) { of(state).enclose(at, is_write, command); };
   }
 
   /// Adds a command. Replicas refuse it until the cluster's version is at least `first`. After a release, a command's name and
@@ -315,6 +364,14 @@ public:
   [[nodiscard]] machine version(uint16_t newest) const {
     auto extended = *this;
     extended.newest_version_ = newest;
+    return extended;
+  }
+
+  /// Declares that the functions of the state may wait or run for long. They then run in a thread of their own, so that the node
+  /// keeps voting (`machine_traits::may_block`). A state on disk always may block.
+  [[nodiscard]] machine may_block() const {
+    auto extended = *this;
+    extended.may_block_ = true;
     return extended;
   }
 

@@ -50,4 +50,22 @@ private:
   duration busy_time_{0};
 };
 
+/// Measures one blocking call of a state machine. Replace the object when the call returns.
+class stall_watch {
+public:
+  /// After this time, the node is unready, and its clients use other replicas.
+  static constexpr std::chrono::seconds max_time{10};
+
+  /// Returns `is_stalled`.
+  bool on_tick(bool is_blocked, long_commands::time_point now) {
+    since_ = is_blocked ? std::optional{since_.value_or(now)} : std::nullopt;
+    return is_stalled_ = since_ && now - *since_ >= max_time;
+  }
+  bool is_stalled() const { return is_stalled_; }
+
+private:
+  std::optional<long_commands::time_point> since_;
+  bool is_stalled_ = false;
+};
+
 } // namespace synod

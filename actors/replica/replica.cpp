@@ -22,6 +22,8 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
   execution_->use_clock(clock());
+  if (execution_->state().machine.traits().is_blocking())
+    use_worker();
   execution_->on_failed = [this](const std::string& text) { failure_log_.log({}, text, clock().now()); };
   execution_->on_warning = [this](std::string_view text) {
     auto line = fmt::format("{} slot={}", text, slot_out());
@@ -72,6 +74,7 @@ void replica::on_exit() {
   acceptors_.clear();
   replicas_.clear();
   execution_->abandon();
+  snapshot_service_.stop_chores(fail_state() == caf::exit_reason::user_shutdown);
   loader_.cancel();
   if (started_.pending())
     started_.deliver(caf::make_error(caf::sec::request_receiver_down));
@@ -106,8 +109,9 @@ void replica::on_request(const request& request) {
 void replica::propose() {
   if (!proposes() || !leader_.route(leaders_))
     return; // The requests stay queued.
-  if (execution_->is_paused())
-    return; // Proposals would fill the window, and the leader would then transfer its leadership.
+  if (execution_->is_paused() && !is_blocked())
+    return; // All replicas pause in this command. Proposals would fill the window, and the leader would then transfer its
+            // leadership.
   auto now = clock().now();
   while (auto proposal = next_proposal(now))
     send_proposals({proposal});
@@ -133,6 +137,7 @@ void replica::perform_decided() {
   auto before = slot_out();
   while (decisions_.has(slot_out())) {
     auto now = clock().now();
+    snapshot_service_.run_chores(now);
     if (cannot_perform_now(now))
       break; // The next ack, tick or installed snapshot resumes the loop.
     auto decided = decisions_.at(slot_out());
@@ -291,7 +296,7 @@ void replica::on_operator_request(const char* subject, const message<Schema>& co
 // RepairLog: a comparison makes every replica write a snapshot. The acceptor repeats its request until its log is truncated.
 void replica::on_repair_log(const message<schema::RepairLog>& request) {
   if (slot_out() > request->getAbove()) // This replica may have skipped a comparison that the proposing one counts as done.
-    snapshots_.want(request->getAbove() + 1);
+    snapshot_service_.want_durable(request->getAbove() + 1);
   builder<schema::Compare> compare;
   compare->setAbove(request->getAbove());
   on_operator_request("RepairLog", compare.finish());
@@ -311,7 +316,7 @@ std::optional<std::string_view> replica::cannot_send_requests_now() {
                                        : "no proposing replica is connected";
   if (!leader_.route(leaders_))
     return "no leader is connected";
-  if (execution_->is_paused())
+  if (execution_->is_paused() && !is_blocked())
     return "a long command is being performed";
   if (!log_clock_.has_cluster_time())
     return "the leader has not reported cluster time";
@@ -378,13 +383,29 @@ std::optional<std::string_view> replica::cannot_perform_now(time_point now) cons
     return "an earlier decision is missing";
   if (!execution_->has_state())
     return "this replica needs a snapshot first";
-  if (execution_->is_paused() && snapshot_service_.holds_writes() && snapshots_.delays_writes())
+  if (waits_for_snapshot())
     return "writes wait for a snapshot";
+  if (auto& tasks = execution_->tasks();
+      tasks.is_blocked() || (execution_->is_paused() && tasks.paused() != execution::task::batch))
+    return "the state machine is busy";
   if (clients_.should_pause(now))
     return "a client must acknowledge earlier replies first";
   if (!execution_->can_perform())
     return "other actors run first";
   return std::nullopt;
+}
+
+bool replica::waits_for_snapshot() const {
+  return snapshots_.delays_writes()
+         && (execution_->is_paused() || !execution_->state().machine.traits().snapshots_may_delay_writes);
+}
+
+/// Returns whether this replica waits for something that other replicas need not wait for. It must then keep proposing, and must
+/// let its leader hand over once the window is full. Otherwise one slow query or hung disk would stop the whole cluster.
+bool replica::is_blocked() const {
+  auto& tasks = execution_->tasks();
+  return (execution_->is_paused() && (tasks.has_worker() || tasks.paused() == execution::task::query))
+         || (snapshots_.delays_writes() && !snapshot_service_.holds_writes());
 }
 
 /// Passes the result of `perform`, which started at `now`, to the parts that the paper does not have.
@@ -396,13 +417,10 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
   decisions_.next(decided->getSlot());
   history_.performed(decided, environment_->wall_clock_ms());
   announce_configuration();
-  snapshots_.performed(decided.size_bytes(), execution_->last_batch_work());
+  snapshot_service_.performed(decided.size_bytes(), execution_->last_batch_work());
   comparison_.on_performed(execution_->take_failed_writes());
-  auto mark = decided->getValue().getComparison();
-  if (mark != comparison_schedule::mark::NONE && comparison_.start(mark, snapshots_.slot_in_progress(), now)) {
-    snapshots_.restart_at(slot_out(), now);
-    take_snapshot();
-  }
+  if (auto mark = decided->getValue().getComparison(); mark != comparison_schedule::mark::NONE)
+    start_comparison(mark, now);
   outbox_.add_for_followers(decided, now);
   send_replies();
 }
@@ -429,7 +447,7 @@ void replica::announce_configuration() {
   auto& members = execution_->members();
   read_rounds_.reconfigure(members);
   catch_up_.reconfigure(members);
-  snapshots_.want(members.latest_from()); // Removed nodes may leave once this snapshot is durable.
+  snapshot_service_.want_durable(members.latest_from()); // Removed nodes may leave once this snapshot is durable.
   report_performed();
   snapshot_service_.repeat_report();
   report_durable();

@@ -40,7 +40,8 @@ namespace synod {
 ///     state/            `state`, `slot_out`; performs each command once and in order
 ///     reads/            linearizable reads without a slot (section 4.5): Query, Awaiting, Probe, AskHighest, Highest, Leased
 ///     catch_up/         obtains missed decisions: Learn, Learned, DecideAgain
-///     snapshots/        takes, serves, fetches and loads snapshots (section 4.2): AskSnapshot, SnapshotChunk, Durable
+///     snapshots/        takes, serves, fetches and loads snapshots (section 4.2): AskSnapshot, SnapshotChunk, Durable;
+///                       commits a state on disk
 ///     comparison/       quarantines a replica whose state differs: StateDigest
 ///     notifications/    Subscribe, Notifications
 ///     clients/          flow control for clients and followers
@@ -64,6 +65,7 @@ public:
     std::map<std::string, int64_t> file_options{}; ///< the cluster file's values for `machine_limits::changeable_options`
     bool is_alone = false;                         ///< the cluster has no other replica
     bool awaits_acceptor = false;                  ///< see `cluster::awaits_acceptor`
+    uint64_t cluster_id = 0;
 
     /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.
     decisions::limits decision_limits() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }
@@ -90,6 +92,7 @@ public:
     const synod::decisions& decisions;
     const read_rounds& reads;
     const synod::snapshots& snapshots;
+    const snapshot_service& durability;
     const comparison_service& comparison;
     const synod::clients& clients;
     uint64_t max_unacknowledged_peer_bytes;
@@ -141,8 +144,10 @@ private:
 
   void store_decision(const message<schema::Pvalue>& pvalue);
   std::optional<std::string_view> cannot_perform_now(time_point now) const;
-  /// Returns whether the next slot is decided, but other actors run first.
-  bool waits_for_turn() const { return !execution_->can_perform() && decisions_.has(slot_out()); }
+  /// Returns whether the next slot is decided, but other actors or a paused task run first.
+  bool waits_for_turn() const { return (!execution_->can_perform() || execution_->is_paused()) && decisions_.has(slot_out()); }
+  bool waits_for_snapshot() const;
+  bool is_blocked() const;
   void note_performed(const message<schema::Pvalue>& decided, time_point now);
   void after_performing();
   void announce_configuration();
@@ -203,6 +208,7 @@ private:
 
   // -- comparing states
 
+  void start_comparison(comparison_schedule::mark mark, time_point now);
   void on_state_digest(const message<schema::StateDigest>& report);
   void judge_state();
   void report_digest();
@@ -217,6 +223,9 @@ private:
 
   // -- timers and turns
 
+  void use_worker();
+  bool is_machine_stalled() const { return stall_watch_.is_stalled(); }
+  std::string stall_text() const;
   void on_tick();
   void watch_long_commands(time_point now);
   std::string busy_text() const;
@@ -255,21 +264,27 @@ private:
   read_rounds read_rounds_{execution_->members(), options_.node, options_.waiting_limit_bytes};
   read_service reads_{*environment_, read_rounds_, *execution_, comparison_.digests(), outbox_};
   catch_up catch_up_{execution_->members(), options_.window, options_.node, events_};
+  state_folder folder_{environment_->files(), options_.snapshots.directory, options_.snapshots.origin, options_.cluster_id};
   snapshots snapshots_;
-  snapshot_service snapshot_service_{
-    *environment_, snapshots_, *execution_, comparison_.digests(),
-    snapshot_service::options{options_.node, options_.snapshots.origin, options_.snapshot_chunk_bytes}};
+  snapshot_service snapshot_service_{*environment_, snapshots_, *execution_, comparison_.digests(),
+                                     snapshot_service::options{options_.node, options_.snapshots.origin,
+                                                               options_.snapshot_chunk_bytes, folder_,
+                                                               options_.snapshots.after_bytes}};
   snapshot_fetcher fetcher_{*environment_, snapshots_, *execution_, comparison_.digests(),
                             snapshot_copy::options{options_.snapshots.directory, options_.snapshots.origin,
                                                    options_.snapshot_bytes_per_second, options_.snapshot_chunk_bytes}};
-  state_loader loader_{
-    *environment_, snapshots_, *execution_, {options_.snapshots.origin, options_.fresh_state, options_.is_alone}};
+  state_loader loader_{*environment_,
+                       snapshots_,
+                       *execution_,
+                       {options_.snapshots.origin, options_.fresh_state, options_.is_alone,
+                        snapshot_service_.has_storage() ? std::optional{folder_} : std::nullopt}};
   subscribers subscribers_;
   progress_reports progress_{*environment_, execution_->state(), options_.window, options_.file_options};
 
   performed_history history_;
   latency_histogram perform_times_;
   long_commands long_commands_;
+  stall_watch stall_watch_;
   std::vector<std::string> start_problems_;           // of the snapshot files, until `make_behavior`
   caf::typed_response_promise<caf::ok_atom> started_; // the node waits for the first load
   log_throttle warning_log_{[this](const std::string& line) { environment_->log().warn("replica: {}", line); }};
@@ -277,6 +292,7 @@ private:
   time_point wakes_at_{};                 // when the next wake_atom arrives
   std::optional<time_point> resumes_at_;  // set by `yield`
   std::optional<slot_number> learned_at_; // slot_out when learned values arrived that wait for a turn
+  bool is_install_due_ = false;           // a fetched snapshot waits for a paused task
 };
 
 } // namespace synod

@@ -87,9 +87,9 @@ void replica::on_awaiting(const message<schema::Awaiting>& awaiting) {
   auto client = current_sender();
   if (!client)
     return events_.ignored("Awaiting", "it has no sender");
-  auto is_working = waits_for_turn() || snapshot_service_.holds_writes()
+  auto is_working = waits_for_turn() || snapshot_service_.holds_writes() || is_blocked()
                     || transfer_watch::is_large(transit_bytes(awaiting->getBytes(), clock().now()));
-  reads_.on_awaiting(*awaiting, client, is_working && !is_catching_up(clock().now()));
+  reads_.on_awaiting(*awaiting, client, is_working && !is_catching_up(clock().now()), is_machine_stalled());
   send_replies();
 }
 
@@ -248,14 +248,14 @@ void replica::submit(disk_work work, std::function<void(const caf::error&)> then
 /// Starts a snapshot if one is due, and submits the next disk job.
 void replica::take_snapshot() {
   auto start = clock().now();
-  auto was_holding = snapshot_service_.holds_writes();
+  auto was_holding = snapshot_service_.holds_writes(), was_waiting = waits_for_snapshot();
   // The snapshot of a comparison must start at its slot.
   auto awaits_proposals = proposer_.in_flight() > 0 && (snapshots_.taking() || comparison_schedule_.marked() != slot_out());
   snapshot_service_.update_hold(awaits_proposals, start);
   if (auto work = snapshot_service_.next_write(start))
     submit(std::move(*work), [this](auto& failure) { on_snapshot_written(failure); });
   snapshot_service_.note_stall(clock().now() - start);
-  if (!snapshot_service_.update_hold(awaits_proposals, start) && was_holding)
+  if (!snapshot_service_.update_hold(awaits_proposals, start) && (was_holding || (was_waiting && !waits_for_snapshot())))
     yield(); // The next turn proposes and performs the writes.
   else if (snapshots_.delays_writes())
     step_in_background();
@@ -304,7 +304,7 @@ void replica::send_snapshot_chunks(const caf::strong_actor_ptr& to) {
 
 /// Requests further snapshot chunks and writes the received ones, if the replica can catch up only with a snapshot.
 void replica::fetch_snapshot() {
-  if (loader_.is_loading())
+  if (loader_.is_loading() || is_install_due_)
     return;
   if (auto [source, ask_snapshot] =
         fetcher_.next_request(catch_up_, catch_up_.reachable(replicas_.nodes()), leader_.node(), clock().now());
@@ -315,6 +315,8 @@ void replica::fetch_snapshot() {
 }
 
 void replica::on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk) {
+  if (is_install_due_)
+    return events_.ignored("SnapshotChunk", "a fetched snapshot waits to be loaded");
   auto fresh = !fetcher_.is_downloading();
   fetcher_.on_chunk(chunk);
   fetch_snapshot();
@@ -340,6 +342,14 @@ void replica::on_copied(const caf::error& failure) {
 
 /// Replaces the state by the fetched snapshot, unless that has become useless.
 void replica::install_snapshot() {
+  auto& tasks = execution_->tasks();
+  if (tasks.has_worker()) { // Only the worker may end a snapshot of the old state.
+    snapshots_.give_up(clock().now());
+    snapshot_service_.run_chores(clock().now());
+  }
+  is_install_due_ = tasks.has_worker() ? execution_->is_paused() : tasks.paused() == execution::task::query;
+  if (is_install_due_)
+    return; // `resume_work` tries again.
   auto fetched = fetcher_.take_if_useful();
   if (!fetched)
     return;
@@ -347,6 +357,7 @@ void replica::install_snapshot() {
     comparison_.set_digest({});
     report_digest();
   }
+  snapshot_service_.on_loaded({});
   loader_.install(*fetched, clock().now());
   continue_loading(state_loader::outcome::continues);
 }
@@ -358,6 +369,11 @@ void replica::continue_loading(state_loader::outcome step) {
     catch_up_.reconfigure({}); // Nothing can be learned without members.
     learned_at_.reset();
     submit(loader_.next_job(), [this](auto& failure) { continue_loading(loader_.on_job_done(failure)); });
+  } else if (step == state_loader::outcome::fatal) {
+    return environment_->fatal("replica: " + text_of(loader_.failure()) + "; the next start tries again");
+  } else if (step == state_loader::outcome::needs_snapshot) {
+    if (started_.pending())
+      started_.deliver(caf::ok_atom_v);
   } else if (!loader_.is_starting()) {
     fetcher_.on_unusable(loader_.failure(), clock().now());
   } else if (started_.pending()) {
@@ -372,7 +388,8 @@ void replica::on_loaded() {
   auto now = clock().now();
   if (started_.pending())
     started_.deliver(caf::ok_atom_v);
-  if (!snapshots_.latest()) // An operator ends a quarantine by removing the snapshots.
+  snapshot_service_.on_loaded(loader_.commit());
+  if (!snapshots_.latest() && slot_out() == 1) // An operator ends a quarantine by removing the snapshots and the database.
     comparison_.forget_state();
   else
     fetcher_.on_loaded();
@@ -406,6 +423,18 @@ caf::result<caf::ok_atom> replica::on_await_start() {
 }
 
 // -- comparing states ---------------------------------------------------------
+
+/// Call directly after performing a marked batch.
+void replica::start_comparison(comparison_schedule::mark mark, time_point now) {
+  if (snapshot_service_.has_storage()) // A damaged log waits for this point.
+    snapshot_service_.want_durable(slot_out());
+  if (mark == comparison_schedule::mark::ROUTINE && snapshots_.is_exporting())
+    return events_.ignored("comparison", "an export is in progress", {{"slot_out", slot_out()}});
+  if (!comparison_.start(mark, snapshots_.slot_in_progress(), now))
+    return;
+  snapshots_.restart_at(slot_out(), now);
+  take_snapshot();
+}
 
 void replica::on_state_digest(const message<schema::StateDigest>& report) {
   if (!is_peer_on(report->getNode(), replicas_, current_sender()))
@@ -539,8 +568,10 @@ message<schema::Performed> replica::progress_report() const {
   }
   performed->setBelow(slot_out());
   performed->setMissing(gap().missing());
-  auto is_working = execution_->is_timed() ? execution_->is_in_batch() : execution_->is_paused();
-  performed->setIsPaused(is_working || snapshots_.delays_writes());
+  auto is_working = execution_->is_paused() || (execution_->is_timed() && execution_->is_in_batch());
+  performed->setIsPaused((is_working || snapshots_.delays_writes()) && !is_machine_stalled());
+  performed->setIsBlocked(is_blocked());
+  performed->setIsMachineStalled(is_machine_stalled());
   performed->setAwaitsTransfer(transfers_.excuses_delay(now));
   performed->setIsStalled(proposer_.in_flight() > 0 && !decisions_.has(slot_out())
                           && transfers_.is_stalled(now, options_.times.min_timeout));
@@ -556,6 +587,29 @@ message<schema::Performed> replica::progress_report() const {
 
 // -- timers and turns ---------------------------------------------------------
 
+void replica::use_worker() {
+  auto on_entered = [this](const caf::error&) {
+    execution_->on_worker_entered();
+    if (is_machine_stalled()) {
+      environment_->log().info("replica: the state machine has returned; this node serves clients again");
+      progress_.repeat(progress_reports::news::progress);
+    }
+    stall_watch_ = {};
+    yield();
+  };
+  auto notify = [self = address(), on_entered] { disk::completion{caf::actor_cast<caf::actor>(self), on_entered}.notify({}); };
+  execution_->use_worker(environment_->make_worker(notify), [this](auto& text) { folder_.record_damage(text); });
+}
+
+std::string replica::stall_text() const {
+  auto task = execution_->tasks().paused();
+  return fmt::format("has not returned from {} for more than {} s",
+                     task == execution::task::batch   ? "a command"
+                     : task == execution::task::query ? "a query"
+                                                      : "a commit, a snapshot or its description",
+                     stall_watch::max_time.count());
+}
+
 void replica::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
   auto now = clock().now();
@@ -563,7 +617,7 @@ void replica::on_tick() {
   warning_log_.flush(now);
   loader_.on_tick();
   watch_long_commands(now);
-  comparison_schedule_.set_snapshot_bytes(snapshots_.latest_bytes());
+  comparison_schedule_.set_snapshot_bytes(snapshot_service_.state_bytes());
   send_acks(*this, acks_, options_.node);
   if (!resumes_at_)
     execution_->begin_turn(); // Light work never needs to yield.
@@ -580,7 +634,7 @@ void replica::on_tick() {
   requests_.forget_unknown();
   for (auto& idle : outbox_.forget_idle())
     demonitor(idle->address());
-  if (execution_->is_in_batch())
+  if (execution_->is_in_batch() || execution_->is_paused())
     progress_.repeat(progress_reports::news::progress); // A pause may have started or ended.
   progress_.note_leader(leader_.is_alive(now));
   report_performed(); // The leader needs the new slot_out before it can decide the next range again.
@@ -594,14 +648,18 @@ void replica::on_tick() {
 
 void replica::watch_long_commands(time_point now) {
   auto was_busy = long_commands_.is_busy();
-  auto is_in_command = execution_->is_paused() && !snapshots_.delays_writes();
-  long_commands_.on_tick(is_in_command ? std::optional{execution_->commands_performed()} : std::nullopt, now);
+  auto& tasks = execution_->tasks();
+  auto is_in_command = execution_->is_paused() && tasks.paused() != execution::task::chore && !snapshots_.delays_writes();
+  long_commands_.on_tick(is_in_command ? std::optional{execution_->commands_performed() + tasks.started()} : std::nullopt, now);
   if (long_commands_.is_busy() && !was_busy)
     warning_log_.log("busy", fmt::format("{}; slot={}", busy_text(), slot_out()), now);
+  if (auto was_stalled = stall_watch_.is_stalled(); stall_watch_.on_tick(tasks.is_blocked(), now) && !was_stalled)
+    environment_->log().warn("replica: the state machine {}; this node is unready until it returns; slot={}", stall_text(),
+                             slot_out());
 }
 
 std::string replica::busy_text() const {
-  auto& activity = execution_->activity();
+  auto& activity = execution_->tasks().activity();
   return fmt::format("long commands have made all others wait for {} s{}", long_commands_.busy_time().count(),
                      activity.empty() ? "" : ", most recently " + activity);
 }
@@ -637,7 +695,7 @@ void replica::schedule_expiry() {
 
 /// Continues after the other actors and the sockets have had their turn. A plain message could be handled before those.
 void replica::yield(std::chrono::nanoseconds pause) {
-  if (resumes_at_)
+  if (resumes_at_ || execution_->tasks().is_blocked()) // The worker reports when its call has returned.
     return;
   resumes_at_ = clock().now() + pause;
   delayed_send(this, pause, wake_atom_v);
@@ -654,6 +712,9 @@ void replica::resume_work() {
     return yield(std::chrono::nanoseconds{std::min(work, max_work) / 16});
   }
   execution_->begin_turn();
+  execution_->resume_query_or_chore();
+  if (is_install_due_)
+    install_snapshot();
   serve_reads();
   reads_.answer_all_held();
   send_replies();
@@ -668,8 +729,9 @@ void replica::resume_work() {
 }
 
 void replica::step_in_background() {
-  auto is_in_command = execution_->is_paused() && !snapshots_.delays_writes();
-  if (!resumes_at_ && !is_in_command && execution_->background_step())
+  auto is_in_use =
+    snapshots_.delays_writes() ? !execution_->state().machine.traits().snapshots_may_delay_writes : execution_->is_paused();
+  if (!resumes_at_ && !is_in_use && execution_->background_step())
     yield();
 }
 

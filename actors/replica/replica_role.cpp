@@ -21,7 +21,11 @@ replica::options replica_options(const role_context& context) {
           context.self.node,
           own.bytes("peer-limit"),
           own.bytes("waiting-limit"),
-          {context.environment->data_directory() / "replica", {config.name, config.state_machine}, own.bytes("snapshot-after")},
+          {.directory = context.environment->data_directory() / "replica",
+           .origin = {config.name, config.state_machine},
+           .after_bytes = own.bytes("snapshot-after"),
+           .are_exports = context.environment->make_state_machine()->traits().storage != nullptr,
+           .reserve_bytes = config.options_of("acceptor").bytes("disk-reserve")},
           own.bytes("snapshot-rate"),
           own.bytes("snapshot-chunk"),
           // A weak pointer avoids a cycle: the environment owns the replica, which owns this function.
@@ -34,7 +38,8 @@ replica::options replica_options(const role_context& context) {
           config.options_of("leader").duration("lease"),
           std::move(file_options),
           config.members().latest().replicas().size() == 1,
-          config.awaits_acceptor};
+          config.awaits_acceptor,
+          config.id};
 }
 
 caf::expected<replica::recovered> recover_replica(environment& here, const replica::options& options) {
@@ -42,12 +47,16 @@ caf::expected<replica::recovered> recover_replica(environment& here, const repli
   auto found = find_snapshots(here.files(), directory, options.snapshots.origin);
   if (!found)
     return found.error();
+  auto has_database = has_entry(here.files(), directory, state_folder::name);
+  if (has_database && !options.snapshots.are_exports)
+    return invalid_input((directory / state_folder::name).string()
+                         + ": is a database, but this program's state machine lives in memory; use the program that wrote it");
   auto stored = read_comparison(here.files(), directory);
   if (!stored && stored.error() != caf::sec::invalid_argument)
     return stored.error();
   if (!stored)
     here.log().error("replica: {}; run synod-ctl compare-states", text_of(stored.error()));
-  else if (stored->is_quarantined() && !found->kept.empty())
+  else if (stored->is_quarantined() && (has_database || !found->kept.empty()))
     here.log().error("replica: is quarantined and serves no clients, because its state differs from that of a majority; the "
                      "runbook has the repair");
   return replica::recovered{std::move(*found), stored ? std::move(*stored) : state_comparison{}};
@@ -69,10 +78,15 @@ void verify_snapshots(const stored_context& stored) {
                                                + std::to_string(found->slot_out)}
                         : finding{"replica", text_of(found.error()), true});
   }
+  auto has_database = std::ranges::count(*names, state_folder::name) > 0;
+  if (has_database && std::ranges::count(*names, state_folder::damage_file) > 0)
+    stored.report({"replica", "the database is damaged; the next start fetches the state of another replica", true});
+  else if (has_database)
+    stored.report({"replica", "the database in the folder 'state' was not checked; synod-ctl compare-states reads all of it"});
   if (auto comparison = read_comparison(stored.files, directory); !comparison)
     stored.report({"replica", text_of(comparison.error()), true});
   else if (comparison->is_quarantined()
-           && std::any_of(names->begin(), names->end(), [](auto& name) { return snapshot_slot(name).has_value(); }))
+           && (has_database || std::ranges::any_of(*names, [](auto& name) { return snapshot_slot(name).has_value(); })))
     stored.report({"replica",
                    "is quarantined: its state before slot " + std::to_string(comparison->own().slot_out)
                      + " differed from that of a majority",

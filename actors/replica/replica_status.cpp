@@ -1,31 +1,10 @@
 // Part of class replica: its status.
 #include "synod/actors/replica/replica.hpp"
-#include "synod/actors/role/error_text.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>
 
 namespace synod {
-
-namespace {
-
-/// An exception must not stop the replica, because one scraper would then stop all replicas.
-status_entries entries_of(const machine_handle& machine) {
-  status_entries all;
-  std::optional<std::string> failure;
-  try {
-    machine->describe(all);
-  } catch (...) {
-    failure = text_of(std::current_exception());
-  }
-  all.problem("store-full", machine.is_full(),
-              "the state machine of this node is full, so commands that add data fail; delete data or raise its limit");
-  if (failure)
-    all.problem("role-silent", true, "the state machine of this node cannot describe itself: " + *failure);
-  return all;
-}
-
-} // namespace
 
 message<schema::RoleStatus> replica::status() const {
   status_entries all;
@@ -62,7 +41,9 @@ message<schema::RoleStatus> replica::status() const {
                          "not shrink",
                          gap().missing()))
     .problem("replica-busy", long_commands_.is_busy(),
-             "at the replica of this node, " + busy_text() + "; stop the clients that send them");
+             "at the replica of this node, " + busy_text() + "; stop the clients that send them")
+    .problem("machine-stalled", is_machine_stalled(),
+             "the state machine of this node " + stall_text() + "; check its disk, and restart the node if this lasts");
   all.flag("refuses writes", leader_.refuses_writes(clock().now()), "Whether too many acceptors have full disks")
     .gauge("sessions", execution_->sessions().size(), "Open sessions in the whole cluster")
     .gauge("sessions limit", session_table::limit, "Limit for open sessions")
@@ -86,8 +67,8 @@ message<schema::RoleStatus> replica::status() const {
   builder<schema::RoleStatus> built{2 * status_bytes};
   auto facts = built->initReplica();
   facts.setSlotOut(slot_out());
-  facts.setDurableBelow(snapshots_.durable_below());
-  facts.setLatestSnapshot(snapshots_.latest() ? snapshots_.latest()->slot_out : 0);
+  facts.setDurableBelow(snapshot_service_.points().older);
+  facts.setLatestSnapshot(snapshot_service_.restart_slot());
   facts.setIsLoading(is_loading());
   facts.setSnapshotBytes(snapshots_.bytes());
   facts.setCommandsPerformed(performed);
@@ -95,15 +76,20 @@ message<schema::RoleStatus> replica::status() const {
   in_use.write(facts.initVersion());
   newest.write(facts.initNewestVersion());
   comparison_.describe(all, facts.getComparison(), snapshots_.slot_in_progress());
-  progress_.memory().describe(state.machine.memory(), snapshots_.latest_bytes(), all, facts);
+  progress_.memory().describe(state.machine.memory(), snapshot_service_.has_storage() ? 0 : snapshots_.latest_bytes(), all,
+                              facts);
   all.write("replica", *built);
-  entries_of(execution_->state().machine).write("state machine", built->initMachine());
+  snapshot_service_.machine_description()
+    .problem("store-full", state.machine.is_full(),
+             "the state machine of this node is full, so commands that add data fail; delete data or raise its limit")
+    .write("state machine", built->initMachine());
   return built.finish();
 }
 
 replica::parts_view replica::parts() const {
   auto peer_bytes = std::max(replicas_.max_unacknowledged_bytes(), leaders_.max_unacknowledged_bytes());
-  return {options_, requests_, proposer_, decisions_, read_rounds_, snapshots_, comparison_, clients_, peer_bytes};
+  return {options_,   requests_,         proposer_,   decisions_, read_rounds_,
+          snapshots_, snapshot_service_, comparison_, clients_,   peer_bytes};
 }
 
 } // namespace synod

@@ -12,8 +12,10 @@ synod_sources(synod
   progress.cpp
   reply.cpp
   second_stack.cpp
+  snapshot_stream.cpp
   state_machine.cpp
   step_observer.cpp
+  worker.cpp
 )
 synod_cold_sources(setup synod
   cluster.cpp
@@ -34,6 +36,7 @@ synod_headers(synod
   log_throttle.hpp
   loop_activity.hpp
   machine_context.hpp
+  machine_storage.hpp
   machine_traits.hpp
   machine_wrapper.hpp
   never_destroyed.hpp
@@ -45,6 +48,7 @@ synod_headers(synod
   remote_actors.hpp
   reply.hpp
   simulator_hooks.hpp
+  snapshot_sink.hpp
   snapshot_source.hpp
   sockets.hpp
   state_machine.hpp

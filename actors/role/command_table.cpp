@@ -31,6 +31,9 @@ std::optional<std::string> check_commands(const machine_traits& machine) {
   auto versions = machine.supported_versions();
   if (versions.oldest == 0 || versions.oldest > versions.newest)
     return "the state machine's versions must satisfy 1 <= oldest <= newest";
+  auto is_called_by_loop = machine.transactions || machine.expiry || machine.work || machine.limits || machine.preview;
+  if (machine.is_blocking() && (is_called_by_loop || machine.snapshots_may_delay_writes))
+    return "a state machine that may block can have no optional interface except storage, and no snapshots_may_delay_writes";
   std::set<std::string_view> names;
   auto problem_of = [&](std::string_view name, const command_spec& command) -> const char* {
     if (name.empty() || name.size() > command_table<>::max_name_bytes)

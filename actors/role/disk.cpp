@@ -9,6 +9,11 @@
 
 namespace synod {
 
+bool has_entry(disk& files, const std::filesystem::path& directory, std::string_view name) {
+  auto names = files.list(directory);
+  return names && std::ranges::count(*names, name) > 0;
+}
+
 caf::error disk_full_error(std::string text) {
   return caf::make_error(caf::sec::runtime_error, std::move(text), static_cast<int32_t>(ENOSPC));
 }
@@ -37,6 +42,16 @@ caf::error disk::file::appended(caf::error outcome) {
 void disk::completion::notify(caf::error failure) const {
   if (role)
     caf::anon_send(role, io_completed{then, std::move(failure)});
+}
+
+uint64_t disk::used_bytes(const std::filesystem::path& folder) {
+  uint64_t sum = 0;
+  if (auto names = list(folder))
+    for (auto& name : *names) {
+      auto opened = open(folder / name);
+      sum += opened ? (*opened)->size() : used_bytes(folder / name);
+    }
+  return sum;
 }
 
 void disk::append(records batch, completion done) {

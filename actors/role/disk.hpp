@@ -85,6 +85,8 @@ public:
   virtual caf::error sync_directory(const std::filesystem::path& directory) = 0;
   /// Returns the available space on the directory's file system, or 0 if no further file can be created there.
   virtual caf::expected<uint64_t> free_bytes(const std::filesystem::path& directory) = 0;
+  /// Returns the total size of the files in a folder and its subfolders. Leaves out those that cannot be examined.
+  virtual uint64_t used_bytes(const std::filesystem::path& folder);
 
   /// Selects the thread that runs submitted work. Each lane runs its work in the order of submission.
   enum class lane : uint8_t {
@@ -109,6 +111,9 @@ public:
   /// Appends records in order with the other work of `lane::durable`. An implementation may use asynchronous I/O for this.
   virtual void append(records batch, completion done);
 };
+
+/// Returns whether a readable directory contains a file or folder of that name. Blocks.
+bool has_entry(disk& files, const std::filesystem::path& directory, std::string_view name);
 
 /// Returns the error for a full disk or an exceeded quota. The disk is healthy, so the caller may create the file again later.
 caf::error disk_full_error(std::string text);

@@ -25,6 +25,7 @@ class logger;
 namespace synod {
 
 class user_table;
+class worker;
 
 /// The resources that the operating system process has used. All fields are 0 in the simulator.
 struct process_usage {
@@ -98,6 +99,10 @@ public:
 
   /// Creates an empty state machine of the type that the cluster file selects.
   virtual std::unique_ptr<state_machine> make_state_machine() = 0;
+
+  /// Creates the worker for a state machine that may block; by default, a thread. `on_entered` runs in that thread, when a paused
+  /// task can be resumed. Throws `std::system_error` if no thread is available.
+  virtual std::unique_ptr<worker> make_worker(std::function<void()> on_entered);
 
   virtual spdlog::logger& log() = 0;
   /// Returns whether roles should report events; by default, whether the log level is debug. Each `event_reporter` asks once.

@@ -37,8 +37,9 @@ struct machine_context {
   /// `user=anna`, because the replica appends `slot=N`. After 64 lines in five seconds, the replica only counts them.
   void warn(std::string_view text) const;
 
-  /// Lets the node's other actors run, and then returns. A long `apply` or `end_transaction` should call this every few
-  /// milliseconds, or it causes an election. Never call it in a `catch` block or a destructor. Elsewhere it does nothing.
+  /// Lets the node's other actors run, and then returns. A long `apply`, `end_transaction` or `query` should call this every few
+  /// milliseconds, or it causes an election. Never call it in a `catch` block or a destructor. Elsewhere it does nothing, and so
+  /// in a state machine that may block.
   ///
   /// All other commands and queries wait. Meanwhile, the replica calls only `describe`, `work`, `next_deadline`, and the
   /// functions of `machine_limits` and of an existing `snapshot_source`. If the replica discards this state instead, `pause`

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/machine_context.hpp"
+#include "synod/actors/role/machine_storage.hpp"
 #include "synod/actors/role/state_preview.hpp"
 #include "synod/messages/operations.hpp"
 #include "synod/messages/versions.hpp"
@@ -146,14 +147,20 @@ struct machine_traits {
   /// Each argument whose size is a multiple of 8 also starts at such an address, as a Cap'n Proto message must. The replica
   /// copies arguments to achieve that.
   bool needs_aligned_arguments = true;
-  bool snapshots_may_delay_writes = false; ///< `snapshot_source::delays_writes` can be true
+  /// While `snapshot_source::delays_writes` is true, only `apply` must wait, and does so itself. Otherwise whole batches wait.
+  bool snapshots_may_delay_writes = false;
+  /// Calls may wait, for example for a disk. They then run in a thread of their own, while the node keeps voting and proposing.
+  /// This costs two wake-ups for each batch. Excludes `snapshots_may_delay_writes`, and all interfaces below except `storage`.
+  bool may_block = false;
 
+  machine_storage* storage = nullptr; ///< implies `may_block`
   machine_transactions* transactions = nullptr;
   machine_expiry* expiry = nullptr;
   machine_work* work = nullptr;
   machine_limits* limits = nullptr;
   const state_preview* preview = nullptr;
 
+  bool is_blocking() const { return may_block || storage; }
   /// Returns `versions`, or else the range from 1 to the highest `command_spec::since`.
   version_range supported_versions() const;
 };

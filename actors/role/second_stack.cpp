@@ -21,8 +21,6 @@ namespace {
 
 constinit thread_local second_stack* running_stack = nullptr;
 
-struct task_abandoned {};
-
 } // namespace
 
 /// Switches between the two stacks. All members describe the stack that does not run.
@@ -123,7 +121,7 @@ void second_stack::pause(std::string_view activity) {
   self->is_paused_ = true;
   self->contexts_->swap();
   if (self->is_abandoned_)
-    throw task_abandoned{};
+    throw abandoned{};
 }
 
 } // namespace synod

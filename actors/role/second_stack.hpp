@@ -16,6 +16,9 @@ class second_stack {
 public:
   static constexpr size_t stack_bytes = 8u << 20; ///< as for a thread
 
+  /// Unwinds a task. It is no `std::exception`, so that a task does not take it for its own error.
+  struct abandoned {};
+
   /// Throws `std::bad_alloc`.
   second_stack();
   ~second_stack();
@@ -27,7 +30,7 @@ public:
   bool is_paused() const { return is_paused_; }
   /// Returns the argument of the latest `pause`.
   const std::string& activity() const { return activity_; }
-  /// Unwinds the paused task, if there is one: its `pause` throws an exception that is no `std::exception`.
+  /// Unwinds the paused task, if there is one: its `pause` throws `abandoned`.
   void abandon();
 
   /// Returns from the `start` or `resume` that runs the caller. Does nothing outside of a task.

@@ -45,6 +45,10 @@ std::vector<Hook*>& all() {
 
 inline constinit bool counts_marks = false;
 
+/// True while one of the simulated hosts opens its database. The database should then change each order that is unspecified, so
+/// that a command which relies on it makes the replicas differ.
+inline constinit bool varies_order = false;
+
 template <literal Name>
 inline constinit mark mark_of{Name.text};
 

@@ -25,8 +25,9 @@ public:
   /// Returns the memory used to preserve data that has changed since the snapshot started. The replica abandons the snapshot if
   /// this grows too large.
   virtual size_t held_bytes() const { return 0; }
-  /// Returns whether this source still reads the live state, so that `apply` must wait in `machine_context::pause`.
-  /// `machine_work::background_step` also runs during that pause. Requires `machine_traits::snapshots_may_delay_writes`.
+  /// Returns whether this source still reads the live state, so that batches must wait. With
+  /// `machine_traits::snapshots_may_delay_writes`, only `apply` waits, in `machine_context::pause`, and
+  /// `machine_work::background_step` also runs during that pause.
   virtual bool delays_writes() const { return false; }
   /// Returns a hash of the whole state, after `next` has reached the end. Replicas compare these hashes, so equal states must
   /// give equal results, whatever the order and the sizes of the chunks were. Compute it in `next`, with `hash_for_digest`.

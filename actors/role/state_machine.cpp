@@ -1,44 +1,13 @@
 #include "synod/actors/role/state_machine.hpp"
 
-#include "synod/actors/role/second_stack.hpp"
+#include "synod/actors/role/snapshot_stream.hpp"
 
 #include <xxhash.h>
 
 #include <algorithm>
-#include <deque>
 #include <stdexcept>
-#include <utility>
 
 namespace synod {
-
-namespace {
-
-/// The default `snapshot_source`: holds a complete snapshot in memory.
-class buffered_snapshot : public snapshot_source {
-public:
-  explicit buffered_snapshot(const state_machine& machine) {
-    XXH3_64bits_reset(hash_.get());
-    machine.snapshot([this](chunk bytes) { chunks_.emplace_back(bytes); });
-  }
-
-  output next() override {
-    if (chunks_.empty())
-      return end{};
-    current_ = std::move(chunks_.front());
-    chunks_.pop_front();
-    XXH3_64bits_update(hash_.get(), current_.data(), current_.size());
-    return current_;
-  }
-
-  uint64_t digest() const override { return XXH3_64bits_digest(hash_.get()); }
-
-private:
-  std::deque<std::string> chunks_;
-  std::string current_;
-  std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> hash_{XXH3_createState(), XXH3_freeState}; // ignores chunk boundaries
-};
-
-} // namespace
 
 uint64_t hash_for_digest(std::string_view bytes, uint64_t seed) {
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
@@ -52,7 +21,10 @@ version_range machine_traits::supported_versions() const {
 }
 
 std::unique_ptr<snapshot_source> state_machine::begin_snapshot() {
-  return std::make_unique<buffered_snapshot>(*this);
+  auto stream = std::make_unique<snapshot_stream>([this](snapshot_sink& to) { snapshot([&](auto chunk) { to.write(chunk); }); });
+  while (stream->delays_writes() && stream->has_space()) // Commands for a small state then never wait for the disk.
+    stream->advance();
+  return stream;
 }
 
 void machine_context::warn(std::string_view text) const {

@@ -45,14 +45,16 @@ public:
   /// remains, a second call gets no empty chunks. Runs in another thread, before the state machine is used.
   virtual void restore(const chunk_reader& read, uint16_t version) = 0;
 
-  /// Starts a snapshot of the current state. At most one `snapshot_source` exists at a time. The default copies the whole output
-  /// of `snapshot` into memory, and commands wait meanwhile. Override it if the state is large.
+  /// Starts a snapshot of the current state. At most one `snapshot_source` exists at a time. The default calls `snapshot`,
+  /// and pauses it between chunks. Queries run in these pauses, but commands wait until all except the last 4 MiB are on disk.
+  /// Override it if the state is large.
   virtual std::unique_ptr<snapshot_source> begin_snapshot();
 
   /// Called before each batch. May change the state, for example if data has expired or the version has risen. Must not throw.
   virtual void begin_batch(context& /*at*/) {}
 
-  /// Adds figures and problems to the status of the replica. They need not be equal on all replicas.
+  /// Adds figures and problems to the status of the replica. They need not be equal on all replicas. If the state machine
+  /// may block, the replica calls this once a second, and reports the latest result.
   virtual void describe(status_entries& /*to*/) const {}
 };
 

@@ -19,7 +19,7 @@ using clock = std::chrono::steady_clock;
 constexpr seconds retry_interval{2};
 constexpr seconds read_limit{15};      // for a majority to answer
 constexpr seconds silence_limit{30};   // between two valid replies
-constexpr seconds snapshot_limit{600}; // until the first snapshot chunk arrives
+constexpr seconds snapshot_limit{600}; // until the first snapshot chunk arrives, or an export advances
 constexpr milliseconds poll_interval{200};
 constexpr uint64_t max_window_bytes = 4u << 20;
 
@@ -78,6 +78,7 @@ private:
     auto started = clock::now();
     auto progressed = started; // the last valid reply, with or without bytes
     auto should_ask = true;
+    uint64_t prepared_bytes = 0;
     while (!transfer.complete()) {
       if (options_.is_cancelled())
         return {"the backup was cancelled", true};
@@ -101,7 +102,10 @@ private:
           break;
         case download::outcome::not_ready:
           progressed = clock::now();
-          options_.on_wait("waiting for a snapshot of slot " + std::to_string(transfer.slot_out()));
+          if (std::exchange(prepared_bytes, got->getFileBytes()) != got->getFileBytes())
+            started = progressed;
+          options_.on_wait(got->getIsPreparing() ? fmt::format("exporting the database: {} MiB", prepared_bytes >> 20)
+                                                 : fmt::format("waiting for a snapshot of slot {}", transfer.slot_out()));
           pause(poll_interval);
           break;
         case download::outcome::ignored:

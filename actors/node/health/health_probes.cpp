@@ -250,6 +250,8 @@ std::string health_probes::why_no_reads(const configuration& members, time_point
   auto report = replica->report ? *replica->report : schema::Performed::Reader{};
   if (report.getQuarantined())
     return "quarantined: the state of the replica differs from that of a majority";
+  if (report.getIsMachineStalled())
+    return "stalled: a call of the state machine does not return";
   if (report.getIsBehind() || (!is_usable(*replica, members, now) && report.getMissing() > 0))
     return fmt::format("lagging: the replica lacks {} slots", report.getMissing());
   return is_usable(*replica, members, now) ? "" : "no recent read: the replica has not completed a read round";

@@ -116,7 +116,10 @@ private:
   bool is_recent(const std::optional<time_point>& sent, time_point now) const { return sent && now - *sent < lifetime_; }
   static bool is_quarantined(const replica_state& replica) { return replica.report && replica.report->getQuarantined(); }
   static bool is_loading(const replica_state& replica) { return replica.report && replica.report->getIsLoading(); }
-  static bool is_out_of_service(const replica_state& replica) { return is_quarantined(replica) || is_loading(replica); }
+  static bool is_stalled(const replica_state& replica) { return replica.report && replica.report->getIsMachineStalled(); }
+  static bool is_out_of_service(const replica_state& replica) {
+    return is_quarantined(replica) || is_loading(replica) || is_stalled(replica);
+  }
   bool is_usable(const replica_state& replica, const configuration& members, time_point now) const;
   bool serves(const replica_state& replica, time_point now) const;
   bool is_cut_off(const configuration& members, time_point now) const;

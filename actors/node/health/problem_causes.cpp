@@ -21,6 +21,8 @@ bool explains(const cluster_problem& cause, const cluster_problem& effect) {
     return has_code(effect, {"replacing", "replica-behind", "disk-full"}) && effect.node == cause.node;
   if (cause.code == "replica-loading")
     return has_code(effect, {"no-leader", "truncation-waits", "awaiting-snapshots"});
+  if (cause.code == "machine-stalled")
+    return has_code(effect, {"replica-behind", "replica-busy", "not-performed"}) && concerns(effect, cause.node);
   if (cause.code == "replica-busy")
     return has_code(effect, {"replica-behind", "not-performed"});
   if (effect.code == "truncation-waits" && cause.code == "awaiting-snapshots")

@@ -19,10 +19,12 @@ caf::error cannot_restore(const fs::path& path, const std::string& what) {
   return caf::make_error(caf::sec::invalid_argument, path.string() + ": " + what);
 }
 
-/// Stands in for a user's state machine, which synod-ctl does not know.
+/// Stands in for a user's state machine that synod-ctl does not know, or that would need a folder.
 class unknown_machine : public state_machine {
 public:
-  machine_traits traits() override { return {.versions = version_range{1, UINT16_MAX}}; }
+  explicit unknown_machine(version_range versions) : versions_{versions} {}
+
+  machine_traits traits() override { return {.versions = versions_}; }
   void apply(arguments, reply, context&) override {}
   void query(arguments, reply, const context&) const override {}
   void snapshot(const chunk_writer&) const override {}
@@ -30,7 +32,18 @@ public:
     while (!read().empty()) {
     }
   }
+
+private:
+  version_range versions_;
 };
+
+machine_handle machine_to_check_with(const restore_tools& tools, const cluster& config) {
+  auto* known = tools.known.machine(config.state_machine);
+  if (!known)
+    return std::make_unique<unknown_machine>(version_range{1, UINT16_MAX});
+  machine_handle made = known->make(config.machine_options, tools.random());
+  return made.traits().storage ? std::make_unique<unknown_machine>(made.traits().supported_versions()) : std::move(made);
+}
 
 /// Returns whether a node has started in the directory, but has never found a cluster.
 bool has_only_waited(disk& files, const fs::path& directory) {
@@ -44,7 +57,8 @@ caf::error check_empty(disk& files, const fs::path& directory) {
     return names.error();
   if (has_only_waited(files, directory))
     std::erase(*names, data_directory::identity_file);
-  auto other = std::find_if(names->begin(), names->end(), [](auto& name) { return name != "lost+found"; });
+  auto other =
+    std::find_if(names->begin(), names->end(), [](auto& name) { return name != "lost+found" && name != restore_scratch_folder; });
   if (other != names->end())
     return cannot_restore(directory,
                           "is not empty (found '" + *other
@@ -80,9 +94,8 @@ caf::error check_target(disk& files, const fs::path& directory) {
 }
 
 replicated_state state_before_restore(const restore_tools& tools, const cluster& config) {
-  auto* machine = tools.known.machine(config.state_machine);
   auto& options = config.options_of("replica");
-  return {machine ? machine->make(config.machine_options, tools.random()) : std::make_unique<unknown_machine>(),
+  return {machine_to_check_with(tools, config),
           session_table{options.duration("session-lifetime").count()},
           0,
           1,

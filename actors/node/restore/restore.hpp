@@ -21,6 +21,9 @@ struct restore_tools {
   std::function<caf::error(const std::filesystem::path&)> lock = [](const std::filesystem::path&) { return caf::error{}; };
 };
 
+/// The folder for temporary files in the new data directory. A node ignores it, like any unfinished file.
+inline constexpr const char* restore_scratch_folder = "restore.new";
+
 // All functions below that use the disk block.
 
 /// Creates the data directory of a new cluster that starts with this backup (see `restored_cluster`). Returns the backup's
@@ -36,7 +39,8 @@ cluster restored_cluster(const restore_tools& tools, const cluster& file);
 /// found a cluster.
 caf::error check_target(disk& files, const std::filesystem::path& directory);
 
-/// Returns the state before slot 1. If the registry lacks the state machine, the state's machine discards what it restores.
+/// Returns the state before slot 1. If the registry lacks the state machine, or that lives on disk, the state's machine discards
+/// what it restores.
 replicated_state state_before_restore(const restore_tools& tools, const cluster& config);
 /// Reads a whole snapshot into such a state. Returns an error if the snapshot is unusable.
 caf::expected<replicated_state> read_state(const restore_tools& tools, const std::filesystem::path& snapshot,

@@ -1,10 +1,12 @@
 #include "synod/actors/node/restore/survivors.hpp"
 
 #include "synod/actors/node/restore/restored_log.hpp"
+#include "synod/actors/node/restore/surviving_databases.hpp"
 #include "synod/actors/node/restore/surviving_nodes.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
+#include "synod/actors/replica/snapshots/state_folder.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
 #include "synod/messages/operations.hpp"
@@ -56,21 +58,21 @@ std::string text_of_operation(const operation& failed) {
 /// The steps of one restore.
 class survivor_restore {
 public:
-  survivor_restore(const restore_tools& tools, const cluster& file, const survivor_options& options)
+  survivor_restore(const restore_tools& tools, const cluster& file, const survivor_options& options, const fs::path& target)
     : tools_{tools},
       file_{with_first_values(tools.files, file, options)},
       options_{options},
       slots_{tools.files},
+      databases_{tools, file_, target},
       state_{state_before_restore(tools, file_)} {}
 
   caf::error read() {
     auto failure = read_nodes();
     if (!failure)
       failure = read_logs();
-    if (failure)
-      return failure;
-    read_snapshot();
-    return select_commands();
+    if (!failure)
+      failure = read_snapshot();
+    return failure ? failure : select_commands();
   }
 
   const survivor_report& report() const { return report_; }
@@ -94,7 +96,7 @@ public:
     auto decided = [&](const restore_context::append& append) {
       return write_restored_log(slots_, pieces_, log, append, tools_.progress_of("writing the accepted slots"));
     };
-    if (auto failure = restore_data_directory(tools_, directory, config, {report_.snapshot, first, decided}))
+    if (auto failure = restore_data_directory(tools_, directory, config, {snapshot_, first, decided}))
       return failure;
     return config;
   }
@@ -136,41 +138,81 @@ private:
     return caf::none;
   }
 
-  /// Selects the latest usable snapshot that lacks the effects of the failed slots. Those of quarantined replicas are the last
+  /// A snapshot file or a database.
+  struct stored_state {
+    bool is_trusted; // its replica was not quarantined
+    slot_number slot_out;
+    fs::path path;
+    const surviving_node* database_of = nullptr;
+  };
+
+  caf::error find_states(const surviving_node& node, std::vector<stored_state>& all) {
+    auto directory = node.directory / "replica";
+    auto names = tools_.files.list(directory);
+    if (!names)
+      return caf::none;
+    auto comparison = read_comparison(tools_.files, directory);
+    if (!comparison)
+      report_.warnings.push_back(text_of(comparison.error()) + "; the replica may have been quarantined");
+    auto is_trusted = !comparison || !comparison->is_quarantined();
+    for (auto& name : *names)
+      if (auto slot = snapshot_slot(name))
+        all.push_back({is_trusted, *slot, directory / name});
+    if (std::ranges::count(*names, state_folder::name) == 0)
+      return caf::none;
+    if (!databases_.can_open())
+      return invalid_input(fmt::format("{}: is a database, which only the state machine '{}' can read; run restore with a "
+                                       "program that passes this state machine to synod::run_control",
+                                       (directory / state_folder::name).string(), file_.state_machine));
+    if (auto slot = databases_.slot_out(node); !slot)
+      report_.warnings.push_back(text_of(slot.error()));
+    else if (*slot > 1)
+      all.push_back({is_trusted, *slot, directory / state_folder::name, &node});
+    return caf::none;
+  }
+
+  /// Selects the latest usable state that lacks the effects of the failed slots. Those of quarantined replicas are the last
   /// choice.
-  void read_snapshot() {
-    std::vector<std::tuple<bool, slot_number, fs::path>> all;
+  caf::error read_snapshot() {
+    std::vector<stored_state> all;
     for (auto& node : nodes_)
-      if (auto names = tools_.files.list(node.directory / "replica")) {
-        auto comparison = read_comparison(tools_.files, node.directory / "replica");
-        if (!comparison)
-          report_.warnings.push_back(text_of(comparison.error()) + "; the replica may have been quarantined");
-        for (auto& name : *names)
-          if (auto slot = snapshot_slot(name)) {
-            slots_.note_decided_below(*slot);
-            all.emplace_back(!comparison || !comparison->is_quarantined(), *slot, node.directory / "replica" / name);
-          }
-      }
-    std::sort(all.begin(), all.end(), std::greater<>{});
-    for (auto& [is_trusted, slot, path] : all) {
-      if (!options_.failed_slots.empty() && slot > *options_.failed_slots.begin()) {
+      if (auto failure = find_states(node, all))
+        return failure;
+    for (auto& found : all)
+      slots_.note_decided_below(found.slot_out);
+    std::ranges::sort(all, std::greater{}, [](auto& found) { return std::tie(found.is_trusted, found.slot_out, found.path); });
+    auto has_later_database = false;
+    for (auto& found : all)
+      if (!options_.failed_slots.empty() && found.slot_out > *options_.failed_slots.begin()) {
         has_later_snapshot_ = true;
-        continue;
+        has_later_database |= found.database_of != nullptr;
+      } else if (use(found)) {
+        return caf::none;
       }
-      auto state = read_state(tools_, path, file_);
-      if (!state) {
-        report_.warnings.push_back(text_of(state.error()));
-        continue;
-      }
-      if (!is_trusted)
-        report_.warnings.push_back(path.string()
-                                   + ": is from a quarantined replica, and no other snapshot is usable: the new "
-                                     "cluster starts with a state that differs from that of the old cluster's majority");
-      state_ = std::move(*state);
-      state_.machine = {};
-      report_.snapshot = path;
-      return;
+    if (!has_later_database)
+      return caf::none;
+    return runtime_failure(fmt::format("--fail-slot: it is too late for slot {}: the database has committed it; restore a backup "
+                                       "from before that slot",
+                                       *options_.failed_slots.begin()));
+  }
+
+  /// Returns false after a warning if the state is unusable.
+  bool use(const stored_state& found) {
+    auto file = found.database_of ? databases_.export_snapshot(*found.database_of) : found.path;
+    auto state = file ? read_state(tools_, *file, file_) : file.error();
+    if (!state) {
+      report_.warnings.push_back(text_of(state.error()));
+      return false;
     }
+    if (!found.is_trusted)
+      report_.warnings.push_back(found.path.string()
+                                 + ": is from a quarantined replica, and no other snapshot is usable: the new "
+                                   "cluster starts with a state that differs from that of the old cluster's majority");
+    state_ = std::move(*state);
+    state_.machine = {};
+    report_.snapshot = found.path;
+    snapshot_ = *file;
+    return true;
   }
 
   caf::error select_commands() {
@@ -244,6 +286,8 @@ private:
   const survivor_options& options_;
   std::vector<surviving_node> nodes_;
   surviving_slots slots_;
+  surviving_databases databases_;
+  fs::path snapshot_;
   replicated_state state_;          // of the snapshot
   bool has_later_snapshot_ = false; // with the effects of a failed slot
   std::vector<surviving_commands::piece> pieces_;
@@ -257,7 +301,7 @@ caf::expected<cluster> restore_survivors(const restore_tools& tools, const clust
                                          const std::function<void(const survivor_report&)>& on_report) {
   if (auto problem = check_target(tools.files, directory))
     return problem;
-  survivor_restore restore{tools, file, options};
+  survivor_restore restore{tools, file, options, directory};
   if (auto failure = restore.read())
     return failure;
   on_report(restore.report());

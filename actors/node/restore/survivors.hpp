@@ -16,7 +16,7 @@ struct survivor_options {
 
 /// The contents of the surviving directories, and what the new cluster will do with them.
 struct survivor_report {
-  std::filesystem::path snapshot; ///< empty if there is none
+  std::filesystem::path snapshot; ///< a file or a database; empty if there is none
   slot_number slot_out = 1;       ///< of the snapshot
   uint64_t accepted = 0;          ///< slots from `slot_out` on that have a pvalue
   slot_number end = 1;            ///< after the last of them

@@ -107,6 +107,16 @@ caf::expected<uint64_t> local_disk::free_bytes(const fs::path& directory) {
   return uint64_t{found.f_bavail} * found.f_frsize;
 }
 
+/// Opens no file, because closing it again would release the locks that a database in this process has on it.
+uint64_t local_disk::used_bytes(const fs::path& folder) {
+  uint64_t sum = 0;
+  std::error_code failure, unknown_size;
+  for (fs::recursive_directory_iterator i{folder, failure}, end; !failure && i != end; i.increment(failure))
+    if (auto bytes = i->file_size(unknown_size); !unknown_size)
+      sum += bytes;
+  return sum;
+}
+
 // -- threads ------------------------------------------------------------------
 
 local_disk::local_disk(loop_scheduler* loop) : loop_{loop} {

@@ -38,6 +38,8 @@ size_t held_reads::bytes_of(const message<schema::Query>& query) {
 
 void held_reads::add(pending_read read) {
   if (read.stream) {
+    if (current_ != read.stream && streams_.contains(*read.stream)) // The turn has ended while the read was paused.
+      std::erase(served_streams_, *read.stream);
     current_ = read.stream;
     return streams_[*current_].push_front(std::move(read));
   }

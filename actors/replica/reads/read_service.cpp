@@ -38,9 +38,12 @@ bool read_service::on_query(const message<schema::Query>& query, const caf::stro
   return false;
 }
 
-void read_service::on_awaiting(schema::Awaiting::Reader awaiting, const caf::strong_actor_ptr& client, bool is_performing) {
+void read_service::on_awaiting(schema::Awaiting::Reader awaiting, const caf::strong_actor_ptr& client, bool is_performing,
+                               bool is_stalled) {
   rounds_.drop_before(client, awaiting.getNumber(), awaiting.getFirst());
-  auto is_reading = !execution_.can_read() && rounds_.holds(client);
+  auto is_answering = client.get() == answering_; // If this client left, its slow query would block the next replica too.
+  is_performing = is_answering || (is_performing && !is_stalled);
+  auto is_reading = !execution_.can_read() && rounds_.holds(client) && !is_stalled;
   if (!(is_performing || is_reading) || comparison_.is_quarantined())
     return;
   builder<schema::Busy> reply;
@@ -100,20 +103,27 @@ std::pair<message<schema::AskHighest>, node_set> read_service::next_round(const 
 }
 
 void read_service::answer_ready(std::optional<int64_t> present, time_point now) {
-  // A user's reads have no limit on their work. Held reads are served in turns, so that no client waits for all of another one.
-  auto may_take = [this] { return execution_.can_read() || execution_.is_timed(); };
-  if (!may_take())
+  if (answering_ || !may_take()) // Later reads of the same client must not overtake a paused one.
     return;
   auto until = fresh_until(present, now);
+  execution_.can_read() ? execution_.start_queries([this, until] { take_ready(until); }) : take_ready(until);
+  if (until < now && execution_.can_read() && rounds_.has_ready(execution_.slot_out())) {
+    mark_rare<"replica: a read waits for log time">();
+    events_.delayed("Query", present ? "log time must pass a deadline first" : "no leader has reported cluster time");
+  }
+}
+
+/// A user's reads have no limit on their work. Held reads are served in turns, so that no client waits for all of another one.
+bool read_service::may_take() const {
+  return execution_.can_read() || execution_.is_timed();
+}
+
+void read_service::take_ready(time_point until) {
   for (std::optional<pending_read> next; may_take() && (next = rounds_.take(execution_.slot_out(), until));)
     if (rounds_.holds(next->from) || !execution_.can_read())
       hold(std::move(*next));
     else
       answer(std::move(*next));
-  if (until < now && execution_.can_read() && rounds_.has_ready(execution_.slot_out())) {
-    mark_rare<"replica: a read waits for log time">();
-    events_.delayed("Query", present ? "log time must pass a deadline first" : "no leader has reported cluster time");
-  }
 }
 
 /// Returns the latest start of a query that the state may answer. The result is never stored, because cluster time may be wrong
@@ -136,7 +146,9 @@ void read_service::answer(pending_read query) {
     return rounds_.done(query);
   }
   query_sink sink{outbox_, query};
+  answering_ = query.from.get();
   query.first = execution_.answer(*query.content, query.first, sink);
+  answering_ = nullptr;
   if (query.first < query.content->getOperations().getCount())
     hold(std::move(query));
   else
@@ -152,6 +164,19 @@ void read_service::hold(pending_read query) {
 }
 
 void read_service::answer_held(const caf::strong_actor_ptr& client) {
+  if (execution_.can_read() && rounds_.holds(client))
+    execution_.start_queries([this, client] { take_held(client); });
+}
+
+void read_service::answer_all_held() {
+  if (auto clients = rounds_.holding(); execution_.can_read() && !clients.empty())
+    execution_.start_queries([this, all = std::move(clients)] {
+      for (auto& client : all)
+        take_held(client);
+    });
+}
+
+void read_service::take_held(const caf::strong_actor_ptr& client) {
   while (execution_.can_read() && outbox_.can_answer_queries(client)) {
     auto next = rounds_.take_held(client);
     if (!next)
@@ -159,11 +184,6 @@ void read_service::answer_held(const caf::strong_actor_ptr& client) {
     answer(std::move(*next));
   }
   rounds_.end_turn(client);
-}
-
-void read_service::answer_all_held() {
-  for (auto& client : rounds_.holding())
-    answer_held(client);
 }
 
 void read_service::describe(status_entries& to) const {

@@ -32,8 +32,10 @@ public:
   /// Returns true if the query waits for a round, or false if it is refused or ignored.
   bool on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client);
   /// Drops the reads that the client no longer awaits, and replies if the replica is busy. `is_performing` means that decided
-  /// commands wait for their turn, or that large values are in transit.
-  void on_awaiting(schema::Awaiting::Reader awaiting, const caf::strong_actor_ptr& client, bool is_performing);
+  /// commands wait for their turn, or that large values are in transit. If the state machine `is_stalled`, all clients
+  /// except that of the running query should leave.
+  void on_awaiting(schema::Awaiting::Reader awaiting, const caf::strong_actor_ptr& client, bool is_performing,
+                   bool is_stalled = false);
   void on_highest(const message<schema::Highest>& highest, time_point now);
   void on_leased(const message<schema::Leased>& lease);
 
@@ -51,6 +53,9 @@ public:
 private:
   time_point fresh_until(std::optional<int64_t> present, time_point now) const;
   void refuse(uint64_t number, const caf::strong_actor_ptr& client, std::string_view reason);
+  bool may_take() const;
+  void take_ready(time_point until);
+  void take_held(const caf::strong_actor_ptr& client);
   void answer(pending_read query);
   void hold(pending_read query);
   void report_lease_expiry();
@@ -61,7 +66,8 @@ private:
   const state_comparison& comparison_;
   client_outbox& outbox_;
   read_rounds& rounds_;
-  std::chrono::nanoseconds lease_until_{0}; // for events only; 0 without a lease
+  const caf::actor_control_block* answering_ = nullptr; // the client whose query runs or is paused
+  std::chrono::nanoseconds lease_until_{0};             // for events only; 0 without a lease
 };
 
 } // namespace synod

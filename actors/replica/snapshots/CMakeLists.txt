@@ -1,9 +1,11 @@
 synod_sources(synod
+  machine_chores.cpp
   snapshot_copy.cpp
   snapshot_fetcher.cpp
   snapshot_file.cpp
   snapshot_service.cpp
   snapshot_serving.cpp
   snapshots.cpp
+  state_folder.cpp
   state_loader.cpp
 )

@@ -18,7 +18,7 @@ void snapshot_copy::reset_download() {
   if (file_)
     dropped_.push_back(std::exchange(file_, {}));
   info_ = {};
-  written_ = received_ = 0;
+  written_ = received_ = prepared_bytes_ = 0;
   end_offset_ = 1;
   unwritten_ = std::vector<std::byte>{};
   useless_reminders_ = 0;
@@ -74,6 +74,15 @@ std::optional<std::string_view> snapshot_copy::on_chunk(schema::SnapshotChunk::R
     return "no chunk is expected from this replica";
   if ((working_ || (in_progress() && received_ == info_.bytes)) && chunk.getToken() != info_.token)
     return "a disk job uses the current download";
+  if (chunk.getIsPreparing()) {
+    if (in_progress())
+      reset_download();
+    auto has_advanced = std::exchange(prepared_bytes_, chunk.getFileBytes()) != chunk.getFileBytes();
+    useless_reminders_ = has_advanced ? 0 : useless_reminders_ + 1;
+    if (has_advanced)
+      missing_.reset();
+    return "the replica is exporting its database, and will be asked again";
+  }
   if (chunk.getToken() == 0) {
     next_source();
     return "the replica offers no snapshot, so the next one will be asked";

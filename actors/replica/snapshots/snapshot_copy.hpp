@@ -15,7 +15,8 @@ namespace synod {
 /// `bytes_per_second`. The caller sends the requests and runs the disk jobs.
 ///
 /// The next replica becomes the source if the current one is unreachable, has a stuck disk, has no snapshot, or sends a damaged
-/// one. A slow source is kept. The replica on the active leader's node is the busiest, so it is asked last.
+/// one. A slow source is kept, and so is one whose export advances. The replica on the active leader's node is the busiest, so it
+/// is asked last.
 ///
 /// A chunk is accepted only at the expected offset and with a correct checksum. The timer only repeats the last request, as a
 /// reminder. If its answer or a later chunk reveals a loss, a new stream starts at the missing chunk.
@@ -50,6 +51,8 @@ public:
   slot_number slot_out() const { return in_progress() ? info_.slot_out : 0; }
   uint64_t fetched_bytes() const { return received_; }
   uint64_t bytes() const { return info_.bytes; }
+  /// Returns the progress of the export that the source is writing.
+  uint64_t prepared_bytes() const { return prepared_bytes_; }
 
   struct chunk_request {
     node_id replica;
@@ -135,7 +138,8 @@ private:
   uint32_t useless_reminders_ = 0; // since the last chunk: the source was unreachable, or waited for its disk
   time_point next_request_{};
   uint32_t stream_ = 0;
-  snapshot_info info_; // the token is 0 before the first chunk
+  snapshot_info info_;          // the token is 0 before the first chunk
+  uint64_t prepared_bytes_ = 0; // of the source's export
   uint64_t written_ = 0;
   uint64_t received_ = 0;
   uint64_t end_offset_ = 1; // the source may send the chunks that start below this offset

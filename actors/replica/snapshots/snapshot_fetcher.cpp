@@ -103,6 +103,7 @@ snapshot_fetcher::needed_log snapshot_fetcher::on_progress(slot_gap gap) {
 void snapshot_fetcher::describe(status_entries& to) const {
   to.gauge("snapshot bytes fetched", in_bytes(copy_.fetched_bytes()), "Received part of the snapshot that is being fetched")
     .gauge("snapshot bytes to fetch", in_bytes(copy_.bytes()), "Size of the snapshot that is being fetched")
+    .gauge("snapshot bytes prepared", in_bytes(copy_.prepared_bytes()), "Progress of the export for which this replica waits")
     .gauge("repeated snapshot installs", copy_.repeated_installs(), "Snapshots that were fetched without catching up")
     .problem("no-space-for-snapshot", copy_.lacks_space(),
              "the disk of this node has no space for the snapshot that its replica needs; enlarge the disk, or move the folder "

@@ -132,6 +132,11 @@ public:
     if (into_)
       restore_machine();
     has_stopped_at_empty_chunk_ = into_ && is_chunk_empty_;
+    return read_rest();
+  }
+
+  /// Reads up to the end, without calling the state machine.
+  caf::error read_rest() {
     while (!failure_ && !ended_) // The state machine need not read past its last chunk.
       if (!next_chunk().empty() && into_)
         failure_ = records_.wrong("the state machine did not read all of its data");
@@ -295,10 +300,9 @@ void write_identity(schema::SnapshotHead::Builder head, const snapshot_origin& o
 namespace {
 
 caf::error append(unfinished_file& to, snapshot_info& what, record_number sequence, record_kind kind, const block_ptr& content) {
-  auto header = header_of(sequence, 0, kind, content, what.token);
+  const snapshot_record record{header_of(sequence, 0, kind, content, what.token), content};
   what.bytes += record_bytes(content);
-  std::array<std::span<const std::byte>, 2> parts{std::as_bytes(std::span{&header, 1}), std::as_bytes(content->words())};
-  return to.append(parts);
+  return to.append(record.parts());
 }
 
 /// Copies the records after the header. Checksums are recomputed, because they depend on the token.
@@ -346,12 +350,18 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, co
 
 // -- serializing the state ----------------------------------------------------
 
-state_snapshot::state_snapshot(replicated_state& state, const snapshot_origin& origin, log_token token)
+state_snapshot::state_snapshot(replicated_state& state, const snapshot_origin& origin, log_token token,
+                               std::unique_ptr<snapshot_source> chunks)
+  : state_snapshot{state, origin, token, chunks ? std::move(chunks) : state.machine->begin_snapshot(),
+                   [view = std::make_shared<session_table::snapshot_view>(state.sessions)] { return view->next(); }} {}
+
+state_snapshot::state_snapshot(const replicated_state& state, const snapshot_origin& origin, log_token token,
+                               std::unique_ptr<snapshot_source> chunks, session_reader sessions)
   : slot_out_{state.slot_out},
     token_{token},
     format_{uint64_t{snapshot_format_version} << 32 | state.machine.traits().snapshot_format},
-    machine_{state.machine->begin_snapshot()},
-    sessions_{std::make_unique<session_table::snapshot_view>(state.sessions)},
+    machine_{std::move(chunks)},
+    next_session_{std::move(sessions)},
     notifications_{state.notifications.kept()},
     others_digest_{state.notifications.digest() + state.singletons.digest()} {
   write_identity(*head_, origin, {slot_out_, token_}, state.members);
@@ -403,7 +413,7 @@ std::vector<snapshot_record> state_snapshot::next_sessions() {
   std::vector<std::pair<uint64_t, session_table::session>> batch;
   size_t bytes = 0;
   while (batch.size() < max_sessions_per_record && bytes < full_sessions_bytes) {
-    auto next = sessions_->next();
+    auto next = next_session_();
     if (!next)
       break;
     bytes += next->second.results_bytes;
@@ -468,6 +478,71 @@ std::vector<snapshot_record> state_snapshot::end() {
   builder<schema::SnapshotEnd> body;
   body->setSessions(sessions_written_);
   return {record(record_kind::snapshot_end, body)};
+}
+
+// -- marks --------------------------------------------------------------------
+
+namespace {
+
+class no_chunks final : public snapshot_source {
+public:
+  output next() override { return end{}; }
+  uint64_t digest() const override { return 0; }
+};
+
+class mark_as_file final : public disk::file {
+public:
+  explicit mark_as_file(std::string_view mark) : bytes_{std::as_bytes(std::span{mark})} {}
+
+  size_t size() const override { return bytes_.size(); }
+  caf::error write(size_t, std::span<const std::span<const std::byte>>) override { return caf::sec::runtime_error; }
+  caf::error sync() override { return caf::none; }
+  caf::error read(size_t offset, std::span<std::byte> into) const override {
+    if (offset > size() || into.size() > size() - offset)
+      return runtime_failure("the mark is too short");
+    std::ranges::copy(bytes_.subspan(offset, into.size()), into.begin());
+    return caf::none;
+  }
+
+private:
+  std::span<const std::byte> bytes_;
+};
+
+} // namespace
+
+// The sessions cannot change meanwhile, and their only view may belong to an export.
+std::string make_mark(const replicated_state& state, const mark_description& of) {
+  auto& sessions = state.sessions.all();
+  auto next_session = [&, next = sessions.begin()]() mutable -> state_snapshot::session_reader::result_type {
+    return next == sessions.end() ? std::nullopt : std::optional{*next++};
+  };
+  state_snapshot source{state, of.origin, state.slot_out, std::make_unique<no_chunks>(), next_session};
+  auto fields = source.head_->initMark();
+  fields.setClusterId(of.cluster_id);
+  fields.setOlderPoint(of.points.older);
+  fields.setNewerPoint(of.points.newer);
+  fields.setBytesSincePoint(of.points.bytes_since);
+  std::string mark;
+  for (auto records = source.next(); !records.empty(); records = source.next())
+    for (auto& record : records)
+      for (auto part : record.parts())
+        mark.append(reinterpret_cast<const char*>(part.data()), part.size());
+  return mark;
+}
+
+caf::expected<mark_description> read_mark(std::string_view mark, const fs::path& folder, replicated_state* into) {
+  const mark_as_file file{mark};
+  snapshot_reader records{folder.string() + ": its mark", file};
+  if (auto found = records.begin({}, into); !found)
+    return found.error();
+  if (auto failure = snapshot_loader{records, into, false}.read_rest())
+    return failure;
+  auto& head = records.head();
+  auto fields = head.getMark();
+  return mark_description{{head.getCluster().cStr(), head.getStateMachine().cStr()},
+                          fields.getClusterId(),
+                          head.getSlotOut(),
+                          {fields.getOlderPoint(), fields.getNewerPoint(), fields.getBytesSincePoint()}};
 }
 
 } // namespace synod

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/comparison/state_comparison.hpp"
+#include "synod/actors/replica/snapshots/commit_schedule.hpp"
 #include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/internal/record.hpp"
 #include "synod/actors/role/progress.hpp"
@@ -68,17 +69,38 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const std::filesystem::p
                                            const snapshot_origin& origin, const configurations& members, slot_number slot_out,
                                            log_token token, const progress& on_progress = {});
 
+/// The contents of a mark, apart from the replicated state. A *mark* is a snapshot without the chunks of the state machine, which
+/// a database stores with each commit (`machine_storage`).
+struct mark_description {
+  snapshot_origin origin;
+  uint64_t cluster_id = 0;
+  slot_number slot_out = 1;
+  retention_points points{};
+};
+
+/// Returns the mark for `state`. `of.slot_out` is ignored. Only reads the state, and never calls its state machine.
+std::string make_mark(const replicated_state& state, const mark_description& of);
+/// Validates a mark, and loads it into the fresh state `into` unless that is null. The errors are those of `restore_snapshot`,
+/// and name `folder`.
+caf::expected<mark_description> read_mark(std::string_view mark, const std::filesystem::path& folder, replicated_state* into);
+
 /// A record to be written.
 struct snapshot_record {
   record_header header;
   block_ptr content;
+
+  std::array<std::span<const std::byte>, 2> parts() const {
+    return {std::as_bytes(std::span{&header, 1}), std::as_bytes(content->words())};
+  }
 };
 
 /// Serializes the replicated state as it was at construction, step by step, while commands continue to change it. Use it only on
 /// the thread that performs commands. The state must outlive this object and must not move.
 class state_snapshot {
 public:
-  state_snapshot(replicated_state& state, const snapshot_origin& origin, log_token token);
+  /// Without `chunks`, starts a snapshot of the state machine.
+  state_snapshot(replicated_state& state, const snapshot_origin& origin, log_token token,
+                 std::unique_ptr<snapshot_source> chunks = nullptr);
 
   /// Returns the next records, about `snapshot_chunk_bytes` in total, or none at the end.
   std::vector<snapshot_record> next();
@@ -93,6 +115,14 @@ public:
   state_digest digest() const { return {slot_out_, format_, machine_->digest() + sessions_digest_ + others_digest_}; }
 
 private:
+  friend std::string make_mark(const replicated_state&, const mark_description&);
+
+  /// Returns the next session with its id, or `nullopt` at the end.
+  using session_reader = std::function<std::optional<std::pair<uint64_t, session_table::session>>()>;
+
+  state_snapshot(const replicated_state& state, const snapshot_origin& origin, log_token token,
+                 std::unique_ptr<snapshot_source> chunks, session_reader sessions);
+
   template <class S>
   snapshot_record record(record_kind kind, builder<S>& content);
   std::vector<snapshot_record> next_sessions();
@@ -108,7 +138,7 @@ private:
   uint64_t format_;
   builder<schema::SnapshotHead> head_;
   std::unique_ptr<snapshot_source> machine_;
-  std::unique_ptr<session_table::snapshot_view> sessions_;
+  session_reader next_session_;
   std::deque<notification_log::part> notifications_;
   uint64_t others_digest_; // of the notifications and singletons
   part next_ = part::head;

@@ -21,7 +21,27 @@ snapshot_service::snapshot_service(environment& host, snapshots& local, executio
     here_{settings.node},
     origin_{settings.origin},
     local_{local},
-    serving_{host.files(), here_, settings.chunk_bytes} {}
+    serving_{host.files(), here_, settings.chunk_bytes},
+    chores_{state, settings.folder, settings.after_bytes} {}
+
+// -- durable slots ------------------------------------------------------------
+
+void snapshot_service::performed(uint64_t bytes, uint64_t work) {
+  has_storage() ? chores_.performed(bytes, work) : local_.performed(bytes, work);
+}
+
+void snapshot_service::want_durable(slot_number slot_out) {
+  has_storage() ? chores_.want_point(slot_out) : local_.want(slot_out);
+}
+
+retention_points snapshot_service::points() const {
+  return has_storage() ? chores_.latest_commit().points
+                       : retention_points{local_.durable_below(), std::max<slot_number>(1, restart_slot())};
+}
+
+slot_number snapshot_service::restart_slot() const {
+  return has_storage() ? chores_.latest_commit().slot_out : local_.latest() ? local_.latest()->slot_out : 0;
+}
 
 // -- taking -------------------------------------------------------------------
 
@@ -37,16 +57,16 @@ bool snapshot_service::update_hold(bool has_proposals, time_point now) {
 }
 
 std::optional<disk_work> snapshot_service::next_write(time_point now) {
-  if (comparison_.is_quarantined())
+  if (comparison_.is_quarantined()) {
+    chores_.run(now); // Without commits, the open transaction would grow forever.
     return std::nullopt;
+  }
   if (execution_.has_state()) // An old file may be the only usable one.
     local_.expire_pins(now);
   mark_rare<"replica: a snapshot is due within a batch">(execution_.is_in_batch() && is_due(now));
-  if (is_due(now) && !hold_.is_draining() && !execution_.is_in_batch()) {
-    local_.begin(execution_.begin_snapshot<state_snapshot>(origin_, std::max<uint64_t>(1, host_.random())));
-    events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested",
-                    {{"slot_out", execution_.slot_out()}});
-  }
+  if (is_due(now) && !hold_.is_draining() && !execution_.is_in_batch() && !execution_.is_paused())
+    begin_snapshot(now);
+  chores_.run(now);
   if (local_.exceeds_memory_limit()) {
     host_.log().warn("replica: snapshot aborted: the state changes faster than the disk writes; retrying with "
                      "more memory: held_bytes={}",
@@ -54,7 +74,19 @@ std::optional<disk_work> snapshot_service::next_write(time_point now) {
     mark_rare<"replica: aborts a snapshot that holds too much memory">();
     local_.give_up_for_memory(now);
   }
-  return local_.next_work();
+  auto work = local_.next_work(chores_.has_output());
+  chores_.run(now); // The state machine produces the next chunk while the disk writes this one.
+  return work;
+}
+
+void snapshot_service::begin_snapshot(time_point now) {
+  auto token = std::max<uint64_t>(1, host_.random());
+  local_.begin(execution_.begin_snapshot<state_snapshot>(origin_, token, chores_.begin_snapshot()), state_bytes(), now);
+  events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested",
+                  {{"slot_out", execution_.slot_out()}});
+  if (local_.is_exporting())
+    host_.log().info("replica: exporting its database for another replica or a backup: slot_out={} database_bytes={}",
+                     execution_.slot_out(), state_bytes());
 }
 
 void snapshot_service::note_stall(time_point::duration length) {
@@ -65,31 +97,34 @@ void snapshot_service::note_stall(time_point::duration length) {
 }
 
 std::optional<state_digest> snapshot_service::on_written(const caf::error& failure, time_point now) {
-  auto taken_before = local_.taken();
+  auto digests_before = local_.digests();
   if (auto problem = local_.done(failure, now))
     host_.log().error("replica: {}", text_of(problem));
-  if (local_.taken() == taken_before)
+  if (local_.digests() == digests_before)
     return std::nullopt;
-  events_.changed("done with its snapshot", "the file is synced", {{"durable_below", local_.durable_below()}});
+  events_.changed("done with its snapshot", "the file is synced", {{"durable_below", points().older}});
   return local_.last_digest();
 }
 
 message<schema::Durable> snapshot_service::take_report(snapshot_fetcher::needed_log needed, time_point now) {
   // A wrong state must not count as a copy of the log.
-  auto below = comparison_.is_quarantined() ? 1 : local_.durable_below();
-  if (reported_ == std::pair{below, needed.snapshot} && now < next_report_)
+  auto counted = comparison_.is_quarantined() ? retention_points{} : points();
+  auto exported = comparison_.is_quarantined() ? 0 : local_.first_export();
+  if (reported_ == std::array{counted.older, needed.snapshot, exported} && now < next_report_)
     return {};
   next_report_ = now + durable_interval;
-  reported_ = {below, needed.snapshot};
+  reported_ = {counted.older, needed.snapshot, exported};
   builder<schema::Durable> durable;
   durable->setNode(here_);
   if (execution_.has_state())
     write(execution_.members(), durable->initConfigurations());
-  if (auto* latest = local_.latest(); latest && !comparison_.is_quarantined())
-    durable->setLatest(latest->slot_out);
-  durable->setBelow(below);
-  durable->setKeepFrom(needed.keep_from);
-  durable->setCannotSnapshot(local_.has_failed() || comparison_.is_quarantined());
+  if (restart_slot() != 0 && !comparison_.is_quarantined())
+    durable->setLatest(counted.newer);
+  durable->setBelow(counted.older);
+  // An export is useless without the log after it, and its receiver may wait for minutes before it learns the slot.
+  durable->setKeepFrom(exported != 0 && (needed.keep_from == 0 || exported < needed.keep_from) ? exported : needed.keep_from);
+  durable->setCannotSnapshot((local_.has_failed() && !has_storage()) || comparison_.is_quarantined());
+  durable->setDatabaseBytes(chores_.latest_commit().folder_bytes);
   return durable.finish();
 }
 
@@ -102,8 +137,11 @@ message<schema::SnapshotChunk> snapshot_service::on_ask(const message<schema::As
     return serving_.empty_reply();
   }
   auto* latest = local_.latest();
-  if (execution_.slot_out() > request->getAbove() && (!latest || latest->slot_out <= request->getAbove()))
+  auto needs_new = execution_.slot_out() > request->getAbove() && (!latest || latest->slot_out <= request->getAbove());
+  if (needs_new)
     local_.want(request->getAbove() + 1); // No snapshot is recent enough, so take one for the next request.
+  if (needs_new && has_storage() && !local_.waits_to_retry(now)) // After a refusal, the next replica would export too.
+    return serving_.preparing_reply(local_.bytes_in_progress());
   auto answer = serving_.on_ask(from, *request, local_, now);
   if (answer && answer->getToken() == 0)
     events_.refused("AskSnapshot", serving_.refusal_reason(), {{"above", request->getAbove()}, {"offset", request->getOffset()}});
@@ -122,7 +160,8 @@ message<schema::SnapshotChunk> snapshot_service::on_read(const caf::strong_actor
 }
 
 void snapshot_service::describe(status_entries& to) const {
-  to.gauge("durable below", local_.durable_below(), "All lower slots are in two snapshots")
+  chores_.describe(to);
+  to.gauge("durable below", points().older, "All lower slots are in two snapshots, or before a database's two retention points")
     .counter("snapshots taken", local_.taken(), "Completed snapshots")
     .counter("snapshots damaged", local_.damaged(), "Snapshots that were unusable at the start or during a transfer")
     .counter("snapshots aborted", local_.aborted_for_memory(), "Snapshots that retained too much memory")

@@ -1,6 +1,7 @@
 // Takes and serves the snapshots of a replica.
 #pragma once
 
+#include "synod/actors/replica/snapshots/machine_chores.hpp"
 #include "synod/actors/replica/snapshots/snapshot_fetcher.hpp"
 #include "synod/actors/replica/snapshots/snapshot_serving.hpp"
 #include "synod/actors/replica/snapshots/write_hold.hpp"
@@ -8,13 +9,13 @@
 
 namespace synod {
 
-/// Connects `snapshots`, `snapshot_serving` and `write_hold` with the replicated state, and builds their messages:
-/// SnapshotChunk and Durable. The caller submits the returned disk jobs, and reports their results.
+/// Connects `snapshots`, `snapshot_serving`, `write_hold` and `machine_chores` with the replicated state, and builds their
+/// messages: SnapshotChunk and Durable. The caller submits the returned disk jobs, and reports their results.
 ///
 /// A quarantined replica neither takes nor serves snapshots. Its files stay as they are, because the operator may find
 /// that this replica was the correct one.
 ///
-/// Bounds: those of the three classes.
+/// Bounds: those of the four classes.
 class snapshot_service {
 public:
   using time_point = backoff::time_point;
@@ -23,11 +24,31 @@ public:
     node_id node;
     snapshot_origin origin;
     size_t chunk_bytes;
+    std::optional<state_folder> folder{}; ///< required for a state on disk
+    uint64_t after_bytes = 0;             ///< see `commit_schedule`
   };
 
   /// The environment and the three parts must outlive this object.
   snapshot_service(environment& host, snapshots& local, execution& state, const state_comparison& comparison,
                    const options& settings);
+
+  /// Counts a performed value towards the next snapshot or commit.
+  void performed(uint64_t bytes, uint64_t work);
+  /// Requests a snapshot or a retention point at `slot_out` or later.
+  void want_durable(slot_number slot_out);
+  /// Returns the slots of the two latest snapshots, or the retention points of a database.
+  retention_points points() const;
+  /// Returns the slot_out from which a restart would continue, or 0 if nothing is stored.
+  slot_number restart_slot() const;
+  /// Returns the size of the latest snapshot, or of the database.
+  uint64_t state_bytes() const { return has_storage() ? chores_.latest_commit().folder_bytes : local_.latest_bytes(); }
+  bool has_storage() const { return chores_.has_storage(); }
+
+  /// See `machine_chores` for these four functions.
+  void run_chores(time_point now) { chores_.run(now); }
+  void stop_chores(bool should_commit) { chores_.stop(should_commit); }
+  void on_loaded(const stored_commit& commit) { chores_.on_loaded(commit); }
+  status_entries machine_description() const { return chores_.description(); }
 
   /// Updates the `write_hold`, and returns `holds_writes()`. `has_proposals`: this replica has proposals in flight.
   bool update_hold(bool has_proposals, time_point now);
@@ -58,6 +79,7 @@ public:
 
 private:
   bool is_due(time_point now) const;
+  void begin_snapshot(time_point now);
 
   environment& host_;
   event_reporter events_{host_, "replica"};
@@ -69,8 +91,9 @@ private:
   bool may_delay_writes_ = execution_.state().machine.traits().snapshots_may_delay_writes;
   write_hold hold_;
   snapshot_serving serving_;
+  machine_chores chores_;
   time_point next_report_{};
-  std::pair<slot_number, slot_number> reported_; // at the last report: durable_below, slot of the fetched snapshot
+  std::array<slot_number, 3> reported_{}; // at the last report: `below`, slots of the fetched snapshot and of the first export
 };
 
 } // namespace synod

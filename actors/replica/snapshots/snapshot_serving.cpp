@@ -104,6 +104,14 @@ message<schema::SnapshotChunk> snapshot_serving::empty_reply() const {
   return chunk.finish();
 }
 
+message<schema::SnapshotChunk> snapshot_serving::preparing_reply(uint64_t bytes) const {
+  builder<schema::SnapshotChunk> chunk;
+  chunk->setNode(here_);
+  chunk->setIsPreparing(true);
+  chunk->setFileBytes(bytes);
+  return chunk.finish();
+}
+
 message<schema::SnapshotChunk> snapshot_serving::done(const requester& to, const caf::error& failure) {
   auto* found = find(to);
   if (!found || !found->bytes)

@@ -33,6 +33,8 @@ public:
   /// Returns why `on_ask` last returned `empty_reply`.
   const char* refusal_reason() const { return refusal_reason_; }
   message<schema::SnapshotChunk> empty_reply() const;
+  /// Returns the reply that makes the requester wait for an export, which has these bytes so far.
+  message<schema::SnapshotChunk> preparing_reply(uint64_t bytes) const;
 
   /// Returns the disk job that reads the next chunk, or `nullopt` if none is due. Call after `on_ask` and after `done`.
   std::optional<disk_work> next_read(const requester& to, const snapshots& available);

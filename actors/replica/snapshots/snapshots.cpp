@@ -26,19 +26,25 @@ void snapshots::set_threshold() {
 
 // -- taking -------------------------------------------------------------------
 
-void snapshots::begin(std::unique_ptr<state_snapshot> content) {
+void snapshots::begin(std::unique_ptr<state_snapshot> content, uint64_t database_bytes, time_point now) {
+  constexpr uint64_t max_margin_bytes = 256u << 20;
   source_ = std::move(content);
   in_progress_ = {source_->slot_out(), source_->token(), 0};
-  file_ = std::make_shared<unfinished_file>(files_, path_of(in_progress_));
+  if (!options_.are_exports || is_wanted(in_progress_.slot_out))
+    file_ = std::make_shared<unfinished_file>(files_, path_of(in_progress_));
+  if (is_exporting())
+    drop_pins_before(now);
+  min_free_bytes_ = options_.are_exports ? options_.reserve_bytes + std::min(database_bytes, max_margin_bytes) : 0;
+  is_scan_due_ = false;
   since_bytes_ = 0;
 }
 
-std::optional<disk_work> snapshots::next_work() {
+std::optional<disk_work> snapshots::next_work(bool has_output) {
   if (in_flight_ != work::none)
     return std::nullopt;
   if (!obsolete_.empty())
     return remove_obsolete();
-  if (!source_)
+  if (!source_ || !has_output)
     return std::nullopt;
   auto records = source_->next();
   return records.empty() ? finish() : write(std::move(records));
@@ -73,19 +79,20 @@ disk_work snapshots::write(std::vector<snapshot_record> records) {
   for (auto& record : records)
     in_progress_.bytes += record_bytes(record.content);
   auto moved = std::make_shared<std::vector<snapshot_record>>(std::move(records));
-  return {disk::lane::bulk, [to = file_, moved] {
+  return {disk::lane::bulk, [&files = files_, directory = options_.directory, min_free = min_free_bytes_, to = file_, moved] {
+            // A database cannot continue on a full disk, so the snapshot must stop first.
+            if (auto free = min_free > 0 ? files.free_bytes(directory) : min_free; free && *free < min_free)
+              return disk_full_error(directory.string() + ": the database needs the remaining free space");
             std::vector<std::span<const std::byte>> parts;
-            for (auto& record : *moved) {
-              parts.push_back(std::as_bytes(std::span{&record.header, 1}));
-              parts.push_back(std::as_bytes(record.content->words()));
-            }
-            return to->append(parts);
+            for (auto& record : *moved)
+              std::ranges::copy(record.parts(), std::back_inserter(parts));
+            return to ? to->append(parts) : caf::error{};
           }};
 }
 
 disk_work snapshots::finish() {
   in_flight_ = work::finish;
-  return {disk::lane::bulk, [to = file_] { return to->finish(); }};
+  return {disk::lane::bulk, [to = file_] { return to ? to->finish() : caf::error{}; }};
 }
 
 caf::error snapshots::done(const caf::error& failure, time_point now) {
@@ -98,16 +105,24 @@ caf::error snapshots::done(const caf::error& failure, time_point now) {
     mark_rare<"snapshots: a write fails">();
     has_failed_ = true;
     give_up(now);
+    if (options_.are_exports) // Its receiver asks another replica, or asks again.
+      wanted_ = 0;
     return runtime_failure("cannot write a snapshot: " + text_of(failure) + "; retrying later");
   }
   if (what != work::finish)
     return caf::none;
   last_digest_ = source_->digest();
   source_.reset();
-  file_.reset();
   retry_.reset();
   has_failed_ = false;
+  ++digests_;
+  if (!std::exchange(file_, nullptr))
+    return caf::none;
   ++count_;
+  if (options_.are_exports)
+    pin(in_progress_, now);
+  if (options_.are_exports && wanted_ <= in_progress_.slot_out) // The removal of the file must not cause another export.
+    wanted_ = 0;
   add(in_progress_);
   return caf::none;
 }
@@ -118,13 +133,14 @@ void snapshots::give_up(time_point now) {
   source_.reset();
   auto is_kept =
     std::any_of(kept_.begin(), kept_.end(), [this](auto& snapshot) { return snapshot.slot_out == in_progress_.slot_out; });
-  if (in_flight_ == work::finish && !is_kept) // The job in flight will still give the file its final name.
+  if (in_flight_ == work::finish && !is_kept && file_) // The job in flight will still give the file its final name.
     obsolete_.files.push_back(path_of(in_progress_));
   if (in_flight_ == work::write || in_flight_ == work::finish)
     in_flight_ = work::abandoned;
   since_bytes_ = threshold_bytes_;
   retry_.tried(now);
-  obsolete_.unfinished.push_back(std::move(file_));
+  if (file_)
+    obsolete_.unfinished.push_back(std::move(file_));
 }
 
 void snapshots::add(const snapshot_info& info) {
@@ -138,6 +154,13 @@ void snapshots::add(const snapshot_info& info) {
   std::erase(files, path_of(info));
   files.insert(files.end(), refused_.begin(), refused_.end());
   refused_.clear();
+}
+
+void snapshots::discard_all() {
+  for (auto& snapshot : std::exchange(kept_, {}))
+    discard(snapshot);
+  std::ranges::move(std::exchange(refused_, {}), std::back_inserter(obsolete_.files));
+  wanted_ = 0;
 }
 
 bool snapshots::replace_damaged(log_token token) {
@@ -158,8 +181,12 @@ const snapshot_info* snapshots::find(log_token token) const {
   return found == kept_.end() ? nullptr : &*found;
 }
 
+slot_number snapshots::first_export() const {
+  return !options_.are_exports ? 0 : !kept_.empty() ? kept_.front().slot_out : file_ ? in_progress_.slot_out : 0;
+}
+
 void snapshots::retire_old() {
-  for (size_t i = 0; i + max_kept < kept_.size();)
+  for (size_t i = 0; i + (options_.are_exports ? 0 : max_kept) < kept_.size();)
     if (pinned_.contains(kept_[i].token)) {
       ++i;
     } else {
@@ -169,7 +196,11 @@ void snapshots::retire_old() {
 }
 
 void snapshots::expire_pins(time_point now) {
-  if (std::erase_if(pinned_, [&](auto& entry) { return entry.second <= now; }) > 0)
+  drop_pins_before(options_.are_exports ? now - export_lifetime : now);
+}
+
+void snapshots::drop_pins_before(time_point end) {
+  if (std::erase_if(pinned_, [&](auto& entry) { return entry.second <= end; }) > 0)
     retire_old();
 }
 

@@ -19,6 +19,9 @@ namespace synod {
 /// up to a quarter keeps replicas from writing at the same time. Two snapshots are kept, and only the older one counts as
 /// durable. If the newer one is damaged, the log after the older one therefore still exists.
 ///
+/// If the state machine lives on disk, snapshots are *exports*. They are written only on request, do not count as durable, and
+/// are removed after `export_lifetime` without use. A comparison then only computes the digest, unless an export is wanted too.
+///
 /// The class returns disk jobs, one at a time, and the caller reports their results. A failed snapshot is retried with backoff;
 /// the failure only delays log truncation.
 ///
@@ -32,8 +35,11 @@ public:
     std::filesystem::path directory;
     snapshot_origin origin;
     uint64_t after_bytes;
+    bool are_exports = false;
+    uint64_t reserve_bytes = 0; ///< of the disk; an export or its comparison stops before it uses them
   };
 
+  static constexpr std::chrono::seconds export_lifetime{60};
   static constexpr size_t max_kept = 2;
   static constexpr auto& held_limit_bytes = shrinkable<"snapshots: held bytes", 64u << 20, 256>();
   static constexpr uint64_t work_per_byte = 32;
@@ -57,17 +63,25 @@ public:
   void restart_at(slot_number slot_out, time_point now) {
     give_up(now);
     retry_ = {first_pause, last_pause};
-    want(slot_out);
+    if (options_.are_exports)
+      is_scan_due_ = true;
+    else
+      want(slot_out);
   }
   /// Returns whether a snapshot may be due on some replica once `pending_bytes` more are performed. Errs on the early side.
-  bool is_near(uint64_t pending_bytes) const { return !source_ && since_bytes_ + pending_bytes >= min_threshold_bytes() / 8 * 7; }
+  bool is_near(uint64_t pending_bytes) const {
+    return !options_.are_exports && !source_ && since_bytes_ + pending_bytes >= min_threshold_bytes() / 8 * 7;
+  }
   /// Returns whether a snapshot should start now.
   bool due(slot_number slot_out, time_point now) const {
-    auto newest = kept_.empty() ? 0 : kept_.back().slot_out;
-    auto wanted = newest < wanted_ && wanted_ <= slot_out && newest < slot_out;
-    return !source_ && (since_bytes_ >= threshold_bytes_ || wanted) && retry_.due(now);
+    auto is_routine_due = options_.are_exports ? is_scan_due_ : since_bytes_ >= threshold_bytes_;
+    return !source_ && (is_routine_due || is_wanted(slot_out)) && retry_.due(now);
   }
-  void begin(std::unique_ptr<state_snapshot> content);
+  /// `database_bytes` is the size of a state on disk. Its log of changes may grow during the snapshot, which needs free space.
+  void begin(std::unique_ptr<state_snapshot> content, uint64_t database_bytes = 0, time_point now = {});
+  bool is_exporting() const { return options_.are_exports && file_; }
+  /// Returns the bytes of the snapshot in progress so far, or 0.
+  uint64_t bytes_in_progress() const { return source_ ? in_progress_.bytes : 0; }
   bool taking() const { return source_ != nullptr; }
   bool delays_writes() const { return source_ && source_->delays_writes(); }
   /// Returns the slot_out of the snapshot in progress, or `nullopt` if there is none.
@@ -82,18 +96,23 @@ public:
   /// Aborts the snapshot in progress, if any, and schedules its file for removal.
   void give_up(time_point now);
 
-  /// Returns the next disk job, or `nullopt` if there is none or if one is in flight.
-  std::optional<disk_work> next_work();
+  /// Returns the next disk job, or `nullopt` if there is none or if one is in flight. Without `has_output`, the source is not
+  /// ready.
+  std::optional<disk_work> next_work(bool has_output = true);
   /// Call when the disk job has finished or failed. Returns an error for the log if the job has failed.
   caf::error done(const caf::error& failure, time_point now);
 
   /// Returns whether a snapshot could not be written, and no later one is complete.
   bool has_failed() const { return has_failed_; }
+  /// Returns whether the pause after such a failure still lasts.
+  bool waits_to_retry(time_point now) const { return has_failed_ && !source_ && !retry_.due(now); }
 
   /// Registers a complete snapshot file, such as one fetched from another replica.
   void add(const snapshot_info& info);
   /// Schedules a complete file for removal that `add` has not registered.
   void discard(const snapshot_info& info) { obsolete_.files.push_back(path_of(info)); }
+  /// Schedules all files for removal, because the database contains their slots.
+  void discard_all();
   /// Schedules all but the latest `max_kept` snapshots for removal, unless they are pinned. After a start, call it only when a
   /// snapshot has proved usable.
   void retire_old();
@@ -109,11 +128,15 @@ public:
   const snapshot_info* latest() const { return kept_.empty() ? nullptr : &kept_.back(); }
   const snapshot_info* find(log_token token) const;
   std::filesystem::path path_of(const snapshot_info& info) const { return snapshot_path(options_.directory, info.slot_out); }
-  /// Protects a snapshot from removal until `until`.
+  /// Returns the lowest slot_out of any export, including one in progress, or 0 if there is none.
+  slot_number first_export() const;
+  /// Protects a snapshot from removal until `until`. An export stays longer, unless a new one needs its space.
   void pin(const snapshot_info& info, time_point until) { pinned_[info.token] = until; }
   void expire_pins(time_point now);
 
   uint64_t taken() const { return count_; }
+  /// Returns the number of completed snapshots, including those without a file.
+  uint64_t digests() const { return digests_; }
   uint64_t damaged() const { return damaged_; }
   uint64_t aborted_for_memory() const { return aborted_; }
   /// Returns the total size of the kept snapshots.
@@ -138,7 +161,11 @@ private:
   };
 
   uint64_t min_threshold_bytes() const { return std::max<uint64_t>(options_.after_bytes, latest_bytes() / 4); }
+  bool is_wanted(slot_number slot_out) const {
+    return (kept_.empty() ? 0 : kept_.back().slot_out) < wanted_ && wanted_ <= slot_out;
+  }
   void set_threshold();
+  void drop_pins_before(time_point end);
   disk_work remove_obsolete();
   disk_work write(std::vector<snapshot_record> records);
   disk_work finish();
@@ -152,7 +179,10 @@ private:
   slot_number wanted_ = 0;
   backoff retry_;
   bool has_failed_ = false;
+  bool is_scan_due_ = false; // for the comparison of a database
+  uint64_t min_free_bytes_ = 0;
   uint64_t count_ = 0;
+  uint64_t digests_ = 0;
   uint64_t aborted_ = 0;
   uint64_t min_held_limit_bytes_ = held_limit_bytes;
   std::chrono::microseconds max_stall_{0};
@@ -160,7 +190,7 @@ private:
 
   std::unique_ptr<state_snapshot> source_;
   snapshot_info in_progress_;             // describes the file that is being written
-  std::shared_ptr<unfinished_file> file_; // accessed only by disk jobs
+  std::shared_ptr<unfinished_file> file_; // accessed only by disk jobs; null if only the digest is needed
   enum class work : uint8_t { none, remove, write, finish, abandoned };
   work in_flight_ = work::none;
   obsolete_files obsolete_;

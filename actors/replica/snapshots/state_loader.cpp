@@ -10,7 +10,7 @@ state_loader::outcome state_loader::start(const std::vector<std::string>& proble
   for (auto& problem : problems)
     host_.log().error("replica: {}", problem);
   skipped_problem_ = problems.empty() ? "" : problems.back();
-  if (!local_.latest() && problems.empty()) {
+  if (!local_.latest() && problems.empty() && !options_.folder) {
     is_starting_ = false;
     return outcome::loaded;
   }
@@ -37,14 +37,18 @@ void state_loader::drop_state(const snapshot_info& next, time_point now) {
 
 disk_work state_loader::next_job() {
   if (is_freeing_)
-    return {disk::lane::bulk, [&host = host_, own = job_] {
+    return {disk::lane::bulk, [&host = host_, own = job_, is_open = !is_starting_] {
+              if (auto* storage = own->state->machine.traits().storage; storage && !own->state->members.empty() && is_open)
+                storage->close();
               own->state.reset();
               host.share_freed_memory();
               return caf::error{};
             }};
   job_ = std::make_shared<job>();
   job_->state = options_.fresh_state();
-  return {disk::lane::bulk, [&host = host_, own = job_, path = local_.path_of(*file_), origin = options_.origin] {
+  const state_folder::replacement file{file_->token != 0 ? file_->slot_out : 0, !is_starting_, !options_.is_alone};
+  return {disk::lane::bulk,
+          [&host = host_, own = job_, path = local_.path_of(*file_), origin = options_.origin, folder = options_.folder, file] {
             auto on_progress = [&](uint64_t bytes, uint64_t) {
               own->loaded_bytes = bytes;
               if (own->is_cancelled)
@@ -52,8 +56,14 @@ disk_work state_loader::next_job() {
             };
             caf::error failure;
             try {
-              if (auto read = restore_snapshot(host.files(), path, origin, *own->state, on_progress); !read)
-                failure = read.error();
+              if (!folder) {
+                if (auto read = restore_snapshot(host.files(), path, origin, *own->state, on_progress); !read)
+                  failure = read.error();
+              } else if (auto stored = folder->load(*own->state, file, on_progress)) {
+                own->stored = std::move(*stored);
+              } else {
+                failure = stored.error();
+              }
             } catch (...) {
               failure = runtime_failure(path.string() + ": cannot be loaded: " + text_of(std::current_exception()));
             }
@@ -68,13 +78,19 @@ state_loader::outcome state_loader::on_job_done(const caf::error& failure) {
   auto done = std::exchange(job_, nullptr);
   if (std::exchange(is_freeing_, false)) {
     host_.share_freed_memory();
-    return is_starting_ && !local_.latest() ? start_empty() : outcome::continues;
+    return is_starting_ && !local_.latest() && !options_.folder ? start_empty() : outcome::continues;
   }
+  commit_ = done->stored.commit;
+  if (!done->stored.damage.empty())
+    return start_damaged(done->stored.damage);
   if (!failure)
     return finish(std::move(*done->state));
-  if (is_starting_ && failure == caf::sec::invalid_argument)
+  auto is_file_damaged = failure == caf::sec::invalid_argument && file_->token != 0;
+  if (is_starting_ && is_file_damaged)
     return skip_damaged(failure);
   failure_ = failure;
+  if (!is_starting_ && options_.folder && !is_file_damaged)
+    return outcome::fatal;
   if (!is_starting_)
     file_.reset();
   return outcome::failed;
@@ -86,9 +102,9 @@ state_loader::outcome state_loader::skip_damaged(const caf::error& damage) {
   if (skipped_problem_.empty())
     skipped_problem_ = text_of(damage);
   local_.replace_damaged(file_->token);
-  if (!local_.latest())
+  if (!local_.latest() && !options_.folder)
     return start_empty();
-  file_ = *local_.latest();
+  file_ = local_.latest() ? *local_.latest() : snapshot_info{};
   return outcome::continues;
 }
 
@@ -103,16 +119,31 @@ state_loader::outcome state_loader::start_empty() {
   return finish(options_.fresh_state());
 }
 
+state_loader::outcome state_loader::start_damaged(const std::string& damage) {
+  if (options_.is_alone) {
+    failure_ = invalid_input(damage + ": the database is damaged, and there is no other replica; restore a backup");
+    return outcome::failed;
+  }
+  mark_rare<"replica: starts with a damaged database">();
+  host_.log().error("replica: {}: the database is damaged; fetching the state of another replica; check the disk", damage);
+  failure_ = runtime_failure(damage);
+  file_.reset();
+  is_starting_ = false;
+  return outcome::needs_snapshot;
+}
+
 state_loader::outcome state_loader::finish(replicated_state loaded) {
   if (!is_starting_) {
     host_.log().info("replica: installed a snapshot of slot {}, skipping {} slots", loaded.slot_out,
                      loaded.slot_out - execution_.highest_slot_out());
     local_.add(*file_);
+  } else if (options_.folder && commit_.slot_out != 0) {
+    host_.log().info("replica: opened its database: slot_out={} bytes={}", commit_.slot_out, commit_.folder_bytes);
   } else if (!skipped_problem_.empty()) {
     host_.log().warn("replica: skipped an unusable snapshot; continuing from the snapshot of slot {}", loaded.slot_out);
   }
   events_.changed("continuing from a snapshot", "it is loaded", {{"slot_out", loaded.slot_out}});
-  local_.retire_old();
+  options_.folder ? local_.discard_all() : local_.retire_old();
   execution_.install(std::move(loaded));
   file_.reset();
   failure_ = {};
@@ -138,10 +169,10 @@ unsigned state_loader::percent() const {
 
 void state_loader::describe(status_entries& to) const {
   auto bytes = file_ ? file_->bytes : 0;
-  to.gauge("snapshot bytes loaded", in_bytes(loaded_bytes()), "Part of the snapshot that has been read into memory")
+  to.gauge("snapshot bytes loaded", in_bytes(loaded_bytes()), "Part of the snapshot that has been read")
     .gauge("snapshot bytes to load", in_bytes(bytes), "Size of the snapshot that is being loaded")
     .problem("replica-loading", awaits_state(),
-             failure_ ? "the replica of this node has failed to load a snapshot, and tries another one: " + text_of(failure_)
+             failure_ ? "the replica of this node has failed to load its state, and fetches a snapshot: " + text_of(failure_)
                       : fmt::format(
                         "the replica of this node is loading a snapshot: {} %, {} of {} MiB; its other roles work; wait for it",
                         percent(), loaded_bytes() >> 20, bytes >> 20));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/snapshots/snapshots.hpp"
+#include "synod/actors/replica/snapshots/state_folder.hpp"
 #include "synod/actors/role/environment.hpp"
 
 #include <atomic>
@@ -19,6 +20,8 @@ namespace synod {
 ///   leaves all files as they are.
 /// - If a fetched file cannot be loaded, the replica stays without a state until it has fetched another one. Its older files
 ///   serve only the next start, because its slot_out must not fall (R4).
+/// - A state on disk starts from its `state_folder`, unless a file is newer. With a damaged folder, the replica waits for a
+///   snapshot. Any error with an intact file stops the node, because the folder may be gone, and the next start tries again.
 ///
 /// The caller submits the disk jobs, and reports their results.
 class state_loader {
@@ -29,12 +32,15 @@ public:
     snapshot_origin origin;
     std::function<replicated_state()> fresh_state; ///< creates the state before slot 1
     bool is_alone = false;                         ///< no other replica could provide a snapshot
+    std::optional<state_folder> folder{};          ///< for a state on disk
   };
 
   enum class outcome {
     continues, ///< submit `next_job`
     loaded,
-    failed, ///< see `failure`
+    failed,         ///< see `failure`; unless `is_starting`, the fetched file is unusable
+    needs_snapshot, ///< the start is complete, but the database is damaged
+    fatal,          ///< see `failure`
   };
 
   /// The environment and both parts must outlive this object.
@@ -62,6 +68,8 @@ public:
   /// Returns the slot_out of the snapshot that is being loaded, or 0 if there is none.
   slot_number slot_out() const { return file_ ? file_->slot_out : 0; }
   unsigned percent() const;
+  /// Returns the commit of the database that was loaded last.
+  const stored_commit& commit() const { return commit_; }
 
   void describe(status_entries& to) const;
 
@@ -69,6 +77,7 @@ private:
   /// The data of one disk job. The loop uses `state` only before and after the job.
   struct job {
     std::optional<replicated_state> state;
+    state_folder::outcome stored;
     std::atomic<uint64_t> loaded_bytes = 0;
     std::atomic<bool> is_cancelled = false;
   };
@@ -76,6 +85,7 @@ private:
   void drop_state(const snapshot_info& next, time_point now);
   outcome skip_damaged(const caf::error& damage);
   outcome start_empty();
+  outcome start_damaged(const std::string& damage);
   outcome finish(replicated_state loaded);
   uint64_t loaded_bytes() const { return job_ ? job_->loaded_bytes.load() : 0; }
 
@@ -90,6 +100,7 @@ private:
   bool is_starting_ = true;
   std::string skipped_problem_; // of the latest file that the start has skipped
   caf::error failure_;
+  stored_commit commit_;
   progress log_progress_;
 };
 

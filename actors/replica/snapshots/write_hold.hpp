@@ -19,7 +19,7 @@ public:
 
   /// A snapshot waits this long for proposals. On full disks, they may in turn wait for the snapshot.
   static constexpr std::chrono::seconds max_drain_time{1};
-  /// Writes wait this long for a slow disk. The state machine must then move the rest of its snapshot into memory.
+  /// Writes wait this long for a slow disk. They are then proposed, so that other replicas can perform them.
   static constexpr std::chrono::seconds max_time{10};
 
   /// All replicas will start a snapshot directly after this slot.

@@ -53,10 +53,12 @@ replicated_state execution::install(replicated_state next) {
 std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>& decided, replies& to) {
   check_invariant(decided->getSlot() == slot_out(), "R2", "cannot perform slot {} while slot_out is {}", decided->getSlot(),
                   slot_out());
-  take_time(); // Other actors have run since the last call.
+  auto elapsed = take_time(); // Other actors have run since the last call.
   if (!batch_)
     begin_batch(decided);
-  is_paused() ? stack_.resume() : stack_.start([this, &to] { perform_requests(to); });
+  if (is_paused() && tasks_.has_worker()) // So has the state machine.
+    batch_->work += elapsed;
+  is_paused() ? tasks_.resume() : tasks_.start(task::batch, [this, &to] { perform_requests(to); });
   if (is_paused()) {
     mark_rare<"replica: a command pauses">();
     count_batch_work();
@@ -85,11 +87,13 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   notifications.begin_batch(slot_out, log_time);
   notifications.keep(machine.traits().kept_notification_bytes);
   context_ = batch_context();
-  machine->begin_batch(context_);
+  if (!tasks_.has_worker())
+    machine->begin_batch(context_);
   for (auto expired : sessions.expire(log_time))
     machine.end_session(expired, std::nullopt, batch_context());
   fails_ = batch.getFailed();
   batch_ = unfinished_batch{decided};
+  batch_->is_announced = !tasks_.has_worker();
   batch_->outcomes.reserve(requests);
   count_batch_work();
 }
@@ -99,12 +103,49 @@ machine_context execution::batch_context(uint64_t session) {
           .slot = slot_out(),
           .session = session,
           .version = state_.machine_version(),
-          .sink = &state_.notifications,
-          .on_warning = &on_warning};
+          .sink = tasks_.has_worker() ? static_cast<notification_sink*>(this) : &state_.notifications,
+          .on_warning = tasks_.has_worker() ? &warn_from_worker_ : &on_warning};
 }
 
-/// Continues with the batch until the turn ends. Runs on the second stack.
+/// Stores a notification of a blocking call.
+position execution::emit(std::string_view content) {
+  position emitted;
+  tasks_.enter_for([&] { emitted = state_.notifications.emit(content); });
+  return emitted;
+}
+
+template <class Call>
+void execution::call_machine(Call call) const {
+  tasks_.has_worker() ? tasks_.call(std::ref(call), state_.machine.traits().storage) : call();
+}
+
+void execution::start_chore(std::function<void(replicated_state&)> blocking, std::function<void()> then) {
+  tasks_.start(task::chore, [this, blocking = std::move(blocking), then = std::move(then)] {
+    call_machine([&] { blocking(state_); });
+    then();
+  });
+}
+
+void execution::run_last_chore(std::function<void(replicated_state&)> blocking) try {
+  start_chore(std::move(blocking), [] {});
+  tasks_.finish();
+} catch (...) { // The log has all that a failed commit lacks.
+}
+
+void execution::resume_query_or_chore() {
+  auto paused = tasks_.paused();
+  if (paused == task::none || paused == task::batch || tasks_.is_blocked())
+    return;
+  take_time(); // Other actors have run since the pause.
+  read_work_ = std::max(read_work_, work_per_turn);
+  had_long_chore_ = paused == task::chore;
+  tasks_.resume();
+}
+
+/// Continues with the batch until the turn ends. Runs as a task.
 void execution::perform_requests(replies& to) {
+  if (!std::exchange(batch_->is_announced, true))
+    call_machine([this] { state_.machine->begin_batch(context_); });
   for (auto requests = batch_->decided->getValue().getRequests(); batch_->request < requests.size(); ++batch_->request)
     if (!can_perform() || !perform_request(requests[batch_->request], to))
       return;
@@ -372,7 +413,9 @@ void execution::apply_to_machine(arguments command, reply result) {
     return result.error(*error);
   auto taken = result.taken();
   try {
-    state_.machine->apply(aligned_arguments{command, aligns_}, result, context_);
+    call_machine([&] { state_.machine->apply(aligned_arguments{command, aligns_}, result, context_); });
+  } catch (const storage_error&) {
+    throw;
   } catch (const std::bad_alloc&) {
     throw std::runtime_error{describe_exception(command) + restore_hint};
   } catch (const std::system_error&) {
@@ -451,9 +494,13 @@ void execution::query_machine(arguments command, reply result) const {
     return result.error(*error);
   auto taken = result.taken();
   try {
-    state_.machine->query(aligned_arguments{command, aligns_}, result,
-                          {.now = state_.log_time, .slot = slot_out() - 1, .version = state_.machine_version()});
+    const machine_context at{.now = state_.log_time, .slot = slot_out() - 1, .version = state_.machine_version()};
+    call_machine([&] { state_.machine->query(aligned_arguments{command, aligns_}, result, at); });
   } catch (const violated_invariant&) {
+    throw;
+  } catch (const storage_error&) {
+    throw;
+  } catch (const second_stack::abandoned&) {
     throw;
   } catch (...) { // If this process stopped, the client would repeat the query at the next replica.
     fail_command(command, result, taken);

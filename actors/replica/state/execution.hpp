@@ -3,12 +3,12 @@
 
 #include "synod/actors/replica/notifications/notification_log.hpp"
 #include "synod/actors/replica/singletons/singleton_table.hpp"
+#include "synod/actors/replica/state/machine_tasks.hpp"
 #include "synod/actors/replica/state/reply_packer.hpp"
 #include "synod/actors/replica/state/session_table.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/internal/machine_handle.hpp"
-#include "synod/actors/role/second_stack.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/roles.hpp"
@@ -55,9 +55,13 @@ struct replicated_state {
 ///
 /// A command whose `apply` throws has failed: every replica returns the same error, and the command's earlier changes remain.
 /// `std::bad_alloc`, `std::system_error` and non-standard exceptions propagate instead, because they may occur on one host only.
-/// A query changes nothing, so each of its exceptions becomes an error reply.
-class execution {
+/// A query changes nothing, so each of its exceptions becomes an error reply. A `storage_error` always propagates.
+///
+/// Batches, queries and chores are tasks, of which one runs or is paused at a time (`machine_tasks`). They take turns.
+class execution final : private notification_sink {
 public:
+  using task = machine_tasks::kind;
+
   /// Receives the replies to commands.
   class replies : public reply_sink<commands_format> {
   public:
@@ -90,24 +94,40 @@ public:
 
   /// Returns whether `perform` has stopped within a batch. Reads, snapshots and subscribers must then wait.
   bool is_in_batch() const { return batch_.has_value(); }
-  /// Returns whether `perform` has even stopped within a command, at `machine_context::pause`.
-  bool is_paused() const { return stack_.is_paused(); }
-  /// Returns the argument of the latest pause.
-  const std::string& activity() const { return stack_.activity(); }
-  /// Unwinds a paused command. The state is unusable afterwards.
-  void abandon() { stack_.abandon(); }
+  /// Returns whether a task has stopped within a call of the state machine. No other task can start then.
+  bool is_paused() const { return tasks_.paused() != task::none; }
+  const machine_tasks& tasks() const { return tasks_; }
+  /// See `machine_tasks` for these three functions. The state is unusable after a batch was abandoned.
+  void use_worker(std::unique_ptr<worker> runner, std::function<void(const std::string&)> on_damage) {
+    tasks_.use_worker(std::move(runner), std::move(on_damage));
+  }
+  void on_worker_entered() { tasks_.on_entered(); }
+  void abandon() { tasks_.abandon(); }
   /// Counts nanoseconds of `clock` as the work of a state machine that counts none itself. `clock` must outlive this object.
   void use_clock(const caf::actor_clock& clock) { clock_ = &clock; }
   /// Returns whether work is measured by that clock.
   bool is_timed() const { return counted_work_ == 0 && clock_; }
   /// Allows `machine_work::work_per_turn` for batches, and the same for reads.
-  void begin_turn() { batch_work_ = read_work_ = 0; }
+  void begin_turn() {
+    batch_work_ = read_work_ = 0;
+    had_long_chore_ = false;
+  }
   bool can_perform() const { return batch_work_ < work_per_turn; }
-  bool can_read() const { return read_work_ < work_per_turn && !is_in_batch() && has_state(); }
+  bool can_read() const { return read_work_ < work_per_turn && !is_in_batch() && !is_paused() && has_state(); }
+  bool has_turn_for_chores() const { return !had_long_chore_; }
   /// Returns the work by which batches and reads have exceeded their turn, and forgets it. The turn stays used up.
   uint64_t take_excess_work();
   /// Returns the work of the batch that was completed last.
   uint64_t last_batch_work() const { return last_batch_work_; }
+
+  /// Runs a function that calls `answer`, as a task. Requires `can_read`.
+  void start_queries(std::function<void()> answer_some) { tasks_.start(task::query, std::move(answer_some)); }
+  /// Runs `blocking` in the worker, and then `then`. Only the latter may use the replica's other data. Requires `!is_paused()`.
+  void start_chore(std::function<void(replicated_state&)> blocking, std::function<void()> then);
+  /// Runs a last chore, and waits for it. Ignores its exceptions.
+  void run_last_chore(std::function<void(replicated_state&)> blocking);
+  /// Continues a paused query or chore, unless it is blocked. The turn of its kind ends, so that batches run too.
+  void resume_query_or_chore();
 
   /// Answers a query's operations from index `first` on, while flow control and `can_read` allow. Returns the index of the first
   /// unanswered operation. A query that reads key versions is answered completely, so that versions and values come from the same
@@ -117,8 +137,8 @@ public:
   /// Returns a new `Snapshot` of the state, which must not outlive it. The type is a parameter, because snapshots/ depends on
   /// this folder.
   template <class Snapshot>
-  std::unique_ptr<Snapshot> begin_snapshot(const auto&... further) {
-    return std::make_unique<Snapshot>(state_, further...);
+  std::unique_ptr<Snapshot> begin_snapshot(auto&&... further) {
+    return std::make_unique<Snapshot>(state_, std::forward<decltype(further)>(further)...);
   }
   /// See `machine_work::background_step`.
   bool background_step() { return state_.machine.background_step(); }
@@ -159,6 +179,7 @@ private:
     message<schema::Pvalue> decided;
     unsigned request = 0;       // index of the next request
     bool is_in_request = false; // some commands of that request are performed
+    bool is_announced = false;  // to the state machine
     bool is_complete = false;
     bool was_interrupted = false;
     uint64_t work = 0;
@@ -167,6 +188,9 @@ private:
 
   void begin_batch(const message<schema::Pvalue>& decided);
   machine_context batch_context(uint64_t session = 0);
+  position emit(std::string_view content) override;
+  template <class Call>
+  void call_machine(Call call) const;
   void perform_requests(replies& to);
   bool perform_request(schema::Request::Reader request, replies& to);
   uint64_t take_work();
@@ -217,7 +241,11 @@ private:
   uint64_t reads_ = 0;
   uint64_t failed_writes_ = 0;
   slot_number replaced_slot_out_ = 1;
-  second_stack stack_; // Comes last, because a paused command refers to the other members.
+  bool had_long_chore_ = false; // in this turn
+  const std::function<void(std::string_view)> warn_from_worker_ = [this](auto text) {
+    tasks_.enter_for([&] { on_warning(text); });
+  };
+  machine_tasks tasks_; // Comes last, because a paused task refers to the other members.
 };
 
 } // namespace synod

@@ -60,6 +60,8 @@ public:
       view.snapshot.on_begin(*view.role);
   }
 
+  void on_commit() override { checks_.check_between_batches(node_, machine_id_, "commits", "S2"); }
+
   uint64_t extra_work(arguments command) override {
     if (auto& slow = checks_.slow; slow && slow->name == command[0]) {
       checks_.timeline_.occupy_current(slow->length);
@@ -93,6 +95,7 @@ invariants::invariants(timeline& time, trace& tracer, int64_t true_time_ms, cons
     gateways_(all.nodes.size()),
     replicas_(all.nodes.size()),
     durable_(all.nodes.size(), 1),
+    committed_(all.nodes.size()),
     true_time_ms_{true_time_ms} {
   for (auto& node : all.nodes) {
     names_.push_back(node.name);
@@ -187,10 +190,16 @@ void invariants::on_id(uint32_t node, node_id id) {
   if (id == ids_[node])
     return;
   former_ids_.push_back({node, std::exchange(ids_[node], id), std::exchange(durable_[node], 1)});
-  acceptors_[node] = {};
+  lost_disk(node);
+}
+
+void invariants::on_committed(uint32_t node, slot_number slot_out) {
+  committed_[node] = std::max(committed_[node], slot_out);
+  durable_[node] = std::max(durable_[node], slot_out);
 }
 
 void invariants::lost_disk(uint32_t node) {
+  committed_[node] = 0;
   acceptors_[node] = {};
 }
 

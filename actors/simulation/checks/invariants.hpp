@@ -40,6 +40,7 @@ struct violation {
 /// - "one state": all replicas reach the same state.
 /// - "atomic batches": no read and no snapshot sees a part of a batch.
 /// - "snapshot": each snapshot file restores the state that its replica had when the snapshot started.
+/// - S1 to S4: the rules for a state on disk (state_folder.hpp).
 /// - "notifications": a replica sends exactly the notifications between two positions, and keeps as many as it should.
 /// - "singleton": at most one node holds a singleton (user_roles.hpp).
 /// - "bounds": queues stay within their limits.
@@ -60,6 +61,10 @@ public:
   /// Replaces "liveness" and "recovery" if a leader names a blocked slot whose running acceptors have no undamaged majority.
   /// The run ends, but has not failed.
   static constexpr const char* stated_limit = "no undamaged majority";
+  /// Records that the node's database durably has the slots below `slot_out`.
+  void on_committed(uint32_t node, slot_number slot_out);
+  /// Returns the highest such slot_out since the node has got its id or lost its disk, or 0.
+  slot_number committed_slot(uint32_t node) const { return committed_[node]; }
   /// Checks that a removed node may leave the cluster now.
   void leaves(uint32_t node);
 
@@ -195,7 +200,7 @@ private:
   void switch_to_restored(uint32_t node, slot_number slot);
   void check_truncation(uint32_t node, slot_number first_kept);
   void check_performed_slot(uint32_t node);
-  void check_between_batches(uint32_t node, uint64_t machine_id, const char* action);
+  void check_between_batches(uint32_t node, uint64_t machine_id, const char* action, const char* invariant = "atomic batches");
   bool is_majority(const configuration& members, uint64_t voters) const;
   size_t durable_needed(const configuration& members) const;
   size_t holders(const configuration& members, slot_number below) const;
@@ -220,9 +225,10 @@ private:
   std::vector<leader_view> leaders_;
   std::vector<const gateway*> gateways_;
   std::vector<replica_view> replicas_;
-  slot_number truncated_below_ = 1;  // truncation below this slot has been verified as safe
-  std::vector<slot_number> durable_; // by node: slot_out of the replica's latest durable snapshot
-  std::vector<slot_view> slots_;     // index: slot - 1
+  slot_number truncated_below_ = 1;    // truncation below this slot has been verified as safe
+  std::vector<slot_number> durable_;   // by node: slot_out of the replica's latest durable snapshot
+  std::vector<slot_number> committed_; // by node
+  std::vector<slot_view> slots_;       // index: slot - 1
   int64_t true_time_ms_;
   int64_t latest_time_ = 0;
   int64_t last_proposed_ms_ = 0;   // the latest `proposed_ms` of a slot for which a leader sent a batch

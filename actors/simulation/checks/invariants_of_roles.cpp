@@ -156,6 +156,9 @@ void invariants::check_replica(uint32_t node) {
   auto& limits = parts.limits;
   if (auto* latest = parts.snapshots.latest())
     durable_[node] = std::max(durable_[node], latest->slot_out);
+  if (auto counted = parts.durability.restart_slot(); parts.durability.has_storage() && counted > committed_[node])
+    fail("S3", fmt::format("replica {} counts the slots below {} as durable, but only those below {} are", name(node), counted,
+                           committed_[node]));
   if (role.performed().has_state())
     check_slots(node);
   check_bound(node, "unacknowledged bytes from the replica to a peer", parts.max_unacknowledged_peer_bytes,
@@ -227,10 +230,10 @@ void invariants::check_performed_slot(uint32_t node) {
 }
 
 /// Uses the calls to the state machine, so that the check does not depend on `execution::is_in_batch`.
-void invariants::check_between_batches(uint32_t node, uint64_t machine_id, const char* action) {
+void invariants::check_between_batches(uint32_t node, uint64_t machine_id, const char* action, const char* invariant) {
   auto& view = replicas_[node];
   if (view.role && view.machine_id == machine_id && view.next_slot > view.role->slot_out())
-    fail("atomic batches",
+    fail(invariant,
          fmt::format("replica {} {} while it has performed a part of slot {}", name(node), action, view.role->slot_out()));
 }
 

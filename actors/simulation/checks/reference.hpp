@@ -33,7 +33,7 @@ struct performed_slot {
 };
 
 /// Wraps a state machine and reports batches, commands and restores to an observer.
-class observed_machine : public machine_wrapper, private machine_work {
+class observed_machine : public machine_wrapper, private machine_work, private machine_storage {
 public:
   class observer {
   public:
@@ -44,6 +44,7 @@ public:
     virtual void on_restore() = 0;
     virtual void on_query() {}
     virtual void on_begin_snapshot() {}
+    virtual void on_commit() {}
     /// Returns work that a command or query should count in addition to its own.
     virtual uint64_t extra_work(arguments /*command*/) { return 0; }
     /// Reports the state machine's own work since the last call.
@@ -55,7 +56,8 @@ public:
 
   machine_traits traits() override {
     auto all = machine_wrapper::traits();
-    all.work = this;
+    all.work = all.is_blocking() ? nullptr : this;
+    all.storage = inner_storage_ ? this : nullptr;
     return all;
   }
   void begin_batch(context& at) override {
@@ -93,9 +95,18 @@ private:
   }
   bool background_step() override { return inner_work_ && inner_work_->background_step(); }
 
+  std::string open(const std::filesystem::path& folder) override { return inner_storage_->open(folder); }
+  void commit(std::string_view mark) override {
+    observer_->on_commit();
+    inner_storage_->commit(mark);
+  }
+  void close() override { inner_storage_->close(); }
+  std::optional<storage_failure> failure() const override { return inner_storage_->failure(); }
+
   mutable uint64_t added_work_ = 0;
   mutable uint64_t reported_work_ = 0;
-  machine_work* inner_work_ = machine_wrapper::traits().work; // may be null
+  machine_work* inner_work_ = machine_wrapper::traits().work;          // may be null
+  machine_storage* inner_storage_ = machine_wrapper::traits().storage; // likewise
   std::shared_ptr<observer> observer_;
 };
 

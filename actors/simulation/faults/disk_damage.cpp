@@ -2,6 +2,7 @@
 
 #include "synod/actors/acceptor/log/log_scan.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/simulation/hosts/simulated_database.hpp"
 
 #include <algorithm>
 
@@ -19,14 +20,21 @@ bool is_proven(simulated_host& host, disk& copy, const std::filesystem::path& pa
              || std::max(begin, log->proven_offset) >= std::min(end, log->end_offset.value_or(0)));
 }
 
+/// Returns whether the host is the one replica that may lose its whole state, because all others keep theirs.
+bool may_lose_state(run_context& context, const simulated_host& host) {
+  auto& replicas = context.checks->expected().latest().replicas();
+  auto keeps_disks =
+    !context.drawn.has(fault::members) && !context.drawn.has(fault::lost_disk) && !context.drawn.has(fault::rollback);
+  return keeps_disks && replicas.size() > 1 && host.id() == *replicas.begin();
+}
+
 bool has_other_snapshot(run_context& context, simulated_host& host, disk& copy, const std::string& path,
                         std::span<const std::string> all) {
   auto& expected = context.checks->expected();
-  auto& replicas = expected.latest().replicas();
-  auto keeps_disks =
-    !context.drawn.has(fault::members) && !context.drawn.has(fault::lost_disk) && !context.drawn.has(fault::rollback);
-  if (keeps_disks && replicas.size() > 1 && host.id() == *replicas.begin()) // This replica may lose all snapshots.
+  if (may_lose_state(context, host))
     return true;
+  if (expected.traits().storage) // Only a fetched file may be newer than the database.
+    return snapshot_slot(std::filesystem::path{path}.filename()) <= context.checks->committed_slot(host.index());
   return std::ranges::any_of(all.last(std::min(all.size(), snapshots::max_kept)), [&](auto& other) {
     auto intact = check_snapshot(copy, other, {});
     return other != path && intact && intact->slot_out >= expected.latest_from();
@@ -91,6 +99,26 @@ bool damage_any_file(run_context& context, simulated_host& host, random_stream& 
   if (is_covered)
     damage_file(context, host, path, 8 * offset + random.below(8), how);
   return is_covered;
+}
+
+bool harm_database(run_context& context, simulated_host& host, const simulated_disk::image& earlier, random_stream& random) {
+  auto path = fmt::format("{}/replica/{}/{}", simulated_host::directory, state_folder::name, simulated_database::file_name);
+  auto files = host.disk().copy();
+  if (host.is_impostor() || !may_lose_state(context, host) || !files.contains(path) || !earlier.contains(path))
+    return false;
+  auto kind = random.below(3);
+  // A node without any file of its replica would count as incomplete, and be replaced.
+  auto is_deleted = kind == 0 && files.contains(digest_path(std::filesystem::path{simulated_host::directory} / "replica"));
+  auto bytes = kind == 1 ? files.at(path) : earlier.at(path);
+  if (kind == 1)
+    bytes[random.below(bytes.size())] ^= std::byte{1};
+  context.tracer.note("fault", context.time.now(), "{}'s DATABASE IS {}", host.name(),
+                      is_deleted  ? "DELETED"
+                      : kind == 1 ? "DAMAGED"
+                                  : "AN OLDER COPY");
+  host.stop(simulated_host::stop_mode::kill);
+  host.disk().replace(path, is_deleted ? std::nullopt : std::optional{std::move(bytes)});
+  return true;
 }
 
 } // namespace synod::simulation

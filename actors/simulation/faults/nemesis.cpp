@@ -412,6 +412,14 @@ void nemesis::start_disk_faults() {
     if (damage_any_file(context_, *hosts_[node], random) && random.below(3) == 0) // Most damage shows only at a start.
       stop_node(node, simulated_host::stop_mode::kill, downtime(random));
   });
+  if (context_.checks->expected().traits().storage)
+    every(fault::damage, seconds{3}, [this](auto& random) {
+      auto node = random_victim(random);
+      later(random.around(seconds{3}), [this, node, &random, earlier = hosts_[node]->disk().copy()] {
+        if (harm_database(context_, *hosts_[node], earlier, random))
+          later(downtime(random), [this, node] { start_node(node); });
+      });
+    });
   every(fault::stall, seconds{4}, [this](auto& random) {
     auto node = random_victim(random);
     auto stall = random.around(

@@ -2,6 +2,7 @@
 
 #include "synod/actors/acceptor/log/log_scan.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/simulation/hosts/simulated_database.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
 #include <spdlog/fmt/ranges.h>
@@ -24,6 +25,9 @@ void restore_checks::add_survivor(simulated_disk::image& files, random_stream* d
     if (auto slot = snapshot_slot(std::filesystem::path{path}.filename());
         slot > snapshot_slot_ && check_snapshot(*plugged, path, {}))
       snapshot_slot_ = *slot;
+  if (!has_entry(*plugged, directory / "replica", state_folder::damage_file))
+    snapshot_slot_ = std::max(
+      snapshot_slot_, simulated_database::committed_slot(*plugged, directory / "replica" / state_folder::name).value_or(0));
   auto identity = read_message<schema::Identity>(*plugged, directory / data_directory::identity_file);
   if (!identity || plugged->list(directory / "acceptor")->empty())
     return;

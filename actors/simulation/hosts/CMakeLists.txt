@@ -3,9 +3,11 @@ synod_sources(synod_simulation
   election_check.cpp
   silence_check.cpp
   simulated_cluster.cpp
+  simulated_database.cpp
   simulated_host.cpp
   simulated_restore.cpp
   simulated_transport.cpp
+  simulated_worker.cpp
   traffic_check.cpp
   user_roles.cpp
 )

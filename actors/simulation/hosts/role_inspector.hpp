@@ -27,7 +27,7 @@ public:
     return find<replica>() ? std::optional{find<replica>()->slot_out()} : std::nullopt;
   }
   /// Returns the slot below which the replica's state is durable.
-  slot_number durable_below() const { return find<replica>() ? find<replica>()->parts().snapshots.durable_below() : 0; }
+  slot_number durable_below() const { return find<replica>() ? find<replica>()->parts().durability.points().older : 0; }
   /// Returns the number of operations that the replica has performed since its start.
   uint64_t commands_performed() const { return find<replica>() ? find<replica>()->performed().commands_performed() : 0; }
   /// Returns the number of read rounds that the replica has answered under a lease since its start.

@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/hosts/simulated_cluster.hpp"
 
 #include "synod/actors/page/page_json.hpp"
+#include "synod/actors/simulation/hosts/simulated_database.hpp"
 #include "synod/actors/simulation/hosts/user_roles.hpp"
 
 #include <stdexcept>
@@ -31,7 +32,7 @@ simulated_cluster::simulated_cluster(plan given, const registry& known, tracing 
   auto& config = *drawn.config;
   auto& replicas = config.options_of("replica");
   auto latest = drawn.first_release ? std::optional{orders_release{.is_later = true}} : std::nullopt;
-  auto machine = drawn.make_machine(known, config, latest, 1);
+  auto machine = simulated_database::opened(drawn.make_machine(known, config, latest, 1));
   checks =
     std::make_unique<invariants>(time, tracer, host_clocks::start_time_ms, config,
                                  reference{std::move(machine), replicas.duration("session-lifetime"),
@@ -111,7 +112,8 @@ void simulated_cluster::connect(const std::vector<participant*>& clients) {
     for (uint32_t i = 0; i < hosts.size(); ++i)
       if (hosts[i]->runs_on(on) && hosts[i]->alive() && !hosts[i]->is_waiting()) {
         checks->check_roles(i);
-        checks->check_snapshot(i, hosts[i]->process_environment().files(), [&] { return hosts[i]->make_machine(0); });
+        checks->check_snapshot(i, hosts[i]->process_environment().files(),
+                               [&] { return simulated_database::opened(hosts[i]->make_machine(0)); });
         if (drawn.options.user_workload)
           check_user_step(context, *hosts[i]);
       }

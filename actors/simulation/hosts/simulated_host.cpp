@@ -4,7 +4,9 @@
 #include "synod/actors/node/process/waiting_node.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
+#include "synod/actors/simulation/hosts/simulated_database.hpp"
 #include "synod/actors/simulation/hosts/simulated_transport.hpp"
+#include "synod/actors/simulation/hosts/simulated_worker.hpp"
 #include "synod/actors/simulation/world/client_endpoint.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 
@@ -49,6 +51,7 @@ simulated_host::simulated_host(run_context& context, uint32_t index, std::string
     name_{std::move(name)},
     disk_{context.drawn.options.seed, index},
     random_{context.drawn.options.seed, "host", index},
+    machine_random_{context.drawn.options.seed, "blocking calls", index},
     log_{std::make_shared<spdlog::logger>(name_, std::make_shared<trace_sink>(context.time, context.tracer))},
     clocks{context.time},
     disk_jobs{context.time, disk_, {context.drawn.options.seed, "disk times", index}, context.drawn.bulk_job_time} {
@@ -108,12 +111,19 @@ public:
     return host_.context_.connections->listen(host_.index_, host_.main_);
   }
   std::unique_ptr<state_machine> make_state_machine() override {
-    auto made = host_.make_machine(random());
+    auto made = simulated_database::on(database_host(), host_.make_machine(random()));
     // A replica also creates state machines after it was spawned, to restore snapshots.
     auto is_replica = host_.spawning_ == "replica" || host_.spawning_.empty();
     if (is_replica && host_.observer)
       return std::make_unique<observed_machine>(std::move(made), host_.observer);
     return is_replica && !host_.runs_copy ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
+  }
+  std::unique_ptr<worker> make_worker(std::function<void()> on_entered) override {
+    auto draw_wait = [&random = host_.machine_random_, &stall = host_.disk_jobs.stall] {
+      return random.below(4) != 0 ? duration{0}
+                                  : random.around(stall > duration{0} && random.below(10) == 0 ? stall : worker::max_wait);
+    };
+    return std::make_unique<simulated_worker>(host_.context_.time, host_.main_, draw_wait, std::move(on_entered));
   }
   spdlog::logger& log() override { return *host_.log_; }
   bool wants_events() override { return host_.recorder() || environment::wants_events(); }
@@ -125,6 +135,21 @@ public:
   void fatal(const std::string& why) override { host_.die(why); }
 
 private:
+  simulated_database::host database_host() {
+    auto is_checked = [&on = host_] { return !on.runs_copy; };
+    auto is_writing = [&on = host_, process = host_.main_.process] { return on.main_.process == process && on.disk_.plugged(); };
+    return {*files_, host_.index_ == 1,
+            [&on = host_] { return on.machine_random_.chance(5 * on.disk_.behaviour().error_per_million); },
+            [=, &on = host_](slot_number slot_out) {
+              if (is_checked() && is_writing())
+                on.context_.checks->on_committed(on.index_, slot_out);
+            },
+            [=, &on = host_](const char* invariant, const std::string& text) {
+              if (is_checked())
+                on.context_.checks->fail(invariant, fmt::format("replica {} {}", on.name(), text));
+            }};
+  }
+
   simulated_host& host_;
   std::filesystem::path directory_;
   std::unique_ptr<synod::disk> files_;
@@ -254,6 +279,21 @@ void simulated_host::check_repaired_log() {
                                                  name(), found->end_offset.value_or(0)));
 }
 
+void simulated_host::check_database() {
+  auto committed = context_.checks->committed_slot(index_);
+  if (committed <= 1 || disk_.was_damaged())
+    return;
+  auto& files = environment_->files();
+  auto replica = std::filesystem::path{directory} / "replica";
+  auto stored = simulated_database::committed_slot(files, replica / state_folder::name).value_or(0);
+  for (auto names = files.list(replica); auto& name : *names)
+    if (snapshot_slot(name) > stored && check_snapshot(files, replica / name, {}))
+      stored = *snapshot_slot(name);
+  if (stored < committed)
+    context_.checks->fail("S4", fmt::format("replica {} had committed the slots below {}, but starts with those below {}", name(),
+                                            committed, stored));
+}
+
 caf::error simulated_host::start_roles() {
   auto file = std::make_shared<cluster>(*file_);
   file->self_healing &= !runs_copy || heals_copy;
@@ -272,6 +312,7 @@ caf::error simulated_host::start_roles() {
     runs_copy = heals_copy = false;
   if (!runs_copy) {
     context_.checks->on_id(index_, id_);
+    check_database();
     if (auto first = std::exchange(context_.cluster_id, start_->config()->id); first != 0 && first != context_.cluster_id)
       context_.checks->fail("founding", fmt::format("node {} belongs to a second cluster", name()));
   }
@@ -407,7 +448,8 @@ void simulated_host::die(const std::string& why) {
   auto has_read_damage = disk_.was_damaged() && why.ends_with("the record is damaged");
   if (why.find("(simulated)") == std::string::npos && !has_read_damage)
     context_.checks->fail("storage", fmt::format("node {} exited with an unexpected error: {}", name(), why));
-  if (has_started_ && why.find("No space left") != std::string::npos)
+  auto is_of_database = why.find("the database has failed") != why.npos || why.find("/replica/state") != why.npos;
+  if (has_started_ && why.find("No space left") != std::string::npos && !is_of_database)
     context_.checks->fail("storage", fmt::format("node {} exited because its disk is full: {}", name(), why));
   exit(why);
 }
@@ -458,8 +500,9 @@ void simulated_host::stop(stop_mode how) {
   context_.connections->on_stop(index_, how == stop_mode::power);
   for (auto& role : roles_)
     time.as(*role.on, [&] {
-      caf::anon_send_exit(role.handle, how == stop_mode::clean && role.name == "node" ? caf::exit_reason::user_shutdown
-                                                                                      : caf::exit_reason::kill);
+      caf::anon_send_exit(role.handle, how == stop_mode::clean && (role.name == "node" || role.name == "replica")
+                                         ? caf::exit_reason::user_shutdown
+                                         : caf::exit_reason::kill);
     });
   time.drain({&main_});
   if (how == stop_mode::clean)

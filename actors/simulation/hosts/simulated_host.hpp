@@ -199,6 +199,7 @@ private:
   void die(const std::string& why);
   void exit(const std::string& why);
   void check_repaired_log();
+  void check_database();
 
   run_context& context_;
   uint32_t index_;
@@ -213,6 +214,7 @@ private:
   environment_ptr environment_; // of the current process
   std::string spawning_;        // name of the role being spawned
   random_stream random_;
+  random_stream machine_random_;
   std::shared_ptr<spdlog::logger> log_;
   std::optional<startup> start_; // of the latest process
   const node_manager* node_ = nullptr;

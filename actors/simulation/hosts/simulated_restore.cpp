@@ -1,6 +1,7 @@
 #include "synod/actors/simulation/hosts/simulated_restore.hpp"
 
 #include "synod/actors/role/error_text.hpp"
+#include "synod/actors/simulation/hosts/simulated_database.hpp"
 
 #include <algorithm>
 
@@ -27,13 +28,20 @@ simulated_restore::simulated_restore(const run_context& context, std::span<const
   disk.put_back(all);
   random_stream random{context.drawn.options.seed, "restore"};
   auto files = disk.plug();
-  registry without_machines; // The state machine of the releases is unknown to synod-ctl, like that of a user.
+  registry known;
   for (auto& [name, role] : context.known.roles())
-    without_machines.add(role);
+    known.add(role);
   if (context.drawn.first_release)
     release_ = {.is_later = true};
-  auto result = restore_survivors({release_ ? without_machines : context.known, *files, [&] { return random.next(); }}, *file_,
-                                  options, simulated_host::directory, [this](auto& reported) { report = reported; });
+  // The state machine of the releases is unknown to synod-ctl, like that of a user. Only a database needs its own program.
+  if (auto machine = *context.known.machine(file_->state_machine); !release_ || context.checks->expected().traits().storage) {
+    machine.make = [make = machine.make, &files](auto& values, uint64_t seed) {
+      return simulated_database::on({*files}, make(values, seed));
+    };
+    known.add(machine);
+  }
+  auto result = restore_survivors({known, *files, [&] { return random.next(); }}, *file_, options, simulated_host::directory,
+                                  [this](auto& reported) { report = reported; });
   if (!result)
     refusal = text_of(result.error());
   disk.cut_power(); // The new directory must be durable.

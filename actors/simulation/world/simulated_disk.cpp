@@ -328,6 +328,17 @@ void simulated_disk::damage(const std::string& path, size_t bit, harm how) {
   was_damaged_ = true;
 }
 
+void simulated_disk::replace(const std::string& path, std::optional<std::vector<std::byte>> bytes) {
+  auto is_in_folder = [folder = fs::path{path}.parent_path()](const fs::path& other) { return other.parent_path() == folder; };
+  std::erase_if(not_synced_, [&](auto& change) { return is_in_folder(change.old_name) || is_in_folder(change.new_name); });
+  for (auto* all : {&cached_names_, &stored_names_})
+    std::erase_if(*all, [&](auto& entry) { return is_in_folder(entry.first); });
+  if (bytes)
+    cached_names_[path] = stored_names_[path] =
+      std::make_shared<content>(content{*bytes, *bytes, {}, std::vector<bool>(bytes->size() / sector_bytes + 1)});
+  was_damaged_ = true;
+}
+
 void simulated_disk::cut_power() {
   auto surviving = random_.below(not_synced_.size() + 1);
   for (size_t i = 0; i < not_synced_.size(); ++i)

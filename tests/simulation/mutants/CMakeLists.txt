@@ -1,5 +1,6 @@
 synod_sources(find-mutants
   acceptors.cpp
+  databases.cpp
   gateways.cpp
   leaders.cpp
   nodes.cpp

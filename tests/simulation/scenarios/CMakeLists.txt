@@ -18,5 +18,6 @@ synod_sources(scenarios
   script_scenarios.cpp
   sentinel_scenarios.cpp
   slow_scenarios.cpp
+  storage_scenarios.cpp
   upgrade_scenarios.cpp
 )

@@ -1,8 +1,6 @@
 // Scenarios about a user's state machine with slow or failing functions, and about the library's clients.
 #include "simulation/scenarios/scenarios.hpp"
-#include "synod/actors/library/call_queue.hpp"
-#include "synod/actors/library/typed_client.hpp"
-#include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
+#include "simulation/scenarios/typed_caller.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
 namespace synod::simulation {
@@ -24,6 +22,9 @@ struct grow {
 };
 struct total {};
 struct scan {};
+struct scan_in_steps {
+  int steps;
+};
 struct explode {
   int kind;
 };
@@ -49,6 +50,14 @@ struct service {
   int64_t query(const total&) const { return sum; }
   int64_t query(const scan&) const {
     scans.insert(story->context.time.current());
+    return sum;
+  }
+  int64_t query(const scan_in_steps& command) const {
+    scans.insert(story->context.time.current());
+    for (int i = 0; i < command.steps; ++i) {
+      story->context.time.occupy_current(10ms);
+      step::pause();
+    }
     return sum;
   }
   int64_t query(const explode& command) const {
@@ -78,73 +87,16 @@ machine<service> described() {
     .command<grow>("grow")
     .command<total>("total")
     .command<scan>("scan")
+    .command<scan_in_steps>("scan-in-steps")
     .command<explode>("explode");
 }
 
-/// A typed client on a host without a replica. Its first replica is that of node `first`.
-class caller {
-public:
-  using results = std::vector<future<int64_t>>;
-
+struct caller : typed_caller<service> {
   caller(scripted_cluster& cluster, node first, client_options options = {})
-    : cluster_{cluster}, queue_{std::make_shared<call_queue>(options, std::make_shared<spdlog::logger>("caller"))} {
+    : typed_caller{cluster, described(), first, options} {
     story = &cluster;
     scans.clear();
-    using handles = std::vector<caf::strong_actor_ptr>;
-    handles others;
-    home_.ask_now(home_.roles().back().handle, caf::make_message(peers_atom_v),
-                  [&](const caf::message& reply) { others = reply.get_as<handles>(0); });
-    at_home([&] {
-      actor_ = queue_->attach({environment_ptr{}, &home_.process_environment()}, *cluster.context.drawn.config, 0);
-      for (node_id i = 0; i < 3; ++i)
-        caf::anon_send(actor_, peer{i + 1, "replica", others.at((first + i) % 3)});
-    });
   }
-  ~caller() {
-    at_home([&] { caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown); });
-    cluster_.context.time.settle({&strand_});
-  }
-
-  template <class Command>
-  results call(const Command& command, size_t count = 1, const call_options& options = {}) {
-    results all;
-    at_home([&] {
-      while (all.size() < count)
-        all.push_back(client_.call(command, options));
-    });
-    return all;
-  }
-  void call_words(std::vector<std::string> words) {
-    at_home([&] { client_.call_words(std::move(words)); });
-  }
-
-  /// Checks that all calls end within `limit`, and that the last one has this result or kind of error.
-  void expect(const results& calls, const std::string& expected, duration limit) {
-    cluster_.wait_until("the calls end with " + expected, limit,
-                        [&] { return calls.back().is_ready() && std::ranges::all_of(calls, &future<int64_t>::is_ready); });
-    cluster_.check(outcome_of(calls.back()) == expected, "expected " + expected + ", found " + outcome_of(calls.back()));
-  }
-
-private:
-  static std::string outcome_of(const future<int64_t>& call) {
-    try {
-      return std::to_string(call.get());
-    } catch (const stale_token&) {
-      return "stale_token";
-    } catch (const command_error&) {
-      return "command_error";
-    } catch (const error& why) {
-      return why.may_have_been_performed() ? "outcome_unknown" : "not_performed";
-    }
-  }
-  void at_home(const std::function<void()>& action) { cluster_.context.time.as(strand_, action); }
-
-  scripted_cluster& cluster_;
-  simulated_host& home_ = cluster_.host(3);
-  strand& strand_ = *home_.roles().front().on;
-  std::shared_ptr<call_queue> queue_;
-  typed_client<service> client_{queue_, std::make_shared<const basic_machine>(described())};
-  caf::actor actor_;
 };
 
 void expect_scans(scripted_cluster& cluster, size_t limit) {
@@ -282,6 +234,34 @@ void write_during_snapshot(scripted_cluster& cluster) {
   writer.expect(write, "1", 8s);
 }
 
+void query_pauses(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  caller reader{cluster, leader};
+  auto slow = reader.call(scan_in_steps{600});
+  cluster.wait(100ms);
+  for (int count = 1; count <= 20; ++count, cluster.wait(200ms))
+    cluster.expect(passive, "add", std::to_string(count), 200ms);
+  reader.expect(slow, "0", 3s);
+  reader.expect(reader.call(total{}), "20", 100ms);
+  cluster.check(scans.size() == 1 && cluster.elections() == 0, "the query runs once, and causes no election");
+}
+
+// The disk needs 16 s for the state. If a write could overtake the snapshot, the rest of the state would be in memory twice.
+void long_snapshot(scripted_cluster& cluster) {
+  constexpr uint64_t state_bytes = 40'000'000, max_buffered_bytes = 5u << 20;
+  auto [slow, passive, other] = cluster.nodes();
+  cluster.expect(slow, fmt::format("grow {}", state_bytes), std::to_string(state_bytes));
+  cluster.host(slow).disk_jobs.delay = 100ms;
+  auto& role = *cluster.host(slow).inspect().find<replica>();
+  cluster.request_comparison(slow);
+  cluster.wait(500ms);
+  cluster.expect(passive, "add", "1", write_hold::max_time + 1s);
+  auto performed = cluster.host(passive).inspect().slot_out();
+  cluster.check(role.slot_out() < performed, "the other replicas perform the write first");
+  cluster.wait_until("the slow replica performs it", 10s, [&] { return role.slot_out() >= performed; });
+  cluster.check(role.parts().snapshots.bytes_in_progress() >= state_bytes - max_buffered_bytes, "the state is not copied");
+}
+
 void throwing_queries(scripted_cluster& cluster) {
   caller reader{cluster, cluster.nodes().leader};
   for (int kind = 0; kind < 4; ++kind) {
@@ -329,6 +309,9 @@ constexpr scenario all_overload_scenarios[] = {
    impatient_writer, with_service},
   {"long-command", "a command of 30 s that pauses causes no election", long_command, with_service},
   {"write-during-snapshot", "a client stays with a replica whose writes wait for its snapshot", write_during_snapshot,
+   with_service},
+  {"query-pauses", "a query of 6 s that pauses on the leader's node delays no write of another node", query_pauses, with_service},
+  {"long-snapshot", "a snapshot for a slow disk stays out of memory, and other replicas perform writes after 10 s", long_snapshot,
    with_service},
   {"throwing-queries", "no exception of a query stops a node", throwing_queries, with_service},
   {"calls-without-majority", "calls end with their tenure or timeout, and unsent ones are never performed",

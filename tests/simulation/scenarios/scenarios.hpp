@@ -26,6 +26,7 @@ std::span<const scenario> restore_scenarios();
 std::span<const scenario> script_scenarios();
 std::span<const scenario> sentinel_scenarios();
 std::span<const scenario> slow_scenarios();
+std::span<const scenario> storage_scenarios();
 std::span<const scenario> upgrade_scenarios();
 
 } // namespace synod::simulation

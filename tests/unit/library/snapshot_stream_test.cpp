@@ -1,9 +1,11 @@
 #include "machine_calls.hpp"
-#include "synod/actors/library/snapshot_stream.hpp"
+#include "synod/actors/role/snapshot_stream.hpp"
 
 #include "synod/actors/library/machine.hpp"
 #include "synod/actors/library/map.hpp"
 #include "synod/actors/role/definition.hpp"
+
+#include "synod/actors/role/machine_wrapper.hpp"
 
 #include <doctest/doctest.h>
 
@@ -122,6 +124,7 @@ TEST_CASE("a write pauses while a snapshot reads the state") {
   REQUIRE(source->delays_writes()); // The buffer is bounded.
   second_stack stack;
   stack.start([&] { change(*subject, "2"); });
+  stack.resume();
   REQUIRE(stack.is_paused());
   SUBCASE("until the snapshot is written") {
     CHECK((drained{*source}.bytes == before));
@@ -131,19 +134,24 @@ TEST_CASE("a write pauses while a snapshot reads the state") {
     source.reset();
     stack.resume();
   }
-  SUBCASE("or in memory") {
-    while (stack.is_paused())
-      stack.resume();
-    CHECK((drained{*source}.bytes == before));
-  }
   CHECK_FALSE(stack.is_paused());
   CHECK((bytes_of(*subject) != before));
 }
 
-TEST_CASE("an exception of a snapshot is fatal, also while a write waits for it") {
+TEST_CASE("a snapshot passes the exception of its state on") {
   auto subject = made<failing>();
   auto source = subject->begin_snapshot();
-  CHECK_THROWS_AS(change(*subject, "1"), std::system_error);
+  CHECK_THROWS_WITH(drained{*source}, "a mistake");
+}
+
+TEST_CASE("the default snapshot of an untyped state machine buffers only its first megabytes") {
+  struct large_machine : machine_wrapper {
+    using machine_wrapper::machine_wrapper;
+    std::unique_ptr<snapshot_source> begin_snapshot() override { return state_machine::begin_snapshot(); }
+  } subject{made<plain>()};
+  CHECK_FALSE(subject.begin_snapshot()->delays_writes());
+  change(subject, "1");
+  CHECK(subject.begin_snapshot()->delays_writes());
 }
 
 TEST_CASE("a state of maps and small fields changes while its snapshot is written") {

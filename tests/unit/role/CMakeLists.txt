@@ -12,5 +12,6 @@ synod_sources(unit-tests
   second_stack_test.cpp
   transfer_watch_test.cpp
   user_table_test.cpp
+  worker_test.cpp
 )
 add_subdirectory(internal)

@@ -161,11 +161,15 @@ TEST_CASE("a singleton stays while all passive replicas pause for their snapshot
   });
 }
 
-TEST_CASE("writes wait at most ten seconds for the snapshot of a slow disk") {
+TEST_CASE("writes wait for the whole snapshot of a slow disk, and then succeed") {
   play(
     [](scripted_cluster& cluster) {
       cluster.expect(0, "GROW 100 0 100000", "OK");
-      cluster.check(write_during_snapshots(cluster, make_snapshots_due) >= 9s, "the limit is reached");
+      make_snapshots_due(cluster);
+      auto waiting = cluster.send(cluster.nodes().leader, "SET k v");
+      cluster.wait(15s);
+      cluster.check(cluster.received(waiting).empty(), "the write waits, because the snapshot is not buffered");
+      cluster.check(cluster.reply_to(waiting, 15s) == "OK", "the write succeeds");
     },
     600ms);
 }

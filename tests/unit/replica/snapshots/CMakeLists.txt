@@ -1,4 +1,5 @@
 synod_sources(unit-tests
+  commit_schedule_test.cpp
   snapshot_copy_test.cpp
   snapshot_fetcher_test.cpp
   snapshot_file_test.cpp

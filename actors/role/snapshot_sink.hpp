@@ -1,4 +1,4 @@
-// The destination of a typed state's snapshot.
+// The destination of a snapshot that is written in one call.
 #pragma once
 
 #include <memory>

@@ -1,9 +1,9 @@
-// The default snapshot of a typed state.
+// The default snapshot of a state machine.
 #pragma once
 
-#include "synod/actors/library/snapshot_sink.hpp"
 #include "synod/actors/role/second_stack.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/snapshot_sink.hpp"
 #include "synod/actors/role/state_machine.hpp"
 
 #include <xxhash.h>
@@ -15,14 +15,14 @@ namespace synod {
 /// Runs a function that writes a whole state, and pauses it after each chunk. The state must not change until that function has
 /// returned. A `map` is only copied then, so a state of maps and small fields is free again when the constructor returns.
 ///
-/// Bound: `max_buffered_bytes` and one chunk, unless the owner calls `advance` without `has_space`.
+/// Bound: `max_buffered_bytes` and one chunk.
 class snapshot_stream final : public snapshot_source, private snapshot_sink {
 public:
   static constexpr auto& step_bytes = shrinkable<"library: bytes of a snapshot's step", snapshot_chunk_bytes, 16>();
   static constexpr size_t max_buffered_bytes = 4u << 20;
 
-  /// `reading` points to this object as long as `delays_writes` is true. It must outlive this object.
-  snapshot_stream(std::function<void(snapshot_sink&)> write_state, snapshot_stream*& reading);
+  /// If given, `*reading` points to this object as long as `delays_writes` is true. It must outlive this object.
+  explicit snapshot_stream(std::function<void(snapshot_sink&)> write_state, snapshot_stream** reading = nullptr);
   ~snapshot_stream() override;
 
   output next() override;
@@ -31,7 +31,7 @@ public:
   uint64_t digest() const override { return XXH3_64bits_digest(hash_.get()); }
 
   bool has_space() const { return buffered_bytes_ < max_buffered_bytes; }
-  /// Reads about one further chunk of the state into memory. Requires `delays_writes`.
+  /// Reads about one further chunk of the state into memory. Requires `delays_writes` and `has_space`.
   void advance();
 
 private:
@@ -49,6 +49,7 @@ private:
   void push(piece added);
   piece pop();
 
+  snapshot_stream* unobserved_ = nullptr;
   snapshot_stream*& reading_;
   std::deque<piece> pieces_;
   size_t buffered_bytes_ = 0;

@@ -1,8 +1,9 @@
-#include "synod/actors/library/snapshot_stream.hpp"
+#include "synod/actors/role/snapshot_stream.hpp"
 
 namespace synod {
 
-snapshot_stream::snapshot_stream(std::function<void(snapshot_sink&)> write_state, snapshot_stream*& reading) : reading_{reading} {
+snapshot_stream::snapshot_stream(std::function<void(snapshot_sink&)> write_state, snapshot_stream** reading)
+  : reading_{reading ? *reading : unobserved_} {
   XXH3_64bits_reset(hash_.get());
   stack_.start([this, write_state = std::move(write_state)] { write_state(*this); });
   reading_ = delays_writes() ? this : nullptr;
@@ -53,7 +54,6 @@ snapshot_source::output snapshot_stream::next() {
   return current_;
 }
 
-/// Leaves the buffer out. It is large only after writes have waited for the disk, and another attempt would delay them again.
 size_t snapshot_stream::held_bytes() const {
   size_t sum = 0;
   for (auto& waiting : pieces_)

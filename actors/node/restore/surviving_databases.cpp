@@ -1,0 +1,124 @@
+#include "synod/actors/node/restore/surviving_databases.hpp"
+
+#include "synod/actors/replica/snapshots/state_folder.hpp"
+#include "synod/actors/role/error_text.hpp"
+
+namespace synod {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+caf::error copy_content(const disk::file& from, disk::file& to, const std::function<void(size_t)>& on_copied) {
+  std::vector<std::byte> buffer(std::min<size_t>(from.size(), 1u << 20));
+  for (size_t offset = 0; offset < from.size(); offset += buffer.size()) {
+    buffer.resize(std::min(buffer.size(), from.size() - offset));
+    const std::span<const std::byte> part{buffer};
+    auto failure = from.read(offset, buffer);
+    if (!failure)
+      failure = to.write(offset, {&part, 1});
+    if (failure)
+      return failure;
+    on_copied(buffer.size());
+  }
+  return to.sync();
+}
+
+caf::error copy_entry(disk& files, const fs::path& from, const fs::path& to, const std::function<void(size_t)>& on_copied) {
+  auto names = files.list(from);
+  auto source = names && !names->empty() ? caf::error{caf::sec::runtime_error} : files.open(from);
+  if (source) {
+    auto copy = files.create(to);
+    return copy ? copy_content(**source, **copy, on_copied) : copy.error();
+  }
+  if (!names)
+    return source.error();
+  auto failure = files.make_directory(to);
+  for (auto name = names->begin(); !failure && name != names->end(); ++name)
+    failure = copy_entry(files, from / *name, to / *name, on_copied);
+  return failure;
+}
+
+} // namespace
+
+surviving_databases::~surviving_databases() {
+  if (is_created_ && !tools_.files.remove(folder_))
+    static_cast<void>(tools_.files.sync_directory(folder_.parent_path()));
+}
+
+bool surviving_databases::can_open() const {
+  auto* machine = tools_.known.machine(file_.state_machine);
+  return machine && machine->make(file_.machine_options, 0)->traits().storage;
+}
+
+caf::expected<replicated_state> surviving_databases::open_copy(const surviving_node& node) {
+  auto& files = tools_.files;
+  auto original = node.directory / "replica" / state_folder::name;
+  if (has_entry(files, original.parent_path(), state_folder::damage_file))
+    return runtime_failure(original.string() + ": the database is damaged");
+  if (copied_ != node.directory) {
+    copied_.clear();
+    is_created_ = true;
+    auto failure = has_entry(files, folder_.parent_path(), restore_scratch_folder) ? files.remove(folder_) : caf::error{};
+    auto on_copied = [bytes = uint64_t{0}, total = files.used_bytes(original),
+                      on_progress = tools_.progress_of("copying " + original.string())](size_t further) mutable {
+      if (on_progress)
+        on_progress(bytes += further, total);
+    };
+    if (!failure)
+      failure = copy_entry(files, original, folder_ / state_folder::name, on_copied);
+    if (failure)
+      return failure;
+    copied_ = node.directory;
+  }
+  auto state = state_before_restore(tools_, file_);
+  state.machine = tools_.known.machine(file_.state_machine)->make(file_.machine_options, tools_.random());
+  if (auto failure = state_folder{files, folder_, {file_.name, file_.state_machine}, node.cluster_id}.open(state))
+    return with_context("the copy of " + original.string(), failure);
+  return state;
+}
+
+caf::expected<slot_number> surviving_databases::slot_out(const surviving_node& node) {
+  auto state = open_copy(node);
+  if (!state)
+    return state.error();
+  state->machine.traits().storage->close();
+  return state->slot_out;
+}
+
+caf::expected<fs::path> surviving_databases::export_snapshot(const surviving_node& node) {
+  auto state = open_copy(node);
+  if (!state)
+    return state.error();
+  auto path = snapshot_path(folder_, state->slot_out);
+  auto failure = write_snapshot(*state, path, tools_.progress_of("exporting the database of node " + node.name));
+  auto& storage = *state->machine.traits().storage;
+  if (auto failed = storage.failure())
+    failure = runtime_failure(failed->text);
+  storage.close();
+  copied_.clear();
+  if (!failure) // The new cluster needs the space.
+    failure = tools_.files.remove(folder_ / state_folder::name);
+  if (failure)
+    return with_context("cannot export the database in " + node.directory.string(), failure);
+  return path;
+}
+
+caf::error surviving_databases::write_snapshot(replicated_state& state, const fs::path& path, const progress& on_progress) try {
+  state_snapshot source{state, {file_.name, file_.state_machine}, std::max<uint64_t>(1, tools_.random())};
+  unfinished_file to{tools_.files, path};
+  auto expected_bytes = tools_.files.used_bytes(folder_);
+  uint64_t bytes = 0;
+  for (auto records = source.next(); !records.empty(); records = source.next())
+    for (auto& record : records) {
+      if (auto failure = to.append(record.parts()))
+        return failure;
+      if (bytes += record_bytes(record.content); on_progress)
+        on_progress(bytes, std::max(bytes, expected_bytes));
+    }
+  return to.finish();
+} catch (...) {
+  return runtime_failure(text_of(std::current_exception()));
+}
+
+} // namespace synod

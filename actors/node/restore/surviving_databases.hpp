@@ -1,0 +1,38 @@
+// Reads the databases in the data directories of stopped nodes.
+#pragma once
+
+#include "synod/actors/node/restore/restore.hpp"
+#include "synod/actors/node/restore/surviving_nodes.hpp"
+
+namespace synod {
+
+/// Turns a surviving `state_folder` into a snapshot file. Opening a database changes its files, so this class opens a copy. The
+/// copy and the file lie in a temporary folder of the new data directory, which the destructor removes. All functions block.
+///
+/// Bounds on disk: one copy and one snapshot.
+class surviving_databases {
+public:
+  /// `tools` and `file` must outlive this object.
+  surviving_databases(const restore_tools& tools, const cluster& file, const std::filesystem::path& target)
+    : tools_{tools}, file_{file}, folder_{target / restore_scratch_folder} {}
+  ~surviving_databases();
+
+  /// Returns whether the program has the state machine, which alone can read its database.
+  bool can_open() const;
+  /// Returns the slot_out of the node's last commit.
+  caf::expected<slot_number> slot_out(const surviving_node& node);
+  /// Writes a snapshot of that commit, and returns its path.
+  caf::expected<std::filesystem::path> export_snapshot(const surviving_node& node);
+
+private:
+  caf::expected<replicated_state> open_copy(const surviving_node& node);
+  caf::error write_snapshot(replicated_state& state, const std::filesystem::path& path, const progress& on_progress);
+
+  const restore_tools& tools_;
+  const cluster& file_;
+  std::filesystem::path folder_;
+  std::filesystem::path copied_; // the data directory whose database is in `folder_`
+  bool is_created_ = false;
+};
+
+} // namespace synod

@@ -1,0 +1,145 @@
+#include "synod/actors/replica/snapshots/machine_chores.hpp"
+
+#include "synod/actors/role/error_text.hpp"
+
+namespace synod {
+
+status_entries description_of(const state_machine& machine) {
+  status_entries all;
+  try {
+    machine.describe(all);
+  } catch (...) {
+    all.problem("role-silent", true,
+                "the state machine of this node cannot describe itself: " + text_of(std::current_exception()));
+  }
+  return all;
+}
+
+/// The result of one call of `snapshot_source::next`, and the state of the source afterwards.
+struct machine_chores::step {
+  std::optional<snapshot_source::output> output; // `nullopt`: it was used; a chunk is in `bytes`
+  std::string bytes;
+  size_t held_bytes = 0;
+  bool delays_writes = false;
+  uint64_t digest = 0;
+
+  bool is_last() const { return output && std::holds_alternative<snapshot_source::end>(*output); }
+};
+
+class machine_chores::relay final : public snapshot_source {
+public:
+  output next() override {
+    auto result = latest->is_last() ? *latest->output : *std::exchange(latest->output, std::nullopt);
+    current_ = std::move(latest->bytes);
+    return std::holds_alternative<chunk>(result) ? output{current_} : result;
+  }
+  size_t held_bytes() const override { return latest->held_bytes; }
+  bool delays_writes() const override { return latest->delays_writes; }
+  uint64_t digest() const override { return latest->digest; }
+
+  const std::shared_ptr<step> latest = std::make_shared<step>();
+
+private:
+  std::string current_;
+};
+
+std::unique_ptr<snapshot_source> machine_chores::begin_snapshot() {
+  if (!has_worker())
+    return nullptr;
+  auto source = std::make_unique<relay>();
+  latest_step_ = source->latest;
+  is_snapshot_new_ = true;
+  return source;
+}
+
+bool machine_chores::has_output() const {
+  auto latest = latest_step_.lock();
+  return !latest || latest->output;
+}
+
+void machine_chores::run(time_point now) {
+  while (has_worker() && execution_.has_state() && !execution_.is_paused() && start_next(now)) {
+  }
+}
+
+/// Returns false if no chore is due. The first three cannot wait for a turn, because they must precede the next batch.
+bool machine_chores::start_next(time_point now) {
+  auto slot_out = execution_.slot_out();
+  is_snapshot_new_ &= !latest_step_.expired();
+  auto needs_commit = commits_.is_due(slot_out) || (is_snapshot_new_ && commits_.has_changes(slot_out));
+  if (has_source_ && (latest_step_.expired() || is_snapshot_new_)) {
+    execution_.start_chore([this](auto&) { source_.reset(); }, [this] { has_source_ = false; });
+  } else if (has_storage_ && needs_commit && !execution_.is_in_batch()) { // S2
+    start_commit();
+  } else if (is_snapshot_new_ || (!has_output() && execution_.has_turn_for_chores())) {
+    start_step();
+  } else if (now >= next_description_ && execution_.has_turn_for_chores()) {
+    next_description_ = now + describe_interval;
+    start_describing();
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void machine_chores::start_commit() {
+  auto done = std::make_shared<stored_commit>();
+  auto points = commits_.next_points(execution_.slot_out());
+  execution_.start_chore([this, done, points](auto& state) { *done = folder_->commit(state, points); },
+                         [this, done] {
+                           commits_.on_committed(*done);
+                           ++commit_count_;
+                         });
+}
+
+void machine_chores::start_step() {
+  auto done = std::make_shared<step>();
+  auto take_step = [this, done, is_first = std::exchange(is_snapshot_new_, false)](replicated_state& state) {
+    if (is_first)
+      source_ = state.machine->begin_snapshot();
+    done->output = source_->next();
+    if (auto* chunk = std::get_if<snapshot_source::chunk>(&*done->output))
+      done->bytes = std::exchange(*chunk, {});
+    done->held_bytes = source_->held_bytes();
+    done->delays_writes = source_->delays_writes();
+    if (done->is_last())
+      done->digest = std::exchange(source_, nullptr)->digest();
+  };
+  execution_.start_chore(take_step, [this, done, to = latest_step_] {
+    has_source_ = !done->is_last();
+    if (auto latest = to.lock())
+      *latest = std::move(*done);
+  });
+}
+
+void machine_chores::start_describing() {
+  auto entries = std::make_shared<status_entries>();
+  execution_.start_chore([entries](auto& state) { *entries = description_of(*state.machine); },
+                         [this, entries] { description_ = std::move(*entries); });
+}
+
+// The last commit saves only a short replay, but lets other tools see all data in the folder of a stopped node.
+void machine_chores::stop(bool should_commit) {
+  if (!has_worker() || !execution_.has_state())
+    return;
+  auto slot_out = execution_.slot_out();
+  if (has_storage_ && should_commit && commits_.has_changes(slot_out) && !execution_.is_in_batch())
+    execution_.run_last_chore([this, points = commits_.next_points(slot_out)](replicated_state& state) {
+      if (!state.machine.traits().storage->failure()) // S2
+        folder_->commit(state, points);
+    });
+  execution_.run_last_chore([this](replicated_state& state) {
+    source_.reset();
+    if (has_storage_)
+      state.machine.traits().storage->close();
+  });
+}
+
+void machine_chores::describe(status_entries& to) const {
+  if (has_storage_)
+    to.gauge("committed below", latest_commit().slot_out, "The database has all lower slots; a restart replays the others")
+      .counter("commits", commit_count_, "Commits of the database")
+      .gauge("database bytes", in_bytes(latest_commit().folder_bytes), "Size of the database's folder at the latest commit");
+}
+
+} // namespace synod

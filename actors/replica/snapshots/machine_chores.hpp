@@ -1,0 +1,77 @@
+// The calls of a blocking state machine that are neither commands nor queries.
+#pragma once
+
+#include "synod/actors/replica/snapshots/state_folder.hpp"
+#include "synod/actors/role/environment.hpp"
+
+namespace synod {
+
+/// Returns the entries of `state_machine::describe`. An exception becomes a problem, or one scraper would stop all replicas.
+status_entries description_of(const state_machine& machine);
+
+/// The replica's thread never calls a state machine that may block. Its commits, the steps of its snapshots and its `describe`
+/// are therefore *chores*, which the worker runs between batches and queries. This class keeps their results for the replica.
+/// It does nothing if the state machine does not block.
+///
+/// Bound: two chunks of a snapshot.
+class machine_chores {
+public:
+  using time_point = caf::actor_clock::time_point;
+
+  /// `state` must outlive this object. A state on disk needs `folder`. See `commit_schedule` for `after_bytes`.
+  machine_chores(execution& state, std::optional<state_folder> folder, uint64_t after_bytes)
+    : execution_{state}, folder_{std::move(folder)}, commits_{after_bytes} {}
+
+  /// Runs the chores that are due, until one pauses. Call it before each batch, and periodically.
+  void run(time_point now);
+  /// Ends the use of the state machine, and waits for that. Requires that no task is paused.
+  void stop(bool should_commit);
+
+  // -- commits
+
+  bool has_storage() const { return has_storage_; }
+  const stored_commit& latest_commit() const { return commits_.latest(); }
+  /// Call it with the commit of a loaded state, or with none when the state is dropped.
+  void on_loaded(const stored_commit& commit) { commits_.on_committed(commit); }
+  /// See `commit_schedule` for these two functions.
+  void performed(uint64_t bytes, uint64_t work) { commits_.performed(bytes, work); }
+  void want_point(slot_number slot_out) { commits_.want_point(slot_out); }
+
+  // -- snapshots
+
+  /// Returns a source for the present state that never blocks, or null if the state machine's own source can be used.
+  std::unique_ptr<snapshot_source> begin_snapshot();
+  /// Returns whether `next` of that source may be called.
+  bool has_output() const;
+
+  // -- status
+
+  status_entries description() const { return has_worker() ? description_ : description_of(*execution_.state().machine); }
+  void describe(status_entries& to) const;
+
+private:
+  struct step;
+  class relay;
+
+  static constexpr std::chrono::seconds describe_interval{1};
+
+  bool has_worker() const { return execution_.tasks().has_worker(); }
+  bool start_next(time_point now);
+  void start_commit();
+  void start_step();
+  void start_describing();
+
+  execution& execution_;
+  std::optional<state_folder> folder_;
+  bool has_storage_ = execution_.state().machine.traits().storage != nullptr;
+  commit_schedule commits_;
+  uint64_t commit_count_ = 0;
+  std::weak_ptr<step> latest_step_;         // expires when the replica drops the snapshot
+  bool is_snapshot_new_ = false;            // the state machine has not started it
+  bool has_source_ = false;                 // the replica's view of `source_`
+  std::unique_ptr<snapshot_source> source_; // for blocking calls only
+  status_entries description_;
+  time_point next_description_{};
+};
+
+} // namespace synod

@@ -1,0 +1,168 @@
+#include "synod/actors/replica/snapshots/state_folder.hpp"
+
+#include "synod/actors/role/error_text.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+
+namespace synod {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+machine_storage& storage_of(replicated_state& state) {
+  return *state.machine.traits().storage;
+}
+
+/// Returns the failure of the storage after `call`, or else the exception of `call`, as an error.
+caf::error call_storage(replicated_state& state, const fs::path& folder, const std::function<void()>& call) {
+  std::optional<std::string> problem;
+  try {
+    call();
+  } catch (...) {
+    problem = text_of(std::current_exception());
+  }
+  if (auto failure = storage_of(state).failure())
+    problem = failure->text;
+  return problem ? runtime_failure(folder.string() + ": " + *problem) : caf::error{};
+}
+
+std::string recorded_damage(disk& files, const fs::path& path) {
+  constexpr size_t max_bytes = 1000;
+  auto file = files.open(path);
+  std::string text(file ? std::min((*file)->size(), max_bytes) : 0, ' ');
+  return text.empty() || (*file)->read(0, std::as_writable_bytes(std::span{text})) ? "see the log of the last run" : text;
+}
+
+} // namespace
+
+caf::expected<state_folder::outcome> state_folder::load(replicated_state& into, const replacement& file,
+                                                        const progress& on_progress) const {
+  auto names = files_->list(directory_);
+  if (!names)
+    return names.error();
+  auto has_folder = std::ranges::count(*names, name) > 0;
+  if (has_folder && !file.is_verified) {
+    auto found = std::ranges::count(*names, damage_file) > 0
+                   ? contents{.damage = path().string() + ": " + recorded_damage(*files_, directory_ / damage_file)}
+                   : inspect(into);
+    if (!found)
+      return found.error();
+    if (!found->mark.empty() && found->described.slot_out >= file.slot_out) {
+      auto loaded = read_mark(found->mark, path(), &into);
+      return loaded ? commit_after_open(into, loaded->points) : runtime_failure(text_of(loaded.error()));
+    }
+    storage_of(into).close();
+    if (!found->damage.empty() && (file.slot_out == 0 || !file.replaces_damage))
+      return outcome{.damage = found->damage};
+    if (file.slot_out == 0)
+      return runtime_failure(path().string() + ": has no commit of a replica; move this folder away, or put the right one back");
+    if (auto intact = check_snapshot(*files_, snapshot_path(directory_, file.slot_out), origin_, on_progress); !intact) // S4
+      return intact.error();
+  }
+  if (file.slot_out == 0 && into.members.empty())
+    return outcome{};
+  auto failure = remove_folder(*names);
+  if (!failure)
+    failure = build(into, file.slot_out, on_progress);
+  if (failure)
+    return failure;
+  auto found = inspect(into);
+  if (found && (found->mark.empty() || found->described.slot_out != into.slot_out))
+    return runtime_failure(path().string() + ": the state machine's open does not return the mark of its last commit");
+  return found ? commit_after_open(into, found->described.points) : found.error();
+}
+
+caf::error state_folder::open(replicated_state& into) const {
+  auto found = inspect(into);
+  if (!found || found->mark.empty())
+    return !found ? found.error() : runtime_failure(found->damage.empty() ? path().string() + ": has no commit" : found->damage);
+  auto loaded = read_mark(found->mark, path(), &into);
+  return loaded ? caf::error{} : loaded.error();
+}
+
+/// Opens the folder, and checks that it belongs to this cluster. Changes only the state machine of `state`.
+caf::expected<state_folder::contents> state_folder::inspect(replicated_state& state) const {
+  std::string mark;
+  if (auto problem = call_storage(state, path(), [&] { mark = storage_of(state).open(path()); })) {
+    auto failure = storage_of(state).failure();
+    return failure && failure->is_damage ? caf::expected<contents>{contents{.damage = text_of(problem)}} : problem;
+  }
+  if (mark.empty())
+    return contents{};
+  auto described = read_mark(mark, path(), nullptr);
+  if (!described)
+    return contents{.damage = text_of(described.error())};
+  if (described->cluster_id != cluster_id_ || described->origin.machine != origin_.machine)
+    return runtime_failure(
+      fmt::format("{}: belongs to cluster '{}' with id {:016x} and state machine '{}', expected id {:016x} and "
+                  "'{}'; move this folder away, or put the right one back",
+                  path().string(), described->origin.cluster, described->cluster_id, described->origin.machine, cluster_id_,
+                  origin_.machine));
+  return contents{std::move(mark), *described};
+}
+
+// S3
+caf::expected<state_folder::outcome> state_folder::commit_after_open(replicated_state& state,
+                                                                     const retention_points& points) const {
+  outcome done;
+  auto problem = call_storage(state, path(), [&] { done.commit = commit(state, points); });
+  if (auto failure = storage_of(state).failure(); failure && failure->is_damage)
+    record_damage(failure->text);
+  return problem ? caf::expected<outcome>{problem} : done;
+}
+
+stored_commit state_folder::commit(replicated_state& state, const retention_points& points) const {
+  auto mark = make_mark(state, {origin_, cluster_id_, state.slot_out, points});
+  storage_of(state).commit(mark);
+  return {state.slot_out, points, mark.size(), files_->used_bytes(path())};
+}
+
+void state_folder::record_damage(const std::string& text) const {
+  static_cast<void>(write_atomically(*files_, directory_ / damage_file, std::as_bytes(std::span{text})));
+}
+
+/// Renames the folder first, because a crash would otherwise leave a part of a database. A start removes the renamed folder.
+caf::error state_folder::remove_folder(const std::vector<std::string>& names) const {
+  auto removed = directory_ / fmt::format("removed-{}{}", name, unfinished_suffix);
+  caf::error failure;
+  if (std::ranges::count(names, name) > 0) {
+    failure = files_->rename(path(), removed);
+    if (!failure)
+      failure = files_->sync_directory(directory_);
+    if (!failure)
+      failure = files_->remove(removed);
+  }
+  return !failure && std::ranges::count(names, damage_file) > 0 ? files_->remove(directory_ / damage_file) : failure;
+}
+
+/// Creates the folder, with the state of the snapshot unless that is 0. Leaves the state machine closed.
+caf::error state_folder::build(replicated_state& into, slot_number snapshot, const progress& on_progress) const {
+  auto unfinished = directory_ / fmt::format("{}{}", name, unfinished_suffix);
+  auto& storage = storage_of(into);
+  auto leftovers = files_->list(unfinished);
+  auto failure = leftovers && !leftovers->empty() ? files_->remove(unfinished) : caf::error{};
+  if (!failure)
+    failure = files_->make_directory(unfinished);
+  if (!failure)
+    failure = call_storage(into, unfinished, [&] { storage.open(unfinished); });
+  if (!failure && snapshot != 0) {
+    auto restored = restore_snapshot(*files_, snapshot_path(directory_, snapshot), origin_, into, on_progress);
+    failure = storage.failure() ? call_storage(into, unfinished, [] {}) : restored ? caf::error{} : restored.error();
+  }
+  if (!failure)
+    failure = call_storage(into, unfinished, [&] { commit(into, {.newer = into.slot_out}); });
+  storage.close();
+  if (!failure)
+    failure = files_->sync_directory(unfinished);
+  if (!failure)
+    failure = files_->rename(unfinished, path());
+  if (!failure)
+    return files_->sync_directory(directory_);
+  static_cast<void>(files_->remove(unfinished)); // This only frees space, so a failure is harmless.
+  return failure;
+}
+
+} // namespace synod

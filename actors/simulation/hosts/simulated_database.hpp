@@ -1,0 +1,63 @@
+// Puts a user's database on a simulated disk.
+#pragma once
+
+#include "synod/actors/role/disk.hpp"
+#include "synod/actors/role/machine_wrapper.hpp"
+#include "synod/messages/ballot.hpp"
+
+namespace synod::simulation {
+
+/// A database uses real files, which no simulated fault would reach. It therefore gets a real scratch folder, and each commit
+/// also writes the mark and the whole state into one file of the simulated folder. `open` rebuilds the database from that file.
+/// Losses of power, wipes, older copies and restores then work as for all other files.
+///
+/// `close` opens the real folder again, and requires the mark and the state of the last commit (S1).
+class simulated_database final : public machine_wrapper, private machine_storage {
+public:
+  static constexpr const char* file_name = "database";
+
+  struct host {
+    disk& files;
+    bool varies_order = false;                                   ///< see `simulator_hooks::varies_order`
+    std::function<bool()> fails = [] { return false; };          ///< decides whether the storage fails during a write
+    std::function<void(slot_number)> on_committed = [](auto) {}; ///< when a commit in the replica's folder is durable
+    std::function<void(const char* invariant, const std::string& text)> on_violation = [](auto, auto&) {};
+  };
+
+  /// Both functions return a state machine without storage unchanged. The second one is for the checks, which use no folder.
+  static std::unique_ptr<state_machine> on(host where, std::unique_ptr<state_machine> machine);
+  static std::unique_ptr<state_machine> opened(std::unique_ptr<state_machine> machine);
+
+  /// Returns the slot_out of the commit in a simulated folder, or `nullopt` if that is missing or damaged.
+  static std::optional<slot_number> committed_slot(disk& files, const std::filesystem::path& folder);
+
+  simulated_database(std::unique_ptr<state_machine> machine, machine_storage& storage, std::optional<host> where);
+  ~simulated_database() override;
+
+  machine_traits traits() override;
+  void begin_batch(context& at) override;
+  void apply(arguments command, reply result, context& at) override;
+  void restore(const chunk_reader& read, uint16_t version) override;
+
+private:
+  std::string open(const std::filesystem::path& folder) override;
+  void commit(std::string_view mark) override;
+  void close() override;
+  std::optional<storage_failure> failure() const override { return failure_ ? failure_ : inner_.failure(); }
+
+  void open_scratch();
+  void remove_scratch();
+  void commit_scratch(std::string_view mark);
+  caf::error store(const std::string& content);
+
+  machine_storage& inner_;
+  std::optional<host> host_;
+  std::filesystem::path folder_;  // simulated
+  std::filesystem::path scratch_; // real; empty while closed
+  std::string mark_;              // of the last commit in `scratch_`
+  uint64_t digest_ = 0;           // likewise
+  uint16_t version_ = 1;
+  std::optional<storage_failure> failure_;
+};
+
+} // namespace synod::simulation

@@ -1,0 +1,345 @@
+// Scenarios about state machines that live on disk, or that block.
+#include "simulation/scenarios/scenarios.hpp"
+#include "simulation/scenarios/typed_caller.hpp"
+#include "simulation/stored_counter.hpp"
+#include "synod/actors/node/health/cluster_status.hpp"
+#include "synod/actors/simulation/hosts/simulated_database.hpp"
+
+namespace synod::simulation {
+
+namespace storage_stories {
+
+using namespace std::chrono_literals;
+using namespace stored;
+using node = scripted_cluster::node;
+
+const std::filesystem::path database_folder = "/data/replica/state";
+
+const replica& replica_of(scripted_cluster& cluster, node at) {
+  return *cluster.host(at).inspect().find<replica>();
+}
+
+uint64_t snapshots_of(scripted_cluster& cluster, node count) {
+  uint64_t sum = 0;
+  for (node at = 0; at < count; ++at)
+    sum += cluster.host(at).has_roles() ? replica_of(cluster, at).parts().snapshots.taken() : 0;
+  return sum;
+}
+
+std::function<bool()> only_on(scripted_cluster& cluster, node at) {
+  return [&host = cluster.host(at), &time = cluster.context.time] { return time.current() && host.runs_on(*time.current()); };
+}
+
+void write_log(scripted_cluster& cluster, node at, int kilobytes) {
+  for (int i = 0; i < kilobytes; i += 10)
+    cluster.expect(at, set_command("key", 10'000), "OK");
+}
+
+void wait_until_caught_up(scripted_cluster& cluster, node at, duration limit) {
+  cluster.wait_until("the replica catches up", limit,
+                     [&, chosen = cluster.context.checks->chosen()] { return cluster.host(at).inspect().slot_out() > chosen; });
+}
+
+/// Writes without a pause for `length`, and checks that no write waits longer than `max_wait`.
+void keep_writing(scripted_cluster& cluster, node at, duration length, duration max_wait) {
+  for (auto end = cluster.now() + length; cluster.now() < end;)
+    cluster.expect(at, "set key value", "OK", max_wait);
+}
+
+// -- restarts -----------------------------------------------------------------------
+
+// The replies are lost, so the client learns the result only from the sessions in the marks.
+void result_survives_restart(scripted_cluster& cluster) {
+  typed_caller client{cluster, described<counter>(), 0};
+  client.expect(client.call(add{0}), "0", 100ms);
+  for (node at = 0; at < 3; ++at)
+    cluster.context.net->cut(at, 3, false);
+  auto added = client.call(add{100});
+  cluster.wait(100ms);
+  cluster.expect(0, "add 1", "101");
+  for (node at = 0; at < 3; ++at)
+    cluster.terminate(at);
+  cluster.wait(100ms);
+  cluster.check(!added.back().is_ready(), "the client has no result");
+  for (node at = 0; at < 3; ++at) {
+    cluster.context.net->repair(at, 3);
+    cluster.start(at);
+  }
+  cluster.wait(5s);
+  client.connect(0);
+  client.expect(added, "100", 1s);
+  for (node at = 0; at < 3; ++at) {
+    cluster.expect(at, "total", "101");
+    cluster.check(replica_of(cluster, at).performed().commands_performed() == 0, "a clean stop leaves nothing to replay");
+  }
+}
+
+void restart_replays_little(scripted_cluster& cluster) {
+  auto [leader, victim, other] = cluster.nodes();
+  cluster.expect(leader, "grow 1000000", "1000000");
+  for (int count = 1; count <= 110; ++count)
+    cluster.expect(leader, "slow-add 10", std::to_string(count));
+  cluster.expect(leader, "add 1", "111");
+  cluster.cut_power(victim);
+  cluster.start(victim);
+  cluster.expect(victim, "total", "111", 1s);
+  wait_until_caught_up(cluster, victim, 1s);
+  cluster.check(replica_of(cluster, victim).performed().commands_performed() <= 25, "it replays about 200 ms of work");
+  cluster.check(snapshots_of(cluster, 3) == 0, "no replica has written a snapshot");
+}
+
+void killed_during_commit(scripted_cluster& cluster) {
+  auto [leader, victim, other] = cluster.nodes();
+  auto is_only_visible = [&] {
+    auto visible = simulated_database::committed_slot(cluster.host(victim).process_environment().files(), database_folder);
+    return visible > cluster.context.checks->committed_slot(victim);
+  };
+  int count = 0;
+  for (; !is_only_visible(); ++count) {
+    auto sent = cluster.send(leader, "slow-add 200");
+    cluster.wait_until("it commits", 1s, [&, end = cluster.now() + 300ms] { return is_only_visible() || cluster.now() >= end; });
+    cluster.give_up(sent);
+  }
+  cluster.kill(victim);
+  cluster.start(victim);
+  cluster.wait(100ms);
+  cluster.check(!is_only_visible(), "the start makes the commit durable");
+  cluster.cut_power(victim);
+  cluster.start(victim);
+  cluster.expect(victim, "total", std::to_string(count));
+}
+
+// -- the log and exports ------------------------------------------------------------
+
+void absence_needs_no_transfer(scripted_cluster& cluster) {
+  auto [leader, absent, other] = cluster.nodes();
+  cluster.expect(leader, "grow 2000000", "2000000");
+  cluster.expect(leader, "slow-add 200", "1");
+  write_log(cluster, leader, 1500);
+  cluster.wait(2s);
+  cluster.check(cluster.host(leader).inspect().find<acceptor>()->accepted().first_kept() > 1, "the log is truncated");
+  cluster.kill(absent);
+  for (int count = 2; count < 32; ++count, cluster.wait(800ms)) {
+    write_log(cluster, leader, 10);
+    cluster.expect(leader, "slow-add 200", std::to_string(count)); // causes a commit
+  }
+  cluster.start(absent);
+  wait_until_caught_up(cluster, absent, 8s);
+  cluster.check(snapshots_of(cluster, 3) == 0, "no replica has written a snapshot");
+}
+
+// Each step of an export takes 50 ms, so the acceptors would truncate its slots many times over.
+void slow_export(scripted_cluster& cluster) {
+  constexpr node wiped = 4;
+  cluster.expect(0, "grow 3000000", "3000000");
+  cluster.kill(wiped);
+  write_log(cluster, 0, 2000);
+  cluster.wait(2s);
+  for (node at = 0; at < wiped; ++at)
+    cluster.host(at).disk_jobs.delay = 50ms;
+  cluster.start(wiped);
+  for (auto end = cluster.now() + 60s; cluster.host(wiped).inspect().slot_out() < cluster.context.checks->chosen() - 2;) {
+    write_log(cluster, 0, 10);
+    cluster.wait(50ms);
+    cluster.check(cluster.now() < end, "the replica catches up within a minute");
+  }
+  cluster.check(snapshots_of(cluster, 5) == 1, "one replica has exported its database, once");
+  cluster.wait(snapshots::export_lifetime + 11s);
+  for (node at = 0; at <= wiped; ++at)
+    cluster.check(replica_of(cluster, at).parts().snapshots.bytes() == 0, "no snapshot file remains");
+}
+
+void comparison_writes_no_file(scripted_cluster& cluster) {
+  cluster.expect(0, "grow 100000", "100000");
+  auto slot = cluster.request_comparison(0);
+  cluster.wait(2s);
+  for (node at = 0; at < 3; ++at) {
+    auto parts = replica_of(cluster, at).parts();
+    cluster.check(parts.comparison.verdict() == state_comparison::verdict::agreed, "the replicas agree");
+    cluster.check(parts.durability.points().newer > slot, "the comparison has set a retention point");
+  }
+  cluster.check(snapshots_of(cluster, 3) == 0, "no replica has written a snapshot");
+}
+
+// The first attempt ends during the download. Each further one ends one disk operation later, until a load is complete.
+void crash_during_load(scripted_cluster& cluster) {
+  auto [leader, victim, other] = cluster.nodes();
+  auto& host = cluster.host(victim);
+  cluster.expect(leader, "grow 600000", "600000");
+  cluster.expect(leader, "add 7", "7");
+  cluster.wait(100ms);
+  cluster.terminate(victim);
+  write_log(cluster, leader, 600);
+  cluster.wait(2s);
+  cluster.start(victim);
+  auto has_file = [&](const std::string& suffix) {
+    return std::ranges::any_of(*host.process_environment().files().list(database_folder.parent_path()),
+                               [&](auto& name) { return name.ends_with(suffix); });
+  };
+  cluster.wait_until("the download starts", 5s, [&] { return has_file(".fetched.new"); });
+  cluster.cut_power(victim);
+  cluster.start(victim);
+  cluster.wait_until("the load starts", 15s, [&] { return has_file(".snapshot") && replica_of(cluster, victim).is_loading(); });
+  uint64_t operations = 0;
+  for (;; ++operations) {
+    host.disk().unplug_after(operations);
+    cluster.wait_until("the load ends", 1s, [&] { return !host.disk().plugged() || !replica_of(cluster, victim).is_loading(); });
+    if (host.disk().plugged())
+      break;
+    operations % 2 == 0 ? cluster.cut_power(victim) : cluster.kill(victim);
+    cluster.start(victim);
+  }
+  host.disk().cancel_unplug();
+  cluster.check(operations > 3, "the load has several steps");
+  cluster.expect(victim, "total", "7");
+  cluster.check(snapshots_of(cluster, 3) == 1, "the fetched file has served all attempts");
+}
+
+// -- failures -----------------------------------------------------------------------
+
+void database_disk_full(scripted_cluster& cluster) {
+  auto [leader, full, other] = cluster.nodes();
+  auto& host = cluster.host(full);
+  host.disk().fill(0);
+  cluster.expect(leader, "add 5", "5");
+  cluster.wait(100ms);
+  cluster.check(!host.alive() && host.exit_reason().find("the database has failed") != std::string::npos, "the node stops");
+  cluster.expect(other, "add 1", "6", 2s);
+  cluster.start(full);
+  cluster.wait(100ms);
+  cluster.check(!host.alive() && host.exit_reason().find("No space left") != std::string::npos, "its start names the reason");
+  host.disk().fill(std::nullopt);
+  cluster.start(full);
+  wait_until_caught_up(cluster, full, 2s);
+  cluster.expect(full, "total", "6");
+  cluster.check(snapshots_of(cluster, 3) == 0, "it has needed no transfer");
+}
+
+void damaged_database(scripted_cluster& cluster) {
+  auto [damaged, passive, other] = cluster.nodes();
+  hooks.finds_damage = only_on(cluster, damaged);
+  cluster.expect(passive, "add 5", "5");
+  cluster.wait(100ms);
+  hooks.finds_damage = [] { return false; };
+  cluster.check(cluster.host(damaged).exit_reason().find("the database is damaged") != std::string::npos, "the node stops");
+  cluster.start(damaged);
+  cluster.wait(50ms);
+  cluster.check(!replica_of(cluster, damaged).performed().has_state(), "it does not use the database again");
+  wait_until_caught_up(cluster, damaged, 5s);
+  cluster.kill(damaged);
+  cluster.start(damaged);
+  cluster.wait(50ms);
+  cluster.check(replica_of(cluster, damaged).performed().has_state(), "the new database is intact");
+  cluster.expect(damaged, "total", "5");
+}
+
+// -- blocking -----------------------------------------------------------------------
+
+void slow_select(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  auto slow = cluster.send(passive, "scan 6000");
+  keep_writing(cluster, other, 6500ms, 50ms);
+  cluster.check(cluster.reply_to(slow) == "0" && hooks.scans == 1 && cluster.elections() == 0,
+                "it runs once, without an election");
+  slow = cluster.send(leader, "scan 6000");
+  keep_writing(cluster, other, 6500ms, 1s);
+  cluster.check(cluster.reply_to(slow) == "0" && hooks.scans == 2, "it runs once on the leader's node too");
+  cluster.check(cluster.elections() <= 1, "the leader hands over at most once");
+  wait_until_caught_up(cluster, leader, 5s);
+}
+
+// After 10 s, the node is unready. The query's own client must stay nevertheless.
+void very_slow_select(scripted_cluster& cluster) {
+  typed_caller reader{cluster, described<counter>(), cluster.nodes().passive};
+  reader.expect(reader.call(scan{25'000}), "0", 26s);
+  cluster.check(hooks.scans == 1, "it runs once");
+}
+
+void hang_and_serve(scripted_cluster& cluster, node hung, node other) {
+  hooks.hangs = only_on(cluster, hung);
+  cluster.expect(other, "add 1", "1", 50ms);
+  cluster.wait(100ms);
+  hooks.hangs = [] { return false; };
+  keep_writing(cluster, other, 2s, 1s);
+  cluster.wait(9s);
+  cluster.check(cluster.readiness(hung).starts_with("stalled") && cluster.readiness(other, true) == "ok", "one node is unready");
+  std::string causes;
+  for (auto& problem : problems_of({cluster.host(0).report(), cluster.host(1).report(), cluster.host(2).report()}, 256))
+    if (!problem.is_consequence && problem.code != "not-reached")
+      causes += problem.code + " " + problem.node;
+  cluster.check(causes == "machine-stalled " + cluster.host(hung).name(), "status names the node, and has: " + causes);
+  cluster.expect(hung, "add 1", "2", 1s); // Its gateway uses another replica.
+  keep_writing(cluster, other, 1s, 50ms);
+}
+
+void database_hangs(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  hang_and_serve(cluster, leader, other);
+}
+
+// The leader has no replica, and has chosen the first one as the proposer.
+void proposer_hangs(scripted_cluster& cluster) {
+  cluster.wait(1s);
+  hang_and_serve(cluster, 0, 1);
+}
+
+void blocking_in_memory(scripted_cluster& cluster) {
+  auto [leader, absent, other] = cluster.nodes();
+  cluster.expect(leader, "grow 1000000", "1000000");
+  cluster.kill(absent);
+  cluster.expect(leader, "slow-add 6000", "1");
+  write_log(cluster, leader, 1000);
+  cluster.wait(2s);
+  cluster.start(absent);
+  wait_until_caught_up(cluster, absent, 5s);
+  cluster.expect(absent, "total", "1");
+  cluster.check(cluster.elections() == 0, "there is no election");
+}
+
+constexpr auto on_disk = []() -> state_machine_definition { return described<counter>(); };
+constexpr auto in_memory = []() -> state_machine_definition { return described<figures>(); };
+constexpr const char* short_log = "spare-limit = \"64KiB\"\n[replica]\nsnapshot-after = \"16KiB\"";
+constexpr scenario_cluster with_database{.machine = on_disk}, with_caller{.gateways = 1, .machine = on_disk};
+constexpr scenario_cluster with_short_log{.options = short_log, .machine = on_disk};
+
+constexpr scenario all_storage_scenarios[] = {
+  {"database-restarts", "after a restart, a command has one effect, and its client gets the first result",
+   result_survives_restart, with_caller},
+  {"database-replays-little", "a restart reads no snapshot, and replays only the work since a recent commit",
+   restart_replays_little, with_database},
+  {"killed-during-commit", "a commit that a killed process has not synced becomes durable before it counts", killed_during_commit,
+   with_database},
+  {"database-absent", "commits truncate no log, so a node that was away for 30 s needs no transfer", absence_needs_no_transfer,
+   with_short_log},
+  {"slow-export",
+   "among five nodes and under writes, a lagging replica needs one export",
+   slow_export,
+   {.full_nodes = 5, .options = short_log, .machine = on_disk}},
+  {"database-comparison", "a comparison of databases writes no file", comparison_writes_no_file, with_database},
+  {"crash-during-load", "a crash at any step of a load leaves the old database or the fetched file", crash_during_load,
+   with_short_log},
+  {"database-disk-full", "a node whose database cannot write stops, and catches up when it has space", database_disk_full,
+   with_database},
+  {"damaged-database", "a node whose database is damaged stops, and then fetches the state", damaged_database, with_database},
+  {"slow-select", "a query of 6 s runs once, and delays writers elsewhere by at most 50 ms, or 1 s on the leader's node",
+   slow_select, with_database},
+  {"very-slow-select", "a client waits for its query of 25 s, although the node is unready", very_slow_select, with_caller},
+  {"database-hangs", "the others serve while the database of the leader's node hangs, and status names that node", database_hangs,
+   with_database},
+  {"proposer-hangs",
+   "a leader without a replica replaces a proposer whose database hangs",
+   proposer_hangs,
+   {.witnesses = 2, .full_nodes_lead = false, .machine = on_disk}},
+  {"blocking-in-memory",
+   "a state in memory blocks for 6 s without an election, and has ordinary snapshots",
+   blocking_in_memory,
+   {.options = short_log, .machine = in_memory}},
+};
+
+} // namespace storage_stories
+
+std::span<const scenario> storage_scenarios() {
+  return storage_stories::all_storage_scenarios;
+}
+
+} // namespace synod::simulation
