@@ -3,6 +3,9 @@ include(CMakePackageConfigHelpers)
 set(package_directory ${CMAKE_INSTALL_LIBDIR}/cmake/synod)
 set(libraries synod_messages synod synod_control synod_gateway synod_page synod_simulation)
 set(programs synod-ctl)
+if(TARGET synod_sqlite)
+  list(APPEND libraries synod_sqlite)
+endif()
 if(SYNOD_STORE)
   list(APPEND libraries synod_store)
   list(APPEND programs synod-bench synod-dev synod-node synod-sim)
@@ -45,7 +48,7 @@ if(SYNOD_APPS)
   # The pages keep their folders, so that the links between them work.
   foreach(page README.md .github/CONTRIBUTING.md .github/SECURITY.md actors/README.md actors/page/README.md actors/page/page.png actors/page/steps/README.md actors/redis/README.md actors/redis/scripts/README.md
       actors/redis/applications.md apps/compare/README.md apps/compare/compare.svg
-      apps/examples/README.md apps/examples/roles.md config/README.md config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf
+      apps/examples/README.md apps/examples/roles.md apps/examples/sqlite.md config/README.md config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf
       config/gateway-only.conf config/guarantees.md config/debian/changelog messages/protocol.md tests/README.md tests/simulation/mutants.md)
     cmake_path(GET page PARENT_PATH folder)
     install(FILES ${page} DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
@@ -88,7 +91,7 @@ library for other state machines.")
   set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd) # groupadd, useradd
   # Packages for building programs with the library, and a command-line client.
-  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake, g++, libabsl-dev, libboost-context-dev, libcaf-dev, libcapnp-dev, libhiredis-dev, libmpfr-dev, libspdlog-dev, libssl-dev, libtomlplusplus-dev, liburing-dev, libuv1-dev, libxxhash-dev, make, pkg-config, redis-tools")
+  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake, g++, libabsl-dev, libboost-context-dev, libcaf-dev, libcapnp-dev, libhiredis-dev, libmpfr-dev, libspdlog-dev, libsqlite3-dev, libssl-dev, libtomlplusplus-dev, liburing-dev, libuv1-dev, libxxhash-dev, make, pkg-config, redis-tools")
   set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
     ${PROJECT_SOURCE_DIR}/config/debian/postinst ${PROJECT_SOURCE_DIR}/config/debian/prerm ${PROJECT_SOURCE_DIR}/config/debian/postrm)
   set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)

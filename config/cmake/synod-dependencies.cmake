@@ -18,6 +18,7 @@ include(CMakeFindDependencyMacro)
 find_dependency(Threads)
 find_dependency(spdlog)
 find_dependency(absl)
+find_package(SQLite3 3.40 QUIET) # Only programs that link synod::sqlite need it.
 synod_import(synod::boost_context boost_context boost/context/fiber.hpp)
 synod_import(synod::caf_core caf_core caf/all.hpp)
 synod_import(synod::caf_io caf_io caf/io/all.hpp)

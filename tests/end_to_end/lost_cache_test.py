@@ -9,8 +9,9 @@ import signal
 
 import pytest
 
-from cluster import Cluster
+from cluster import Cluster, wait_until
 from disks import Disk
+from ledgers import Ledger
 
 KEYS = 200
 
@@ -26,8 +27,12 @@ def make(image, size):
     Disk.run("mkfs.ext4", "-q", "-m", "0", image)
 
 
-def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts):
-    with Cluster(layout={"a": ["replica", "leader", "acceptor", "gateway"]}, extra='[acceptor]\nsegment-size = "1MiB"\ndisk-reserve = "1MiB"\n') as cluster:
+@pytest.mark.parametrize("kind", [Cluster, Ledger], ids=["store", "sqlite"])
+def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts, kind):
+    """SQLite's commits allow log truncation, so only their syncs keep the early writes."""
+    is_sql = kind is Ledger
+    extra = '[acceptor]\nsegment-size = "1MiB"\ndisk-reserve = "1MiB"\n' + is_sql * '[replica]\nsnapshot-after = "4KiB"\n'
+    with kind(layout={"a": ["replica", "leader", "acceptor", "gateway"]}, extra=extra) as cluster:
         cluster.kill("a")
         shutil.rmtree(cluster.data("a"))
         outer, after, mount_point = (os.path.join(cluster.dir, name) for name in ("outer.image", "after.image", "outer"))
@@ -49,8 +54,11 @@ def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts):
             not_synced = os.path.join(cluster.data("a"), "not synced")
             with open(not_synced, "wb") as f:
                 f.write(b"x" * 8192)
+            if is_sql:
+                client("CREATE")
             for i in range(KEYS):
-                assert client("SET", "key:%d" % i, i) == "OK", "a write failed"
+                assert client("OPEN" if is_sql else "SET", "key:%d" % i, i) == "OK", "a write failed"
+            wait_until(lambda: not is_sql or cluster.status()["a"]["roles"]["acceptor"]["first kept slot"] > 1, "the log is truncated")
             cluster.signal("a", signal.SIGSTOP)
             shutil.copyfile(outer, after)  # Simulates the power failure.
             cluster.kill("a")
@@ -65,7 +73,7 @@ def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts):
             cluster.start("a")
             cluster.wait_for_service()
             client = cluster.client("a")
-            lost = [i for i in range(KEYS) if client("GET", "key:%d" % i) != b"%d" % i]
+            lost = [i for i in range(KEYS) if client("BALANCE" if is_sql else "GET", "key:%d" % i) not in (i, b"%d" % i)]
             assert not lost, "%d acknowledged writes are lost" % len(lost)
             client.close()
         finally:

@@ -4,6 +4,7 @@ Meant for the thread sanitizer, whose reports fail the test, but runs in every b
 
 import glob
 import os
+import shutil
 import signal
 import subprocess
 import time
@@ -11,7 +12,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from cluster import BIN, Client, Cluster, free_ports
+from cluster import BIN, Client, Cluster, free_ports, wait_until
+from ledgers import Ledger, Transfers, numbers
 
 SECONDS = 4
 SUPPRESSIONS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../tools/thread-suppressions.txt")
@@ -90,6 +92,26 @@ def test_nodes_have_no_data_race_under_load_and_faults():
             assert cluster.terminate(name, limit=60) == 0, "node %s did not stop cleanly under load" % name
         for t in threads:
             t.result()
+
+
+@pytest.mark.long
+def test_the_worker_of_a_database_has_no_data_race():
+    with Ledger('[replica]\nsnapshot-after = "64KiB"\n[acceptor]\nsegment-size = "64KiB"\n') as cluster:
+        cluster.wait_for_service(limit=60)
+        cluster.open_accounts()
+        cluster.fill(10)
+        transfers = Transfers(cluster, 8)
+        for t in start_threads((poll_status, cluster), (cluster.number, "b", numbers(500_000) + "SELECT count(*) FROM n")):
+            t.result()
+        cluster.kill("c")
+        shutil.rmtree(cluster.data("c"))
+        cluster.launch("c")
+        wait_until(lambda: cluster.ctl("status").returncode == 0, "c has healed", 120)
+        cluster.must("compare-states")
+        assert transfers.stop()["acknowledged"] > 0
+        cluster.client("a").send(["TEXT", numbers(500_000) + "SELECT max('x' || i) FROM n"])  # The stop waits for the worker.
+        for name in "abc":
+            assert cluster.terminate(name, limit=60) == 0, "node %s did not stop cleanly" % name
 
 
 def test_synod_dev_has_no_data_race_under_load():

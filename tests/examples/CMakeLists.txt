@@ -19,6 +19,14 @@ endforeach()
 synod_unoptimized(example_jobs counter global-nodes scheduler scheduler-sim submit)
 synod_link_first(scheduler-sim ${simulator_libraries})
 
+if(TARGET synod_sqlite)
+  add_executable(ledger-sim ${PROJECT_SOURCE_DIR}/apps/examples/ledger/simulate.cpp)
+  target_link_libraries(ledger-sim PRIVATE synod_simulation synod_sqlite)
+  synod_unoptimized(ledger-sim)
+  synod_link_first(ledger-sim synod_sqlite ${simulator_libraries})
+  add_test(NAME ledger-simulation COMMAND ledger-sim --seed=1 --runs=20 --virtual-seconds=20)
+endif()
+
 add_test(NAME global-nodes COMMAND global-nodes)
 add_test(NAME mistakes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mistakes ${CMAKE_CXX_COMPILER}
                                -I${PROJECT_BINARY_DIR}/include -I${PROJECT_BINARY_DIR}/generated)

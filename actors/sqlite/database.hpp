@@ -1,0 +1,97 @@
+// A replicated SQLite database.
+#pragma once
+
+#include "synod/actors/library/machine.hpp"
+#include "synod/actors/role/snapshot_source.hpp"
+#include "synod/actors/sqlite/values.hpp"
+
+namespace synod::sqlite {
+
+/// The limits of one replica's database. They never change the result of a write.
+struct database_options {
+  size_t cache_bytes = 32u << 20; ///< SQLite's page cache; the operating system caches the file too
+  /// A `query` then fails. Clients repeat a query at another replica after `max_busy_time`, so stay below that.
+  std::chrono::milliseconds max_query_time{30'000};
+};
+
+/// The base of a `machine`'s state that lives in SQLite. Derive from it, and write `apply` and `query` with SQL. Link with
+/// `synod::sqlite`.
+///
+///     struct ledger : synod::sqlite::database {
+///       void apply(const deposit& x) { execute("UPDATE accounts SET balance = balance + ? WHERE name = ?", x.amount, x.name); }
+///       int64_t query(const total&) const { return *row<int64_t>("SELECT coalesce(sum(balance), 0) FROM accounts"); }
+///     };
+///
+/// Each command is a transaction: if `apply` throws, all its changes to the database are undone. Create and change tables in
+/// commands too. Keep all state in the database, because a restart creates a new object.
+///
+/// `random()` and `'now'` come from the `step`. Statements that could make replicas differ or undo other commands throw
+/// `sql_error`. apps/examples/sqlite.md lists them, and the three things that remain your responsibility: `ORDER BY`,
+/// `'localtime'`, and the versions of SQLite.
+///
+/// Bounds: a value, a row and the result of a statement each have at most 64 MiB.
+class database {
+public:
+  explicit database(database_options options = {});
+  ~database();
+  database(const database&) = delete;
+  database& operator=(const database&) = delete;
+
+  /// Runs a statement with these parameters, or several statements without any. Returns the number of rows that the last one has
+  /// inserted, updated or deleted. Throws `sql_error`. If `apply` catches it, only the failed statement is undone.
+  ///
+  /// A parameter is a number, an enum, a string, a `blob`, a `value`, a `std::optional` of these, or `nullptr`. Durations and
+  /// time points become their counts. A single `std::vector<value>` provides all parameters.
+  template <class... Values>
+  int64_t execute(std::string_view sql, const Values&... values) {
+    return run(sql, internal::views_of(values...), nullptr);
+  }
+
+  /// Runs a statement like `execute`, and returns its rows. `Row` is a struct or tuple with one field for each column, the type
+  /// of the only column, or `std::vector<value>`. Only a `std::optional` accepts NULL. In a `query`, the statement must only
+  /// read.
+  template <class Row, class... Values>
+  std::vector<Row> rows(std::string_view sql, const Values&... values) const {
+    std::vector<Row> all;
+    run(sql, internal::views_of(values...), [&](auto next) { return all.push_back(internal::read_row<Row>(next)), true; });
+    return all;
+  }
+
+  /// Like `rows`, but returns the first row, or `nullopt` if there is none.
+  template <class Row, class... Values>
+  std::optional<Row> row(std::string_view sql, const Values&... values) const {
+    std::optional<Row> first;
+    run(sql, internal::views_of(values...), [&](auto next) { return first.emplace(internal::read_row<Row>(next)), false; });
+    return first;
+  }
+
+  /// Returns the rowid of this command's latest INSERT, or 0 if there is none.
+  int64_t last_insert_rowid() const;
+
+  /// Reports the version of SQLite. An own `describe` should call this one too.
+  void describe(status_entries& to) const;
+
+  /// \name For Synod, see `machine`
+  /// @{
+  std::string open(const std::filesystem::path& folder);
+  void commit(std::string_view mark);
+  std::optional<storage_failure> failure() const;
+  void enclose(step& at, bool is_write, const std::function<void()>& command);
+  void snapshot(const std::function<void(std::string_view)>& write) const;
+  std::unique_ptr<snapshot_source> begin_snapshot();
+  void restore(const std::function<std::string()>& read);
+  /// @}
+
+private:
+  class opened;
+
+  /// `on_row` may be empty, and returns whether it wants a further row.
+  int64_t run(std::string_view sql, internal::row_view values, const std::function<bool(internal::row_view)>& on_row) const;
+  opened& in_use() const;
+
+  database_options options_;
+  mutable std::optional<storage_failure> failure_;
+  std::unique_ptr<opened> opened_;
+};
+
+} // namespace synod::sqlite

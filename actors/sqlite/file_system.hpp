@@ -1,0 +1,40 @@
+// SQLite's access to files and to the time.
+#pragma once
+
+#include <sqlite3.h>
+
+#include <filesystem>
+#include <string>
+
+namespace synod::sqlite {
+
+/// A VFS for one connection, which must not outlive it. Differs from the default one in three ways:
+///
+/// - `'now'` is log time, also in the default of a column.
+/// - Temporary files lie in the database's folder, because a container may have no other writable one.
+/// - Failed writes are noted. SQLITE_FULL alone does not show whether a disk is full, or an AUTOINCREMENT has run out.
+class file_system : private sqlite3_vfs {
+public:
+  explicit file_system(std::filesystem::path folder);
+  ~file_system();
+  file_system(const file_system&) = delete;
+  file_system& operator=(const file_system&) = delete;
+
+  const char* name() const { return name_.c_str(); }
+
+  int64_t now_ms = 0; ///< since 1970
+  bool has_failed_write = false;
+
+private:
+  struct open_file;
+
+  static int open(sqlite3_vfs* self, const char* path, sqlite3_file* file, int flags, int* granted);
+  static int write(sqlite3_file* file, const void* bytes, int size, sqlite3_int64 offset);
+  static int current_time(sqlite3_vfs* self, sqlite3_int64* julian_ms);
+
+  sqlite3_vfs* base_ = sqlite3_vfs_find(nullptr);
+  std::filesystem::path folder_;
+  std::string name_;
+};
+
+} // namespace synod::sqlite

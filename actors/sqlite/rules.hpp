@@ -1,0 +1,59 @@
+// Keeps users' SQL deterministic, and within its command.
+#pragma once
+
+#include "synod/actors/library/machine.hpp"
+#include "synod/actors/sqlite/connection.hpp"
+
+namespace synod::sqlite {
+
+/// Synod's own table and triggers start with this text, which no user's statement may contain.
+constexpr std::string_view reserved_prefix = "synod_internal";
+
+/// Throws `sql_error` if the text has the keyword ROLLBACK, `reserved_prefix` or a zero byte. An authorizer sees neither a
+/// conflict clause nor the parent of a foreign key.
+void check_text(std::string_view sql);
+
+/// Installs an authorizer and replaces functions, so that a statement gives the same result on all replicas. Their files differ
+/// in pages and statistics, their connections in history, and their transactions start at different commands.
+class rules {
+public:
+  /// What the authorizer and the hooks have seen of one statement.
+  struct findings {
+    const char* refusal = nullptr; ///< why the authorizer has denied it
+    bool changes_schema = false;
+    std::string changed_table{}; ///< created or altered
+    bool is_alter = false;
+    bool uses_highest_rowid = false;  ///< SQLite then picks the next rowids at random
+    bool is_in_own_statement = false; ///< SQLite compiles its own statements for a change of the schema
+  };
+
+  /// `checked` must outlive this object, and must not be used afterwards.
+  explicit rules(connection& checked);
+
+  /// Applies the rules to all statements while it lives. Without such an object, statements are Synod's own.
+  class scope {
+  public:
+    explicit scope(rules& applied) : rules_{applied} { rules_.found_ = &found; }
+    ~scope() { rules_.found_ = nullptr; }
+    scope(const scope&) = delete;
+    scope& operator=(const scope&) = delete;
+
+    findings found;
+
+  private:
+    rules& rules_;
+  };
+
+  step* random_source = nullptr; ///< null outside of commands and queries
+
+private:
+  int authorize(int action, std::string_view first, std::string_view second, std::string_view schema);
+  int authorize_table(int action, std::string_view table, std::string_view column, std::string_view schema);
+  int refuse(const char* why);
+  uint64_t random() { return random_source ? random_source->random() : 0; }
+  void replace_functions(sqlite3* handle);
+
+  findings* found_ = nullptr;
+};
+
+} // namespace synod::sqlite

@@ -1,0 +1,69 @@
+"""Clusters of sql-node, which is the example ledger on SQLite with commands for any SQL."""
+
+import json
+import os
+import subprocess
+
+from cluster import BIN, Cluster, check
+
+PROGRAM = os.path.join(BIN, "sql-node")
+ACCOUNTS, FIRST_BALANCE = 1000, 1_000_000
+
+
+def numbers(count):
+    """Returns the start of a statement that has a table n with the column i, from 0 to `count` - 1."""
+    return "WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n LIMIT %d) " % count
+
+
+class Ledger(Cluster):
+    def __init__(self, extra="", **options):
+        super().__init__(program="sql-node", state_machine="ledger", extra='[gateway]\nrequest-timeout = "60s"\n' + extra, **options)
+
+    def call(self, node, *command):
+        client = self.client(node, timeout=90)
+        try:
+            return client(*command)
+        finally:
+            client.close()
+
+    def sql(self, node, text):
+        return self.call(node, "SQL", text)
+
+    def number(self, node, query):
+        return int(self.call(node, "TEXT", "SELECT CAST((%s) AS TEXT)" % query))
+
+    def open_accounts(self, node="a"):
+        self.call(node, "CREATE")
+        self.sql(node, numbers(ACCOUNTS) + "INSERT INTO accounts SELECT i, %d FROM n" % FIRST_BALANCE)
+
+    def fill(self, megabytes, node="a"):
+        """Adds rows of 1000 bytes to the table `filler`."""
+        self.sql(node, "CREATE TABLE IF NOT EXISTS filler(id INTEGER PRIMARY KEY, bytes BLOB)")
+        for done in range(0, megabytes, 10):
+            self.sql(node, numbers(1000 * min(10, megabytes - done)) + "INSERT INTO filler(bytes) SELECT randomblob(1000) FROM n")
+
+    def database(self, node):
+        return os.path.join(self.data(node), "replica/state/database.sqlite")
+
+    def replica(self, node):
+        return self.status()[node].get("roles", {}).get("replica", {})
+
+    def ctl(self, *args, program=(PROGRAM, "ctl")):
+        return subprocess.run([*program, "--config-file=" + self.config, *args], capture_output=True, text=True, timeout=600)
+
+    def must(self, *args):
+        done = self.ctl(*args)
+        check(done.returncode == 0, "%s: %s%s" % (args, done.stdout, done.stderr))
+        return done.stdout
+
+
+class Transfers:
+    """The library's client, in a process that is no member."""
+
+    def __init__(self, cluster, clients):
+        self.process = subprocess.Popen([PROGRAM, "load", cluster.config, str(clients)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        check(self.process.stdout.readline() == "started\n", "the load does not start")
+
+    def stop(self):
+        """Returns the figures of the load."""
+        return json.loads(self.process.communicate(timeout=150)[0])

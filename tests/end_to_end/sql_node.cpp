@@ -1,0 +1,113 @@
+// The example ledger with commands for any SQL, as a node, as synod-ctl and as a client.
+// Usage: sql-node OPTION ...                       like synod-node
+//        sql-node ctl OPTION ...                   like synod-ctl
+//        sql-node load CLUSTER-FILE CLIENTS        transfers between the accounts 0 to 999 until standard input ends
+#include "ledger/ledger.hpp"
+
+#include "synod/actors/control/run_control.hpp"
+#include "synod/actors/library/embedding/run.hpp"
+#include "synod/actors/redis/with_gateway.hpp"
+#include "synod/synod.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <iostream>
+#include <latch>
+#include <random>
+#include <thread>
+
+namespace {
+
+using clock_type = std::chrono::steady_clock;
+
+struct set_key {
+  std::string key, value;
+};
+struct run_sql {
+  std::string sql;
+};
+struct select_text {
+  std::string sql;
+};
+
+struct open_books : ledger::books {
+  using books::apply;
+  using books::query;
+  void apply(const set_key&) {} // The tests wait for service with this command.
+  int64_t apply(const run_sql& x) { return execute(x.sql); }
+  std::optional<std::string> query(const select_text& x) const { return row<std::string>(x.sql); }
+};
+
+synod::machine<open_books> described() {
+  return ledger::machine<open_books>().command<set_key>("set").command<run_sql>("sql").command<select_text>("text");
+}
+
+/// Each client starts its next transfer when the previous one has returned.
+class transfers {
+public:
+  transfers(const char* cluster_file, int clients) : client_{synod::connect(cluster_file, described())}, running_{clients} {
+    client_.call(ledger::total{}).get();
+    std::cout << "started" << std::endl;
+    for (int i = 0; i < clients; ++i)
+      start_one();
+  }
+
+  /// Prints the results as JSON.
+  void stop() {
+    is_stopping_ = true;
+    running_.wait();
+    std::ranges::sort(latencies_ms_);
+    auto quantile = [&](size_t percent) { return latencies_ms_.at((latencies_ms_.size() - 1) * percent / 100); };
+    fmt::print(
+      R"({{"acknowledged": {}, "checksum": {}, "unknown": {}, "seconds": {}, "median_ms": {}, "p99_ms": {}, "max_ms": {}}})",
+      acknowledged_, checksum_, unknown_, std::chrono::duration<double>{clock_type::now() - started_}.count(), quantile(50),
+      quantile(99), quantile(100));
+  }
+
+private:
+  void start_one() {
+    std::unique_lock guard{mutex_};
+    const ledger::transfer next{std::to_string(random_() % 1000), std::to_string(random_() % 1000), int64_t(random_() % 100 + 1)};
+    guard.unlock();
+    client_.call(next, std::chrono::minutes{2}).then([this, next, started = clock_type::now()](const synod::future<int64_t>& id) {
+      record(id, next.amount, clock_type::now() - started);
+      is_stopping_ ? running_.count_down() : start_one();
+    });
+  }
+
+  void record(const synod::future<int64_t>& id, int64_t amount, std::chrono::duration<float, std::milli> took) {
+    std::lock_guard guard{mutex_};
+    latencies_ms_.push_back(took.count());
+    try {
+      checksum_ += id.get() * amount;
+      ++acknowledged_;
+    } catch (const synod::command_error&) {
+    } catch (const synod::error& why) {
+      unknown_ += why.may_have_been_performed();
+    }
+  }
+
+  std::mutex mutex_;
+  std::minstd_rand random_;
+  std::vector<float> latencies_ms_;
+  int64_t acknowledged_ = 0, checksum_ = 0, unknown_ = 0;
+  std::atomic<bool> is_stopping_ = false;
+  synod::typed_client<open_books> client_;
+  std::latch running_;
+  clock_type::time_point started_ = clock_type::now();
+};
+
+} // namespace
+
+int main(int argc, char** argv) {
+  auto known = synod::with_gateway();
+  known.add(described());
+  const std::string_view mode = argc > 1 ? argv[1] : "";
+  if (mode == "ctl")
+    synod::run_control(known, argc - 1, argv + 1);
+  if (mode != "load" || argc != 4)
+    return synod::run_node(known, argc, argv);
+  transfers load{argv[2], std::atoi(argv[3])};
+  std::cin.ignore(std::numeric_limits<std::streamsize>::max());
+  load.stop();
+}

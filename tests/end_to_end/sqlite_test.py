@@ -1,0 +1,284 @@
+"""A state machine on SQLite, with real processes and files."""
+
+import contextlib
+import glob
+import os
+import random
+import shutil
+import sqlite3
+import time
+
+import pytest
+
+from cluster import BIN, EVERY_ROLE, Cluster, ReplyError, wait_until
+from disks import Disk
+from ledgers import ACCOUNTS, FIRST_BALANCE, Ledger, Transfers, numbers
+
+SHORT_LOG = '[replica]\nsnapshot-after = "64KiB"\n[acceptor]\nsegment-size = "64KiB"\ndisk-reserve = "1MiB"\n'
+ALONE = {"a": EVERY_ROLE}
+
+
+@pytest.fixture
+def ledger(serving):
+    cluster = serving(Ledger(SHORT_LOG))
+    cluster.open_accounts()
+    return cluster
+
+
+def transfer(cluster, node, count):
+    client = cluster.client(node, timeout=60)
+    assert all(isinstance(client("TRANSFER", 1, 2, 1), int) for _ in range(count))
+    client.close()
+
+
+def wait_for_health(cluster, limit=60):
+    wait_until(lambda: cluster.ctl("status").returncode == 0, "status is healthy", limit)
+
+
+def wait_for_own_replica(cluster, node, limit=60):
+    slot_out = max(each.get("roles", {}).get("replica", {}).get("slot_out", 0) for each in cluster.status().values())
+    wait_until(lambda: cluster.replica(node).get("slot_out", 0) >= slot_out, "the replica catches up", limit)
+
+
+def stored_transfers(cluster, node):
+    """Stops the node, and counts in its file."""
+    assert cluster.terminate(node) == 0
+    with contextlib.closing(sqlite3.connect(cluster.database(node))) as file:
+        return file.execute("SELECT count(*) FROM transfers").fetchone()[0]
+
+
+def exit_of(cluster, node):
+    """Waits until the node stops by itself, and returns its status."""
+    status = cluster.processes[node].wait(60)
+    cluster.kill(node)
+    return status
+
+
+@pytest.mark.main_use
+@pytest.mark.sanitized
+def test_a_database_survives_kills_heals_and_is_restored_from_a_backup(ledger):
+    transfer(ledger, "a", 1000)
+    with pytest.raises(ReplyError, match="CHECK constraint failed"):
+        ledger.call("b", "TRANSFER", 1, 2, FIRST_BALANCE)
+    ledger.kill(*"abc")
+    assert not glob.glob(ledger.dir + "/*/replica/*.snapshot")
+    shutil.rmtree(ledger.data("c"))
+    ledger.start(*"ab")
+    ledger.launch("c")
+    wait_for_health(ledger)
+    assert [int(ledger.call(node, "BALANCE", 2)) for node in "abc"] == [FIRST_BALANCE + 1000] * 3
+    assert sum(ledger.logged(node, "exporting its database") for node in "ab") == 1
+    ledger.must("compare-states")
+    backup = os.path.join(ledger.dir, "backup")
+    ledger.must("backup", backup)
+    assert [stored_transfers(ledger, node) for node in "abc"] == [1000] * 3
+    assert "was not checked" in ledger.must("verify", ledger.data("a"))
+    shutil.rmtree(ledger.data("a"))
+    ledger.write_config(ledger.config, "a")
+    assert ledger.ctl("restore", backup, ledger.data("a"), program=[os.path.join(BIN, "synod-ctl")]).returncode == 0
+    ledger.start("a")
+    ledger.wait_for_service("a")
+    assert ledger.call("a", "TRANSFER", 1, 2, 1) == 1001
+
+
+def test_only_the_program_with_the_state_machine_restores_from_surviving_databases(ledger):
+    transfer(ledger, "a", 1000)
+    wait_for_own_replica(ledger, "b")
+    ledger.kill(*"abc")
+    restore = ["restore", ledger.data("a"), ledger.data("b"), os.path.join(ledger.dir, "new")]
+    assert "only the state machine 'ledger' can read" in ledger.ctl(*restore, program=[os.path.join(BIN, "synod-ctl")]).stderr
+    assert "the database has committed it" in ledger.ctl(*restore, "--fail-slot=5").stderr
+    files = {path: open(path, "rb").read() for path in glob.glob(ledger.database("a") + "*")}
+    ledger.must(*restore)
+    assert files == {path: open(path, "rb").read() for path in glob.glob(ledger.database("a") + "*")}
+    shutil.rmtree(ledger.data("a"))
+    os.rename(restore[-1], ledger.data("a"))
+    assert "restore.new" not in os.listdir(ledger.data("a"))
+    ledger.write_config(ledger.config, "a")
+    ledger.start("a")
+    ledger.wait_for_service("a")
+    assert int(ledger.call("a", "BALANCE", 2)) == FIRST_BALANCE + 1000
+
+
+@pytest.mark.parametrize("harm", ["deleted", "older", "header", "pages"])
+def test_a_node_replaces_a_database_that_is_lost_older_or_damaged(ledger, harm):
+    folder, copy = os.path.dirname(ledger.database("c")), os.path.join(ledger.dir, "copy")
+    ledger.must("compare-states")  # With its digest, the replica's folder is not empty without the database.
+    stored_transfers(ledger, "c")
+    shutil.copytree(folder, copy)
+    ledger.start("c")
+    transfer(ledger, "a", 1500)
+    wait_for_own_replica(ledger, "c")
+    stored_transfers(ledger, "c")
+    if harm in ("deleted", "older"):
+        shutil.rmtree(folder)
+        if harm == "older":
+            os.rename(copy, folder)
+    else:
+        with contextlib.closing(sqlite3.connect(ledger.database("c"))) as file:
+            page = file.execute("SELECT rootpage FROM sqlite_schema WHERE name = 'transfers'").fetchone()[0]
+        with open(ledger.database("c"), "r+b") as file:
+            file.seek(0 if harm == "header" else (page - 1) * 4096)
+            file.write(b"\xff" * 100)
+    ledger.start("c")
+    transfer(ledger, "a", 1)
+    if harm == "pages":
+        assert exit_of(ledger, "c") == 1 and ledger.logged("c", "the database is damaged")
+        ledger.start("c")
+    wait_for_own_replica(ledger, "c")
+    assert stored_transfers(ledger, "c") == 1501
+
+
+def test_a_node_refuses_a_foreign_database_and_deletes_nothing(ledger, serving):
+    other = serving(Ledger(layout=ALONE))
+    assert other.terminate("a") == 0 and ledger.terminate("c") == 0
+    folder = os.path.dirname(ledger.database("c"))
+    for reason in "belongs to cluster", "has no commit of a replica":
+        shutil.rmtree(folder)
+        if reason == "belongs to cluster":
+            shutil.copytree(os.path.dirname(other.database("a")), folder)
+        else:
+            os.mkdir(folder)
+            sqlite3.connect(ledger.database("c")).executescript("CREATE TABLE own(a)").connection.close()
+        ledger.launch("c")
+        assert exit_of(ledger, "c") != 0 and ledger.logged("c", reason) and os.path.exists(ledger.database("c"))
+
+
+def test_a_changed_database_is_quarantined_and_repaired(ledger):
+    wait_for_own_replica(ledger, "c")
+    stored_transfers(ledger, "c")
+    sqlite3.connect(ledger.database("c")).executescript("UPDATE accounts SET balance = 0 WHERE name = '7'").connection.close()
+    ledger.start("c")
+    wait_for_health(ledger)
+    assert ledger.ctl("compare-states").returncode == 1
+    wait_until(lambda: "replica-quarantined" in ledger.causes(), "the quarantine")
+    transfer(ledger, "a", 1000)
+    wait_for_own_replica(ledger, "c")
+    assert ledger.replica("c")["commits"] > 1
+    stored_transfers(ledger, "c")
+    shutil.rmtree(os.path.dirname(ledger.database("c")))
+    ledger.start("c")
+    wait_for_health(ledger)
+    ledger.must("compare-states")
+
+
+def test_a_node_with_a_full_database_disk_stops_and_catches_up_later(mounts, start):
+    cluster = Ledger('[acceptor]\ndisk-reserve = "1MiB"\n')
+    start(cluster).wait_for_service()
+    assert cluster.terminate("c") == 0
+    folder = os.path.join(cluster.data("c"), "replica")
+    shutil.move(folder, cluster.dir + "/kept")
+    disk = Disk(folder, 160 << 20)
+    try:
+        shutil.copytree(cluster.dir + "/kept", folder, dirs_exist_ok=True)
+        cluster.start("c")
+        cluster.fill(5)
+        disk.fill(left=12 << 20)
+        with pytest.raises(ReplyError, match="would fill the disk"):
+            cluster.number("c", "SELECT count(*) FROM (SELECT a.bytes, b.id FROM filler a, filler b ORDER BY 2, 1 LIMIT -1 OFFSET 1)")
+        disk.fill()
+        cluster.fill(20)
+        cluster.must("--node=a", "backup", cluster.dir + "/backup")
+        cluster.ctl("compare-states")  # makes all replicas commit
+        assert exit_of(cluster, "c") == 1 and cluster.logged("c", "the database has failed: SQLite: database or disk is full")
+        disk.free()
+        cluster.start("c")
+        wait_for_own_replica(cluster, "c")
+        assert cluster.number("c", "SELECT count(*) FROM filler") == 25_000
+        cluster.must("compare-states")
+    finally:
+        cluster.kill(*cluster.processes)
+        disk.close()
+
+
+def test_a_slow_select_runs_once_and_causes_no_election(ledger):
+    ballot = ledger.replica("a")["active ballot"]
+    passive = next(node for node in "abc" if node != ledger.leader())
+    reads = {node: ledger.replica(node)["commands performed"] for node in "abc"}
+    assert ledger.number(passive, numbers(10_000_000) + "SELECT count(*) FROM n") == 10_000_000
+    assert {node: ledger.replica(node)["commands performed"] for node in "abc"} == reads
+    assert ledger.replica("a")["active ballot"] == ballot
+
+
+def test_a_program_with_a_state_in_memory_refuses_a_database(serving):
+    cluster = serving(Cluster(layout=ALONE))
+    assert cluster.terminate("a") == 0
+    os.makedirs(cluster.data("a") + "/replica/state")
+    cluster.launch("a")
+    assert exit_of(cluster, "a") == 2 and cluster.logged("a", "is a database")
+
+
+def run_transfers_through_kills(cluster, kills, wipes):
+    chosen = random.Random(1)
+    load = Transfers(cluster, 16)
+    for number in range(1, kills + 1):
+        time.sleep(chosen.uniform(0.05, 0.6))  # The kills should meet commits, replays and elections.
+        if number % (kills // wipes) == 0:
+            wait_for_health(cluster)
+            victim = chosen.choice("abc")
+            cluster.kill(victim)
+            shutil.rmtree(cluster.data(victim))
+            cluster.launch(victim)
+            assert cluster.processes[victim].stdout.readline().startswith("ready")
+            wait_for_health(cluster, 120)
+        victims = chosen.sample("abc", chosen.choice([1, 1, 1, 2, 3]))
+        cluster.kill(*victims)
+        cluster.start(*victims)
+    done = load.stop()
+    print(done)
+    wait_for_health(cluster)
+    assert done["acknowledged"] > kills and done["unknown"] == 0
+    for node in "abc":
+        assert cluster.call(node, "TOTAL") == ACCOUNTS * FIRST_BALANCE
+        assert cluster.number(node, "SELECT count(*) FROM transfers") == done["acknowledged"]
+        assert cluster.number(node, "SELECT sum(id * amount) FROM transfers") == done["checksum"]
+    assert cluster.number("a", "SELECT count(*) FROM accounts LEFT JOIN (SELECT payer, sum(amount) AS paid FROM transfers GROUP BY 1) ON payer = name "
+                          "LEFT JOIN (SELECT payee, sum(amount) AS got FROM transfers GROUP BY 1) ON payee = name "
+                          "WHERE balance != %d - coalesce(paid, 0) + coalesce(got, 0)" % FIRST_BALANCE) == 0
+    cluster.must("compare-states")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("kills, wipes", [(20, 1), pytest.param(200, 10, marks=pytest.mark.measurement)])
+def test_each_acknowledged_transfer_happens_once_through_kills_and_wipes(serving, kills, wipes):
+    cluster = serving(Ledger('[replica]\nsnapshot-after = "1MiB"\n[acceptor]\nsegment-size = "1MiB"\n', top='healing-interval = "1s"\n'))
+    cluster.open_accounts()
+    run_transfers_through_kills(cluster, kills, wipes)
+
+
+def peak_megabytes(cluster, node):
+    with open("/proc/%d/status" % cluster.processes[node].pid) as file:
+        return next(int(line.split()[1]) >> 10 for line in file if line.startswith("VmHWM"))
+
+
+@pytest.mark.measurement
+@pytest.mark.timeout(3000)
+def test_a_database_of_3_gb_restarts_and_heals(serving):
+    cluster = serving(Ledger())
+    cluster.open_accounts()
+    cluster.fill(3000)
+    load = Transfers(cluster, 4)
+    victim = next(node for node in "abc" if node != cluster.leader())
+    for absence in 0, 30:
+        cluster.kill(victim)
+        time.sleep(absence)
+        started = time.monotonic()
+        cluster.start(victim)
+        print("after %d s away: ready in %.1f s" % (absence, time.monotonic() - started))
+        wait_for_own_replica(cluster, victim, 120)
+        print("caught up in %.1f s" % (time.monotonic() - started))
+    assert not any(cluster.logged(node, "exporting its database") for node in "abc")
+    print("load:", load.stop())
+    for _ in range(2):  # truncates the log
+        cluster.must("compare-states")
+    load = Transfers(cluster, 4)
+    cluster.kill(victim)
+    shutil.rmtree(cluster.data(victim))
+    started = time.monotonic()
+    cluster.launch(victim)
+    wait_until(lambda: cluster.logged(victim, "installed a snapshot"), "the node has a state", 900)
+    wait_for_own_replica(cluster, victim, 900)
+    print("healed at %.1f MB/s" % (3000 / (time.monotonic() - started)), "load:", load.stop())
+    print("peak MiB:", [peak_megabytes(cluster, node) for node in "abc"])
+    assert sum(cluster.logged(node, "exporting its database") for node in "abc") == 1
+    assert "memory-low" not in cluster.problems()
