@@ -103,20 +103,20 @@ def start_redis(processes, replicas=0):
     return ports[0]
 
 
-def start_synod(processes, roles=(EVERY_ROLE,) * 3):
-    """Starts a node for each list of roles, with TLS on the links. Returns their Redis ports."""
+def start_synod(processes, roles=(EVERY_ROLE,) * 3, server="synod-node", state_machine=None, write=("DEL", "missing")):
+    """Starts a node for each list of roles, with TLS on the links. Returns their Redis ports, once each has performed `write`."""
     ports = free_ports(2 * len(roles))
     config = os.path.join(processes.directory, "cluster.conf")
     with open(os.open(os.path.join(processes.directory, "secret"), os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:
         file.write(secrets.token_hex())
     with open(config, "w") as file:
-        file.write('cluster = "compare"\nmay-found = true\nsecret-file = "secret"\n')
+        file.write('cluster = "compare"\nmay-found = true\nsecret-file = "secret"\n' + ('state-machine = "%s"\n' % state_machine if state_machine else ""))
         for i, own in enumerate(roles):
             file.write('[[node]]\nname = "n%d"\naddress = "127.0.0.1:%d"\nresp = "127.0.0.1:%d"\nroles = %s\n' % (i, ports.pop(), ports[i], json.dumps(own)))
     for i in range(len(roles)):
-        processes.start("synod-%d" % i, program("synod-node"), "--config-file=" + config, "--node=n%d" % i,
+        processes.start("synod-%d" % i, program(server), "--config-file=" + config, "--node=n%d" % i,
                         "--data-dir=" + os.path.join(processes.directory, "synod-%d" % i))
-    wait_until(lambda: all(redis_cli(port, "DEL", "missing") == "0\n" for port in ports), "Synod accepts writes")
+    wait_until(lambda: all(redis_cli(port, *write) in ("0\n", "OK\n") for port in ports), "Synod accepts writes")
     return ports
 
 
