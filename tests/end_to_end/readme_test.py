@@ -22,7 +22,7 @@ RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
 GUARANTEES = "config/guarantees.md"
 KUBERNETES = "config/operations/kubernetes.md"
 CONTAINERS = "config/container/README.md"
-PAGES = ["README.md", OPERATIONS, CONTAINERS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "actors/README.md", "actors/page/README.md",
+PAGES = ["README.md", OPERATIONS, CONTAINERS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "apps/examples/sqlite.md", "actors/README.md", "actors/page/README.md",
          "actors/page/steps/README.md", "actors/redis/applications.md", "apps/compare/README.md", "tests/README.md",
          GUARANTEES, "actors/redis/scripts/README.md", "messages/protocol.md", ".github/CONTRIBUTING.md", ".github/SECURITY.md",
          *(str(page.relative_to(ROOT)) for page in sorted(ROOT.glob("config/operations/*.md")))]
@@ -49,6 +49,8 @@ covered = {
     ("apps/examples/roles.md", "A role with a port"),  # tests/end_to_end/installed
     (EXAMPLE, "The scheduler"),  # tests/end_to_end/installed
     (EXAMPLE, "The bank"),  # tests/package/check and tests/end_to_end/installed
+    ("apps/examples/sqlite.md", "Three nodes"),  # tests/end_to_end/installed
+    (EXAMPLE, "Examples on disk"),  # tests/end_to_end/installed, in the stage `rocksdb` of tests/run
     (EXAMPLE, "The reference"),  # tests/end_to_end/installed
     (EXAMPLE, "Installing from source"),  # tests/end_to_end/installed
     ("tests/README.md", "Unit tests"),  # tests/end_to_end/installed
@@ -307,6 +309,12 @@ def test_the_role_is_printed_completely_in_20_lines(file, language):
 @pytest.mark.main_use
 def test_the_role_in_the_readme_is_that_of_the_example():
     assert blocks("README.md", "A replicated counter", language="cpp")[1] in (ROOT / "apps/examples/learner/learner.cpp").read_text()
+
+
+@pytest.mark.main_use
+def test_the_database_in_the_readme_is_that_of_the_guide():
+    shown = blocks("README.md", "A replicated counter", language="cpp")[2]
+    assert set(shown.splitlines()) <= set(blocks("apps/examples/sqlite.md", "The commands", language="cpp")[0].splitlines())
 
 
 @pytest.mark.main_use
