@@ -53,15 +53,19 @@ TEST_CASE_FIXTURE(fixture, "the pause between takeovers doubles from one minute 
   expect_pause(1min);
 }
 
-TEST_CASE_FIXTURE(fixture, "the relays that answer are asked in turn, once in each timeout") {
-  for (node_id expected : {3, 4, 3}) {
+TEST_CASE_FIXTURE(fixture, "the relays that answer are asked in turn, once in each timeout, but not directly after a restart") {
+  for (auto end = now + takeovers::min_relay_contact; now < end; now += 100ms) {
     for (node_id node : {2, 3, 4})
       subject.on_pong(node, node != 2, now);
-    CHECK(subject.take_relay(now) == expected);
-    CHECK_FALSE(subject.take_relay(now + 100ms));
-    now += 500ms;
+    CHECK_FALSE(subject.take_relay(now));
   }
-  CHECK_FALSE(subject.take_relay(now));
+  for (node_id expected : {3, 4, 3})
+    for (int round = 0; round < 5; ++round, now += 100ms) {
+      for (node_id node : {2, 3, 4})
+        subject.on_pong(node, node != 2, now);
+      CHECK(subject.take_relay(now).value_or(0) == (round == 0 ? expected : 0));
+    }
+  CHECK_FALSE(subject.take_relay(now + 400ms));
 }
 
 } // namespace synod::takeovers_test
