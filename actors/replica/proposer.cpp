@@ -44,7 +44,7 @@ message<schema::Pvalue> proposer::propose(const replica_view& current, bool even
   auto& members = current.performed.members();
   skip_to(std::max(slot_out, current.decided_below));
   waiting_since_ = requests_.queued() == 0 ? std::nullopt : std::optional{waiting_since_.value_or(current.now)};
-  auto fills = slot_in_ < members.latest_from();
+  auto fills = slot_in_ < members.latest_from() || current.should_fill_window;
   even_empty |= fills;
   if ((requests_.queued() == 0 && !even_empty) || (!may_propose(current.now) && !fills))
     return {};

@@ -45,6 +45,7 @@ public:
     node_id self = 0;                 ///< the node of this replica
     cluster_version version = {1, 1}; ///< of the batch
     schema::Batch::Comparison comparison = schema::Batch::Comparison::NONE;
+    bool should_fill_window = false; ///< with no-ops, if requests are lacking
   };
 
   /// `requests` must outlive the proposer.

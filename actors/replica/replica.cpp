@@ -211,7 +211,9 @@ proposer::replica_view replica::view_for_proposer(const batch_stamps::stamp& sta
           .now = now,
           .self = options_.node,
           .version = stamp.version,
-          .comparison = stamp.comparison};
+          .comparison = stamp.comparison,
+          // A blocked replica keeps all that it has proposed. With a full window, the leader turns to another replica.
+          .should_fill_window = requests_.bytes() >= options_.waiting_limit_bytes && is_blocked()};
 }
 
 /// Sends proposals in slot order while flow control allows. `on_received` and `on_tick` send the rest.

@@ -5,6 +5,7 @@
 
 #include <pthread.h>
 
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <thread>
@@ -12,6 +13,8 @@
 namespace synod {
 
 namespace {
+
+constinit thread_local const std::atomic<bool>* is_own_worker_awaited = nullptr;
 
 class worker_thread final : public worker {
 public:
@@ -51,8 +54,10 @@ public:
   }
 
   void finish() override {
+    is_awaited_ = true;
     auto guard = give_turn();
     changed_.wait(guard, [this] { return !has_turn_; });
+    is_awaited_ = false;
     failure_ = nullptr;
   }
 
@@ -92,6 +97,7 @@ private:
   void run() {
     ::pthread_setname_np(::pthread_self(), "state machine");
     loop_activity::current = &activity_;
+    is_own_worker_awaited = &is_awaited_;
     for (std::unique_lock guard{mutex_};; guard.lock()) {
       changed_.wait(guard, [this] { return has_turn_ || is_stopping_; });
       if (!has_turn_)
@@ -120,6 +126,7 @@ private:
   bool is_outside_ = false; // between `leave` and `enter`
   bool is_overdue_ = false; // the owner waits for the next `leave`
   bool is_stopping_ = false;
+  std::atomic<bool> is_awaited_ = false;
 
   const std::function<void()> on_entered_;
   loop_activity activity_;
@@ -130,6 +137,10 @@ private:
 
 std::unique_ptr<worker> worker::make_thread(std::function<void()> on_entered) {
   return std::make_unique<worker_thread>(std::move(on_entered));
+}
+
+bool worker::is_awaited() {
+  return is_own_worker_awaited && *is_own_worker_awaited;
 }
 
 std::unique_ptr<worker> environment::make_worker(std::function<void()> on_entered) {

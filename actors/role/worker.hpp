@@ -36,6 +36,8 @@ public:
 
   virtual void leave() = 0;
   virtual void enter() = 0;
+  /// Returns whether the calling thread is a worker whose owner waits in `finish`. A long query should then give up.
+  static bool is_awaited();
 };
 
 } // namespace synod

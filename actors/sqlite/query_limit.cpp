@@ -1,5 +1,7 @@
 #include "synod/actors/sqlite/query_limit.hpp"
 
+#include "synod/actors/role/worker.hpp"
+
 #include <spdlog/fmt/fmt.h>
 
 namespace synod::sqlite {
@@ -26,7 +28,7 @@ bool query_limit::is_reached() {
       lacks_space_ |= free_bytes < max_free_bytes_ / 3 * 2; // The last step of a sort may double its files.
     }
   }
-  return lacks_space_ || now - started_ >= max_time_;
+  return lacks_space_ || now - started_ >= max_time_ || worker::is_awaited(); // If the node stops, nobody gets the result.
 }
 
 } // namespace synod::sqlite

@@ -2,6 +2,8 @@
 
 #include "synod/actors/role/error_text.hpp"
 
+#include <deque>
+
 namespace synod {
 
 status_entries description_of(const state_machine& machine) {
@@ -15,23 +17,41 @@ status_entries description_of(const state_machine& machine) {
   return all;
 }
 
-/// The result of one call of `snapshot_source::next`, and the state of the source afterwards.
+/// The results of some calls of `snapshot_source::next`, and the state of the source afterwards.
 struct machine_chores::step {
-  std::optional<snapshot_source::output> output; // `nullopt`: it was used; a chunk is in `bytes`
-  std::string bytes;
+  std::deque<std::string> chunks;
+  bool is_pending = false; // after the chunks
+  bool is_last = false;
   size_t held_bytes = 0;
   bool delays_writes = false;
   uint64_t digest = 0;
 
-  bool is_last() const { return output && std::holds_alternative<snapshot_source::end>(*output); }
+  bool has_output() const { return !chunks.empty() || is_pending || is_last; }
+
+  /// Takes at least one output.
+  void read(snapshot_source& from, size_t wanted_bytes) {
+    size_t bytes = 0;
+    do {
+      auto output = from.next();
+      if (auto* chunk = std::get_if<snapshot_source::chunk>(&output))
+        bytes += std::max<size_t>(chunks.emplace_back(*chunk).size(), 1024);
+      is_pending = std::holds_alternative<snapshot_source::pending>(output);
+      is_last = std::holds_alternative<snapshot_source::end>(output);
+    } while (!is_pending && !is_last && bytes < wanted_bytes);
+    held_bytes = from.held_bytes();
+    delays_writes = from.delays_writes();
+    digest = is_last ? from.digest() : 0;
+  }
 };
 
 class machine_chores::relay final : public snapshot_source {
 public:
   output next() override {
-    auto result = latest->is_last() ? *latest->output : *std::exchange(latest->output, std::nullopt);
-    current_ = std::move(latest->bytes);
-    return std::holds_alternative<chunk>(result) ? output{current_} : result;
+    if (latest->chunks.empty())
+      return std::exchange(latest->is_pending, false) ? output{pending{}} : output{end{}};
+    current_ = std::move(latest->chunks.front());
+    latest->chunks.pop_front();
+    return current_;
   }
   size_t held_bytes() const override { return latest->held_bytes; }
   bool delays_writes() const override { return latest->delays_writes; }
@@ -54,10 +74,12 @@ std::unique_ptr<snapshot_source> machine_chores::begin_snapshot() {
 
 bool machine_chores::has_output() const {
   auto latest = latest_step_.lock();
-  return !latest || latest->output;
+  return !latest || latest->has_output();
 }
 
 void machine_chores::run(time_point now) {
+  if (has_output() || (execution_.is_paused() && execution_.tasks().paused() == execution::task::chore))
+    step_due_since_ = now;
   while (has_worker() && execution_.has_state() && !execution_.is_paused() && start_next(now)) {
   }
 }
@@ -72,7 +94,7 @@ bool machine_chores::start_next(time_point now) {
   } else if (has_storage_ && needs_commit && !execution_.is_in_batch()) { // S2
     start_commit();
   } else if (is_snapshot_new_ || (!has_output() && execution_.has_turn_for_chores())) {
-    start_step();
+    start_step(now - std::exchange(step_due_since_, now));
   } else if (now >= next_description_ && execution_.has_turn_for_chores()) {
     next_description_ = now + describe_interval;
     start_describing();
@@ -92,21 +114,20 @@ void machine_chores::start_commit() {
                          });
 }
 
-void machine_chores::start_step() {
+void machine_chores::start_step(time_point::duration waited) {
   auto done = std::make_shared<step>();
-  auto take_step = [this, done, is_first = std::exchange(is_snapshot_new_, false)](replicated_state& state) {
+  auto is_first = std::exchange(is_snapshot_new_, false);
+  auto wanted_bytes =
+    is_first ? 0 : std::min(max_step_bytes, static_cast<size_t>(waited / std::chrono::milliseconds{1}) * step_bytes_per_ms);
+  auto take_step = [this, done, is_first, wanted_bytes](replicated_state& state) {
     if (is_first)
       source_ = state.machine->begin_snapshot();
-    done->output = source_->next();
-    if (auto* chunk = std::get_if<snapshot_source::chunk>(&*done->output))
-      done->bytes = std::exchange(*chunk, {});
-    done->held_bytes = source_->held_bytes();
-    done->delays_writes = source_->delays_writes();
-    if (done->is_last())
-      done->digest = std::exchange(source_, nullptr)->digest();
+    done->read(*source_, wanted_bytes);
+    if (done->is_last)
+      source_.reset();
   };
   execution_.start_chore(take_step, [this, done, to = latest_step_] {
-    has_source_ = !done->is_last();
+    has_source_ = !done->is_last;
     if (auto latest = to.lock())
       *latest = std::move(*done);
   });

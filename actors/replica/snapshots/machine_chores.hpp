@@ -13,7 +13,7 @@ status_entries description_of(const state_machine& machine);
 /// are therefore *chores*, which the worker runs between batches and queries. This class keeps their results for the replica.
 /// It does nothing if the state machine does not block.
 ///
-/// Bound: two chunks of a snapshot.
+/// Bound: `max_step_bytes` and two chunks of a snapshot.
 class machine_chores {
 public:
   using time_point = caf::actor_clock::time_point;
@@ -54,11 +54,13 @@ private:
   class relay;
 
   static constexpr std::chrono::seconds describe_interval{1};
+  /// A step that has waited for queries or batches reads more. One chunk for each slow query would make an export take hours.
+  static constexpr size_t step_bytes_per_ms = 64u << 10, max_step_bytes = 16u << 20;
 
   bool has_worker() const { return execution_.tasks().has_worker(); }
   bool start_next(time_point now);
   void start_commit();
-  void start_step();
+  void start_step(time_point::duration waited);
   void start_describing();
 
   execution& execution_;
@@ -72,6 +74,7 @@ private:
   std::unique_ptr<snapshot_source> source_; // for blocking calls only
   status_entries description_;
   time_point next_description_{};
+  time_point step_due_since_{};
 };
 
 } // namespace synod

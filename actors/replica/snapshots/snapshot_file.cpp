@@ -57,8 +57,8 @@ public:
     if (!*found || (*found)->kind != record_kind::snapshot_head)
       return wrong("the header record is missing or invalid");
     borrowed<schema::SnapshotHead> head{(*found)->content};
-    if (head->getFormatVersion() != snapshot_format_version)
-      return caf::make_error(caf::sec::invalid_argument,
+    if (head->getFormatVersion() != snapshot_format_version) // A start skips such a file, but must not replace a database.
+      return caf::make_error(head->hasMark() ? caf::sec::runtime_error : caf::sec::invalid_argument,
                              path_.string() + ": has format version " + std::to_string(head->getFormatVersion())
                                + ", but this program supports version " + std::to_string(snapshot_format_version));
     auto is_machine = origin.machine.empty() || head->getStateMachine() == origin.machine.c_str();
@@ -258,6 +258,18 @@ caf::expected<snapshot_description> describe_snapshot(disk& files, const fs::pat
 caf::expected<snapshot_info> check_snapshot(disk& files, const fs::path& path, const snapshot_origin& origin,
                                             const progress& on_progress) {
   return read(files, path, origin, nullptr, on_progress);
+}
+
+caf::error check_version(disk& files, const fs::path& path, const replicated_state& state) {
+  auto file = files.open(path);
+  if (!file)
+    return file.error();
+  snapshot_reader records{path, **file};
+  if (auto found = records.begin({}, nullptr); !found)
+    return found.error();
+  auto version = cluster_version::of(records.head());
+  auto obstacle = version.is_set() ? state.cannot_use(version) : std::nullopt;
+  return obstacle ? records.needs_other_program(*obstacle) : caf::error{};
 }
 
 caf::expected<uint64_t> check_snapshot_part(const disk::file& file, const fs::path& path, log_token token, uint64_t offset,

@@ -54,6 +54,8 @@ caf::expected<snapshot_info> read_snapshot_header(disk& files, const std::filesy
 /// Reads the whole file and validates every record.
 caf::expected<snapshot_info> check_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& origin,
                                             const progress& on_progress = {});
+/// Reads only the header. Returns an error if the program of `state` does not support the file's version.
+caf::error check_version(disk& files, const std::filesystem::path& path, const replicated_state& state);
 /// Validates the checksums of the records that start in [offset, end). Returns the offset of the next record.
 caf::expected<uint64_t> check_snapshot_part(const disk::file& file, const std::filesystem::path& path, log_token token,
                                             uint64_t offset, uint64_t end);

@@ -159,7 +159,6 @@ void snapshots::add(const snapshot_info& info) {
 void snapshots::discard_all() {
   for (auto& snapshot : std::exchange(kept_, {}))
     discard(snapshot);
-  std::ranges::move(std::exchange(refused_, {}), std::back_inserter(obsolete_.files));
   wanted_ = 0;
 }
 

@@ -111,7 +111,7 @@ public:
   void add(const snapshot_info& info);
   /// Schedules a complete file for removal that `add` has not registered.
   void discard(const snapshot_info& info) { obsolete_.files.push_back(path_of(info)); }
-  /// Schedules all files for removal, because the database contains their slots.
+  /// Schedules all usable files for removal, because the database contains their slots.
   void discard_all();
   /// Schedules all but the latest `max_kept` snapshots for removal, unless they are pinned. After a start, call it only when a
   /// snapshot has proved usable.

@@ -62,9 +62,13 @@ caf::expected<state_folder::outcome> state_folder::load(replicated_state& into, 
     if (auto intact = check_snapshot(*files_, snapshot_path(directory_, file.slot_out), origin_, on_progress); !intact) // S4
       return intact.error();
   }
+  if (file.slot_out == 0 && !file.may_be_missing)
+    return outcome{.damage = path().string() + " is missing"};
   if (file.slot_out == 0 && into.members.empty())
     return outcome{};
-  auto failure = remove_folder(*names);
+  auto failure = file.slot_out != 0 ? check_version(*files_, snapshot_path(directory_, file.slot_out), into) : caf::error{};
+  if (!failure)
+    failure = remove_folder(*names);
   if (!failure)
     failure = build(into, file.slot_out, on_progress);
   if (failure)
@@ -93,8 +97,10 @@ caf::expected<state_folder::contents> state_folder::inspect(replicated_state& st
   if (mark.empty())
     return contents{};
   auto described = read_mark(mark, path(), nullptr);
-  if (!described)
+  if (!described && described.error() == caf::sec::invalid_argument)
     return contents{.damage = text_of(described.error())};
+  if (!described)
+    return described.error();
   if (described->cluster_id != cluster_id_ || described->origin.machine != origin_.machine)
     return runtime_failure(
       fmt::format("{}: belongs to cluster '{}' with id {:016x} and state machine '{}', expected id {:016x} and "

@@ -31,6 +31,7 @@ public:
     slot_number slot_out = 0;    ///< 0: there is none
     bool is_verified = false;    ///< it was just fetched, and the closed folder is known to be older
     bool replaces_damage = true; ///< false keeps a damaged folder, because it may be the only copy
+    bool may_be_missing = true;  ///< false creates no empty database, because the only copy was an unusable file
   };
   struct outcome {
     stored_commit commit{}; ///< unset if the folder is damaged, or if a joining replica has none

@@ -46,7 +46,8 @@ disk_work state_loader::next_job() {
             }};
   job_ = std::make_shared<job>();
   job_->state = options_.fresh_state();
-  const state_folder::replacement file{file_->token != 0 ? file_->slot_out : 0, !is_starting_, !options_.is_alone};
+  const state_folder::replacement file{file_->token != 0 ? file_->slot_out : 0, !is_starting_, !options_.is_alone,
+                                       !options_.is_alone || skipped_problem_.empty()};
   return {disk::lane::bulk,
           [&host = host_, own = job_, path = local_.path_of(*file_), origin = options_.origin, folder = options_.folder, file] {
             auto on_progress = [&](uint64_t bytes, uint64_t) {
@@ -121,7 +122,8 @@ state_loader::outcome state_loader::start_empty() {
 
 state_loader::outcome state_loader::start_damaged(const std::string& damage) {
   if (options_.is_alone) {
-    failure_ = invalid_input(damage + ": the database is damaged, and there is no other replica; restore a backup");
+    failure_ = invalid_input((skipped_problem_.empty() ? damage + ": the database is damaged" : skipped_problem_ + "; " + damage)
+                             + ", and there is no other replica; restore a backup");
     return outcome::failed;
   }
   mark_rare<"replica: starts with a damaged database">();
@@ -173,6 +175,7 @@ void state_loader::describe(status_entries& to) const {
     .gauge("snapshot bytes to load", in_bytes(bytes), "Size of the snapshot that is being loaded")
     .problem("replica-loading", awaits_state(),
              failure_ ? "the replica of this node has failed to load its state, and fetches a snapshot: " + text_of(failure_)
+                          + "; if no replica has a state, restore the cluster"
                       : fmt::format(
                         "the replica of this node is loading a snapshot: {} %, {} of {} MiB; its other roles work; wait for it",
                         percent(), loaded_bytes() >> 20, bytes >> 20));

@@ -72,6 +72,7 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
   ++state_.slot_out; // R4
   auto done = *std::exchange(batch_, std::nullopt);
   last_batch_work_ = done.work;
+  had_long_query_ = false;
   if (done.was_interrupted) // Ends the turn, or reads would never find a moment between two batches.
     batch_work_ = std::max(batch_work_, work_per_turn);
   return std::move(done.outcomes);
@@ -137,7 +138,9 @@ void execution::resume_query_or_chore() {
   if (paused == task::none || paused == task::batch || tasks_.is_blocked())
     return;
   take_time(); // Other actors have run since the pause.
-  read_work_ = std::max(read_work_, work_per_turn);
+  had_long_query_ |= paused == task::query;
+  if (had_long_query_) // Otherwise queries and chores could alternate, and leave no turn for batches.
+    read_work_ = std::max(read_work_, work_per_turn);
   had_long_chore_ = paused == task::chore;
   tasks_.resume();
 }
@@ -414,8 +417,8 @@ void execution::apply_to_machine(arguments command, reply result) {
   auto taken = result.taken();
   try {
     call_machine([&] { state_.machine->apply(aligned_arguments{command, aligns_}, result, context_); });
-  } catch (const storage_error&) {
-    throw;
+  } catch (const storage_error& failure) {
+    throw storage_error{fmt::format("slot {}: {}", slot_out(), failure.what())};
   } catch (const std::bad_alloc&) {
     throw std::runtime_error{describe_exception(command) + restore_hint};
   } catch (const std::system_error&) {

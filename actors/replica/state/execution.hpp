@@ -126,7 +126,7 @@ public:
   void start_chore(std::function<void(replicated_state&)> blocking, std::function<void()> then);
   /// Runs a last chore, and waits for it. Ignores its exceptions.
   void run_last_chore(std::function<void(replicated_state&)> blocking);
-  /// Continues a paused query or chore, unless it is blocked. The turn of its kind ends, so that batches run too.
+  /// Continues a paused query or chore, unless it is blocked. The turn of its kind ends, so that the other kinds run too.
   void resume_query_or_chore();
 
   /// Answers a query's operations from index `first` on, while flow control and `can_read` allow. Returns the index of the first
@@ -242,6 +242,7 @@ private:
   uint64_t failed_writes_ = 0;
   slot_number replaced_slot_out_ = 1;
   bool had_long_chore_ = false; // in this turn
+  bool had_long_query_ = false; // since the latest batch
   const std::function<void(std::string_view)> warn_from_worker_ = [this](auto text) {
     tasks_.enter_for([&] { on_warning(text); });
   };

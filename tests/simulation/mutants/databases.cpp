@@ -36,10 +36,11 @@ struct commits_within_batches {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
     auto& state = self.performed().state();
     auto& options = self.parts().limits;
-    if (self.performed().is_in_batch())
+    if (self.performed().is_in_batch() && !std::exchange(has_committed, true))
       state.machine.traits().storage->commit(make_mark(state, {options.snapshots.origin, options.cluster_id}));
     return content;
   }
+  bool has_committed = false; // Timers still fire after the run, when the host is gone.
 };
 
 /// Ignores a commit that only repeats what `open` has returned.
@@ -87,8 +88,8 @@ struct deletes_folder_early {
     auto folder = options.snapshots.directory / state_folder::name;
     if (auto* chunk = simulation::part<message<schema::SnapshotChunk>>(content); chunk && (*chunk)->hasBytes()) {
       auto& files = hosts.at(options.node)->files();
-      std::ignore = files.remove(folder);
-      std::ignore = files.sync_directory(folder);
+      std::ignore = files.rename(folder, folder.string() + "-old"); // With an empty directory, the node would heal instead.
+      std::ignore = files.sync_directory(options.snapshots.directory);
     }
     return content;
   }
@@ -115,7 +116,7 @@ std::vector<mutant> wrong_databases() {
            .role = [] { return replica_with<replica>(trusts_visible_commit); },
            .scenario = "killed-during-commit"},
           {.name = "deletes-folder-early",
-           .what = "a replica deletes its database when it starts to fetch a snapshot",
+           .what = "a replica discards its database when it starts to fetch a snapshot",
            .found_by = "S4",
            .role = [] { return replica_with<rewriting<replica, deletes_folder_early>>(note_host); },
            .scenario = "crash-during-load"}};

@@ -255,6 +255,30 @@ void very_slow_select(scripted_cluster& cluster) {
   cluster.check(hooks.scans == 1, "it runs once");
 }
 
+// Each write is followed by a commit, and the next one is always decided already.
+void reads_between_slow_writes(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.send(other, "slow-add 300");
+  cluster.wait(100ms);
+  auto read = cluster.send(passive, "total");
+  for (int i = 0; i < 10; ++i) {
+    cluster.wait(20ms);
+    cluster.send(other, "slow-add 300");
+  }
+  cluster.check(cluster.reply_to(read, 350ms) == "1", "the read follows the first write");
+}
+
+void export_among_slow_queries(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.expect(leader, "grow 3000000", "3000000");
+  cluster.request_comparison(leader);
+  for (int i = 0; i < 6; ++i)
+    cluster.send(passive, "scan 300");
+  cluster.wait(1500ms);
+  cluster.check(replica_of(cluster, passive).parts().comparison.verdict() == state_comparison::verdict::agreed,
+                "the replica has read 300 chunks between five queries");
+}
+
 void hang_and_serve(scripted_cluster& cluster, node hung, node other) {
   hooks.hangs = only_on(cluster, hung);
   cluster.expect(other, "add 1", "1", 50ms);
@@ -275,6 +299,17 @@ void hang_and_serve(scripted_cluster& cluster, node hung, node other) {
 void database_hangs(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   hang_and_serve(cluster, leader, other);
+}
+
+void hung_leader_bounds_memory(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  hooks.hangs = only_on(cluster, leader);
+  cluster.expect(other, "add 1", "1", 50ms);
+  cluster.wait(100ms);
+  hooks.hangs = [] { return false; };
+  for (int i = 0; i < 20; ++i)
+    cluster.expect(other, set_command("key", 1'000'000), "OK");
+  cluster.check(cluster.nodes().leader != leader, "the leader hands over when its replica holds waiting-limit");
 }
 
 // The leader has no replica, and has chosen the first one as the proposer.
@@ -324,6 +359,14 @@ constexpr scenario all_storage_scenarios[] = {
   {"slow-select", "a query of 6 s runs once, and delays writers elsewhere by at most 50 ms, or 1 s on the leader's node",
    slow_select, with_database},
   {"very-slow-select", "a client waits for its query of 25 s, although the node is unready", very_slow_select, with_caller},
+  {"reads-between-commits", "slow writes and their commits do not starve reads", reads_between_slow_writes, with_database},
+  {"scan-among-queries", "slow queries do not starve the scan of a comparison or an export", export_among_slow_queries,
+   with_database},
+  {"hung-leader-memory",
+   "a leader whose database hangs holds a bounded amount of large values",
+   hung_leader_bounds_memory,
+   {.options = "[replica]\nwaiting-limit = \"16MiB\"\n[gateway]\noutstanding-limit = \"8MiB\"\ncommand-limit = \"2MiB\"",
+    .machine = on_disk}},
   {"database-hangs", "the others serve while the database of the leader's node hangs, and status names that node", database_hangs,
    with_database},
   {"proposer-hangs",
