@@ -26,8 +26,8 @@ struct database_options {
 /// commands too. Keep all state in the database, because a restart creates a new object.
 ///
 /// `random()` and `'now'` come from the `step`. Statements that could make replicas differ or undo other commands throw
-/// `sql_error`. apps/examples/sqlite.md lists them, and the three things that remain your responsibility: `ORDER BY`,
-/// `'localtime'`, and the versions of SQLite.
+/// `sql_error`. apps/examples/sqlite.md lists them, and what remains your responsibility: `ORDER BY`, `'localtime'`, the
+/// versions of SQLite, and the cost of a statement.
 ///
 /// Bounds: a value, a row and the result of a statement each have at most 64 MiB.
 class database {
@@ -38,7 +38,8 @@ public:
   database& operator=(const database&) = delete;
 
   /// Runs a statement with these parameters, or several statements without any. Returns the number of rows that the last one has
-  /// inserted, updated or deleted. Throws `sql_error`. If `apply` catches it, only the failed statement is undone.
+  /// inserted, updated or deleted. Throws `sql_error`. If `apply` catches it, only the failed statement is undone. A refused
+  /// table, index or rowid always fails the whole command.
   ///
   /// A parameter is a number, an enum, a string, a `blob`, a `value`, a `std::optional` of these, or `nullptr`. Durations and
   /// time points become their counts. A single `std::vector<value>` provides all parameters.

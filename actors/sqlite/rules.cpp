@@ -21,7 +21,10 @@ constexpr const char* local_functions[] = {"changes",
                                            "fts5",
                                            "fts5_source_id",
                                            "rtreecheck"};
-constexpr const char* local_function_text = "it calls a function whose result differs between replicas, such as changes()";
+
+std::string text_of_local_function(std::string_view name) {
+  return "the function " + std::string{name} + "() depends on one replica's connection, file or build of SQLite";
+}
 
 bool is_word_letter(char letter) {
   return (letter >= 'a' && letter <= 'z') || (letter >= '0' && letter <= '9') || letter == '_';
@@ -44,15 +47,15 @@ bool starts_with_tcl_parameter(std::string_view sql) {
   return std::string_view{"$@:#"}.find(sql.front()) != sql.npos && end != sql.end() && *end == '(';
 }
 
-[[noreturn]] void throw_refusal(const std::string& why) {
-  throw sql_error{"the statement is refused: " + why, SQLITE_AUTH};
-}
-
 bool is_schema_table(std::string_view name) {
   return name == "sqlite_master" || name == "sqlite_schema" || name.starts_with("sqlite_temp_");
 }
 
 } // namespace
+
+void throw_refusal(const std::string& why) {
+  throw sql_error{"the statement is refused: " + why, SQLITE_AUTH};
+}
 
 void check_text(std::string_view sql) {
   constexpr std::string_view keyword = "rollback";
@@ -61,6 +64,8 @@ void check_text(std::string_view sql) {
     throw_refusal("it contains a zero byte; pass such a value as a parameter");
   if (lower.find(reserved_prefix) != lower.npos)
     throw_refusal("the name " + std::string{reserved_prefix} + " is reserved");
+  if (lower.find("rootpage") != lower.npos)
+    throw_refusal("the name rootpage is reserved, because that column of sqlite_schema differs between replicas");
   auto is_in_word = false;
   for (std::string_view rest = lower.find(keyword) != lower.npos ? std::string_view{lower} : ""; !rest.empty();) {
     auto is_keyword = !is_in_word && rest.starts_with(keyword) && (rest == keyword || !is_word_letter(rest[keyword.size()]));
@@ -71,9 +76,18 @@ void check_text(std::string_view sql) {
   }
 }
 
+bool has_word(std::string_view sql, std::string_view word) {
+  for (auto start = sql.find(word); start != sql.npos; start = sql.find(word, start + 1))
+    if (auto end = start + word.size();
+        (start == 0 || !is_word_letter(sql[start - 1])) && (end == sql.size() || !is_word_letter(sql[end])))
+      return true;
+  return false;
+}
+
 rules::rules(connection& checked) {
   auto* handle = checked.get();
   checked.configure(SQLITE_DBCONFIG_DEFENSIVE, true);
+  checked.configure(SQLITE_DBCONFIG_DQS_DDL, false); // A later column would change the meaning of a "text" in an index.
   const char* kept_modules[] = {"json_each", "json_tree", nullptr}; // Others show pages and statistics.
   sqlite3_drop_modules(handle, kept_modules);
   checked.prepare("SELECT 1 FROM json_each('1'), json_tree('1')"); // The authorizer would take their first use for a change.
@@ -96,20 +110,22 @@ rules::rules(connection& checked) {
 
 /// The authorizer does not see the functions in defaults and checks, so the functions themselves must refuse.
 void rules::replace_functions(sqlite3* handle) {
-  auto replace = [&](const char* name, int arguments, void (*function)(sqlite3_context*, int, sqlite3_value**)) {
+  auto replace = [&](const char* name, int arguments, void* data, void (*function)(sqlite3_context*, int, sqlite3_value**)) {
     auto code =
-      sqlite3_create_function(handle, name, arguments, SQLITE_UTF8 | SQLITE_INNOCUOUS, this, function, nullptr, nullptr);
+      sqlite3_create_function(handle, name, arguments, SQLITE_UTF8 | SQLITE_INNOCUOUS, data, function, nullptr, nullptr);
     if (code != SQLITE_OK)
       throw native_error{sqlite3_errmsg(handle), code};
   };
   for (auto* name : local_functions)
     for (auto arguments : {-1, 0, 1, 2})
-      replace(name, arguments, [](auto* call, int, auto**) { sqlite3_result_error(call, local_function_text, -1); });
-  replace("random", 0, [](auto* call, int, auto**) {
+      replace(name, arguments, const_cast<char*>(name), [](sqlite3_context* call, int, sqlite3_value**) noexcept {
+        sqlite3_result_error(call, text_of_local_function(static_cast<const char*>(sqlite3_user_data(call))).c_str(), -1);
+      });
+  replace("random", 0, this, [](auto* call, int, auto**) {
     auto number = static_cast<int64_t>(static_cast<rules*>(sqlite3_user_data(call))->random());
     sqlite3_result_int64(call, number == INT64_MIN ? 0 : number); // abs() would fail.
   });
-  replace("randomblob", 1, [](auto* call, int, auto** arguments) {
+  replace("randomblob", 1, this, [](auto* call, int, auto** arguments) {
     auto size = std::max<sqlite3_int64>(1, sqlite3_value_int64(arguments[0]));
     if (size > sqlite3_limit(sqlite3_context_db_handle(call), SQLITE_LIMIT_LENGTH, -1))
       return sqlite3_result_error_toobig(call);
@@ -126,8 +142,8 @@ void rules::replace_functions(sqlite3* handle) {
   });
 }
 
-int rules::refuse(const char* why) {
-  found_->refusal = why;
+int rules::refuse(std::string why) {
+  found_->refusal = std::move(why);
   return SQLITE_DENY;
 }
 
@@ -140,7 +156,7 @@ int rules::authorize(int action, std::string_view first, std::string_view second
     case SQLITE_REINDEX:
       return SQLITE_OK;
     case SQLITE_FUNCTION:
-      return std::ranges::count(local_functions, second) > 0 ? refuse(local_function_text) : SQLITE_OK;
+      return std::ranges::count(local_functions, second) > 0 ? refuse(text_of_local_function(second)) : SQLITE_OK;
     case SQLITE_READ:
     case SQLITE_INSERT:
     case SQLITE_UPDATE:

@@ -9,9 +9,14 @@ namespace synod::sqlite {
 /// Synod's own table and triggers start with this text, which no user's statement may contain.
 constexpr std::string_view reserved_prefix = "synod_internal";
 
-/// Throws `sql_error` if the text has the keyword ROLLBACK, `reserved_prefix` or a zero byte. An authorizer sees neither a
-/// conflict clause nor the parent of a foreign key.
+[[noreturn]] void throw_refusal(const std::string& why);
+
+/// Throws `sql_error` if the text has the keyword ROLLBACK, `reserved_prefix`, "rootpage" or a zero byte. An authorizer
+/// sees neither a conflict clause, nor the parent of a foreign key, nor the columns of a natural join.
 void check_text(std::string_view sql);
+
+/// Returns whether `sql`, which is in lower case, has the whole word anywhere, also in quotes.
+bool has_word(std::string_view sql, std::string_view word);
 
 /// Installs an authorizer and replaces functions, so that a statement gives the same result on all replicas. Their files differ
 /// in pages and statistics, their connections in history, and their transactions start at different commands.
@@ -19,7 +24,7 @@ class rules {
 public:
   /// What the authorizer and the hooks have seen of one statement.
   struct findings {
-    const char* refusal = nullptr; ///< why the authorizer has denied it
+    std::string refusal; ///< why the authorizer has denied it
     bool changes_schema = false;
     std::string changed_table{}; ///< created or altered
     bool is_alter = false;
@@ -49,7 +54,7 @@ public:
 private:
   int authorize(int action, std::string_view first, std::string_view second, std::string_view schema);
   int authorize_table(int action, std::string_view table, std::string_view column, std::string_view schema);
-  int refuse(const char* why);
+  int refuse(std::string why);
   uint64_t random() { return random_source ? random_source->random() : 0; }
   void replace_functions(sqlite3* handle);
 

@@ -64,9 +64,10 @@ int64_t statements::run_first(std::string_view& sql, bool is_whole, row_view val
     running->bind(values);
     pass_rows(*running, checked->found, on_row);
   } catch (const native_error& error) {
-    auto* refusal = is_deterministic(error) ? checked->found.refusal : nullptr;
-    thrown = refusal ? std::make_exception_ptr(sql_error{fmt::format("the statement is refused: {}", refusal), SQLITE_AUTH})
-                     : std::current_exception();
+    auto& refusal = checked->found.refusal;
+    thrown = is_deterministic(error) && !refusal.empty()
+               ? std::make_exception_ptr(sql_error{"the statement is refused: " + refusal, SQLITE_AUTH})
+               : std::current_exception();
   } catch (...) {
     thrown = std::current_exception();
   }
@@ -95,9 +96,9 @@ int64_t statements::run_first(std::string_view& sql, bool is_whole, row_view val
 
 void statements::check_compiled(const statement& compiled, row_view values, bool may_write) const {
   if (sqlite3_stmt_isexplain(compiled.get()))
-    throw sql_error{"the statement is refused: the output of EXPLAIN differs between replicas", SQLITE_AUTH};
+    throw_refusal("the output of EXPLAIN differs between replicas");
   if (!may_write && !sqlite3_stmt_readonly(compiled.get()))
-    throw sql_error{"the statement is refused: a query must not write; use apply", SQLITE_AUTH};
+    throw_refusal("a query must not write; use apply");
   if (auto count = sqlite3_bind_parameter_count(compiled.get()); count != std::ssize(values))
     throw sql_error{fmt::format("the statement has {} parameters, but got {} values", count, values.size()), SQLITE_RANGE};
 }
@@ -118,6 +119,7 @@ void statements::pass_rows(statement& running, const rules::findings& found, con
 void statements::check_schema(const rules::findings& found) try {
   if (!found.changed_table.empty())
     check_copy(connection_, found.changed_table, found.is_alter);
+  check_schema_texts(connection_);
   protect_counters(connection_);
 } catch (const sql_error& error) {
   throw late_error_.emplace(error);

@@ -16,13 +16,21 @@ namespace {
 
 struct column {
   std::string name;
+  std::string type; // in lower case
   bool is_generated;
 };
+
+constexpr const char* rowid_names[] = {"rowid", "_rowid_", "oid"};
+
+bool has_column(const std::vector<column>& columns, std::string_view name) {
+  return std::ranges::any_of(columns, [&](auto& own) { return lower_case(own.name) == name; });
+}
 
 std::vector<column> columns_of(const connection& in, const std::string& table) {
   std::vector<column> all;
   for (auto& row : in.rows<std::vector<value>>("PRAGMA main.table_xinfo(" + quote(table) + ")"))
-    all.push_back({std::get<std::string>(row.at(1)), std::get<int64_t>(row.at(6)) != 0});
+    all.push_back(
+      {std::get<std::string>(row.at(1)), lower_case(std::get<std::string>(row.at(2))), std::get<int64_t>(row.at(6)) != 0});
   return all;
 }
 
@@ -37,15 +45,31 @@ std::vector<std::string> key_without_rowid(const connection& in, const std::stri
 }
 
 std::string name_of_rowid(const std::vector<column>& columns) {
-  for (std::string name : {"rowid", "_rowid_", "oid"})
-    if (std::ranges::none_of(columns, [&](auto& own) { return lower_case(own.name) == name; }))
+  for (auto* name : rowid_names)
+    if (!has_column(columns, name))
       return name;
-  throw sql_error{"the statement is refused: the columns rowid, _rowid_ and oid together would hide the rowid", SQLITE_AUTH};
+  throw_refusal("the columns rowid, _rowid_ and oid together would hide the rowid");
 }
 
 bool is_strict(const connection& in, const std::string& table) {
   auto found = in.rows<std::vector<value>>("PRAGMA main.table_list(" + quote(table) + ")");
   return std::get<int64_t>(found.at(0).at(5)) != 0;
+}
+
+/// Existing rows read a new column's default without the checks and conversions of an INSERT, but a restore applies them.
+void check_added_column(const connection& in, const std::string& table, const column& added) {
+  if (added.is_generated) // A restore computes it for each row.
+    in.execute(fmt::format("SELECT count({}) FROM main.{}", quote(added.name), quote(table)));
+  auto has_row_with = [&](std::string_view condition) {
+    auto sql = fmt::format("SELECT 1 FROM main.{} WHERE typeof({}) {} LIMIT 1", quote(table), quote(added.name), condition);
+    return !in.rows<int64_t>(sql).empty();
+  };
+  auto has = [&](std::string_view part) { return added.type.find(part) != added.type.npos; };
+  auto is_text = !has("int") && (has("char") || has("clob") || has("text")); // SQLite's rule for the affinity
+  if (is_strict(in, table)
+        ? added.type != "any" && has_row_with(fmt::format("NOT IN ('null', '{}')", has("int") ? "integer" : added.type))
+        : is_text && has_row_with("IN ('integer', 'real')"))
+    throw sql_error{"the existing rows would have the wrong type in column " + added.name, SQLITE_CONSTRAINT};
 }
 
 } // namespace
@@ -69,18 +93,32 @@ void check_copy(const connection& in, const std::string& table, bool is_altered)
   if (columns.empty())
     return;
   in.prepare(copy_of(in, table).select);
+  if (has_column(columns, "true") || has_column(columns, "false"))
+    throw_refusal("a column named true or false would change the meaning of earlier expressions");
   if (!is_altered)
     return;
-  auto& last = columns.back();
-  if (last.is_generated) // A restore computes it for each row.
-    in.execute(fmt::format("SELECT count({}) FROM main.{}", quote(last.name), quote(table)));
-  if (!is_strict(in, table))
-    return;
-  auto type = in.rows<std::vector<value>>("PRAGMA main.table_xinfo(" + quote(table) + ")").back().at(2);
-  auto wanted = lower_case(std::get<std::string>(type));
-  auto wrong = fmt::format("SELECT 1 FROM main.{} WHERE typeof({}) NOT IN ('null', ?) LIMIT 1", quote(table), quote(last.name));
-  if (wanted != "any" && !in.rows<int64_t>(wrong, wanted == "int" ? "integer" : wanted).empty())
-    throw sql_error{"the existing rows would have the wrong type in column " + last.name, SQLITE_CONSTRAINT};
+  check_added_column(in, table, columns.back());
+  if (std::ranges::any_of(rowid_names, [&](auto* name) { return has_column(columns, name); }))
+    in.execute("REINDEX main." + quote(table)); // A partial index may have meant the rowid with that name.
+}
+
+void check_schema_texts(const connection& in) {
+  // These treat a value that has just come from another JSON function differently than the same value when it is stored.
+  constexpr const char* json_builders[] = {"array", "object", "quote", "set", "insert", "replace", "array_insert"};
+  using entry = std::tuple<std::string, std::string, std::string>;
+  for (auto& [type, name, sql] :
+       in.rows<entry>("SELECT type, name, lower(sql) FROM main.sqlite_schema WHERE sql LIKE '%json%' OR sql LIKE '%subtype%'")) {
+    if (lower_case(name) == "json_each" || lower_case(name) == "json_tree")
+      throw_refusal("the name " + name + " would hide the function");
+    if (type != "index" && (type != "table" || std::ranges::none_of(columns_of(in, name), &column::is_generated)))
+      continue;
+    auto is_unstable = has_word(sql, "subtype");
+    for (std::string builder : json_builders)
+      is_unstable |= has_word(sql, "json_" + builder) || has_word(sql, "jsonb_" + builder);
+    if (is_unstable)
+      throw_refusal("an index, or a table with generated columns, must not build JSON as " + name
+                    + " does, because SQLite would later compute other values; extracting is allowed");
+  }
 }
 
 void protect_counters(const connection& in) {

@@ -18,6 +18,10 @@ table_copy copy_of(const connection& from, const std::string& table);
 /// check the existing rows, so `is_altered` reads them if they may have become invalid. Ignores a table that does not exist.
 void check_copy(const connection& in, const std::string& table, bool is_altered);
 
+/// Throws if the schema hides a built-in table, or stores values that SQLite could not compute again. Such an index would look
+/// damaged on all replicas at once. Call it after each change of the schema.
+void check_schema_texts(const connection& in);
+
 /// Gives each table with AUTOINCREMENT a temporary trigger, unless it has one. The trigger never fires, but makes SQLite keep a
 /// journal for each INSERT. Without that, a counter that runs out would undo the whole transaction, with all its commands.
 void protect_counters(const connection& in);

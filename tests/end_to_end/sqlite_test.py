@@ -129,6 +129,28 @@ def test_a_node_replaces_a_database_that_is_lost_older_or_damaged(ledger, harm):
     assert stored_transfers(ledger, "c") == 1501
 
 
+def test_a_restore_rebuilds_an_index_that_is_damaged_everywhere(serving):
+    cluster = serving(Ledger(SHORT_LOG, layout=ALONE))
+    cluster.open_accounts()
+    transfer(cluster, "a", 2000)
+    stored_transfers(cluster, "a")
+    with contextlib.closing(sqlite3.connect(cluster.database("a"))) as file:
+        page = file.execute("SELECT rootpage FROM sqlite_schema WHERE name = 'transfers_by_payer'").fetchone()[0]
+    with open(cluster.database("a"), "r+b") as file:
+        file.seek((page - 1) * 4096)
+        file.write(b"\xff" * 100)
+    cluster.start("a")
+    cluster.client("a").send(["TRANSFER", 1, 2, 5])
+    assert exit_of(cluster, "a") == 1
+    old = shutil.move(cluster.data("a"), cluster.dir + "/old")
+    assert "delete the file state-damaged" in cluster.ctl("restore", old, cluster.data("a")).stderr
+    os.remove(old + "/replica/state-damaged")
+    cluster.must("restore", old, cluster.data("a"))
+    cluster.start("a")
+    cluster.wait_for_service("a")
+    assert int(cluster.call("a", "BALANCE", 2)) == FIRST_BALANCE + 2005
+
+
 def test_a_node_refuses_a_foreign_database_and_deletes_nothing(ledger, serving):
     other = serving(Ledger(layout=ALONE))
     assert other.terminate("a") == 0 and ledger.terminate("c") == 0
@@ -198,6 +220,26 @@ def test_a_slow_select_runs_once_and_causes_no_election(ledger):
     assert ledger.number(passive, numbers(10_000_000) + "SELECT count(*) FROM n") == 10_000_000
     assert {node: ledger.replica(node)["commands performed"] for node in "abc"} == reads
     assert ledger.replica("a")["active ballot"] == ballot
+
+
+def test_a_node_stops_cleanly_during_an_endless_select(serving):
+    cluster = serving(Ledger(layout=ALONE))
+    cluster.client("a").send(["TEXT", numbers(-1) + "SELECT max('x' || i) FROM n"])
+    wait_until(lambda: "replica-busy" in cluster.problems(), "the query runs")
+    assert cluster.terminate("a") == 0
+
+
+def test_a_sole_node_keeps_its_damaged_snapshot(serving):
+    cluster = serving(Ledger(layout=ALONE))
+    cluster.must("backup", cluster.dir + "/backup")
+    assert cluster.terminate("a") == 0
+    shutil.rmtree(cluster.data("a"))
+    cluster.must("restore", cluster.dir + "/backup", cluster.data("a"))
+    [snapshot] = glob.glob(cluster.data("a") + "/replica/*")
+    os.truncate(snapshot, os.path.getsize(snapshot) - 8)
+    cluster.launch("a")
+    assert exit_of(cluster, "a") == 2 and cluster.logged("a", "there is no other replica")
+    assert glob.glob(cluster.data("a") + "/replica/*") == [snapshot]
 
 
 def test_a_program_with_a_state_in_memory_refuses_a_database(serving):

@@ -55,7 +55,8 @@ caf::expected<replicated_state> surviving_databases::open_copy(const surviving_n
   auto& files = tools_.files;
   auto original = node.directory / "replica" / state_folder::name;
   if (has_entry(files, original.parent_path(), state_folder::damage_file))
-    return runtime_failure(original.string() + ": the database is damaged");
+    return runtime_failure(original.string() + ": the database is damaged; if no intact one survives, delete the file "
+                           + state_folder::damage_file + " next to it, and try again");
   if (copied_ != node.directory) {
     copied_.clear();
     is_created_ = true;

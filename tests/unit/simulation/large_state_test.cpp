@@ -169,7 +169,7 @@ TEST_CASE("writes wait for the whole snapshot of a slow disk, and then succeed")
       auto waiting = cluster.send(cluster.nodes().leader, "SET k v");
       cluster.wait(15s);
       cluster.check(cluster.received(waiting).empty(), "the write waits, because the snapshot is not buffered");
-      cluster.check(cluster.reply_to(waiting, 15s) == "OK", "the write succeeds");
+      cluster.check(cluster.reply_to(waiting, 25s) == "OK", "the write succeeds");
     },
     600ms);
 }

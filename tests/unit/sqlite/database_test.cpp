@@ -206,6 +206,17 @@ TEST_CASE("SQL that could make replicas differ or undo other commands is refused
                     "CREATE TABLE u(a REFERENCES \"SYNOD_INTERNAL_MARK\"(b))",
                     "CREATE TABLE u(rowid, oid, _rowid_)",
                     "ALTER TABLE t ADD COLUMN g AS (json('{' || a))",
+                    "SELECT n FROM sqlite_schema NATURAL JOIN (SELECT 2 AS n, 2 AS rootpage)",
+                    "CREATE INDEX i ON t(json_object('a', a))",
+                    "CREATE INDEX i ON t(a) WHERE \"JSON_QUOTE\"(a) = '1'",
+                    "CREATE TABLE u(a, b AS (json_array(a)) STORED)",
+                    "ALTER TABLE t ADD COLUMN b AS (json_set('{}', '$.a', a))",
+                    "CREATE INDEX i ON t(a || \"later\")",
+                    "ALTER TABLE t ADD COLUMN b VARCHAR(5) DEFAULT true",
+                    "ALTER TABLE t ADD COLUMN \"False\" DEFAULT 1",
+                    "ALTER TABLE t RENAME COLUMN a TO \"true\"",
+                    "CREATE VIEW Json_Each AS SELECT 1",
+                    "ALTER TABLE t RENAME TO json_tree",
                     "SELECT zeroblob(100000000)",
                     "SELECT randomblob(1e10)"})
     CHECK_MESSAGE(subject.write(sql) != "", std::string{sql});
@@ -250,6 +261,9 @@ TEST_CASE("a restored SQLite database has the same contents, and behaves in the 
      "INSERT INTO n(v) VALUES('logged')", "CREATE TABLE g(a, twice AS (2 * a) STORED, half AS (a / 2)); INSERT INTO g VALUES(4)",
      "CREATE TABLE s(a INT) STRICT; INSERT INTO s VALUES(1); ALTER TABLE s ADD COLUMN b TEXT DEFAULT 'x' CHECK (b != '')",
      "CREATE VIEW v AS SELECT * FROM g  -- a comment\n ;", "CREATE INDEX i ON g(a) WHERE a > 1 /* a comment */  ;",
+     "CREATE TABLE doc(body DEFAULT (json_array())); CREATE INDEX by_name ON doc(json_extract(body, '$.name'))",
+     "CREATE TABLE p(a); INSERT INTO p VALUES(1), (2); CREATE INDEX first ON p(a) WHERE oid > 1",
+     "ALTER TABLE p ADD COLUMN oid DEFAULT 5; ALTER TABLE p ADD COLUMN is_set BOOLEAN DEFAULT true; DELETE FROM p WHERE a = 1",
      "CREATE INDEX j ON g(a + 1) -- a comment", "ALTER TABLE n RENAME TO m; ALTER TABLE k DROP COLUMN c",
      "CREATE TABLE big AS WITH RECURSIVE x(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM x LIMIT 900) SELECT randomblob(999) FROM "
      "x"})
