@@ -146,7 +146,7 @@ bool dump_reader::add_next() {
 void load_dump(const connection& to, rules& checks, const std::function<std::string()>& read) {
   auto chunk = read();
   if (!chunk.starts_with(first_line))
-    throw decode_error{"it is no snapshot of an SQLite database"};
+    throw decode_error{"the snapshot is not that of an SQLite database"};
   dump_loader loader{to, checks};
   loader.load(std::string_view{chunk}.substr(first_line.size()));
   while (!(chunk = read()).empty())

@@ -28,7 +28,7 @@ bool query_limit::is_reached() {
       lacks_space_ |= free_bytes < max_free_bytes_ / 3 * 2; // The last step of a sort may double its files.
     }
   }
-  return lacks_space_ || now - started_ >= max_time_ || worker::is_awaited(); // If the node stops, nobody gets the result.
+  return lacks_space_ || now - started_ >= max_time_ || worker::is_awaited(); // A node that stops drops the result.
 }
 
 } // namespace synod::sqlite

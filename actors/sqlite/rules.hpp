@@ -22,7 +22,7 @@ bool has_word(std::string_view sql, std::string_view word);
 /// in pages and statistics, their connections in history, and their transactions start at different commands.
 class rules {
 public:
-  /// What the authorizer and the hooks have seen of one statement.
+  /// The observations of the authorizer and the hooks for one statement.
   struct findings {
     std::string refusal; ///< why the authorizer has denied it
     bool changes_schema = false;
