@@ -57,5 +57,6 @@ synod_headers(synod
   timing.hpp
   transfer_watch.hpp
   user_table.hpp
+  worker.hpp
 )
 add_subdirectory(internal)

@@ -266,6 +266,7 @@ private:
   }
 
   /// A repair needs snapshots of enough replicas. It is slow if the doubt extends beyond the slots that the cluster has used.
+  /// An export reserves its slots until it expires.
   void wait_for_repairs() {
     for (auto& host : hosts) {
       auto is_done = [&] {
@@ -274,9 +275,17 @@ private:
                || !latest().latest().find(host->id());
       };
       if (!run_until(time.now() + 2 * liveness_limit, is_done)
+          && !(has_export() && run_until(time.now() + snapshots::export_lifetime, is_done))
           && host->inspect().find<acceptor>()->status()->getAcceptor().getAwaitedReplicas().size() == 0)
         checks->fail("liveness", fmt::format("the damaged log of node {} is not repaired", host->name()));
     }
+  }
+
+  bool has_export() const {
+    return std::ranges::any_of(hosts, [](auto& host) {
+      auto* role = host->inspect().template find<replica>();
+      return role && role->parts().snapshots.first_export() != 0;
+    });
   }
 
   void wait_for_user_roles() {
