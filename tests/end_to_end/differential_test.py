@@ -313,6 +313,21 @@ def test_replies_equal_those_of_redis(start, serving, seed):
             pytest.fail(difference)
 
 
+def test_sorting_by_numbers_equals_that_of_redis(start, serving):
+    if not has_redis_7():
+        pytest.skip("needs redis-tools of version 7")
+    theirs, ours = Peer([start(RedisServer()).port]), Peer(list(serving(Cluster(extra=LONG_TIMEOUT)).resp.values()))
+    numbers = ["10", "2", "2.0", "-inf", " 7", "", "0x10", "1e2"]
+    commands = [["RPUSH", "list", *numbers], ["SADD", "set", *numbers], ["ZADD", "zset", 1, 10, 2, 2, 0, 5], ["RPUSH", "words", 1, "2 "],
+                ["MSET", "w-10", 1, "w-2", -1, "w-5", 1], ["HSET", "h-2", "f", 9]]
+    for key in "list", "set", "zset", "words", "absent", "w-2":
+        for by in [], ["BY", "w-*"], ["BY", "h-*->f"], *([["BY", "nothing"]] if key != "set" else []):
+            for rest in [], ["DESC"], ["LIMIT", 1, 2, "DESC"], ["LIMIT", 9, 1], ["GET", "w-*", "GET", "#", "STORE", "out"]:
+                commands += [["SORT", key, *by, *rest], ["LRANGE", "out", 0, -1]]
+    for command, a, b in zip(commands, theirs.send(0, commands), ours.send(0, commands), strict=True):
+        assert a == b, command
+
+
 def test_the_fixed_seeds_send_every_command():
     steps = [step for seed in SEEDS for each in sequence_seeds(seed) for step in redis_commands.sequence(random.Random(each))]
     sent = {command[0].upper() for step in steps if step[0] in ("send", "count") for command in step[2] if command}

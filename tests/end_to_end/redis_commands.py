@@ -65,12 +65,18 @@ TYPES = {
     "bits": {"SETBIT": "K O 0/1/1/2/x", "GETBIT": "K O", "BITCOUNT": "K ?I I|BIT|BYTE", "BITPOS": "K 0/1/2 ?I|I I|BIT", "SET": "K V", "GET": "K",
              "BITOP": "AND/OR/XOR/NOT/x K K+", "BITFIELD": "K ?GET W O|SET W O N|INCRBY W O N|OVERFLOW WRAP/SAT/FAIL/x",
              "BITFIELD_RO": "K ?GET W O|SET W O N"},
+    # These keys are never read as strings, because Redis caches the count within them.
+    "hyperloglog": {"PFADD": "#1/#2 ?M|N|N N N", "PFCOUNT": "#1/#2 ?#1/#2/#3|K", "PFMERGE": "#1/#2/#3 ?#1/#2|K"},
+    # Redis refuses to sort numbers after any earlier overflow, because it does not reset errno. So they have a test of their own.
+    "sorting": {name: "K ALPHA ?DESC|ASC|LIMIT I I|GET #/weight-*/hash-*->field/hash-*->/none|STORE K" for name in ["SORT", "SORT_RO"]},
     "channels": {"PUBLISH": "K V", "SPUBLISH": "K V", "PUBSUB NUMSUB": "?K", "PUBSUB SHARDNUMSUB": "?K", "PUBSUB CHANNELS": "?P", "PUBSUB NUMPAT": "",
                  "PUBSUB SHARDCHANNELS": "?P", "PUBSUB": "A"},
 }
 # These commands fill a key, so that the others find something.
 FILLERS = {"list": ["RPUSH K M M M M"], "hash": ["HSET K M V M V M V"], "set": ["SADD K M M M"], "zset": ["ZADD K 1 M 2 M 2 M S M"],
-           "lex": ["ZADD K 0 M 0 M 0 M 0 M"], "bits": ["SET K V"], "channels": ["PING"],
+           "lex": ["ZADD K 0 M 0 M 0 M 0 M"], "bits": ["SET K V"],
+           "hyperloglog": ["PFADD #1/#2 M N"],
+           "sorting": ["RPUSH K 3 1 10/x 1/-5", "SADD K 2 1 10/x", "ZADD K 1 2 2 1 0/3 10/x", "MSET weight-1 S weight-2 S", "HSET hash-1 field S"], "channels": ["PING"],
            "stream": ["XADD a 1-1 f v", "XADD a 2-1 f v g w", "XADD a 2-* f v", "XADD a 5-5 f v", "XGROUP CREATE a g 0",
                       "XREADGROUP GROUP g u COUNT 2 STREAMS a >"]}
 ANY_TYPE = ["DEL K", "TYPE K", "RENAME K K", "COPY K K ?REPLACE|DB 1", "MOVE K 0/1/16/x", "SELECT 0/1", "SET K V", "GET K", "EXPIRE K 100000", "TTL K",

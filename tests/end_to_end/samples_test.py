@@ -29,3 +29,13 @@ def test_the_backup_of_a_release_is_restored(serving, release):
     cluster = Cluster({"a": EVERY_ROLE}, extra=EXTRA)
     change(cluster, "restore", shutil.copy(release / "backup", cluster.dir), cluster.data("a"))
     assert writes(serving(cluster), "a") == [b"in the snapshot"]
+
+
+def test_later_commands_wait_for_raise_version(serving, release):
+    cluster = Cluster({"a": EVERY_ROLE}, extra=EXTRA)
+    change(cluster, "restore", shutil.copy(release / "backup", cluster.dir), cluster.data("a"))
+    client = serving(cluster).client("a", timeout=60)
+    commands = [("PFADD", "h", 1), ("SORT_RO", "none"), ("EVAL", "return redis.call('pfcount', 'h')", 0)]
+    assert [isinstance(reply, Exception) for reply in client.pipeline(commands)] == [release.name == "0.9.0"] * 3
+    change(cluster, "raise-version")
+    assert client.pipeline(commands)[1:] == [[], 1]

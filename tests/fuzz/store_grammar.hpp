@@ -118,6 +118,12 @@ spop srandmember = <set> <n>?
 smove = <set> <set> <text>
 sscan = <set> <n> <scan-option>*
 sinter sunion sdiff sinterstore sunionstore sdiffstore = <set> <set>*
+<counter> = counter | counter | counter2 | <string>
+pfadd = <counter> <text>*
+pfcount pfmerge = <counter> <counter>*
+<lookup> = # | * | hash*->1 | none | <text>
+<sort-option> = alpha | alpha | desc | limit <n> <n> | by <lookup> | get <lookup> | store <key>
+sort sort_ro = <list> <sort-option>* | <set> <sort-option>* | <zset> <sort-option>*
 sintercard = 1 <set> | 2 <set> <set> limit <n>
 
 <add-option> = <condition> | ch | incr

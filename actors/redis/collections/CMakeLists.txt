@@ -1,4 +1,5 @@
 synod_sources(synod_store
+  hyperloglog.cpp
   sorted_set.cpp
   stream.cpp
 )

@@ -4,6 +4,7 @@ synod_sources(synod_store
   channels.cpp
   config.cpp
   hashes.cpp
+  hyperloglogs.cpp
   info.cpp
   keys.cpp
   lists.cpp
@@ -15,6 +16,7 @@ synod_sources(synod_store
   sorted_set_algebra.cpp
   sorted_set_ranges.cpp
   sorted_sets.cpp
+  sorting.cpp
   stream_access.cpp
   stream_claims.cpp
   stream_groups.cpp

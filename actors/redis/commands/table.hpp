@@ -11,6 +11,7 @@ std::span<const command> bit_field_commands();
 std::span<const command> channel_commands();
 std::span<const command> config_commands();
 std::span<const command> hash_commands();
+std::span<const command> hyperloglog_commands();
 std::span<const command> info_commands();
 std::span<const command> key_commands();
 std::span<const command> list_commands();
@@ -20,6 +21,7 @@ std::span<const command> set_algebra_commands();
 std::span<const command> sorted_set_commands();
 std::span<const command> sorted_set_algebra_commands();
 std::span<const command> sorted_set_range_commands();
+std::span<const command> sorting_commands();
 std::span<const command> stream_commands();
 std::span<const command> stream_claim_commands();
 std::span<const command> stream_group_commands();
@@ -59,6 +61,11 @@ constexpr command adds(const char* name, int arity, decltype(command::apply) app
 constexpr command blocking(command attempt, wait_function waits) {
   attempt.waits = waits;
   return attempt;
+}
+/// A command that a later version of the store has added.
+constexpr command since(uint16_t version, command added) {
+  added.spec.since = version;
+  return added;
 }
 /// A command with subcommands. `access` must cover all of them.
 constexpr command parent(const char* name, command_spec::kind access) {
