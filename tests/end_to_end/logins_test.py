@@ -5,6 +5,7 @@ import hashlib
 import json
 import os
 import random
+import re
 import socket
 import ssl
 import time
@@ -58,7 +59,7 @@ def test_real_clients_log_in_over_tls(cluster):
 @pytest.mark.main_use
 def test_each_command_needs_its_right(cluster):
     needs = {("GET", "k"): "read", ("TTL", "k"): "read", ("WATCH", "k"): "read", ("SET", "k", "v"): "write", ("FLUSHALL",): "write",
-             ("CLIENT", "LIST"): "admin", ("CLIENT", "KILL", "ID", 9999): "admin", ("CONFIG", "GET", "port"): "admin", ("INFO",): "",
+             ("CLIENT", "LIST"): "", ("CLIENT", "KILL", "ID", 9999): "admin", ("CONFIG", "GET", "port"): "admin", ("INFO",): "",
              ("SENTINEL", "MASTERS"): "", ("ROLE",): "",
              ("CONFIG", "GET", "*"): "admin", ("CONFIG", "SET", "maxmemory", "4gb"): "admin", ("SLOWLOG", "GET"): "admin"}
     for user, has in RIGHTS.items():
@@ -95,6 +96,13 @@ def test_only_clients_with_a_login_count_against_max_clients(cluster):
     wait_until(lambda: b"connected_clients:1\r" in client("INFO", "clients"), "closed connections are released")
 
 
+def test_only_an_administrator_lists_the_connections_of_other_users(cluster):
+    clients = {user: cluster.connect(user) for user in RIGHTS}
+    for user, client in clients.items():
+        listed = set(re.findall(r" user=(\S+)", client("CLIENT", "LIST").decode()))
+        assert listed >= set(RIGHTS) if "admin" in RIGHTS[user] else listed == {user}
+
+
 def test_five_wrong_passwords_close_the_connection_and_are_counted(cluster):
     client = cluster.connect()
     count = lambda: int(client("INFO", "stats").decode().split("acl_access_denied_auth:")[1].split()[0])
@@ -102,7 +110,7 @@ def test_five_wrong_passwords_close_the_connection_and_are_counted(cluster):
     guesser.send(*[("AUTH", "operator", "guess")] * 100)
     assert all("WRONGPASS" in str(guesser.read()) for _ in range(5)) and is_disconnected(guesser), "the sixth guess is answered"
     assert count() == before + 5, "INFO does not count the failures"
-    assert reply_to(client, "CLIENT", "LIST").startswith("NOPERM")
+    assert reply_to(client, "SLOWLOG", "LEN").startswith("NOPERM")
     assert b"acl_access_denied_cmd:0" not in client("INFO", "stats"), "INFO does not count denied commands"
     is_counted = lambda: any("wrong password; user=operator" in line and "suppressed: count=3" in line for line in open(cluster.log("a")))
     wait_until(is_counted, "the suppressed failures are logged")

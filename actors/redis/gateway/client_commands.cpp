@@ -158,6 +158,8 @@ void client_list(local_context& caller, arguments args, resp::writer out) {
   client_filter filter;
   if (auto problem = read_list_options(filter, args.subspan(2)))
     return out.error(*problem);
+  if (auto& login = caller.client.login; login && !login->rights.admin) // Workers of RQ and BullMQ look for each other here.
+    filter.user = caller.client.user();
   std::map<uint64_t, client_view> by_id;
   for (auto& client : caller.services.clients())
     if (filter.matches(client.state, caller))
@@ -212,7 +214,7 @@ std::span<const gateway_command> client_subcommands() {
     {{"client|id", 2, r}, l, client_id},
     {{"client|info", 2, r}, l, client_info},
     {{"client|kill", -3, r}, l, client_kill, nullptr, admin},
-    {{"client|list", -2, r}, l, client_list, nullptr, admin},
+    {{"client|list", -2, r}, l, client_list},
     {{"client|reply", 3, r}, l, client_reply},
     {{"client|setinfo", 4, r}, l, client_setinfo},
     {{"client|setname", 3, r}, l, client_setname},
