@@ -129,6 +129,9 @@ CLI::App* add_import_command(CLI::App& app, synod::ctl::import_options& into) {
                  "The source: redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE], or rediss:// for TLS (default: all databases)")
     ->required();
   command->add_flag("--replace", into.replaces, "Overwrites keys that exist in Synod");
+  command->add_option("--extra-keys", into.extra_keys, "What to do with keys in Synod that the source does not have")
+    ->check(CLI::IsMember({"fail", "delete", "keep"}))
+    ->capture_default_str();
   command->add_option("--target", into.target_url, "HOST:PORT or URL of a gateway, instead of those in the cluster file");
   command->add_option("--timeout", into.timeout_seconds, "Stops if a server is silent for this many seconds")
     ->check(CLI::Range(1, 86'400))

@@ -243,10 +243,35 @@ def test_everything_that_is_not_copied_is_listed(importer, source, target):
     assert content(target) == {(0, b"small"): b"1"}, "a part of a key remains"
 
 
-def test_hyperloglogs_are_listed(importer, source, target):
-    source.pipeline([("PFADD", "sparse", 1), ("PFADD", "dense", *range(9000)), ("SET", "text", "HYLL starts this ordinary text")])
-    reasons = importer.imported(status=1, copied=1, not_copied=2)["reasons"]
-    assert all("HyperLogLog" in reasons[key] for key in ("sparse", "dense")) and target("KEYS", "*") == [b"text"], reasons
+def test_hyperloglogs_keep_their_counts_in_both_directions(importer, server, cluster, source, target):
+    sizes = 0, 1, 300, 1700, 9000, 200_000
+    for client, prefix in (source, "redis"), (target, "synod"):
+        client.pipeline([("PFADD", "%s:%d" % (prefix, size), *range(start, min(size, start + 500))) for size in sizes for start in range(0, size + 1, 500)])
+    importer.imported("--extra-keys=keep", copied=len(sizes))
+    result_of(importer.start_import(cluster.resp["a"], "--target=127.0.0.1:%d" % server.port), copied=len(sizes))
+    for size in sizes:
+        copies = [(client, "%s:%d" % (prefix, size)) for client in (source, target) for prefix in ("redis", "synod")]
+        for added in [], ["an element of more than eight bytes, number %d" % i for i in range(100)]:
+            assert len({(client("PFADD", key, *added), client("PFCOUNT", key)) for client, key in copies}) == 1, size
+
+
+def test_keys_that_redis_has_deleted_since_a_rehearsal_fail_the_import(importer, source, target):
+    source.pipeline([("RPUSH", "queue", "job"), ("SET", "stays", 1), ("SELECT", 5), ("SET", "other", 1), ("SELECT", 0), ("SET", "lock", 1, "EX", 50)])
+    importer.imported(copied=4)
+    source.pipeline([("DEL", "queue", "lock"), ("SELECT", 5), ("FLUSHDB",), ("SELECT", 0)])
+    assert set(importer.imported("--replace", status=1, extra=2)["reasons"]) == {"queue", "other"}
+    importer.imported("--extra-keys=keep", extra=0, deleted=0)
+    result_of(importer.start_import("%d/5" % importer.server.port, "--extra-keys=delete"), deleted=1)
+    importer.imported("--extra-keys=delete", deleted=2, equal=1)
+    importer.check_equal()
+
+
+def test_a_replica_without_its_master_is_refused(importer, source, target):
+    source.pipeline([("SET", "old", 1), ("REPLICAOF", "127.0.0.1", free_ports(1)[0])])
+    try:
+        assert "lost its master" in importer.imported(status=1, copied=0)["error"]
+    finally:
+        source("REPLICAOF", "NO", "ONE")
 
 
 def test_a_url_selects_one_database(importer, server, cluster, source, target):
@@ -355,6 +380,7 @@ def test_both_sides_can_have_tls_and_users_with_the_documented_rights(importer, 
         importer.add_long_list()
         source("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")
         secure.wait_for_service()
+        secure.connect()("FLUSHALL")
         run_example(TLS_EXAMPLE, secure.dir, port)
         assert secure.connect()("LRANGE", "long", 0, -1) == source("LRANGE", "long", 0, -1), "the list differs"
         for url, authority in ("rediss://127.0.0.1:%d", "server.crt"), ("rediss://localhost:%d", "redis.crt"):

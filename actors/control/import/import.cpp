@@ -102,9 +102,15 @@ std::map<uint32_t, database_summary> databases_in(const std::string& info) {
   return all;
 }
 
+void require_current_data(redis_client& source) {
+  if (source.require({"INFO", "replication"}).text.find("master_link_status:down") != std::string::npos)
+    throw import_failure{"the source is a replica that has lost its master, so its data may be old; import from the master"};
+}
+
 /// Returns the databases to copy. Reports everything that the import leaves out as a whole.
 std::vector<uint32_t> survey(redis_client& source, std::optional<uint32_t> only, import_report& report) {
   source.require({"DBSIZE"}); // A Sentinel, or a server that is loading its data, would otherwise seem empty.
+  require_current_data(source);
   auto info = source.require({"INFO"}).text;
   if (info.find("cluster_enabled:1") != info.npos)
     print_warning("the source is one node of a Redis Cluster; import each of the other primaries too");
@@ -152,6 +158,10 @@ int import_redis(const import_options& options, const cluster* config, const std
       copier.delete_leftovers(entry.first);
     for (auto database : databases)
       copier.copy_database(database);
+    require_current_data(source);
+    for (auto& entry : databases_in(target->require({"INFO", "keyspace"}).text))
+      if (options.extra_keys != "keep" && entry.first == url->database.value_or(entry.first))
+        copier.check_extra_keys(entry.first, options.extra_keys == "delete");
   } catch (const import_failure& failure) {
     return report.finish(failure.what());
   }

@@ -37,17 +37,23 @@ import_report::import_report(bool json) : json_{json} {
 
 void import_report::skip_key(uint32_t database, std::string_view key, const std::string& reason) {
   ++not_copied;
-  print(database, escaped_key(key), reason);
+  print("not copied:", database, escaped_key(key), reason);
 }
 
 void import_report::skip(std::optional<uint32_t> database, const std::string& reason) {
-  print(database, std::nullopt, reason);
+  print("not copied:", database, std::nullopt, reason);
 }
 
-void import_report::print(std::optional<uint32_t> database, std::optional<std::string> key, const std::string& reason) {
+void import_report::extra_key(uint32_t database, std::string_view key, const std::string& advice) {
+  ++extra;
+  print("extra:", database, escaped_key(key), "the source does not have this key; " + advice);
+}
+
+void import_report::print(const char* label, std::optional<uint32_t> database, std::optional<std::string> key,
+                          const std::string& reason) {
   terminal_.clear();
   nlohmann::json entry{{"reason", reason}};
-  std::string line = "not copied:";
+  std::string line = label;
   if (database) {
     entry["database"] = *database;
     line += fmt::format(" database={}", *database);
@@ -76,11 +82,13 @@ int import_report::finish(const std::string& failure) {
   terminal_.clear();
   auto seconds = std::chrono::duration<double>{clock::now() - start_}.count();
   if (json_)
-    std::cout << fmt::format(R"(],"copied":{},"equal":{},"gone":{},"not_copied":{},"seconds":{:.3f},"error":{}}})", copied, equal,
-                             gone, not_copied, seconds, failure.empty() ? "null" : json_line(failure));
+    std::cout << fmt::format(
+      R"(],"copied":{},"equal":{},"gone":{},"not_copied":{},"extra":{},"deleted":{},"seconds":{:.3f},"error":{}}})", copied,
+      equal, gone, not_copied, extra, deleted, seconds, failure.empty() ? "null" : json_line(failure));
   else
-    std::cout << fmt::format("{} keys copied, {} already equal, {} expired or deleted meanwhile, {} not copied, in {:.1f} s",
-                             copied, equal, gone, not_copied, seconds);
+    std::cout << fmt::format(
+      "{} keys copied, {} already equal, {} expired or deleted meanwhile, {} not copied, {} extra{}, in {:.1f} s", copied, equal,
+      gone, not_copied, extra + deleted, deleted > 0 ? " and deleted" : "", seconds);
   std::cout << std::endl;
   if (!failure.empty())
     return synod::failure(failure + "\nThe import is incomplete. The keys that it has copied are whole, and you can repeat it.");

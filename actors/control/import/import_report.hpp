@@ -19,6 +19,8 @@ public:
   uint64_t equal = 0;      ///< keys that Synod had already
   uint64_t gone = 0;       ///< keys that were deleted or have expired during the import
   uint64_t not_copied = 0; ///< keys
+  uint64_t extra = 0;      ///< keys that only Synod has
+  uint64_t deleted = 0;    ///< such keys that were deleted instead
 
   explicit import_report(bool json);
 
@@ -26,6 +28,8 @@ public:
   void skip_key(uint32_t database, std::string_view key, const std::string& reason);
   /// Prints why something other than one key was not copied.
   void skip(std::optional<uint32_t> database, const std::string& reason);
+  /// Prints a key that only Synod has, and counts it.
+  void extra_key(uint32_t database, std::string_view key, const std::string& advice);
   /// Updates a terminal every 100 ms. Otherwise prints a line every 5 s.
   void show_progress();
   /// Prints the totals, and the `failure` that has stopped the import unless it is empty. Returns the exit status.
@@ -34,7 +38,7 @@ public:
 private:
   using clock = std::chrono::steady_clock;
 
-  void print(std::optional<uint32_t> database, std::optional<std::string> key, const std::string& reason);
+  void print(const char* label, std::optional<uint32_t> database, std::optional<std::string> key, const std::string& reason);
 
   bool json_;
   bool has_skipped_ = false;

@@ -24,10 +24,16 @@ std::string unique_marker() {
 }
 
 /// A copy expires a little later than its original, and log time may drift.
+constexpr std::chrono::minutes expiry_tolerance{1};
+
+bool is_reserved(std::string_view name) {
+  return name.starts_with(temporary_prefix) || name == redis::change_feed_key;
+}
+
 bool have_similar_expiry(const scanned_key& one, const scanned_key& other) {
   if (!one.deadline || !other.deadline)
     return one.deadline == other.deadline;
-  return std::chrono::abs(*one.deadline - *other.deadline) < std::chrono::minutes{1};
+  return std::chrono::abs(*one.deadline - *other.deadline) < expiry_tolerance;
 }
 
 void read_all(key_reader& reader, std::span<scanned_key> keys) {
@@ -90,13 +96,58 @@ void key_copier::copy_database(uint32_t database) {
   }
 }
 
+void key_copier::check_extra_keys(uint32_t database, bool deletes) {
+  if (auto selected = database == database_ ? redis_reply{} : source_.call({"SELECT", std::to_string(database)});
+      !selected.is_error)
+    database_ = database;
+  else if (!selected.text.starts_with("ERR")) // Otherwise the source has no such database.
+    throw import_failure{"the source refuses SELECT: " + selected.text};
+  target_.require({"SELECT", std::to_string(database)});
+  std::string cursor = "0";
+  do {
+    report_.show_progress();
+    auto page = target_.require({"SCAN", cursor, "COUNT", keys_per_scan});
+    for (auto name : missing_in_source(page[1], database))
+      target_.send({deletes ? "DEL" : "PTTL", name}, [&, name](const redis_reply& reply) {
+        std::chrono::milliseconds remaining{reply.number()};
+        if (reply.is_error)
+          report_.extra_key(database, name, reply.text);
+        else if (deletes)
+          report_.deleted += static_cast<uint64_t>(reply.number());
+        else if (reply.number() == -1 || remaining >= expiry_tolerance) // Otherwise the original may just have expired.
+          report_.extra_key(database, name, "use --extra-keys=delete or --extra-keys=keep");
+      });
+    target_.wait();
+    cursor = page[0].text;
+  } while (cursor != "0");
+}
+
+/// Leaves out the keys about which the source does not answer, such as those of another node of a Redis Cluster.
+std::vector<std::string_view> key_copier::missing_in_source(const redis_reply& names, uint32_t database) {
+  std::vector<std::string_view> missing;
+  for (auto& key : names.elements) {
+    std::string_view name = key.text;
+    if (is_reserved(name))
+      continue;
+    if (database != database_)
+      missing.push_back(name);
+    else
+      source_.send({"EXISTS", name}, [&, name](const redis_reply& count) {
+        if (!count.is_error && count.number() == 0)
+          missing.push_back(name);
+      });
+  }
+  source_.wait();
+  return missing;
+}
+
 void key_copier::copy_keys(const redis_reply& names) {
   std::set<std::string_view> unique_names; // SCAN may repeat a key.
   for (auto& name : names.elements)
     unique_names.insert(name.text);
   std::vector<scanned_key> existing, missing;
   for (auto name : unique_names) {
-    if (name.starts_with(temporary_prefix) || name == redis::change_feed_key)
+    if (is_reserved(name))
       report_.skip_key(database_, name, "Synod reserves this name");
     else
       target_.send({"EXISTS", name}, [&, name](const redis_reply& count) {

@@ -25,8 +25,11 @@ public:
   void delete_leftovers(uint32_t database);
   /// Copies a database to the one with the same number. Deletes its own temporary keys after a failure, if Synod is reachable.
   void copy_database(uint32_t database);
+  /// Reports or deletes the keys of a database that only Synod has.
+  void check_extra_keys(uint32_t database, bool deletes);
 
 private:
+  std::vector<std::string_view> missing_in_source(const redis_reply& names, uint32_t database);
   void delete_temporary_keys(const std::string& prefix);
   void copy_keys(const redis_reply& names);
   void compare(std::vector<scanned_key>& keys);
@@ -44,7 +47,7 @@ private:
   key_reader copying_reader_;
   key_reader source_reader_; // writes nothing
   key_reader target_reader_; // writes nothing
-  uint32_t database_ = 0;
+  uint32_t database_ = 0;    // selected in the source
   size_t unpublished_bytes_ = 0;
 };
 

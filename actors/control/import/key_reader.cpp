@@ -34,11 +34,6 @@ bool has_pages(const scanned_key& key) {
   return key.type == "string" || key.type == "list" || key.type == "zset" || is_scanned(key);
 }
 
-/// Redis stores a HyperLogLog as a string. Its header has 16 bytes, and starts with "HYLL" and the encoding, which is 0 or 1.
-bool is_hyperloglog(std::string_view value) {
-  return value.size() >= 16 && value.starts_with("HYLL") && (value[4] == 0 || value[4] == 1);
-}
-
 void set_type(scanned_key& key, const redis_reply& reply) {
   key.type = reply.text;
   if (reply.is_error)
@@ -171,8 +166,6 @@ redis_reply key_reader::fetch_page(const page_request& request, size_t& count) {
 
 void key_reader::write_page(scanned_key& key, const std::string& cursor, const redis_reply& page) {
   if (key.type == "string") {
-    if (is_hyperloglog(page.text))
-      key.problem = "it is a HyperLogLog, for which Synod has no commands";
     add_to_digest(key, redis_command{page.text});
     return write_(key, {"SET", key.temporary_name, page.text});
   }
