@@ -249,6 +249,8 @@ def test_hyperloglogs_keep_their_counts_in_both_directions(importer, server, clu
         client.pipeline([("PFADD", "%s:%d" % (prefix, size), *range(start, min(size, start + 500))) for size in sizes for start in range(0, size + 1, 500)])
     importer.imported("--extra-keys=keep", copied=len(sizes))
     result_of(importer.start_import(cluster.resp["a"], "--target=127.0.0.1:%d" % server.port), copied=len(sizes))
+    source("PFCOUNT", "redis:300")
+    importer.imported(equal=2 * len(sizes))
     for size in sizes:
         copies = [(client, "%s:%d" % (prefix, size)) for client in (source, target) for prefix in ("redis", "synod")]
         for added in [], ["an element of more than eight bytes, number %d" % i for i in range(100)]:
@@ -264,6 +266,12 @@ def test_keys_that_redis_has_deleted_since_a_rehearsal_fail_the_import(importer,
     result_of(importer.start_import("%d/5" % importer.server.port, "--extra-keys=delete"), deleted=1)
     importer.imported("--extra-keys=delete", deleted=2, equal=1)
     importer.check_equal()
+    source("FLUSHALL")
+    assert "is empty" in importer.imported("--extra-keys=delete", status=1, deleted=0)["error"]
+    source("ACL", "SETUSER", "narrow", "on", ">secret", "~a*", "+@all")
+    narrow = subprocess.Popen([CTL, "--config-file=" + importer.cluster.config, "--json", "import", "redis://narrow:secret@127.0.0.1:%d" % importer.server.port],
+                              stdout=subprocess.PIPE, text=True)
+    assert "NOPERM" in result_of(narrow, 1, extra=1)["reasons"]["stays"]
 
 
 def test_a_replica_without_its_master_is_refused(importer, source, target):

@@ -107,6 +107,15 @@ void require_current_data(redis_client& source) {
     throw import_failure{"the source is a replica that has lost its master, so its data may be old; import from the master"};
 }
 
+/// A mistaken port, or a replica that lags without knowing it, would delete the wrong keys.
+void require_authority_to_delete(redis_client& source) {
+  auto info = source.require({"INFO"}).text;
+  if (databases_in(info).empty())
+    throw import_failure{"the source is empty, so --extra-keys=delete would delete all keys; use FLUSHALL if you mean that"};
+  if (info.find("role:slave") != info.npos && info.find("synod_ready:") == info.npos)
+    throw import_failure{"the source is a replica, which may lag; --extra-keys=delete needs its master"};
+}
+
 /// Returns the databases to copy. Reports everything that the import leaves out as a whole.
 std::vector<uint32_t> survey(redis_client& source, std::optional<uint32_t> only, import_report& report) {
   source.require({"DBSIZE"}); // A Sentinel, or a server that is loading its data, would otherwise seem empty.
@@ -152,6 +161,8 @@ int import_redis(const import_options& options, const cluster* config, const std
   try {
     redis_client source{"the source", origin->url, origin->tls, timeout};
     auto databases = survey(source, url->database, report);
+    if (options.extra_keys == "delete")
+      require_authority_to_delete(source);
     auto target = first_serving(*gateways, timeout);
     key_copier copier{source, *target, report, options.replaces};
     for (auto& entry : databases_in(target->require({"INFO", "keyspace"}).text))

@@ -44,9 +44,15 @@ void import_report::skip(std::optional<uint32_t> database, const std::string& re
   print("not copied:", database, std::nullopt, reason);
 }
 
-void import_report::extra_key(uint32_t database, std::string_view key, const std::string& advice) {
+void import_report::extra_key(uint32_t database, std::string_view key, const std::string& reason) {
   ++extra;
-  print("extra:", database, escaped_key(key), "the source does not have this key; " + advice);
+  print("extra:", database, escaped_key(key), reason);
+}
+
+void import_report::deleted_key(uint32_t database, std::string_view key) {
+  ++deleted;
+  terminal_.clear();
+  std::cerr << fmt::format("deleted: database={} key=\"{}\"\n", database, escaped_key(key));
 }
 
 void import_report::print(const char* label, std::optional<uint32_t> database, std::optional<std::string> key,

@@ -29,7 +29,9 @@ public:
   /// Prints why something other than one key was not copied.
   void skip(std::optional<uint32_t> database, const std::string& reason);
   /// Prints a key that only Synod has, and counts it.
-  void extra_key(uint32_t database, std::string_view key, const std::string& advice);
+  void extra_key(uint32_t database, std::string_view key, const std::string& reason);
+  /// Prints such a key that was deleted, to standard error, and counts it.
+  void deleted_key(uint32_t database, std::string_view key);
   /// Updates a terminal every 100 ms. Otherwise prints a line every 5 s.
   void show_progress();
   /// Prints the totals, and the `failure` that has stopped the import unless it is empty. Returns the exit status.

@@ -113,16 +113,16 @@ void key_copier::check_extra_keys(uint32_t database, bool deletes) {
         if (reply.is_error)
           report_.extra_key(database, name, reply.text);
         else if (deletes)
-          report_.deleted += static_cast<uint64_t>(reply.number());
+          report_.deleted_key(database, name);
         else if (reply.number() == -1 || remaining >= expiry_tolerance) // Otherwise the original may just have expired.
-          report_.extra_key(database, name, "use --extra-keys=delete or --extra-keys=keep");
+          report_.extra_key(database, name, "the source does not have this key; see the option --extra-keys");
       });
     target_.wait();
     cursor = page[0].text;
   } while (cursor != "0");
 }
 
-/// Leaves out the keys about which the source does not answer, such as those of another node of a Redis Cluster.
+/// Leaves out the keys that belong to another node of a Redis Cluster.
 std::vector<std::string_view> key_copier::missing_in_source(const redis_reply& names, uint32_t database) {
   std::vector<std::string_view> missing;
   for (auto& key : names.elements) {
@@ -135,6 +135,8 @@ std::vector<std::string_view> key_copier::missing_in_source(const redis_reply& n
       source_.send({"EXISTS", name}, [&, name](const redis_reply& count) {
         if (!count.is_error && count.number() == 0)
           missing.push_back(name);
+        else if (count.is_error && !count.text.starts_with("MOVED ") && !count.text.starts_with("ASK "))
+          report_.extra_key(database, name, "the source may not have this key: " + count.text);
       });
   }
   source_.wait();

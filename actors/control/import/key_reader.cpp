@@ -34,6 +34,13 @@ bool has_pages(const scanned_key& key) {
   return key.type == "string" || key.type == "list" || key.type == "zset" || is_scanned(key);
 }
 
+/// Returns a string's value without the count that Redis caches in a HyperLogLog, because each PFCOUNT may change that.
+redis_command lasting_parts(std::string_view value) {
+  constexpr size_t count_offset = 8, header_bytes = 16;
+  auto is_hyperloglog = value.size() >= header_bytes && value.starts_with("HYLL") && (value[4] == 0 || value[4] == 1);
+  return is_hyperloglog ? redis_command{value.substr(0, count_offset), value.substr(header_bytes)} : redis_command{value};
+}
+
 void set_type(scanned_key& key, const redis_reply& reply) {
   key.type = reply.text;
   if (reply.is_error)
@@ -166,7 +173,7 @@ redis_reply key_reader::fetch_page(const page_request& request, size_t& count) {
 
 void key_reader::write_page(scanned_key& key, const std::string& cursor, const redis_reply& page) {
   if (key.type == "string") {
-    add_to_digest(key, redis_command{page.text});
+    add_to_digest(key, lasting_parts(page.text));
     return write_(key, {"SET", key.temporary_name, page.text});
   }
   auto is_list = key.type == "list", is_sorted = key.type == "zset", is_hash = key.type == "hash";

@@ -121,9 +121,9 @@ bool hyperloglog::append_sparse(std::string& to) const {
     size_t value = *next;
     if (value > max_sparse_value)
       return false;
-    auto run = static_cast<size_t>(std::find_if(next, registers_.end(), [value](auto other) { return other != value; }) - next);
+    auto last = value == 0 ? registers_.end() : next + std::min<ptrdiff_t>(max_value_run, registers_.end() - next);
+    auto run = static_cast<size_t>(std::find_if(next, last, [value](auto other) { return other != value; }) - next);
     if (value != 0) {
-      run = std::min(run, max_value_run);
       to += static_cast<char>(0x80 + (value - 1) * max_value_run + run - 1);
     } else {
       if (run > max_short_zero_run)

@@ -8,6 +8,8 @@ namespace synod::redis {
 
 namespace {
 
+constexpr uint64_t cost_of_register = 3 * cost::byte;
+
 /// Returns the entry, or null if the key is absent. Checks only the header.
 const entry* find_hyperloglog(const machine& m, std::string_view key) {
   auto* stored = m.find(key, value_type::string);
@@ -20,13 +22,13 @@ void merge_key(const machine& m, std::string_view key, hyperloglog& into) {
   auto* stored = find_hyperloglog(m, key);
   if (!stored)
     return;
-  m.budget().spend(hyperloglog::register_count, cost::byte);
+  m.budget().spend(hyperloglog::register_count, cost_of_register);
   if (!into.merge(stored->value()))
     refuse("INVALIDOBJ Corrupted HLL object detected");
 }
 
 void store_hyperloglog(machine& m, std::string_view key, const hyperloglog& registers) {
-  m.budget().spend(hyperloglog::register_count, cost::byte);
+  m.budget().spend(hyperloglog::register_count, cost_of_register);
   auto encoded = registers.encode();
   if (encoded.size() > m.bounds().value_bytes)
     refuse_at_limit(errors::too_long);
@@ -59,7 +61,7 @@ void pfcount(const machine& m, arguments args, reply result) {
   hyperloglog all;
   for (auto key : args.subspan(1))
     merge_key(m, key, all);
-  m.budget().spend(hyperloglog::register_count, cost::byte);
+  m.budget().spend(hyperloglog::register_count, cost_of_register);
   result.integer(all.estimate());
 }
 

@@ -73,7 +73,8 @@ found_text look_up_pattern(const machine& m, std::string_view pattern, std::stri
 }
 
 /// Unlike a score, a weight may be empty, or may start with white space.
-double weight_in(std::string_view text) {
+double weight_in(const machine& m, std::string_view text) {
+  m.budget().spend(text.size(), 2 * cost::pattern_byte);
   text = text.substr(0, text.find('\0'));
   if (text.empty())
     return 0;
@@ -107,7 +108,7 @@ void sort_elements(const machine& m, std::vector<std::string_view>& elements, co
     if (options.is_alphabetical)
       weighted.emplace_back(0, weight, element);
     else
-      weighted.emplace_back(weight_in(weight.value_or("")), std::nullopt, element);
+      weighted.emplace_back(weight_in(m, weight.value_or("")), std::nullopt, element);
   }
   std::ranges::sort(weighted);
   std::ranges::transform(weighted, elements.begin(), [](auto& one) { return std::get<2>(one); });

@@ -158,11 +158,11 @@ void client_list(local_context& caller, arguments args, resp::writer out) {
   client_filter filter;
   if (auto problem = read_list_options(filter, args.subspan(2)))
     return out.error(*problem);
-  if (auto& login = caller.client.login; login && !login->rights.admin) // Workers of RQ and BullMQ look for each other here.
-    filter.user = caller.client.user();
+  auto& own = caller.client.login; // Workers of RQ and BullMQ look for each other here, without the right admin.
+  auto is_visible = [&](auto& other) { return !own || own->rights.admin || (other.login && other.user() == own->user); };
   std::map<uint64_t, client_view> by_id;
   for (auto& client : caller.services.clients())
-    if (filter.matches(client.state, caller))
+    if (filter.matches(client.state, caller) && is_visible(client.state))
       by_id.emplace(client.state.id, client);
   std::string text;
   for (auto& [id, item] : by_id) {
