@@ -54,7 +54,9 @@ void traffic_check::on_pvalue(const network::transmission& sent) {
   auto slot = pvalue->getSlot();
   count({sent.to, 'p', slot}, pvalue.size_bytes(), sent.value_bytes);
   auto copies = ++copies_[{sent.from, sent.to, sent.connection, hash_of(pvalue.words(), static_cast<uint64_t>(purpose))}];
-  if (copies == 1)
+  auto requests = pvalue->getValue().getRequests();
+  // On full disks, each request for a configuration restarts the proposals. Two at the same instant give equal bytes.
+  if (copies == 1 || (purpose == propose_atom::value && requests.size() == 1 && requests[0].isConfiguration()))
     return;
   auto is_repeated = [slot](auto& range) { return range.first <= slot && slot < range.second; };
   auto may_be_lost = purpose != p2a_atom::value || !context_.drawn.is_only_slow(); // A leader may refuse a proposal.

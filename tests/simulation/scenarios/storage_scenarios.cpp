@@ -80,7 +80,7 @@ void restart_replays_little(scripted_cluster& cluster) {
   for (int count = 1; count <= 110; ++count)
     cluster.expect(leader, "slow-add 10", std::to_string(count));
   cluster.expect(leader, "add 1", "111");
-  cluster.cut_power(victim);
+  cluster.kill(victim);
   cluster.start(victim);
   cluster.expect(victim, "total", "111", 1s);
   wait_until_caught_up(cluster, victim, 1s);
