@@ -68,9 +68,10 @@ TEST_CASE_FIXTURE(fixture, "a worker passes an exception on after a pause, and f
 TEST_CASE_FIXTURE(fixture, "a worker's task and its owner never run at the same time, except in blocking calls") {
   int shared = 0, pauses = 0; // ThreadSanitizer reports a race on the first one.
   subject->start([&] {
-    for (; pauses < 20; ++shared) {
+    while (pauses < 20) {
       subject->leave();
       subject->enter();
+      ++shared;
     }
   });
   for (; subject->is_paused(); ++pauses) {
