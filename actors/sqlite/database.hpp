@@ -10,8 +10,9 @@ namespace synod::sqlite {
 /// The limits of one replica's database. They never change the result of a write.
 struct database_options {
   size_t cache_bytes = 32u << 20; ///< SQLite's page cache; the operating system caches the file too
-  /// A `query` then fails. Clients repeat a query at another replica after `max_busy_time`, so stay below that.
-  std::chrono::milliseconds max_query_time{30'000};
+  /// A `query` then fails. A longer one makes its node unready after 10 s, and a gateway then repeats it on one replica after
+  /// another. Raise this only for C++ clients, which wait for `max_busy_time`.
+  std::chrono::milliseconds max_query_time{8000};
 };
 
 /// The base of a `machine`'s state that lives in SQLite. Derive from it, and write `apply` and `query` with SQL. Link with

@@ -217,7 +217,10 @@ def test_a_slow_select_runs_once_and_causes_no_election(ledger):
     ballot = ledger.replica("a")["active ballot"]
     passive = next(node for node in "abc" if node != ledger.leader())
     reads = {node: ledger.replica(node)["commands performed"] for node in "abc"}
-    assert ledger.number(passive, numbers(10_000_000) + "SELECT count(*) FROM n") == 10_000_000
+    assert ledger.number(passive, numbers(2_000_000) + "SELECT count(*) FROM n") == 2_000_000
+    with pytest.raises(ReplyError, match="max_query_time"):
+        ledger.number(passive, numbers(-1) + "SELECT count(*) FROM n")
+    assert not any(ledger.logged(node, "gateway stopped using a replica") for node in "abc")
     assert {node: ledger.replica(node)["commands performed"] for node in "abc"} == reads
     assert ledger.replica("a")["active ballot"] == ballot
 
