@@ -3,6 +3,7 @@
 import fcntl
 import glob
 import os
+import pathlib
 import re
 import shutil
 
@@ -74,9 +75,12 @@ def test_a_wiped_node_can_replace_another_one_when_ok_to_stop_agrees(serving):
 
 def test_only_crashes_keep_a_node_from_counting(serving):
     cluster = serving(Cluster())
+    stored_count = pathlib.Path(cluster.data("c"), "crashes")
     for stop in [cluster.terminate] * 3 + [cluster.kill] * 3:
         stop("c")
+        before = stored_count.read_bytes()
         cluster.start("c")
+        wait_until(lambda: stored_count.read_bytes() != before, "a background job has stored the count for a crash")
         clean_status(cluster)
         if stop == cluster.terminate:
             change(cluster, "ok-to-stop", "--wait=30", "a")
