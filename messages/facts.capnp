@@ -84,6 +84,8 @@ struct GatewayFacts {
   commandsWaiting @7 :UInt64;
   writeDurations @8 :Histogram;
   isMaster @9 :Bool;         # the gateway names itself
+  sentinelHost @10 :Text;    # with `sentinelPort`: the node's `sentinel` address; empty if it has none
+  sentinelPort @11 :UInt16;
 }
 
 struct SlotFacts {

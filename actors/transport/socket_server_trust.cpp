@@ -46,7 +46,7 @@ void socket_server::set_stranger(uint64_t id, bool is_stranger) {
     is_stranger ? connection.tls->limit_records(stranger_records) : connection.tls->unlimit_records();
   if (!is_stranger)
     return listener_.on_proved({connection.record.from, std::exchange(connection.record.cost, {})});
-  strangers_[id] = 0;
+  strangers_[id] = connection.counted_bytes = 0;
   // During a flood, the listener passes new clients on first. They must not count as older than the strangers that they overtook.
   eviction_order_.add(id, connection.record.from.host, connection.record.accepted_at);
 }
