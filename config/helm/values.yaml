@@ -14,6 +14,7 @@ gateways: 0            # further nodes that only serve clients
 removedNodes: []       # to lower one of these three numbers, run synod-ctl remove-node, and name the pods here
 roles: [gateway]       # of the first kind of nodes, in addition to replica, leader and acceptor
 stateMachine: key-value
+sentinel: false        # true: gateways also answer Sentinel's commands at port 26379, without a login
 
 # At the installation, a Job runs synod-ctl init. Upgrades never do, so losing all claims causes an outage instead of an empty store.
 # helm template always renders an installation. With that command, as in Argo CD, set this to false once the cluster exists.

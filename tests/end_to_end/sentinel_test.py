@@ -18,7 +18,7 @@ from cluster import Load, openssl, wait_until, write_private
 from hosts import HOSTS, TAG, ip
 from secure_cluster import PASSWORD
 
-PORT, PATIENCE = 7201, 60
+PORT, SENTINEL_PORT, PATIENCE = 7201, 26379, 60
 LIBRARIES = {"redis-py": (sys.executable, "redis_py.py"), "ioredis": ("node", "ioredis.js"), "redis-rb": ("ruby", "redis_rb.rb")}
 
 
@@ -58,10 +58,16 @@ def connect(name, settings):
                        password=settings.get("password"), ssl="certificate" in settings, ssl_ca_certs=settings.get("certificate"))
 
 
+def connect_to_sentinel(name, settings):
+    if "has_sentinel_port" not in settings:
+        return connect(name, settings)
+    return redis.Redis(HOSTS[name], SENTINEL_PORT, socket_timeout=PATIENCE, decode_responses=True, ssl=True, ssl_ca_certs=settings["certificate"])
+
+
 def known_masters(name, settings):
     """A node that was silent resets all connections once, also those that were opened after its return."""
     try:
-        return connect(name, settings).sentinel_masters()
+        return connect_to_sentinel(name, settings).sentinel_masters()
     except redis.ConnectionError:
         return {}
 
@@ -82,7 +88,7 @@ def agreed_master(settings):
 
 def subscribe(name, settings):
     """Returns a connection that is subscribed to +switch-master. Unlike the library's subscribers, it never reconnects."""
-    connection = connect(name, settings).connection_pool.make_connection()
+    connection = connect_to_sentinel(name, settings).connection_pool.make_connection()
     connection.send_command("SUBSCRIBE", "+switch-master")
     assert connection.read_response() == ["subscribe", "+switch-master", 1], "SUBSCRIBE"
     return connection
@@ -108,7 +114,7 @@ def expect_unready(name, subscriber, settings):
     assert client.sentinel_get_master_addr_by_name("mymaster") is None and not client.sentinel_masters(), "an unready node names a master"
 
 
-@pytest.fixture(params=["plain", "users-and-tls"])
+@pytest.fixture(params=["plain", "users-and-tls", "sentinel-port"])
 def settings(request, scratch):
     """The settings of the clients."""
     if request.param == "plain":
@@ -116,7 +122,8 @@ def settings(request, scratch):
     write_private(scratch + "/users", "app read,write %s\n" % PASSWORD["hash"])
     openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=nodes", "-keyout", scratch + "/key",
             "-addext", "subjectAltName=" + ",".join("IP:" + address for address in HOSTS.values()), "-out", scratch + "/certificate")
-    return {"user": "app", "password": PASSWORD["password"], "certificate": scratch + "/certificate"}
+    secure = {"user": "app", "password": PASSWORD["password"], "certificate": scratch + "/certificate"}
+    return {**secure, "has_sentinel_port": True} if request.param == "sentinel-port" else secure
 
 
 @pytest.fixture
@@ -124,17 +131,18 @@ def hosts(start_hosts, settings, scratch):
     if not settings:  # SENTINEL must not name a wildcard.
         return start_hosts(extra="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:%d"' % PORT)
     return start_hosts(extra='users-file = "{0}/users"\n[resp-tls]\ncertificate = "{0}/certificate"\nkey = "{0}/key"\n'.format(scratch),
-                       ports='resp = "HOST:%d"' % PORT)
+                       ports='resp = "HOST:%d"\nsentinel = "HOST:%d"' % (PORT, SENTINEL_PORT))
 
 
 @pytest.mark.parametrize("fault", ["killed", "frozen", "cut-off-from-peers"])
 def test_libraries_follow_the_new_master_and_lose_no_write(hosts, settings, pytestconfig, fault):
     libraries = LIBRARIES if pytestconfig.getoption("all_libraries") else ["redis-py"]
-    title = "users and TLS" if settings else "plain"
+    port = SENTINEL_PORT if "has_sentinel_port" in settings else PORT
+    title = "users and TLS, sentinels at %d" % port if settings else "plain"
     begin, end = hosts.fault(fault)
     ip("address", "add", "10.77.0.9/24", "dev", TAG)
     agreed_master(settings)
-    applications = [Application(library, {**settings, "sentinels": [(address, PORT) for address in HOSTS.values()]}) for library in libraries]
+    applications = [Application(library, {**settings, "sentinels": [(address, port) for address in HOSTS.values()]}) for library in libraries]
     try:
         pauses = {application: [] for application in applications}
         for _ in range(5 if pytestconfig.getoption("measure") else 1):
@@ -160,3 +168,14 @@ def test_libraries_follow_the_new_master_and_lose_no_write(hosts, settings, pyte
     finally:
         for application in applications:
             application.stop()
+
+
+@pytest.mark.parametrize("settings", ["sentinel-port"], indirect=True)
+def test_the_sentinel_port_reports_its_mode_and_keeps_a_client_without_a_login(hosts, settings):
+    ip("address", "add", "10.77.0.9/24", "dev", TAG)
+    agreed_master(settings)
+    client = connect_to_sentinel("a", settings)
+    first_id = client.client_id()
+    assert client.info()["redis_mode"] == "sentinel" and client.execute_command("ROLE") == ["sentinel", ["mymaster"]]
+    assert [other["port"] for other in client.sentinel_sentinels("mymaster")] == [SENTINEL_PORT] * 2
+    assert all(client.ping() for _ in range(2000)) and client.client_id() == first_id

@@ -206,7 +206,8 @@ def test_gateways_and_read_replicas_serve_with_tls_and_are_monitored(space, tmp_
         shell("kubectl apply -f - <<<'%s'" % json.dumps(dict(
             apiVersion="apiextensions.k8s.io/v1", kind="CustomResourceDefinition", metadata={"name": kind.lower() + "s.monitoring.coreos.com"},
             spec=dict(group="monitoring.coreos.com", scope="Namespaced", names={"kind": kind, "plural": kind.lower() + "s"}, versions=[version]))))
-    shell("change --set memory=2Gi")
+    shell("change --set memory=2Gi,sentinel=true")
+    assert redis.Redis(space.host("synod"), 26379, **space.tls).sentinel_masters()["mymaster"]["port"] == 6379
     assert space.master().config_set("maxmemory", "768mb")
     space.follow("Monitoring")
     space.check("more memory, and monitoring")

@@ -13,6 +13,7 @@ synod_sources(synod_gateway
   master_choice.cpp
   reply_queue.cpp
   sentinel_commands.cpp
+  sentinel_port.cpp
   server_commands.cpp
   subscription_changes.cpp
   transaction.cpp

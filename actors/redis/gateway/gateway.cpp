@@ -63,6 +63,8 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
     lagging_backoff_{gateway_tick_interval, options_.request_timeout} {
   slow_.threshold = options_.slowlog_threshold;
   sockets_->events(this);
+  if (gateway_services& services = *this; options_.sentinel_sockets)
+    sentinel_.emplace(options_.sentinel_sockets, options_.max_clients, services, shared_);
 }
 
 gateway::behavior_type gateway::make_behavior() {
@@ -113,6 +115,8 @@ void gateway::on_tick() {
   access_.on_tick();
   listening_.on_tick(now);
   clients_.on_tick(session_.refusal());
+  if (sentinel_)
+    sentinel_->on_tick();
   if (access_.replace_users(environment_->users())) {
     check_denied_commands();
     clients_.renew_logins();
@@ -500,6 +504,8 @@ void gateway::follow_readiness(readiness::action next) {
                              "majority; clients={}",
                              clients_.size());
   abandon_session(client_table::selection::all);
+  if (sentinel_ && readiness_.is_in_service())
+    sentinel_->disconnect_all();
   session_.end(*this);
   for (auto& [node, other] : gateways_) // The links may still work in this direction.
     send(caf::actor_cast<redis_gateway_actor>(other), status());
@@ -520,9 +526,12 @@ void gateway::on_gateway_status(const message<schema::RoleStatus>& status) {
     return events_.ignored("status", "the sender is not a connected gateway");
   auto other = status->getGateway();
   endpoint address{other.getHost().cStr(), other.getPort()};
-  auto is_reachable = !address.host.empty() && address.port != 0 && !(is_loopback(address.host) && options_.spans_hosts);
-  if (is_reachable && other.getCanBeMaster())
-    masters_.add({sender->first, address}, other.getIsMaster());
+  endpoint sentinel{other.getSentinelHost().cStr(), other.getSentinelPort()};
+  auto is_reachable = [this](auto& at) {
+    return !at.host.empty() && at.port != 0 && !(is_loopback(at.host) && options_.spans_hosts);
+  };
+  if (is_reachable(address) && other.getCanBeMaster())
+    masters_.add({sender->first, address, is_reachable(sentinel) ? std::optional{sentinel} : std::nullopt}, other.getIsMaster());
   else
     masters_.remove(sender->first);
   announce_master();
@@ -537,9 +546,14 @@ void gateway::announce_master() {
   auto& [from, to] = *change;
   events_.changed("naming another master", "the leader or the ready gateways have changed", {{"address", to_string(to)}});
   auto work_left = static_cast<int64_t>(8 * machine_work::work_per_turn); // Patterns come last, and may miss the message.
-  for (auto& name : options_.master_names) {                              // node-redis reacts only to +sdown.
-    clients_.publish("+sdown", fmt::format("master {} {} {}", name, from.host, from.port), work_left);
-    clients_.publish("+switch-master", fmt::format("{} {} {} {} {}", name, from.host, from.port, to.host, to.port), work_left);
+  auto publish = [&](std::string_view channel, const std::string& text) {
+    clients_.publish(channel, text, work_left);
+    if (sentinel_)
+      sentinel_->publish(channel, text);
+  };
+  for (auto& name : options_.master_names) { // node-redis reacts only to +sdown.
+    publish("+sdown", fmt::format("master {} {} {}", name, from.host, from.port));
+    publish("+switch-master", fmt::format("{} {} {} {} {}", name, from.host, from.port, to.host, to.port));
   }
 }
 
@@ -591,6 +605,8 @@ void gateway::on_exit() {
       shared_.warn("the node stops before a client has read all its replies", remote);
   warnings_.flush(clock().now() + log_throttle::interval);
   clients_.stop();
+  if (sentinel_)
+    sentinel_->stop();
   replicas_.clear();
   gateways_.clear();
   node_ = nullptr;

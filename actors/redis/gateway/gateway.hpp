@@ -3,6 +3,7 @@
 
 #include "synod/actors/client/replica_selector.hpp"
 #include "synod/actors/redis/gateway/client_table.hpp"
+#include "synod/actors/redis/gateway/sentinel_port.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/step_observer.hpp"
 #include "synod/actors/role/transfer_watch.hpp"
@@ -61,6 +62,8 @@ public:
     std::vector<std::string> master_names{}; ///< for SENTINEL MASTERS and +switch-master
     bool has_replica = false;                ///< on the same node
     timing times{};
+    std::shared_ptr<sockets> sentinel_sockets{}; ///< null if the node has no `sentinel` address
+    endpoint sentinel_address{};
   };
 
   static constexpr std::chrono::seconds shutdown_timeout{3};
@@ -192,6 +195,7 @@ private:
                              .warnings = warnings_,
                              .events = events_};
   client_table clients_;
+  std::optional<sentinel_port> sentinel_;
   std::optional<std::chrono::nanoseconds> frozen_at_reset_; // set from the start or a reset until a session is open
 
   replica_selector replicas_{options_.node};

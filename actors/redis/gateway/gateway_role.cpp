@@ -12,10 +12,10 @@ namespace synod {
 namespace {
 
 /// Replaces a wildcard host, to which no client can connect, and the port 0.
-endpoint address_for_clients(const node_description& node, uint16_t bound_port) {
-  auto& resp = node.port("resp")->address;
-  auto is_wildcard = resp.host == "0.0.0.0" || resp.host == "::";
-  return {is_wildcard ? node.address.host : resp.host, resp.port != 0 ? resp.port : bound_port};
+endpoint address_for_clients(const node_description& node, const char* key, uint16_t bound_port) {
+  auto& given = node.port(key)->address;
+  auto is_wildcard = given.host == "0.0.0.0" || given.host == "::";
+  return {is_wildcard ? node.address.host : given.host, given.port != 0 ? given.port : bound_port};
 }
 
 std::vector<std::string> split_master_names(const std::string& text) {
@@ -54,12 +54,23 @@ gateway::options gateway_options(const role_context& context, uint16_t port) {
                  {"timeout", std::to_string(idle_timeout.count() / 1000)}},
     .config = context.self.config,
     .slowlog_threshold = given.duration("slowlog-threshold"),
-    .address = address_for_clients(context.self.self(), port),
+    .address = address_for_clients(context.self.self(), "resp", port),
     .spans_hosts = !is_loopback(context.self.self().address.host),
     .master_names = split_master_names(given.text("master-names")),
     .has_replica = context.self.self().has("replica"),
     .times = context.self.config->times(),
   };
+}
+
+caf::error add_sentinel_port(const role_context& context, gateway::options& to) {
+  if (!context.self.self().port("sentinel"))
+    return {};
+  auto opened = context.listen("sentinel");
+  if (!opened)
+    return opened.error();
+  to.sentinel_sockets = *opened;
+  to.sentinel_address = address_for_clients(context.self.self(), "sentinel", (*opened)->port());
+  return {};
 }
 
 caf::error shadowed_command(const machine_traits& machine) {
@@ -113,7 +124,7 @@ role_definition gateway_role() {
     spawn_gateway<gateway>,
     check_gateway_limits};
   role.drains = true;
-  role.ports = {{.key = "resp"}};
+  role.ports = {{.key = "resp"}, {.key = "sentinel", .is_optional = true}};
   role.wants_health = true;
   return role;
 }

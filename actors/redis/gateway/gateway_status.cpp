@@ -223,6 +223,11 @@ message<schema::RoleStatus> gateway::status() const {
     .counter("commands without permission", access_.denials(denial::no_permission),
              "Commands that were refused for lack of a right")
     .gauge("session", session_.session(), "Id of the open session, or 0");
+  if (sentinel_) {
+    facts.setSentinelHost(options_.sentinel_address.host);
+    facts.setSentinelPort(options_.sentinel_address.port);
+    all.gauge("sentinel clients", sentinel_->clients(), "Connected clients of the sentinel port");
+  }
   all.write("gateway", *built);
   return built.finish();
 }

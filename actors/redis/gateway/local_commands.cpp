@@ -49,12 +49,12 @@ std::optional<std::string> log_in(local_context& caller, std::string_view user, 
     caller.closes = ++client.failed_logins >= client_state::max_failed_logins;
     return wrong_password;
   }
-  if (!caller.services.admit(client.id)) {
+  if (!caller.is_sentinel && !caller.services.admit(client.id)) {
     caller.closes = true;
     return "ERR max number of clients reached";
   }
   client.login = accepted;
-  caller.closes = client.is_subscribed() && !accepted->rights.read;
+  caller.closes = !caller.is_sentinel && client.is_subscribed() && !accepted->rights.read;
   return std::nullopt;
 }
 
@@ -95,13 +95,13 @@ void hello(local_context& caller, arguments args, resp::writer out) {
   }
   if (!apply_hello_options(caller, args.subspan(std::min<size_t>(args.size(), 2)), out))
     return;
-  if (caller.shared.access.users() && !client.login)
+  if (caller.shared.access.users() && !client.login && !caller.is_sentinel)
     return out.error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> "
                      "option can be used to authenticate the client and select the RESP protocol version at the same time");
   client.version = version;
   // The reply already uses the new version.
   auto reply = out.in_version(version);
-  reply.map(7);
+  reply.map(caller.is_sentinel ? 6 : 7);
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
@@ -111,9 +111,11 @@ void hello(local_context& caller, arguments args, resp::writer out) {
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(client.id));
   reply.bulk("mode");
-  reply.bulk("standalone");
-  reply.bulk("role");
-  reply.bulk("master");
+  reply.bulk(caller.is_sentinel ? "sentinel" : "standalone");
+  if (!caller.is_sentinel) {
+    reply.bulk("role");
+    reply.bulk("master");
+  }
   reply.bulk("modules");
   reply.array(0);
 }

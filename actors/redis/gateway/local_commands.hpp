@@ -14,7 +14,8 @@ struct local_context {
   transaction& queue;
   gateway_services& services;
   const shared_parts& shared;
-  bool closes = false; ///< set by a command to close the connection after its reply
+  bool closes = false;      ///< set by a command to close the connection after its reply
+  bool is_sentinel = false; ///< the client uses the `sentinel_port`, so `services` does not know it
 };
 
 /// Returns the gateway's own commands. WATCH and EXEC are listed too, although `connection` implements them.
@@ -24,6 +25,8 @@ std::span<const gateway_command> config_subcommands();
 std::span<const gateway_command> slowlog_subcommands();
 std::span<const gateway_command> latency_subcommands();
 std::span<const gateway_command> sentinel_subcommands();
+/// Returns all commands of the `sentinel_port`.
+std::vector<gateway_command> sentinel_port_commands();
 
 /// Writes the reply to CONFIG GET: the gateway's settings that match a pattern, and the names and values in `of_machine` if that
 /// reply is an array. Writes the error in `of_machine` if nothing else matches.

@@ -30,7 +30,8 @@ public:
 
   struct candidate {
     node_id node = 0;
-    endpoint address; ///< for clients
+    endpoint address;                   ///< for clients
+    std::optional<endpoint> sentinel{}; ///< of its `sentinel_port`
   };
   struct change {
     endpoint from;

@@ -1,5 +1,6 @@
 // SENTINEL and ROLE, with which client libraries find a ready node.
 #include "synod/actors/redis/gateway/local_commands.hpp"
+#include "synod/actors/redis/protocol/redis_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -21,10 +22,19 @@ void write_instance(const master_choice::candidate& instance, std::string_view n
     out.bulk(text);
 }
 
+/// Returns the other nodes with their ports of the caller's kind, because libraries use one login for all sentinels.
+std::vector<master_choice::candidate> other_sentinels(const local_context& caller) {
+  std::vector<master_choice::candidate> all;
+  for (auto& other : caller.shared.masters.others())
+    if (auto address = caller.is_sentinel ? other.sentinel : other.address)
+      all.push_back({other.node, *address});
+  return all;
+}
+
 /// Requires a master.
-void write_master(const master_choice& choice, std::string_view name, resp::writer out) {
-  auto others = std::to_string(choice.others().size());
-  write_instance(*choice.master(), name, "master", 4, out);
+void write_master(const local_context& caller, std::string_view name, resp::writer out) {
+  auto others = std::to_string(other_sentinels(caller).size());
+  write_instance(*caller.shared.masters.master(), name, "master", 4, out);
   for (auto* text : {"role-reported", "master", "num-slaves", "0", "num-other-sentinels", others.c_str(), "quorum", "1"})
     out.bulk(text);
 }
@@ -41,7 +51,7 @@ void sentinel_master_address(local_context& caller, arguments, resp::writer out)
 void sentinel_master(local_context& caller, arguments args, resp::writer out) {
   if (!caller.shared.masters.master())
     return out.error("ERR No such master with that name");
-  write_master(caller.shared.masters, args[2], out);
+  write_master(caller, args[2], out);
 }
 
 void sentinel_masters(local_context& caller, arguments, resp::writer out) {
@@ -49,7 +59,7 @@ void sentinel_masters(local_context& caller, arguments, resp::writer out) {
     return out.array(0);
   out.array(caller.shared.profile.master_names.size());
   for (auto& name : caller.shared.profile.master_names)
-    write_master(caller.shared.masters, name, out);
+    write_master(caller, name, out);
 }
 
 /// Clients would refuse any node as a replica, because every ready node reports itself as a master.
@@ -58,7 +68,7 @@ void sentinel_replicas(local_context&, arguments, resp::writer out) {
 }
 
 void sentinel_sentinels(local_context& caller, arguments, resp::writer out) {
-  auto others = caller.shared.masters.others();
+  auto others = other_sentinels(caller);
   out.array(others.size());
   for (auto& other : others)
     write_instance(other, run_id_of(other.node), "sentinel", 0, out);
@@ -71,10 +81,65 @@ void sentinel_id(local_context& caller, arguments, resp::writer out) {
 void sentinel_check_quorum(local_context& caller, arguments, resp::writer out) {
   if (!caller.shared.masters.master())
     return out.error("NOQUORUM this node is not ready");
-  out.status(fmt::format("OK {} usable Sentinels", caller.shared.masters.others().size() + 1));
+  out.status(fmt::format("OK {} usable Sentinels", other_sentinels(caller).size() + 1));
+}
+
+// -- only for the sentinel port ---------------------------------------------------
+
+void sentinel_role(local_context& caller, arguments, resp::writer out) {
+  out.array(2);
+  out.bulk("sentinel");
+  out.array(caller.shared.profile.master_names.size());
+  for (auto& name : caller.shared.profile.master_names)
+    out.bulk(name);
+}
+
+void sentinel_info(local_context& caller, arguments args, resp::writer out) {
+  info_sections all;
+  if (redis::wants_section(args.subspan(1), "server"))
+    all.push_back({"# Server\r\n", fmt::format("redis_version:7.0.15\r\nredis_mode:sentinel\r\nrun_id:{}\r\n",
+                                               run_id_of(caller.shared.masters.self().node))});
+  if (redis::wants_section(args.subspan(1), "sentinel")) {
+    auto* master = caller.shared.masters.master();
+    auto& names = caller.shared.profile.master_names;
+    auto lines = fmt::format("sentinel_masters:{}\r\nsentinel_tilt:0\r\n", master ? names.size() : 0);
+    for (size_t i = 0; master && i < names.size(); ++i)
+      lines += fmt::format("master{}:name={},status=ok,address={}:{},slaves=0,sentinels={}\r\n", i, names[i],
+                           master->address.host, master->address.port, other_sentinels(caller).size() + 1);
+    all.push_back({"# Sentinel\r\n", lines});
+  }
+  out.verbatim(format_info(all));
+}
+
+gateway_command row_named(std::span<const gateway_command> table, std::string_view name) {
+  return *std::ranges::find_if(table, [name](auto& row) { return row.spec.name == name; });
+}
+
+std::span<const gateway_command> own_connection_subcommands() {
+  auto all = client_subcommands();
+  static const gateway_command table[] = {row_named(all, "client|getname"), row_named(all, "client|id"),
+                                          row_named(all, "client|setinfo"), row_named(all, "client|setname")};
+  return table;
 }
 
 } // namespace
+
+std::vector<gateway_command> sentinel_port_commands() {
+  using kind = gateway_command::kind;
+  constexpr auto r = command_spec::read;
+  std::vector<gateway_command> table{
+    {{"client", -2, r}, kind::local, nullptr, own_connection_subcommands},
+    {{"info", -1, r}, kind::local, sentinel_info},
+    {{"role", 1, r}, kind::local, sentinel_role},
+    {{"subscribe", -2, r}, kind::subscribe},
+    {{"psubscribe", -2, r}, kind::subscribe},
+    {{"unsubscribe", -1, r}, kind::subscribe},
+    {{"punsubscribe", -1, r}, kind::subscribe},
+  };
+  for (auto* name : {"auth", "hello", "ping", "quit", "sentinel"})
+    table.push_back(row_named(local_commands(), name));
+  return table;
+}
 
 std::span<const gateway_command> sentinel_subcommands() {
   constexpr auto l = gateway_command::kind::local;

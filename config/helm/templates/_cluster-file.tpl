@@ -58,6 +58,10 @@ http = "{{ eq $.Values.listen "::" | ternary "[::]" $.Values.listen }}:7401"
 {{- if has "gateway" $group.roles }}
 resp = "{{ $name }}.{{ include "synod.domain" $ }}:6379"
 resp-listen = "{{ $.Values.listen }}"
+{{- if $.Values.sentinel }}
+sentinel = "{{ $name }}.{{ include "synod.domain" $ }}:26379"
+sentinel-listen = "{{ $.Values.listen }}"
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

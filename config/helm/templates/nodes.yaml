@@ -25,7 +25,7 @@ spec:
   template:
     metadata:
       labels: {{ merge (dict "synod/is-node" "true" "synod/has-gateway" (has "gateway" $group.roles | toString)) $labels $.Values.podLabels | toJson }}
-      annotations: {{ merge (dict "synod/settings" (print (include "synod.settings" $) $group.roles $.Values.listen | sha256sum)) $.Values.podAnnotations | toJson }}
+      annotations: {{ merge (dict "synod/settings" (print (include "synod.settings" $) $group.roles $.Values.listen $.Values.sentinel | sha256sum)) $.Values.podAnnotations | toJson }}
     spec:
       {{- include "synod.pod" $ | nindent 6 }}
         {{- if not $hasData }}
@@ -47,7 +47,7 @@ spec:
           command: [{{ quote $.Values.image.node }}, --config-file=/etc/synod/cluster.conf, --node=$(POD), --data-dir=/data/node]
           args: {{ toJson $.Values.extraArgs }}
           env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
-          ports: [{name: redis, containerPort: 6379}, {name: tcp-nodes, containerPort: 7301}, {name: http, containerPort: 7401}]
+          ports: [{name: redis, containerPort: 6379}, {name: tcp-nodes, containerPort: 7301}, {name: http, containerPort: 7401}{{ if $.Values.sentinel }}, {name: sentinel, containerPort: 26379}{{ end }}]
           resources: {requests: {cpu: {{ quote $.Values.cpu }}, memory: {{ $.Values.memory }}}, limits: {memory: {{ $.Values.memory }}}}
           # A restart helps only a frozen process. With /readyz?write, a full store would remove every pod from the Service.
           livenessProbe: {httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}, timeoutSeconds: 5, failureThreshold: 30}

@@ -9,7 +9,7 @@ spec:
   publishNotReadyAddresses: true
   selector: {{- include "synod.labels" . | nindent 4 }}
     synod/is-node: "true"
-  ports: [{name: tcp-redis, port: 6379}, {name: tcp-nodes, port: 7301}, {name: http, port: 7401}]
+  ports: [{name: tcp-redis, port: 6379}, {name: tcp-nodes, port: 7301}, {name: http, port: 7401}{{ if .Values.sentinel }}, {name: tcp-sentinel, port: 26379}{{ end }}]
 ---
 # One address for clients, also as their sentinel.
 apiVersion: v1
@@ -20,4 +20,4 @@ metadata:
 spec:
   selector: {{- include "synod.labels" . | nindent 4 }}
     synod/has-gateway: "true"
-  ports: [{name: tcp-redis, port: 6379}]
+  ports: [{name: tcp-redis, port: 6379}{{ if .Values.sentinel }}, {name: tcp-sentinel, port: 26379}{{ end }}]

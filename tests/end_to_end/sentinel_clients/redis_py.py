@@ -10,7 +10,8 @@ settings = json.loads(sys.argv[1])
 options = {"socket_timeout": 0.5, "username": settings.get("user"), "password": settings.get("password")}
 if "certificate" in settings:
     options.update(ssl=True, ssl_ca_certs=settings["certificate"])
-client = redis.sentinel.Sentinel(settings["sentinels"], sentinel_kwargs=options, **options).master_for("mymaster")
+for_sentinels = {**options, "username": None, "password": None} if "has_sentinel_port" in settings else options
+client = redis.sentinel.Sentinel(settings["sentinels"], sentinel_kwargs=for_sentinels, **options).master_for("mymaster")
 
 while True:
     try:

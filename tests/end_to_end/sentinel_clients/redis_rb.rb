@@ -5,7 +5,7 @@ require "redis"
 settings = JSON.parse(ARGV[0])
 login = { username: settings["user"], password: settings["password"] }.compact
 tls = settings["certificate"] ? { ssl: true, ssl_params: { ca_file: settings["certificate"] } } : {}
-sentinels = settings["sentinels"].map { |host, port| { host: host, port: port, **login } }
+sentinels = settings["sentinels"].map { |host, port| { host: host, port: port, **(settings["has_sentinel_port"] ? {} : login) } }
 client = Redis.new(host: "mymaster", sentinels: sentinels, role: :master, timeout: 0.5, **login, **tls)
 
 $stdout.sync = true

@@ -15,6 +15,7 @@ synod_sources(unit-tests
   master_choice_test.cpp
   readiness_test.cpp
   reply_queue_test.cpp
+  sentinel_port_test.cpp
   server_commands_test.cpp
   status_requests_test.cpp
   subscription_changes_test.cpp
