@@ -1,7 +1,7 @@
 // Shared by the JavaScript drivers: the addresses of the nodes, and waiting.
 const { setTimeout: sleep } = require('timers/promises');
 
-const address = port => ({ host: '127.0.0.1', port: Number(port) });
+const address = port => ({ host: '127.0.0.1', port: Number(port), password: process.env.PASSWORD });
 exports.producer = address(process.env.PRODUCER_PORT);
 exports.consumers = process.env.CONSUMER_PORTS.split(',').map(address);
 
@@ -23,4 +23,4 @@ exports.fail = error => {
 // Exits explicitly, because open connections would keep the process running.
 exports.run = main => main().then(() => process.exit(0), exports.fail);
 
-exports.connectNodeRedis = node => require('redis').createClient({ socket: node }).on('error', exports.fail).connect();
+exports.connectNodeRedis = ({ password, ...socket }) => require('redis').createClient({ socket, password }).on('error', exports.fail).connect();

@@ -2,6 +2,7 @@
 // Shared by the PHP drivers: the ports of the nodes, and checks. A warning fails the driver.
 const HOST = '127.0.0.1';
 const BULK = 10000, HISTORY = 100000; // jobs in a bulk call, and in a call that cleans up
+define('PASSWORD', getenv('PASSWORD'));
 define('PRODUCER', (int) getenv('PRODUCER_PORT'));
 define('CONSUMERS', array_map('intval', explode(',', getenv('CONSUMER_PORTS'))));
 

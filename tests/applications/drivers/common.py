@@ -4,8 +4,9 @@ import os
 import pathlib
 import time
 
-PRODUCER = "redis://127.0.0.1:%s/0" % os.environ["PRODUCER_PORT"]
-CONSUMERS = ["redis://127.0.0.1:%s/0" % port for port in os.environ["CONSUMER_PORTS"].split(",")]
+URL = "redis://:" + os.environ["PASSWORD"] + "@127.0.0.1:%s/0"
+PRODUCER = URL % os.environ["PRODUCER_PORT"]
+CONSUMERS = [URL % port for port in os.environ["CONSUMER_PORTS"].split(",")]
 PATIENCE = 60  # seconds
 BULK, HISTORY = 10_000, 100_000  # jobs in a bulk call, and in a call that cleans up
 RUNS = pathlib.Path("runs")

@@ -1,6 +1,6 @@
 # Shared by the Ruby drivers: the URLs of the nodes, and checks.
-PRODUCER = "redis://127.0.0.1:#{ENV.fetch("PRODUCER_PORT")}/0"
-CONSUMERS = ENV.fetch("CONSUMER_PORTS").split(",").map { |port| "redis://127.0.0.1:#{port}/0" }
+PRODUCER = "redis://:#{ENV.fetch("PASSWORD")}@127.0.0.1:#{ENV.fetch("PRODUCER_PORT")}/0"
+CONSUMERS = ENV.fetch("CONSUMER_PORTS").split(",").map { |port| "redis://:#{ENV.fetch("PASSWORD")}@127.0.0.1:#{port}/0" }
 
 def check(condition, claim) = condition || raise("expected: #{claim}")
 

@@ -4,7 +4,7 @@ require 'common.php';
 foreach (['Container', 'Redis', 'Queue'] as $component) require "Illuminate/$component/autoload.php";
 use Illuminate\{Container\Container, Queue\RedisQueue, Redis\RedisManager};
 
-$queue = new RedisQueue(new RedisManager(new Container, 'phpredis', ['default' => ['host' => HOST, 'port' => PRODUCER]]));
+$queue = new RedisQueue(new RedisManager(new Container, 'phpredis', ['default' => ['host' => HOST, 'password' => PASSWORD, 'port' => PRODUCER]]));
 $queue->setContainer(new Container);
 $redis = $queue->getConnection()->client();
 

@@ -5,7 +5,7 @@ foreach (['Container', 'Redis', 'Queue'] as $component) require "Illuminate/$com
 use Illuminate\{Container\Container, Queue\RedisQueue, Redis\RedisManager};
 
 function open_queue($port) {
-  $redis = new RedisManager(new Container, 'phpredis', ['default' => ['host' => HOST, 'port' => $port]]);
+  $redis = new RedisManager(new Container, 'phpredis', ['default' => ['host' => HOST, 'password' => PASSWORD, 'port' => $port]]);
   $queue = new RedisQueue($redis, retryAfter: 600, blockFor: 1);
   $queue->setContainer(new Container);
   return $queue;

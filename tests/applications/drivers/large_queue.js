@@ -4,6 +4,7 @@ const Redis = require('ioredis');
 const { producer, range } = require('./common');
 
 const redis = exports.redis = new Redis(producer);
+const operator = new Redis({ ...producer, username: 'operator', lazyConnect: true });
 const BULK = exports.BULK = 10000;
 exports.HISTORY = 100000;
 
@@ -49,9 +50,9 @@ const isPerformed = exports.isPerformed = async call => {
 // Checks that a low limit refuses the call, and then repeats it with the default. Redis has no such limit.
 exports.refuseAndRepeat = async call => {
   if (process.env.LOW_WORK_LIMIT) {
-    const usual = Object.values(await redis.config('GET', 'synod-script-limit')).at(-1);
-    await redis.config('SET', 'synod-script-limit', process.env.LOW_WORK_LIMIT);
-    assert(!await isPerformed(call).finally(() => redis.config('SET', 'synod-script-limit', usual)), 'a low limit refuses the call');
+    const usual = Object.values(await operator.config('GET', 'synod-script-limit')).at(-1);
+    await operator.config('SET', 'synod-script-limit', process.env.LOW_WORK_LIMIT);
+    assert(!await isPerformed(call).finally(() => operator.config('SET', 'synod-script-limit', usual)), 'a low limit refuses the call');
   }
   await call();
 };

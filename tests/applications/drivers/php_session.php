@@ -4,7 +4,7 @@ require 'common.php';
 
 function open_session($port) {
   ini_set('session.save_handler', 'redis');
-  ini_set('session.save_path', 'tcp://' . HOST . ":$port");
+  ini_set('session.save_path', 'tcp://' . HOST . ":$port?auth=" . PASSWORD);
   ini_set('session.use_cookies', 0);
   ini_set('redis.session.locking_enabled', 1);
   ini_set('redis.session.lock_retries', -1);

@@ -24,14 +24,15 @@ for first in range(BULK, HISTORY, BULK):
     client.eval(COPY_JOB, 2, jobs[0].key, queue.key, first, BULK)
 
 if low_limit := os.environ["LOW_WORK_LIMIT"]:
-    usual = client.config_get("synod-script-limit")["synod-script-limit"]
-    client.config_set("synod-script-limit", low_limit)
+    operator = redis.from_url(PRODUCER, username="operator")
+    usual = operator.config_get("synod-script-limit")["synod-script-limit"]
+    operator.config_set("synod-script-limit", low_limit)
     try:
         queue.empty()
     except redis.ResponseError as error:
         check("nothing was changed" in str(error) and "synod-script-limit" in str(error), "a clear error, found: %s" % error)
     finally:
-        client.config_set("synod-script-limit", usual)
+        operator.config_set("synod-script-limit", usual)
 check_jobs(HISTORY)
 check_equal(queue.empty(), HISTORY)
 check_jobs(0)

@@ -7,6 +7,7 @@ use Symfony\Component\Lock\{LockFactory, Store\RedisStore};
 function open_lock($port) {
   $redis = new Redis();
   $redis->connect(HOST, $port);
+  $redis->auth(PASSWORD);
   return (new LockFactory(new RedisStore($redis)))->createLock('door', ttl: 600, autoRelease: false);
 }
 

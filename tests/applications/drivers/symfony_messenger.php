@@ -5,7 +5,7 @@ require 'Symfony/Component/Messenger/Bridge/Redis/autoload.php';
 use Symfony\Component\Messenger\Bridge\Redis\Transport\Connection;
 
 function open_transport($port, $name) {
-  return Connection::fromDsn('redis://' . HOST . ":$port/messages/group/$name", ['delete_after_ack' => true, 'claim_interval' => 1]);
+  return Connection::fromDsn('redis://' . PASSWORD . '@' . HOST . ":$port/messages/group/$name", ['delete_after_ack' => true, 'claim_interval' => 1]);
 }
 
 $producer = open_transport(PRODUCER, 'producer');

@@ -11,7 +11,8 @@ function fill($redis) {
 
 $redis = new Redis();
 $redis->connect(HOST, PRODUCER);
-$transport = Connection::fromDsn('redis://' . HOST . ':' . PRODUCER . '/messages', ['delete_after_ack' => true, 'stream_max_entries' => 1000]);
+$redis->auth(PASSWORD);
+$transport = Connection::fromDsn('redis://' . PASSWORD . '@' . HOST . ':' . PRODUCER . '/messages', ['delete_after_ack' => true, 'stream_max_entries' => 1000]);
 
 fill($redis);
 foreach (range(1, 20) as $n) $transport->add("message$n", []); // Redis trims in steps.
