@@ -10,7 +10,8 @@ state_machine_definition store_definition() {
   using kind = option_spec::kind;
   return {"key-value",
           "Redis's data types and commands",
-          {{"value-limit", kind::bytes, "8MiB", "maximum size of a value", 1024, 32 << 20},
+          {{"value-limit", kind::bytes, "8MiB", "maximum size of a value, until CONFIG SET proto-max-bulk-len changes it", 1024,
+            redis::store_limits::max_bulk_bytes},
            {"store-limit", kind::bytes, "4GiB",
             "first value of maxmemory, the maximum size of all keys and values; CONFIG SET changes it", 1 << 20, INT64_MAX, true},
            {"script-memory", kind::bytes, "512MiB",

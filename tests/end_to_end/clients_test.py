@@ -120,7 +120,11 @@ def test_a_value_may_be_as_large_as_the_limit(cluster):
         c("SET", "k", value + b"x")
         pytest.fail("a value above the limit was accepted")
     except ReplyError as error:
-        assert "value-limit" in str(error), str(error)
+        assert "proto-max-bulk-len" in str(error), str(error)
+    assert c("CONFIG", "SET", "proto-max-bulk-len", "9mb") == "OK"
+    assert cluster.client("b", PATIENCE)("APPEND", "the key of a large value", b"x" * (1 << 20)) == 9 << 20
+    assert c("SET", "the key of a large value", b"y" * (9 << 20)) == "OK"
+    assert c("CONFIG", "GET", "proto-*") == [b"proto-max-bulk-len", b"9437184"]
     c("DEL", "the key of a large value")
 
 

@@ -115,7 +115,7 @@ def same(command, a, b):
     if a[0] != b[0]:
         return False
     if a[0] == b"-":
-        return a[1].replace(b"(proto-max-bulk-len)", b"(value-limit)") == b[1]  # Synod's option has a different name.
+        return a[1] == b[1]
     if name in TIMES and a[0] == b":":
         return min(a[1], b[1]) > 0 and abs(a[1] - b[1]) <= TIMES[name]
     if name in RANDOM and a[0] == b"$":

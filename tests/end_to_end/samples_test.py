@@ -35,7 +35,9 @@ def test_later_commands_wait_for_raise_version(serving, release):
     cluster = Cluster({"a": EVERY_ROLE}, extra=EXTRA)
     change(cluster, "restore", shutil.copy(release / "backup", cluster.dir), cluster.data("a"))
     client = serving(cluster).client("a", timeout=60)
-    commands = [("PFADD", "h", 1), ("SORT_RO", "none"), ("EVAL", "return redis.call('pfcount', 'h')", 0)]
-    assert [isinstance(reply, Exception) for reply in client.pipeline(commands)] == [release.name == "0.9.0"] * 3
+    commands = [("PFADD", "h", 1), ("SORT_RO", "none"), ("EVAL", "return redis.call('pfcount', 'h')", 0),
+                ("CONFIG", "SET", "proto-max-bulk-len", "9mb"), ("SUNIONSTORE", "united", *["wide"] * 300)]
+    client("SADD", "wide", "x" * 1_000_000)
+    assert [isinstance(reply, Exception) for reply in client.pipeline(commands)] == [release.name == "0.9.0"] * 5
     change(cluster, "raise-version")
-    assert client.pipeline(commands)[1:] == [[], 1]
+    assert client.pipeline(commands)[1:] == [[], 1, "OK", 1]

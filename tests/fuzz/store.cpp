@@ -61,6 +61,8 @@ struct step {
   uint64_t slot = 0;
 };
 
+constexpr uint16_t store_version = 2;
+
 struct outcome {
   std::string replies;
   uint64_t effects = 0; ///< a hash of the notifications, the versions of keys and the next deadline
@@ -73,7 +75,7 @@ public:
 
   outcome perform(const step& next, bool wants_replies = true) {
     outcome_ = {};
-    machine_context at{.now = next.now, .slot = next.slot, .sink = this};
+    machine_context at{.now = next.now, .slot = next.slot, .version = store_version, .sink = this};
     if (!next.is_query)
       machine_.begin_batch(at);
     auto is_transaction = next.commands.size() > 1;
@@ -220,7 +222,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
 
   size_t read = 0;
-  restored->restore([&] { return read < chunks.size() ? std::move(chunks[read++]) : ""; }, 1);
+  restored->restore([&] { return read < chunks.size() ? std::move(chunks[read++]) : ""; }, store_version);
   require(restored.digest() == digest, "the restored store starts with another digest");
   for (auto& [repeated, expected, wants_replies] : history) {
     auto result = restored.perform(repeated, wants_replies);

@@ -64,7 +64,7 @@ bool repeats(const cluster_problem& first, const cluster_problem& second) {
     return concerns(second, first.node);
   return first.text == second.text
          || has_code(first, {"no-leader", "store-full", "states-differ", "file-differs", "truncation-waits", "slot-blocked",
-                             "replica-busy", "script-at-limit"});
+                             "replica-busy", "script-at-limit", "script-near-limit"});
 }
 
 } // namespace

@@ -18,6 +18,7 @@ constexpr uint64_t sign_bit = uint64_t{1} << 63;
 
 constexpr auto& max_unindexed_members = shrinkable<"store: members of a sorted set without an index", 16, 1, affects::results>();
 constexpr size_t max_unindexed_bytes = 4096;
+constexpr size_t touched_bytes = 128; // for `step_callback`: the cache lines that adding an item touches
 
 uint64_t ordered_bits(double score) {
   auto bits = std::bit_cast<uint64_t>(score == 0 ? 0.0 : score);
@@ -48,16 +49,36 @@ double unpack_score(unpacker& from) {
   return std::bit_cast<double>((bits & sign_bit) != 0 ? bits ^ sign_bit : -bits);
 }
 
-tree tree_of(const std::vector<scored_member>& sorted, bool has_index) {
-  std::vector<std::pair<std::string, double>> index(has_index ? sorted.size() : 0);
-  for (size_t i = 0; i < index.size(); ++i)
-    index[i] = {sorted_set::hashed_key(sorted[i].member), sorted[i].score};
-  std::sort(index.begin(), index.end());
+/// Comparing is much faster than copying.
+size_t compared_bytes(const scored_member& a, const scored_member& b) {
+  return std::min(a.member.size(), b.member.size()) / 16;
+}
+
+void add_index(trees::tree_builder& built, const std::vector<scored_member>& members, const sorted_set::step_callback& on_step) {
+  std::vector<std::pair<uint32_t, const scored_member*>> by_hash;
+  by_hash.reserve(members.size());
+  for (auto& scored : members) {
+    by_hash.emplace_back(member_hash(scored.member), &scored);
+    on_step(scored.member.size());
+  }
+  std::sort(by_hash.begin(), by_hash.end(), [&](auto& a, auto& b) {
+    on_step(a.first != b.first ? 0 : compared_bytes(*a.second, *b.second));
+    return a.first != b.first ? a.first < b.first : a.second->member < b.second->member;
+  });
+  for (auto [hash, scored] : by_hash) {
+    built.push_back({sorted_set::hashed_key(scored->member), sorted_set::packed_score(scored->score)});
+    on_step(touched_bytes + scored->member.size());
+  }
+}
+
+tree tree_of(const std::vector<scored_member>& sorted, bool has_index, const sorted_set::step_callback& on_step) {
   trees::tree_builder built;
-  for (auto& [key, score] : index)
-    built.push_back({key, sorted_set::packed_score(score)});
-  for (auto& scored : sorted)
+  if (has_index)
+    add_index(built, sorted, on_step);
+  for (auto& scored : sorted) {
     built.push_back({sorted_set::order_key(scored), {}});
+    on_step(touched_bytes + scored.member.size());
+  }
   return built.finish();
 }
 
@@ -76,7 +97,7 @@ tree sorted_set::with_index() const {
   std::vector<scored_member> members;
   for (auto stored : items_->all())
     members.push_back(ordered(stored));
-  return tree_of(members, true);
+  return tree_of(members, true, [](size_t) {});
 }
 
 std::string sorted_set::hashed_key(std::string_view member) {
@@ -128,12 +149,21 @@ size_t sorted_set::count_below(std::string_view member, bool or_equal) const {
   return low;
 }
 
-tree sorted_set::build(std::vector<scored_member> members) {
-  std::sort(members.begin(), members.end());
+void sorted_set::sort(std::vector<scored_member>& members, const step_callback& on_step) {
+  auto is_before = [&](auto& a, auto& b) {
+    on_step(compared_bytes(a, b));
+    return a < b;
+  };
+  if (!std::is_sorted(members.begin(), members.end(), is_before))
+    std::sort(members.begin(), members.end(), is_before);
+}
+
+tree sorted_set::build(std::vector<scored_member> members, const step_callback& on_step) {
+  sort(members, on_step);
   size_t bytes = 0;
   for (auto& scored : members)
     bytes += scored.member.size();
-  return tree_of(members, members.size() > max_unindexed_members || bytes > max_unindexed_bytes);
+  return tree_of(members, members.size() > max_unindexed_members || bytes > max_unindexed_bytes, on_step);
 }
 
 } // namespace synod::redis

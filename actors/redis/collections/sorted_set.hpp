@@ -3,6 +3,7 @@
 
 #include "synod/actors/redis/collections/trees.hpp"
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -64,8 +65,11 @@ public:
   static std::string order_key(scored_member of);
   static std::string packed_score(double score);
 
+  /// Is called after each small step of long work, with about the number of bytes that the step has copied.
+  using step_callback = std::function<void(size_t bytes)>;
+  static void sort(std::vector<scored_member>& members, const step_callback& on_step);
   /// Returns the tree of a sorted set with these members, which must be distinct.
-  static tree build(std::vector<scored_member> members);
+  static tree build(std::vector<scored_member> members, const step_callback& on_step);
 
 private:
   const tree* items_;

@@ -47,10 +47,17 @@ void set_script_work(machine& m, std::string_view name, std::string_view value) 
   m.bounds().script_work =
     setting_between(name, static_cast<uint64_t>(parse_integer(value).value_or(0)), 1'000'000, 60'000'000'000);
   m.penalties().clear();
+  m.clear_limit_warning();
 }
 
 void set_script_memory(machine& m, std::string_view name, std::string_view value) {
   m.bounds().script_bytes = setting_between(name, memory_in(name, value), 1u << 20, store_limits::max_script_bytes);
+  m.clear_limit_warning();
+}
+
+/// Larger values that exist stay readable.
+void set_bulk_limit(machine& m, std::string_view name, std::string_view value) {
+  m.bounds().bulk_bytes = setting_between(name, memory_in(name, value), 1u << 20, store_limits::max_bulk_bytes);
 }
 
 void set_receipt_keys(machine& m, std::string_view name, std::string_view value) {
@@ -62,9 +69,10 @@ void set_receipt_keys(machine& m, std::string_view name, std::string_view value)
 struct decided_setting {
   std::string (*get)(const machine&);
   void (*set)(machine&, std::string_view name, std::string_view value);
+  uint16_t since = 1; // the version of the store
 };
 
-/// In the order of `decided_setting_names`.
+/// In the order of `decided_setting_names`, which is also that of their versions.
 constexpr decided_setting decided_settings[] = {
   {[](const machine& m) { return std::to_string(m.bounds().store_bytes); }, set_max_memory},
   {[](const machine& m) { return m.changes().filter.text(); }, set_change_filter},
@@ -72,6 +80,7 @@ constexpr decided_setting decided_settings[] = {
   {[](const machine& m) { return std::to_string(m.bounds().script_work); }, set_script_work},
   {[](const machine& m) { return std::to_string(m.bounds().script_bytes); }, set_script_memory},
   {[](const machine& m) { return std::string{m.receipts().patterns()}; }, set_receipt_keys},
+  {[](const machine& m) { return std::to_string(m.bounds().max_value_bytes()); }, set_bulk_limit, 2},
 };
 static_assert(std::size(decided_settings) == std::size(decided_setting_names));
 
@@ -79,7 +88,7 @@ static_assert(std::size(decided_settings) == std::size(decided_setting_names));
 void config_get(const machine& m, arguments args, reply result) {
   auto bytes_left = setting_pattern_bytes;
   std::vector<std::string> texts;
-  for (size_t i = 0; i < std::size(decided_settings); ++i)
+  for (size_t i = 0; i < std::size(decided_settings) && decided_settings[i].since <= m.version_in_use(); ++i)
     if (auto name = matching_setting(args.subspan(1), decided_setting_names[i], bytes_left))
       texts.insert(texts.end(), {std::string{*name}, decided_settings[i].get(m)});
   m.budget().spend(setting_pattern_bytes - bytes_left, cost::pattern_byte);
@@ -92,6 +101,9 @@ void config_get(const machine& m, arguments args, reply result) {
 void config_set(machine& m, arguments args, reply result) {
   for (size_t i = 0; i < std::size(decided_settings); ++i)
     if (is(args[1], decided_setting_names[i])) {
+      if (decided_settings[i].since > m.version_in_use())
+        refuse(errors::invalid_setting(decided_setting_names[i],
+                                       "it needs a later version of the store; run synod-ctl raise-version"));
       decided_settings[i].set(m, decided_setting_names[i], args[2]);
       return result.status("OK");
     }

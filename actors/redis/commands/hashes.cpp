@@ -163,7 +163,7 @@ std::span<const command> hash_commands() {
     reads("hkeys", 2, write_hash<true, false>),
     reads("hvals", 2, write_hash<false, true>),
     reads("hrandfield", -2, hrandfield),
-    reads("hscan", -3, hscan),
+    pausing(reads("hscan", -3, hscan)),
     adds("hset", -4, hset),
     adds("hmset", -4, hmset),
     adds("hsetnx", 4, hsetnx),

@@ -30,8 +30,7 @@ void merge_key(const machine& m, std::string_view key, hyperloglog& into) {
 void store_hyperloglog(machine& m, std::string_view key, const hyperloglog& registers) {
   m.budget().spend(hyperloglog::register_count, cost_of_register);
   auto encoded = registers.encode();
-  if (encoded.size() > m.bounds().value_bytes)
-    refuse_at_limit(errors::too_long);
+  m.check_value_size(encoded.size());
   auto* stored = m.data().find(key);
   m.data().put(key, encoded, stored ? stored->expires() : 0);
   m.notify(change_class::string, "pfadd", key);

@@ -154,7 +154,8 @@ size_t find_keys(const machine& m, size_t cursor, const scan_options& options, s
 
 void keys(const machine& m, arguments args, reply result) {
   if (m.data().size() > m.budget().left() / cost::argument)
-    refuse_at_limit("ERR the database has too many keys for KEYS (work limit); use SCAN");
+    refuse_at_limit(std::string{"ERR the database has too many keys for KEYS (work limit); use SCAN"}
+                    + (m.budget().is_long_command() ? ", or raise synod-script-limit" : ""));
   scan_options all{{}, false};
   all.pattern = args[1];
   all.count = SIZE_MAX;
@@ -343,8 +344,8 @@ std::span<const command> key_commands() {
     {{"renamenx", 3, w, 1, 2, 1}, renamenx},
     {{"copy", -3, w, 1, 2, 1}, copy, nullptr, true},
     row::writes("move", 3, move_key),
-    {{"keys", 2, r}, nullptr, keys},
-    {{"scan", -2, r}, nullptr, scan},
+    row::pausing({{"keys", 2, r}, nullptr, keys}),
+    row::pausing({{"scan", -2, r}, nullptr, scan}),
     {{"randomkey", 1, r}, nullptr, randomkey},
     {{"dbsize", 1, r}, nullptr, dbsize},
     {.spec = {"flushdb", -1, w}, .apply = flush<false>, .logs_caller = true},

@@ -154,11 +154,13 @@ void lrem(machine& m, arguments args, reply result) {
   auto count = integer_in(args[2]);
   collection list{m, args[1], list_type};
   auto ranks = find_elements(m, *list, args[3], count < 0, count < 0 ? -static_cast<size_t>(count) : static_cast<size_t>(count));
-  m.budget().spend(ranks.size(), cost::search);
+  m.budget().prepay(ranks.size(), cost::search);
   if (count >= 0) // Erasing from the end keeps the other ranks valid.
     std::reverse(ranks.begin(), ranks.end());
-  for (auto rank : ranks)
+  for (auto rank : ranks) {
     list.erase(rank, rank + 1);
+    m.budget().advance(cost::search);
+  }
   list.finish("lrem");
   write_count(ranks.size(), result);
 }
@@ -332,15 +334,15 @@ std::span<const command> list_commands() {
     reads("llen", 2, llen),
     reads("lindex", 3, lindex),
     reads("lrange", 4, lrange),
-    reads("lpos", -3, lpos),
+    pausing(reads("lpos", -3, lpos)),
     adds("lpush", -3, push<true, false>),
     adds("rpush", -3, push<false, false>),
     adds("lpushx", -3, push<true, true>),
     adds("rpushx", -3, push<false, true>),
-    adds("linsert", 5, linsert),
+    pausing(adds("linsert", 5, linsert)),
     adds("lset", 4, lset),
     writes("ltrim", 4, ltrim),
-    writes("lrem", 4, lrem),
+    pausing(writes("lrem", 4, lrem)),
     writes("lpop", -2, pop<true>),
     writes("rpop", -2, pop<false>),
     writes("lmpop", -4, lmpop, no_keys),

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <clocale>
 #include <cmath>
 #include <cstdlib>
 
@@ -35,11 +36,16 @@ int64_t signed_count_in(std::string_view argument) {
 }
 
 /// `strtod` rounds correctly, so its result is the same on every processor.
+double leading_double(const std::string& text, char*& end) {
+  static const auto plain = newlocale(LC_ALL_MASK, "C", nullptr);
+  return strtod_l(text.c_str(), &end, plain);
+}
+
 double score_in(std::string_view argument, const char* error) {
   std::string text{argument};
   char* end = nullptr;
   errno = 0;
-  auto number = std::strtod(text.c_str(), &end);
+  auto number = leading_double(text, end);
   auto is_out_of_range = errno == ERANGE && (std::isinf(number) || number == 0);
   if (text.empty() || std::isspace(static_cast<unsigned char>(text[0])) || end != text.c_str() + text.size() || is_out_of_range
       || std::isnan(number))

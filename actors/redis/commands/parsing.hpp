@@ -19,6 +19,8 @@ int64_t integer_in(std::string_view argument, const char* error = errors::not_an
 size_t count_in(std::string_view argument, int64_t least = 0, const char* error = "ERR value is out of range, must be positive");
 /// Returns an integer that can be negated.
 int64_t signed_count_in(std::string_view argument);
+/// Like `strtod`, but ignores the locale, which a program that embeds Synod may have chosen. Throws nothing.
+double leading_double(const std::string& text, char*& end);
 /// Returns a number that is not NaN.
 double score_in(std::string_view argument, const char* error = errors::not_a_float);
 /// Returns the timeout of a blocking command, which is given in seconds.

@@ -4,6 +4,7 @@
 #include "synod/actors/redis/commands/replies.hpp"
 #include "synod/actors/redis/commands/table.hpp"
 #include "synod/actors/redis/store/collection.hpp"
+#include "synod/actors/trees/tree_builder.hpp"
 
 #include <algorithm>
 
@@ -31,8 +32,10 @@ key_list filter_first_set(const machine& m, const set_list& sets, bool is_in_oth
       m.budget().spend(1, cost::search + element.key.size() * cost::byte);
       return other->find(element.key).value.has_value() == is_in_others;
     };
-    if (std::all_of(sets.begin() + 1, sets.end(), passes))
+    if (std::all_of(sets.begin() + 1, sets.end(), passes)) {
+      m.budget().hold(cost::listed_element_bytes);
       kept.push_back(element.key);
+    }
     if (limit != 0 && kept.size() == limit)
       break;
   }
@@ -55,14 +58,27 @@ key_list subtract_sets(const machine& m, arguments keys) {
 
 key_list unite_sets(const machine& m, arguments keys) {
   auto sets = sets_at(m, keys);
-  for (auto* set : sets)
-    m.budget().spend(set->size() * cost::search / 2 + set->bytes() * cost::byte, 1);
+  auto& budget = m.budget();
+  size_t count = 0;
+  for (auto* set : sets) {
+    budget.prepay(set->size() * cost::search / 2 + set->bytes() * cost::byte, 1);
+    count += set->size();
+  }
+  budget.hold(count * cost::listed_element_bytes);
   key_list all;
+  all.reserve(count);
   for (auto* set : sets)
-    for (auto element : set->all())
+    for (auto element : set->all()) {
       all.push_back(element.key);
-  std::stable_sort(all.begin(), all.end()); // Merging is fast, because each set is in order.
-  all.erase(std::unique(all.begin(), all.end()), all.end());
+      budget.advance(cost::step);
+    }
+  auto compare = [&](auto a, auto b) {
+    budget.advance_by_comparison(a, b);
+    return a.compare(b);
+  };
+  // Merging is fast, because each set is in order.
+  std::stable_sort(all.begin(), all.end(), [&](auto a, auto b) { return compare(a, b) < 0; });
+  all.erase(std::unique(all.begin(), all.end(), [&](auto a, auto b) { return compare(a, b) == 0; }), all.end());
   return all;
 }
 
@@ -76,12 +92,17 @@ void read_combined_sets(const machine& m, arguments args, reply result) {
 template <auto Combine>
 void store_combined_sets(machine& m, arguments args, reply result) {
   auto keys = Combine(m, args.subspan(2));
-  for (auto key : keys)
-    m.budget().spend(1, cost::search / 4 + key.size() * cost::byte);
-  tree combined;
-  for (auto key : keys)
-    combined.push_back({key, {}}, m.data().removed().trees);
-  store_collection(m, args[1], value_type::set, std::move(combined), lower_case(args[0]));
+  auto price = [](auto key) { return cost::search / 4 + key.size() * cost::byte; };
+  for (auto key : keys) {
+    m.budget().prepay(1, price(key));
+    m.budget().hold(key.size() + tree::item_overhead_bytes);
+  }
+  trees::tree_builder combined;
+  for (auto key : keys) {
+    combined.push_back({key, {}});
+    m.budget().advance(price(key));
+  }
+  store_collection(m, args[1], value_type::set, combined.finish(), lower_case(args[0]));
   write_count(keys.size(), result);
 }
 
@@ -103,13 +124,13 @@ void sintercard(const machine& m, arguments args, reply result) {
 std::span<const command> set_algebra_commands() {
   using namespace row;
   static constexpr command table[] = {
-    reads("sinter", -2, read_combined_sets<intersect_sets>, {1, -1}),
-    reads("sunion", -2, read_combined_sets<unite_sets>, {1, -1}),
-    reads("sdiff", -2, read_combined_sets<subtract_sets>, {1, -1}),
-    reads("sintercard", -3, sintercard, no_keys),
-    adds("sinterstore", -3, store_combined_sets<intersect_sets>, {1, -1}),
-    adds("sunionstore", -3, store_combined_sets<unite_sets>, {1, -1}),
-    adds("sdiffstore", -3, store_combined_sets<subtract_sets>, {1, -1}),
+    pausing(reads("sinter", -2, read_combined_sets<intersect_sets>, {1, -1})),
+    pausing(reads("sunion", -2, read_combined_sets<unite_sets>, {1, -1})),
+    pausing(reads("sdiff", -2, read_combined_sets<subtract_sets>, {1, -1})),
+    pausing(reads("sintercard", -3, sintercard, no_keys)),
+    pausing(adds("sinterstore", -3, store_combined_sets<intersect_sets>, {1, -1})),
+    pausing(adds("sunionstore", -3, store_combined_sets<unite_sets>, {1, -1})),
+    pausing(adds("sdiffstore", -3, store_combined_sets<subtract_sets>, {1, -1})),
   };
   return table;
 }

@@ -146,7 +146,7 @@ std::span<const command> set_commands() {
     reads("sismember", 3, sismember),
     reads("smismember", -3, smismember),
     reads("srandmember", -2, srandmember),
-    reads("sscan", -3, sscan),
+    pausing(reads("sscan", -3, sscan)),
     adds("sadd", -3, change_members<add_members>),
     writes("srem", -3, change_members<remove_members>),
     writes("smove", 4, smove, {1, 2}),

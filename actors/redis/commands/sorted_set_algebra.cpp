@@ -114,6 +114,7 @@ private:
         if (score)
           scored.score = aggregate(scored.score, other.weighted(*score));
       }
+      machine_.budget().hold(cost::listed_element_bytes);
       kept.push_back(scored);
       return kept.size() != limit_;
     });
@@ -121,20 +122,33 @@ private:
   }
 
   std::vector<scored_member> unite() const {
-    for (auto& set : sets_)
-      machine_.budget().spend(set.size() * cost::search + (set.stored ? set.stored->items().bytes() * cost::byte : 0), 1);
+    auto& budget = machine_.budget();
+    size_t count = 0;
+    for (auto& set : sets_) {
+      budget.prepay(set.size() * cost::search + (set.stored ? set.stored->items().bytes() * cost::byte : 0), 1);
+      count += set.size();
+    }
+    budget.hold(count * cost::listed_element_bytes);
     std::vector<scored_member> all, united;
+    all.reserve(count);
     for (auto& set : sets_)
       set.for_each([&](scored_member scored) {
         all.push_back({scored.member, zero_if_nan(set.weighted(scored.score))});
+        budget.advance(cost::step);
         return true;
       });
-    std::stable_sort(all.begin(), all.end(), [](auto& a, auto& b) { return a.member < b.member; });
-    for (auto& scored : all)
+    std::stable_sort(all.begin(), all.end(), [&](auto& a, auto& b) {
+      budget.advance_by_comparison(a.member, b.member);
+      return a.member < b.member;
+    });
+    united.reserve(count);
+    for (auto& scored : all) {
+      budget.advance_by_comparison(scored.member, scored.member);
       if (!united.empty() && united.back().member == scored.member)
         united.back().score = aggregate(united.back().score, scored.score);
       else
         united.push_back(scored);
+    }
     return united;
   }
 
@@ -152,8 +166,8 @@ void read_combination(const machine& m, arguments args, reply result) {
   auto members = operands.members();
   if (What == set_operation::count_of_intersection)
     return write_count(members.size(), result);
-  m.budget().spend(members.size(), cost::search / 2);
-  std::sort(members.begin(), members.end());
+  m.budget().prepay(members.size(), cost::search / 2);
+  sorted_set::sort(members, steps_of(m));
   write_scored(m, members, operands.has_scores(), result);
 }
 
@@ -167,13 +181,13 @@ void store_combination(machine& m, arguments args, reply result) {
 std::span<const command> sorted_set_algebra_commands() {
   using namespace row;
   static constexpr command table[] = {
-    reads("zinter", -3, read_combination<set_operation::intersection>, no_keys),
-    reads("zintercard", -3, read_combination<set_operation::count_of_intersection>, no_keys),
-    reads("zunion", -3, read_combination<set_operation::unification>, no_keys),
-    reads("zdiff", -3, read_combination<set_operation::difference>, no_keys),
-    adds("zinterstore", -4, store_combination<set_operation::intersection>),
-    adds("zunionstore", -4, store_combination<set_operation::unification>),
-    adds("zdiffstore", -4, store_combination<set_operation::difference>),
+    pausing(reads("zinter", -3, read_combination<set_operation::intersection>, no_keys)),
+    pausing(reads("zintercard", -3, read_combination<set_operation::count_of_intersection>, no_keys)),
+    pausing(reads("zunion", -3, read_combination<set_operation::unification>, no_keys)),
+    pausing(reads("zdiff", -3, read_combination<set_operation::difference>, no_keys)),
+    pausing(adds("zinterstore", -4, store_combination<set_operation::intersection>)),
+    pausing(adds("zunionstore", -4, store_combination<set_operation::unification>)),
+    pausing(adds("zdiffstore", -4, store_combination<set_operation::difference>)),
   };
   return table;
 }

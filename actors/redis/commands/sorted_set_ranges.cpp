@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <cstdlib>
 
 namespace synod::redis {
 
@@ -21,7 +20,7 @@ public:
     } else if (kind == range_kind::score) { // Unlike a score, a bound may be empty or out of range.
       std::string number{text.substr(is_exclusive_)};
       char* end = nullptr;
-      score_ = std::strtod(number.c_str(), &end);
+      score_ = leading_double(number, end);
       if (*end != '\0' || std::isnan(score_))
         refuse("ERR min or max is not a float");
     } else if (is_exclusive_ || text.starts_with('[')) {
@@ -147,7 +146,7 @@ void remove_range(machine& m, arguments args, reply result) {
   collection stored{m, args[1], sorted_type};
   auto ranks = range.ranks(sorted_set{*stored});
   pay_for_erasing(m, sorted_set{*stored}, ranks);
-  erase_ranks(stored, ranks);
+  erase_ranks(m, stored, ranks);
   stored.finish(lower_case(args[0]));
   write_count(ranks.size(), result);
 }
@@ -157,14 +156,50 @@ bool rebuilds(sorted_set set, rank_range erased) {
   return erased.size() >= 1024 && erased.size() / 2 > set.size() - erased.size();
 }
 
+tree without_ranks(const machine& m, sorted_set set, rank_range erased) {
+  std::vector<scored_member> kept;
+  kept.reserve(set.size() - erased.size());
+  for (auto part : {set.range(0, erased.first), set.range(erased.last, set.size())})
+    for (auto scored : part) {
+      kept.push_back(sorted_set::ordered(scored));
+      m.budget().advance(cost::step);
+    }
+  return sorted_set::build(std::move(kept), steps_of(m));
+}
+
+/// Removes the index items of the first members among the ordered items [first, last) of the tree. Returns their number.
+size_t erase_some_of_index(const machine& m, collection& stored, size_t first, size_t last) {
+  constexpr auto& max_bytes = shrinkable<"store: bytes of the members that are erased together", 1u << 20, 64>();
+  std::vector<std::string> keys;
+  size_t bytes = 0;
+  for (auto scored : stored->range(first, last)) {
+    bytes += sizeof(std::string) + keys.emplace_back(sorted_set::hashed_key(sorted_set::ordered(scored).member)).size();
+    if (bytes >= max_bytes)
+      break;
+  }
+  std::sort(keys.begin(), keys.end()); // Neighbouring keys share their path.
+  for (auto& key : keys) {
+    stored.remove(key);
+    m.budget().advance(cost::search + key.size() * cost::byte);
+  }
+  return keys.size();
+}
+
 } // namespace
 
+sorted_set::step_callback steps_of(const machine& m) {
+  return [&budget = m.budget()](size_t bytes) { budget.advance(cost::step / 2 + bytes * cost::byte); };
+}
+
 std::vector<scored_member> members_of(const machine& m, sorted_set set, rank_range ranks, bool is_reversed, uint64_t price) {
-  m.budget().spend(ranks.size(), cost::step + price);
+  m.budget().prepay(ranks.size(), cost::step + price);
+  m.budget().hold(ranks.size() * cost::listed_element_bytes);
   std::vector<scored_member> members;
   members.reserve(ranks.size());
-  for (auto scored : set.range(ranks.first, ranks.last, is_reversed))
+  for (auto scored : set.range(ranks.first, ranks.last, is_reversed)) {
     members.push_back(sorted_set::ordered(scored));
+    m.budget().advance(cost::step + price);
+  }
   return members;
 }
 
@@ -183,38 +218,33 @@ void write_scored(const machine& m, const std::vector<scored_member>& members, b
 void pay_for_erasing(const machine& m, sorted_set set, rank_range ranks) {
   auto bytes = set.items().bytes(set.index_size() + ranks.first, set.index_size() + ranks.last);
   if (rebuilds(set, ranks))
-    m.budget().spend((set.size() - ranks.size()) * 2 * cost::search + (set.items().bytes() - 2 * bytes) * cost::byte, 1);
+    m.budget().prepay((set.size() - ranks.size()) * 2 * cost::search + (set.items().bytes() - 2 * bytes) * cost::byte, 1);
   else
-    m.budget().spend(ranks.size() * cost::search + bytes * cost::byte, 1);
+    m.budget().prepay(ranks.size() * cost::search + bytes * cost::byte, 1);
 }
 
-void erase_ranks(collection& stored, rank_range ranks) {
+void erase_ranks(const machine& m, collection& stored, rank_range ranks) {
   sorted_set set{*stored};
   if (!set.has_index())
     return stored.erase(ranks.first, ranks.last);
-  auto size = set.size();
-  if (rebuilds(set, ranks)) {
-    std::vector<scored_member> kept;
-    for (auto part : {set.range(0, ranks.first), set.range(ranks.last, size)})
-      for (auto scored : part)
-        kept.push_back(sorted_set::ordered(scored));
-    return stored.assign(sorted_set::build(std::move(kept)));
-  }
-  std::vector<std::string> keys;
-  for (auto scored : set.range(ranks.first, ranks.last))
-    keys.push_back(sorted_set::hashed_key(sorted_set::ordered(scored).member));
-  stored.erase(size + ranks.first, size + ranks.last);
-  std::sort(keys.begin(), keys.end()); // Neighbouring keys share their path.
-  for (auto& key : keys)
-    stored.remove(key);
+  if (rebuilds(set, ranks))
+    return stored.assign(without_ranks(m, set, ranks));
+  // The index precedes the ordered items. As it shrinks, the next member to erase therefore always has the same rank.
+  auto next = set.index_size() + ranks.first;
+  for (auto left = ranks.size(); left > 0;)
+    left -= erase_some_of_index(m, stored, next, next + left);
+  stored.erase(next - ranks.size(), next);
 }
 
-void store_sorted_set(machine& m, std::string_view key, const std::vector<scored_member>& members, std::string_view action,
+void store_sorted_set(machine& m, std::string_view key, std::vector<scored_member> members, std::string_view action,
                       reply result) {
-  for (auto& scored : members)
-    m.budget().spend(1, 2 * cost::search + 2 * scored.member.size() * cost::byte);
-  store_collection(m, key, sorted_type, sorted_set::build(members), action);
-  write_count(members.size(), result);
+  for (auto& scored : members) {
+    m.budget().prepay(1, 2 * cost::search + 2 * scored.member.size() * cost::byte);
+    m.budget().hold(2 * (scored.member.size() + tree::item_overhead_bytes));
+  }
+  auto count = members.size();
+  store_collection(m, key, sorted_type, sorted_set::build(std::move(members), steps_of(m)), action);
+  write_count(count, result);
 }
 
 std::span<const command> sorted_set_range_commands() {
@@ -226,12 +256,12 @@ std::span<const command> sorted_set_range_commands() {
     reads("zrevrangebyscore", -4, fixed_range<range_kind::score, true>),
     reads("zrangebylex", -4, fixed_range<range_kind::member, false>),
     reads("zrevrangebylex", -4, fixed_range<range_kind::member, true>),
-    adds("zrangestore", -5, zrangestore, {1, 2}),
+    pausing(adds("zrangestore", -5, zrangestore, {1, 2})),
     reads("zcount", 4, count_range<range_kind::score>),
     reads("zlexcount", 4, count_range<range_kind::member>),
-    writes("zremrangebyrank", 4, remove_range<range_kind::rank>),
-    writes("zremrangebyscore", 4, remove_range<range_kind::score>),
-    writes("zremrangebylex", 4, remove_range<range_kind::member>),
+    pausing(writes("zremrangebyrank", 4, remove_range<range_kind::rank>)),
+    pausing(writes("zremrangebyscore", 4, remove_range<range_kind::score>)),
+    pausing(writes("zremrangebylex", 4, remove_range<range_kind::member>)),
   };
   return table;
 }

@@ -163,7 +163,7 @@ void pop_members(machine& m, std::string_view key, bool is_min, size_t count, au
   auto ranks = is_min ? rank_range{0, count} : rank_range{set.size() - count, set.size()};
   pay_for_erasing(m, set, ranks);
   write(members_of(m, set, ranks, !is_min, cost::reply_element));
-  erase_ranks(stored, ranks);
+  erase_ranks(m, stored, ranks);
   stored.finish(is_min ? "zpopmin" : "zpopmax");
 }
 
@@ -228,7 +228,7 @@ std::span<const command> sorted_set_commands() {
     reads("zrank", 3, zrank<false>),
     reads("zrevrank", 3, zrank<true>),
     reads("zrandmember", -2, zrandmember),
-    reads("zscan", -3, zscan),
+    pausing(reads("zscan", -3, zscan)),
     adds("zadd", -4, zadd<false>),
     adds("zincrby", 4, zadd<true>),
     writes("zrem", -3, zrem),

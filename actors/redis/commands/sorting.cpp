@@ -4,6 +4,7 @@
 #include "synod/actors/redis/commands/replies.hpp"
 #include "synod/actors/redis/commands/table.hpp"
 #include "synod/actors/redis/store/collection.hpp"
+#include "synod/actors/trees/tree_builder.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -88,29 +89,37 @@ size_t element_count(const entry& source) {
 
 /// Returns a range of the collection, in its own order.
 std::vector<std::string_view> elements_of(const machine& m, const entry& source, rank_range ranks) {
-  m.budget().spend(ranks.size(), cost::step);
+  m.budget().hold(ranks.size() * cost::listed_element_bytes);
   std::vector<std::string_view> all;
+  all.reserve(ranks.size());
   auto skipped = source.items().size() - element_count(source); // the index of a sorted set
-  for (auto stored : source.items().range(skipped + ranks.first, skipped + ranks.last))
+  for (auto stored : source.items().range(skipped + ranks.first, skipped + ranks.last)) {
+    m.budget().spend(1, cost::step);
     all.push_back(source.type() == value_type::list  ? stored.value
                   : source.type() == value_type::set ? member_in(stored.key)
                                                      : sorted_set::ordered(stored).member);
+  }
   return all;
 }
 
 /// The order is total and compares bytes, so it depends neither on the algorithm nor on a locale.
 void sort_elements(const machine& m, std::vector<std::string_view>& elements, const sort_options& options) {
   std::vector<std::tuple<double, found_text, std::string_view>> weighted;
+  weighted.reserve(elements.size());
   auto comparisons = static_cast<uint64_t>(std::bit_width(elements.size())); // of each element
   for (auto element : elements) {
     auto weight = options.by ? look_up_pattern(m, *options.by, element) : element;
-    m.budget().spend(comparisons, cost::step + (element.size() + weight.value_or("").size()) * cost::byte / 4);
+    m.budget().prepay(comparisons, cost::step + (element.size() + weight.value_or("").size()) * cost::byte / 4);
+    m.budget().advance(cost::step);
     if (options.is_alphabetical)
       weighted.emplace_back(0, weight, element);
     else
       weighted.emplace_back(weight_in(m, weight.value_or("")), std::nullopt, element);
   }
-  std::ranges::sort(weighted);
+  std::ranges::sort(weighted, [&](auto& a, auto& b) {
+    m.budget().advance(cost::step + (std::get<1>(a).value_or("").size() + std::get<2>(a).size()) * cost::byte / 16);
+    return a < b;
+  });
   std::ranges::transform(weighted, elements.begin(), [](auto& one) { return std::get<2>(one); });
 }
 
@@ -136,7 +145,7 @@ std::vector<std::string_view> selected_elements(const machine& m, const entry& s
   return elements;
 }
 
-/// Returns the result of the command, and pays for it as for a reply.
+/// Returns the result of the command, and pays for returning or storing it.
 std::vector<found_text> sorted_outputs(const machine& m, std::string_view key, const sort_options& options) {
   auto* source = m.data().find(key);
   if (!source)
@@ -145,8 +154,11 @@ std::vector<found_text> sorted_outputs(const machine& m, std::string_view key, c
     refuse(errors::wrong_type);
   std::vector<found_text> outputs;
   for (auto element : selected_elements(m, *source, options))
-    for (auto pattern : options.outputs)
-      m.budget().spend_on_reply(1, outputs.emplace_back(look_up_pattern(m, pattern, element)).value_or("").size());
+    for (auto pattern : options.outputs) {
+      auto bytes = outputs.emplace_back(look_up_pattern(m, pattern, element)).value_or("").size();
+      m.budget().hold(cost::listed_element_bytes + bytes);
+      options.destination ? m.budget().spend(1, cost::search / 4 + bytes * cost::byte) : m.budget().spend_on_reply(1, bytes);
+    }
   return outputs;
 }
 
@@ -165,10 +177,12 @@ void sort_and_store(machine& m, arguments args, reply result) {
   auto outputs = sorted_outputs(m, args[1], options);
   if (!options.destination)
     return write_outputs(outputs, result);
-  tree list;
-  for (auto& text : outputs)
-    list.push_back({{}, text.value_or("")}, m.data().removed().trees);
-  store_collection(m, *options.destination, value_type::list, std::move(list), "sortstore");
+  trees::tree_builder list;
+  for (auto& text : outputs) {
+    list.push_back({{}, text.value_or("")});
+    m.budget().advance(cost::step + text.value_or("").size() * cost::byte);
+  }
+  store_collection(m, *options.destination, value_type::list, list.finish(), "sortstore");
   write_count(outputs.size(), result);
 }
 
@@ -176,7 +190,8 @@ void sort_and_store(machine& m, arguments args, reply result) {
 
 std::span<const command> sorting_commands() {
   using namespace row;
-  static constexpr command table[] = {since(2, adds("sort", -2, sort_and_store)), since(2, reads("sort_ro", -2, sort_read_only))};
+  static constexpr command table[] = {since(2, pausing(adds("sort", -2, sort_and_store))),
+                                      since(2, pausing(reads("sort_ro", -2, sort_read_only)))};
   return table;
 }
 

@@ -91,10 +91,12 @@ void xgroup_delconsumer(machine& m, arguments args, reply result) {
   auto stored = stream_of_xgroup(m, args);
   group_of_subcommand(stream{*stored}, args);
   auto owned = stream{*stored}.with_prefix(stream::owned_prefix(args[3], args[4]));
-  m.budget().spend(owned.size(), cost::search + args[3].size() * cost::byte);
+  m.budget().prepay(owned.size(), cost::search + args[3].size() * cost::byte);
   auto prefix = stream::pending_prefix(args[3]);
-  for (auto rank = owned.first; rank < owned.last; ++rank) // Pending entries come later in the tree, so these ranks stay valid.
+  for (auto rank = owned.first; rank < owned.last; ++rank) { // Pending entries come later in the tree, so these ranks stay valid.
     stored.remove(stream::with_id(prefix, stream::id_in((*stored)[rank].key)));
+    m.budget().advance(cost::search + prefix.size() * cost::byte);
+  }
   stored.erase(owned.first, owned.last);
   stored.remove(stream::consumer_key(args[3], args[4]));
   stored.finish("xgroup-delconsumer");
@@ -123,7 +125,7 @@ std::span<const command> stream_group_commands() {
     writes("xgroup|setid", -5, xgroup_setid, {2, 2}),
     writes("xgroup|destroy", 4, xgroup_destroy, {2, 2}),
     adds("xgroup|createconsumer", 5, xgroup_createconsumer, {2, 2}),
-    writes("xgroup|delconsumer", 5, xgroup_delconsumer, {2, 2}),
+    pausing(writes("xgroup|delconsumer", 5, xgroup_delconsumer, {2, 2})),
     reads("xgroup|help", 2, write_help, no_keys),
     writes("xack", -4, xack),
   };

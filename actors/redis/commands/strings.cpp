@@ -39,11 +39,6 @@ int64_t parse_expiry(std::string_view word, std::string_view number, int64_t now
   return expires;
 }
 
-void check_size(const machine& m, size_t size) {
-  if (size > m.bounds().value_bytes)
-    refuse_at_limit(errors::too_long);
-}
-
 // -- reading ------------------------------------------------------------------
 
 void get(const machine& m, arguments args, reply result) {
@@ -137,7 +132,7 @@ void set(machine& m, arguments args, reply result) {
   if (!options)
     return result.error(errors::syntax);
   auto expires = deadline(m, *options, args[0]);
-  check_size(m, args[2].size());
+  m.check_value_size(args[2].size());
   auto needs_old = options->only_if_absent || options->only_if_present || options->keep_expiry;
   auto* old = options->get ? find_string(m, args[1]) : needs_old ? m.data().find(args[1]) : nullptr;
   if (options->get)
@@ -155,7 +150,7 @@ void set(machine& m, arguments args, reply result) {
 }
 
 void setnx(machine& m, arguments args, reply result) {
-  check_size(m, args[2].size());
+  m.check_value_size(args[2].size());
   auto absent = m.data().find(args[1]) == nullptr;
   if (absent)
     put_string(m, args[1], args[2], 0);
@@ -164,7 +159,7 @@ void setnx(machine& m, arguments args, reply result) {
 
 void set_with_expiry(machine& m, arguments args, std::string_view unit, reply result) {
   auto expires = parse_expiry(unit, args[2], m.now(), args[0]);
-  check_size(m, args[3].size());
+  m.check_value_size(args[3].size());
   put_string(m, args[1], args[3], expires);
   m.notify(change_class::generic, "expire", args[1]);
   result.status("OK");
@@ -179,7 +174,7 @@ void psetex(machine& m, arguments args, reply result) {
 }
 
 void getset(machine& m, arguments args, reply result) {
-  check_size(m, args[2].size());
+  m.check_value_size(args[2].size());
   write_value(find_string(m, args[1]), result);
   put_string(m, args[1], args[2], 0);
 }
@@ -212,7 +207,7 @@ void check_pairs(machine& m, arguments args) {
   if (args.size() % 2 == 0)
     refuse(wrong_arity_error(args[0]));
   for (size_t i = 2; i < args.size(); i += 2)
-    check_size(m, args[i].size());
+    m.check_value_size(args[i].size());
 }
 
 void mset(machine& m, arguments args, reply result) {
@@ -237,7 +232,7 @@ void msetnx(machine& m, arguments args, reply result) {
 void append(machine& m, arguments args, reply result) {
   auto* stored = find_string(m, args[1]);
   auto before = stored ? stored->value().size() : 0;
-  check_size(m, before + args[2].size());
+  m.check_value_size(before + args[2].size());
   if (stored)
     std::copy(args[2].begin(), args[2].end(), m.data().grow(args[1], before, before + args[2].size()).data() + before);
   else
@@ -294,7 +289,7 @@ void incrbyfloat(machine& m, arguments args, reply result) {
   auto sum = add_floats(before, args[2]);
   if (sum.what != outcome::valid)
     return result.error(sum.what == outcome::not_finite ? "ERR increment would produce NaN or Infinity" : errors::not_a_float);
-  check_size(m, sum.text.size());
+  m.check_value_size(sum.text.size());
   put_string(m, args[1], sum.text, stored ? stored->expires() : 0, "incrbyfloat");
   result.bulk(sum.text);
 }
@@ -309,7 +304,7 @@ std::string_view string_at(const machine& m, std::string_view key) {
 std::span<char> grow_string(machine& m, std::string_view key, size_t first, size_t last) {
   auto* stored = find_string(m, key);
   auto before = stored ? stored->value().size() : 0;
-  check_size(m, last);
+  m.check_value_size(last);
   m.budget().spend(last - std::min(last, before), cost::byte);
   if (!stored)
     m.data().put(key, "", 0);

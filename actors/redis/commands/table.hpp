@@ -62,6 +62,11 @@ constexpr command blocking(command attempt, wait_function waits) {
   attempt.waits = waits;
   return attempt;
 }
+/// A command that scans, trims or combines whole collections. Each of its loops must call `work_budget::spend` or `advance`.
+constexpr command pausing(command whole) {
+  whole.is_long = true;
+  return whole;
+}
 /// A command that a later version of the store has added.
 constexpr command since(uint16_t version, command added) {
   added.spec.since = version;

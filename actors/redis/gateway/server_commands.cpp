@@ -130,17 +130,22 @@ void latency_latest(local_context&, arguments, resp::writer out) {
 void write_settings(const shared_parts& shared, arguments patterns, schema::Reply::Reader of_machine, resp::writer out) {
   auto bytes_left = redis::setting_pattern_bytes;
   auto all = all_settings(shared);
-  std::vector<std::string_view> matching;
+  std::vector<std::string_view> matching, decided;
+  if (of_machine.isArray())
+    for (auto element : of_machine.getArray())
+      decided.push_back(element.isBulk() ? view(element.getBulk()) : "");
+  // The gateway reports its own proto-max-bulk-len only for a state machine without that setting.
+  auto is_replaced = [&](auto name) {
+    return is_decided_setting(name) && (of_machine.isError() || std::ranges::count(decided, name) > 0);
+  };
   for (auto& entry : all)
-    if (auto name = redis::matching_setting(patterns, entry.name, bytes_left))
+    if (auto name = redis::matching_setting(patterns, entry.name, bytes_left); name && !is_replaced(*name))
       matching.insert(matching.end(), {*name, entry.value});
   if (bytes_left == 0)
     return out.error(errors::slow_patterns);
   if (matching.empty() && of_machine.isError())
     return out.reply(of_machine);
-  if (of_machine.isArray())
-    for (auto element : of_machine.getArray())
-      matching.push_back(element.isBulk() ? view(element.getBulk()) : "");
+  matching.insert(matching.end(), decided.begin(), decided.end());
   matching.resize(matching.size() / 2 * 2);
   out.map(matching.size() / 2);
   for (auto text : matching)

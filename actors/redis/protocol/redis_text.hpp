@@ -58,7 +58,6 @@ inline constexpr const char* no_such_key = "ERR no such key";
 inline constexpr const char* no_such_database = "ERR DB index is out of range";
 inline constexpr const char* wrong_type = "WRONGTYPE Operation against a key holding the wrong kind of value";
 inline constexpr const char* not_a_float = "ERR value is not a valid float";
-inline constexpr const char* too_long = "ERR string exceeds maximum allowed size (value-limit)";
 inline constexpr const char* out_of_memory = "OOM command not allowed when used memory > 'maxmemory'.";
 std::string invalid_expire(std::string_view command);
 std::string unknown_setting(std::string_view name);

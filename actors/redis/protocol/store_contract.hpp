@@ -36,7 +36,8 @@ constexpr size_t database_count = 16;
 
 /// The settings of CONFIG that are replicated state.
 constexpr std::string_view decided_setting_names[] = {"maxmemory",          "notify-keyspace-events", "synod-change-feed",
-                                                      "synod-script-limit", "synod-script-memory",    "synod-receipt-keys"};
+                                                      "synod-script-limit", "synod-script-memory",    "synod-receipt-keys",
+                                                      "proto-max-bulk-len"};
 
 /// The keys and the timeout of a blocking command. The views refer to the command's arguments.
 struct wait_condition {

@@ -70,14 +70,18 @@ layout::closure& function_on_top(lua_State* lua) {
 
 } // namespace
 
-/// Another replica of this thread may run a script meanwhile. A pause is due before every long step, on all replicas.
+void outside_of_lua(const std::function<void()>& use) {
+  auto& run = *running;
+  leave_lua();
+  use();
+  enter_lua(run);
+}
+
+/// A pause is due before every long step, on all replicas.
 void pause_before(uint64_t units) {
   if (units > work_budget::limit)
     stop("ERR a single step of the script exceeds the work limit");
-  auto& run = *running;
-  leave_lua();
-  run.budget.pause_if_due();
-  enter_lua(run);
+  outside_of_lua([&budget = running->budget] { budget.pause_if_due(); });
 }
 
 interpreter::interpreter() {
@@ -164,6 +168,7 @@ void interpreter::run(const script_call& call, machine& target, reply result) {
       result.error(status == LUA_ERRRUN ? run.text : "ERR the script has overflowed the stack");
   };
   until_stopped(run, std::cref(perform)); // A copy would allocate.
+  target.transaction().note_memory(heap_.image().size());
   heap_.release();
   if (run.stop_error)
     target.transaction().abort(run.stop_error);

@@ -77,6 +77,8 @@ inline constinit thread_local script_run* running = nullptr;
   std::longjmp(running->exit, 1);
 }
 
+/// Calls `use`, which may pause but must not call Lua. Another replica of this thread may run a script meanwhile.
+void outside_of_lua(const std::function<void()>& use);
 /// Lets other actors run before a step that costs `units`.
 void pause_before(uint64_t units);
 

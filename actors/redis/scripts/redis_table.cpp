@@ -119,7 +119,8 @@ void clear_answer(script_run& run) {
     return result.error(*objection);
   if (found->spec.access == command_spec::write && is_too_full_for(*found, run))
     return result.error(errors::out_of_memory);
-  run.target->perform_in_transaction(*found, args, result);
+  auto perform = [&] { run.target->perform_in_transaction(*found, args, result); };
+  found->is_long ? outside_of_lua(std::cref(perform)) : perform();
 }
 
 // -- the functions ------------------------------------------------------------

@@ -68,6 +68,7 @@ void machine::begin_batch(context& at) {
   changes_.begin_batch(slot(), at.sink);
   subscribers_.expire(now_);
   penalties_.expire(now_);
+  limit_warning_.begin_batch(now_);
   for_each_database([&](store& created) {
     created.set_time(now_);
     created.listen(this);
@@ -186,9 +187,12 @@ std::optional<std::string> machine::end_transaction() {
 
 std::optional<std::string> machine::finish_transaction() {
   auto error = transaction_->end(*this);
-  if (!error)
+  if (!error) {
     for (auto& warning : transaction_->warnings())
       batch_.warn(warning);
+    if (auto used = transaction_->use_of_limits(*this); used.is_near_limit())
+      limit_warning_.raise(budget_.transaction_name(), used);
+  }
   transaction_.reset();
   return error;
 }
@@ -205,6 +209,14 @@ void machine::penalize(std::string_view sha) {
     penalties_.add(sha, now_ + script_penalties::length_ms(limits_.script_work));
 }
 
+/// Calls `perform`, and extends the budget meanwhile if `found` is a long command.
+void machine::with_budget_of(const command& found, auto perform) const {
+  if (!found.is_long || version_in_use_ < 2)
+    return perform();
+  if (auto used = budget_.allow_long_command(found.spec.name, limits_, perform); used.is_near_limit())
+    limit_warning_.raise(std::string{"command "} + found.spec.name, used);
+}
+
 void machine::apply(arguments args, reply result, context& at) {
   constexpr uint64_t cheap_work = 64u << 10, work_per_allocation = 128;
   session_ = at.session;
@@ -214,11 +226,13 @@ void machine::apply(arguments args, reply result, context& at) {
     if (transaction_ || found.is_scripting)
       return perform_whole(found, args, result);
     budget_.renew();
-    auto before = budget_.total();
-    perform(found, args, result);
-    // `background_step` keeps up with cheap commands. An expensive one may allocate more than a step frees.
-    if (auto spent = budget_.total() - before; spent > cheap_work)
-      free_garbage(spent / work_per_allocation);
+    with_budget_of(found, [&] {
+      auto before = budget_.total();
+      perform(found, args, result);
+      // `background_step` keeps up with cheap commands. An expensive one may allocate more than a step frees.
+      if (auto spent = budget_.total() - before; spent > cheap_work)
+        free_garbage_in_steps(spent / work_per_allocation);
+    });
   });
   selected_ = 0;
 }
@@ -247,7 +261,7 @@ void machine::perform_whole(const command& found, arguments args, reply result) 
 void machine::perform_in_transaction(const command& found, arguments args, reply result) {
   auto perform_or_abort = [&] {
     reply_or_refuse(
-      result, budget_, [&] { perform(found, args, result); }, &*transaction_);
+      result, budget_, [&] { with_budget_of(found, [&] { perform(found, args, result); }); }, &*transaction_);
   };
   found.is_scripting&& found.apply ? perform_or_abort() : budget_.limit_command(!found.apply, perform_or_abort);
   if (found.apply)
@@ -258,9 +272,9 @@ void machine::perform(const command& found, arguments args, reply result) {
   budget_.spend(args.size(), cost::argument);
   if (found.grows && refuses_growth())
     return result.error(errors::out_of_memory);
-  if (found.stores_arguments
-      && std::any_of(args.begin() + 2, args.end(), [&](auto word) { return word.size() > limits_.value_bytes; }))
-    refuse_at_limit(errors::too_long);
+  if (found.stores_arguments)
+    for (auto word : args.subspan(2))
+      check_value_size(word.size());
   if (found.apply) {
     auto index = selected_, deadlines_before = data().expiring();
     found.apply(*this, args, result);
@@ -276,8 +290,10 @@ void machine::query(arguments args, reply result, const context&) const {
   budget_.renew();
   reply_or_refuse(result, budget_, [&] {
     auto& found = resolve(args);
-    budget_.spend(args.size(), cost::argument);
-    found.query ? read(found, args, result) : result.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
+    with_budget_of(found, [&] {
+      budget_.spend(args.size(), cost::argument);
+      found.query ? read(found, args, result) : result.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
+    });
   });
   selected_ = 0;
 }
@@ -356,6 +372,17 @@ bool machine::free_garbage(size_t allocations) {
   return subscribers_.removed().free_some(changes_.feed.removed().free_some(allocations)) == 0;
 }
 
+void machine::free_garbage_in_steps(uint64_t allocations) {
+  constexpr uint64_t max_step = 4096;
+  for (; allocations > 0; budget_.pause_if_due()) {
+    auto step = std::min(allocations, max_step);
+    if (!free_garbage(step))
+      break;
+    budget_.count(step * 4 * cost::step);
+    allocations -= step;
+  }
+}
+
 // -- changes ------------------------------------------------------------------
 
 void machine::report(change_class kind, std::string_view action, std::string_view key) {
@@ -401,6 +428,7 @@ void machine::describe(status_entries& to) const {
     .counter("expired keys", expired, "Keys that were removed because their time to live ended")
     .counter("keyspace hits", read_lookups_.hits, "Keys that the reads of this replica have found")
     .counter("keyspace misses", read_lookups_.misses, "Keys that the reads of this replica have not found")
+    .problem("script-near-limit", !limit_warning_.text().empty(), limit_warning_.text())
     .problem("script-at-limit", penalties_.next_deadline().has_value(),
              "script " + penalties_.names()
                + " has recently exceeded a limit, which has made all clients wait; correct the script, or stop its callers");

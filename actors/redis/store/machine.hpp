@@ -4,6 +4,7 @@
 #include "synod/actors/redis/changes/key_changes.hpp"
 #include "synod/actors/redis/changes/subscriber_counts.hpp"
 #include "synod/actors/redis/store/command.hpp"
+#include "synod/actors/redis/store/limit_warning.hpp"
 #include "synod/actors/redis/store/receipt_table.hpp"
 #include "synod/actors/redis/store/script_cache.hpp"
 #include "synod/actors/redis/store/script_penalties.hpp"
@@ -77,6 +78,13 @@ public:
   uint16_t version_in_use() const { return version_in_use_; }
   const limits& bounds() const { return limits_; }
   limits& bounds() { return limits_; }
+  /// Returns the name under which errors mention the limit on values, in parentheses.
+  const char* value_limit_name() const { return version_in_use_ >= 2 ? "(proto-max-bulk-len)" : "(value-limit)"; }
+  /// Throws `refusal` if a value or element must not have this size.
+  void check_value_size(size_t bytes) const {
+    if (bytes > limits_.max_value_bytes())
+      refuse_at_limit(std::string{"ERR string exceeds maximum allowed size "} + value_limit_name());
+  }
   /// Returns the size that counts towards the store's limit.
   size_t bytes() const;
   /// Returns whether the current command must not add data. A transaction is checked only once, at its start. So is a script.
@@ -100,6 +108,8 @@ public:
   }
   /// Frees about this many allocations of deleted data. Returns whether more remain.
   bool free_garbage(size_t allocations);
+  /// Like `free_garbage`, but counts the work, and pauses a transaction or long command.
+  void free_garbage_in_steps(uint64_t allocations);
 
   /// Returns the entry, or null if the key is absent. Throws `refusal` if the key has another type.
   const entry* find(std::string_view key, value_type type) const;
@@ -139,6 +149,7 @@ public:
   const script_penalties& penalties() const { return penalties_; }
   /// Logs that a script has reached the work limit, and starts its penalty.
   void penalize(std::string_view sha);
+  void clear_limit_warning() { limit_warning_.clear(); }
 
   /// Returns the user that the gateway has put into the current command.
   const caller_view& caller() const { return caller_; }
@@ -150,6 +161,7 @@ private:
   size_t remove_expired(size_t max_keys);
   std::optional<std::string> finish_transaction();
   const command& resolve(arguments& args) const;
+  void with_budget_of(const command& found, auto perform) const;
   void perform_whole(const command& found, arguments args, reply result);
   void perform(const command& found, arguments args, reply result);
   void read(const command& found, arguments args, reply result) const;
@@ -181,6 +193,7 @@ private:
   mutable uint64_t random_;
 
   mutable store::lookup_counts read_lookups_; // of the reads that this replica has answered
+  mutable limit_warning limit_warning_;
   std::shared_ptr<scripts::interpreter> interpreter_;
 };
 

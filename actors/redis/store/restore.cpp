@@ -74,7 +74,7 @@ private:
 
   [[gnu::flatten]] void read_entry() {
     constexpr const char* unknown = "an entry of the snapshot has an unknown space or type";
-    auto space = number_below(snapshot_format::penalties_space + 1, unknown);
+    auto space = number_below(snapshot_format::bulk_limit_space + 1, unknown);
     auto type = static_cast<value_type>(number_below(static_cast<uint64_t>(value_type::stream) + 1, unknown));
     auto key = text();
     auto expires = static_cast<int64_t>(number());
@@ -90,6 +90,8 @@ private:
       into_.receipts().restore(read_tree(size));
     else if (space == snapshot_format::penalties_space)
       into_.penalties().restore(read_tree(size));
+    else if (space == snapshot_format::bulk_limit_space)
+      into_.bounds().bulk_bytes = std::min<size_t>(version, store_limits::max_bulk_bytes);
     else
       load(space, version,
            type == value_type::string ? read_string(key, expires, size) : read_collection(key, expires, type, size));

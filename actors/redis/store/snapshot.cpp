@@ -169,7 +169,8 @@ private:
 /// snapshot owns all unwritten shards.
 class copy_on_write_snapshot final : public snapshot_source {
 public:
-  copy_on_write_snapshot(const machine& of, bool may_change) : chunk_{head_of(of)}, digest_{hash_for_digest(chunk_.bytes)} {
+  copy_on_write_snapshot(const machine& of, bool may_change)
+    : budget_{of.budget()}, chunk_{head_of(of)}, digest_{hash_for_digest(chunk_.bytes)} {
     for (auto index : of.used_databases())
       databases_.emplace_back(index, of.database(index), may_change ? &of.budget() : nullptr);
     add_tree(snapshot_format::change_feed_space, 0, of.changes().feed.items());
@@ -178,9 +179,12 @@ public:
     add_tree(snapshot_format::penalties_space, 0, of.penalties().items());
     for (auto& [node, gateway] : of.subscribers().all())
       add_tree(snapshot_format::subscribers_space, node, gateway.counts);
+    if (auto bytes = of.bounds().bulk_bytes)
+      add_entry(snapshot_format::bulk_limit_space, *bytes, entry::make("", size_t{0}, 0));
   }
 
   output next() override {
+    mark_rare<"store: a snapshot continues within a long command">(budget_.is_long_command());
     if (std::exchange(has_started_, true))
       chunk_.bytes.clear();
     while (chunk_.bytes.size() < full_chunk_bytes && write_more()) {
@@ -197,19 +201,20 @@ public:
   uint64_t digest() const override { return digest_; }
 
 private:
-  void add_tree(uint64_t space, uint64_t version, const tree& items) {
-    if (items.empty())
-      return;
-    auto& added = trees_.emplace_back(space, entry::make("", value_type::hash, 0)).second;
-    added->items() = items;
+  entry& add_entry(uint64_t space, uint64_t version, entry_ptr added) {
     added->version(version);
+    return *others_.emplace_back(space, std::move(added)).second;
+  }
+  void add_tree(uint64_t space, uint64_t version, const tree& items) {
+    if (!items.empty())
+      add_entry(space, version, entry::make("", value_type::hash, 0)).items() = items;
   }
 
   /// Returns false at the end. Saved entries come first, because they hold memory.
   bool write_more() {
-    if (!trees_.empty()) {
-      if (write_part(*trees_.back().second, trees_.back().first))
-        trees_.pop_back();
+    if (!others_.empty()) {
+      if (write_part(*others_.back().second, others_.back().first))
+        others_.pop_back();
       return true;
     }
     if (!writer_)
@@ -248,12 +253,13 @@ private:
     return true;
   }
 
+  const work_budget& budget_;
   bool has_started_ = false;
   packer chunk_;
   uint64_t digest_;
   std::list<unwritten_entries> databases_;
-  std::list<unwritten_entries>::iterator current_;    // has the saved entry that `writer_` writes
-  std::vector<std::pair<uint64_t, entry_ptr>> trees_; // what belongs to no database, with its space
+  std::list<unwritten_entries>::iterator current_;     // has the saved entry that `writer_` writes
+  std::vector<std::pair<uint64_t, entry_ptr>> others_; // what belongs to no database, with its space
   std::optional<entry_writer> writer_;
 };
 

@@ -26,8 +26,13 @@ void store_transaction::check_memory(const machine& target) {
   added_bytes_ += store_bytes_ - std::min(store_bytes_, before);
   auto bytes = added_bytes_ + target.changes().held_bytes();
   target.for_each_database([&](const store& data) { bytes += data.undo_bytes(); });
+  note_memory(bytes);
   if (bytes > limits_.script_bytes)
     abort(memory_error);
+}
+
+limit_use store_transaction::use_of_limits(const machine& target) const {
+  return {limits_.script_work - target.budget().left(), limits_.script_work, peak_bytes_, limits_.script_bytes};
 }
 
 std::optional<std::string> store_transaction::end(machine& target) {
@@ -51,14 +56,8 @@ std::optional<std::string> store_transaction::end(machine& target) {
     });
   }
   // Even a cheap command has copied a path of a tree, so `background_step` alone could not keep up.
-  constexpr uint64_t work_per_allocation = 4, max_allocations = 4096;
-  for (auto left = (budget.total() - work_before_) / work_per_allocation; left > 0; budget.pause_if_due()) {
-    auto allocations = std::min(left, max_allocations);
-    if (!target.free_garbage(allocations))
-      break;
-    budget.count(allocations * 4 * cost::step);
-    left -= allocations;
-  }
+  constexpr uint64_t work_per_allocation = 4;
+  target.free_garbage_in_steps((budget.total() - work_before_) / work_per_allocation);
   budget.end_transaction();
   return std::move(error_);
 }

@@ -30,6 +30,9 @@ public:
   void count_bytes(size_t bytes) { added_bytes_ += bytes; }
   /// Aborts the transaction if it needs too much memory. Call after each write.
   void check_memory(const machine& target);
+  /// Notes a size that `store_limits::script_bytes` limits, for `use_of_limits`.
+  void note_memory(size_t bytes) { peak_bytes_ = std::max(peak_bytes_, bytes); }
+  limit_use use_of_limits(const machine& target) const;
 
   /// Keeps a log line for the commit. Lines after the first `max_warnings` are dropped.
   void add_warning(std::string text) {
@@ -54,6 +57,7 @@ private:
   size_t data_bytes_;   // at the start, without scripts
   size_t excess_bytes_;
   size_t added_bytes_ = 0;
+  size_t peak_bytes_ = 0;
   uint64_t work_before_;
   reply_budget reply_bytes_{reply_limit_bytes};
   std::optional<std::string> error_;

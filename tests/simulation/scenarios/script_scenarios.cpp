@@ -144,6 +144,8 @@ void slow_scripts_queue_up(scripted_cluster& cluster) {
   cluster.check(cluster.reply_to(waiting, 12s).starts_with("UNKNOWN"), "other clients do not wait for the whole queue");
   cluster.wait(8s);
   cluster.expect(leader, "GET n", "16");
+  expect_problem(cluster, other, "script-near-limit", near_limit);
+  cluster.expect(leader, "CONFIG SET synod-script-limit 8000000000", "OK");
   cluster.wait(2s);
   cluster.check(cluster.elections() == 0 && cluster.problems(other).empty(), "the cluster is calm");
 }
@@ -200,6 +202,27 @@ void client_switches_during_script(scripted_cluster& cluster) {
   subject.stop();
 }
 
+void long_commands_during_snapshots(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.expect(leader, "EVAL \"for i = 1, 40000 do redis.call('zadd', 'z', i, ('x'):rep(30) .. i) end return 1\" 0", "1");
+  with_speeds(cluster, 20ns, 20ns, 20ns); // Without pauses, each command would outlast the timeouts of elections.
+  for (auto at : {leader, passive, other})
+    cluster.host(at).slow_down_disk(20ms);
+  cluster.request_comparison(leader);
+  cluster.expect(passive, "ZUNIONSTORE z 2 z z", "40000");
+  cluster.expect(leader, "ZINTERCARD 3 z z z", "40000");
+  cluster.request_comparison(leader);
+  cluster.expect(passive, "ZREMRANGEBYRANK z 100 25099", "25000");
+  cluster.wait(2s);
+  cluster.check(cluster.elections() == 0, "there is no election");
+  auto trim = cluster.send(passive, "ZREMRANGEBYRANK z 0 9998");
+  wait_for_pause(cluster, other);
+  cluster.kill(other);
+  cluster.check(cluster.reply_to(trim) == "9999", "the client gets the result");
+  cluster.start(other);
+  cluster.expect(other, "ZCARD z", "5001");
+}
+
 constexpr scenario_cluster with_snapshots{.options = "[replica]\nsnapshot-after = \"4KiB\"", .needs_scripts = true};
 constexpr scenario_cluster with_scripts{.needs_scripts = true};
 constexpr scenario_cluster with_small_window{.options = "[replica]\nwindow = 4", .gateways = 1, .needs_scripts = true};
@@ -221,6 +244,8 @@ constexpr scenario all_script_scenarios[] = {
    with_snapshots},
   {"truncation-during-script", "a slow replica finishes a script whose slot the others have truncated", truncation_during_script,
    with_snapshots},
+  {"long-commands-during-snapshots", "commands that combine or trim a large sorted set stay whole, and cause no election",
+   long_commands_during_snapshots, with_scripts},
   {"client-switches-during-script", "a library client that switches to a replica within its script gets one result",
    client_switches_during_script, with_scripts},
 };

@@ -46,4 +46,22 @@ TEST_CASE_FIXTURE(fixture, "snapshots have the limit") {
   CHECK(other.subject.bounds().store_bytes == 77);
 }
 
+TEST_CASE_FIXTURE(fixture, "proto-max-bulk-len replaces value-limit from version 2 on, and snapshots have it") {
+  const std::vector<std::string> large{"set", "key", std::string(2000, 'x')};
+  CHECK(run({"config|set", "proto-max-bulk-len", "1mb"}).ends_with("raise-version"));
+  CHECK(run({"config|get", "proto*"}) == "*");
+  context.version = 2;
+  at(1);
+  auto before = snapshot_of(subject);
+  CHECK(run(large).ends_with("(proto-max-bulk-len)"));
+  CHECK(run({"config|set", "proto-max-bulk-len", "33mb"}).ends_with("between 1048576 and 33554432 inclusive"));
+  CHECK(run({"config|set", "proto-max-bulk-len", "1mb"}) == "+OK");
+  CHECK(run(large) == "+OK");
+  auto after = snapshot_of(subject);
+  subject.restore([&] { return std::exchange(before, {}); }, 2);
+  CHECK(run({"config|get", "proto*"}) == "*$proto-max-bulk-len $1000 ");
+  subject.restore([&] { return std::exchange(after, {}); }, 2);
+  CHECK(run({"config|get", "proto*"}) == "*$proto-max-bulk-len $1048576 ");
+}
+
 } // namespace synod::config_test

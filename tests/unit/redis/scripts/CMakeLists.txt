@@ -1,4 +1,5 @@
 synod_sources(unit-tests
+  long_commands_test.cpp
   lua_constants_test.cpp
   lua_heap_test.cpp
   script_limits_test.cpp
