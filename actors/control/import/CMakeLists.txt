@@ -5,4 +5,5 @@ synod_sources(synod_control
   key_reader.cpp
   redis_client.cpp
   redis_url.cpp
+  server_info.cpp
 )

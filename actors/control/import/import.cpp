@@ -1,20 +1,15 @@
 #include "synod/actors/control/import/import.hpp"
 
 #include "synod/actors/control/import/key_copier.hpp"
+#include "synod/actors/control/import/server_info.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/certificates.hpp"
 
-#include <cstdio>
-#include <map>
-#include <sstream>
-
 namespace synod::ctl {
 
 namespace {
-
-constexpr uint32_t synod_databases = 16;
 
 /// Everything that is needed to connect to a server.
 struct server_access {
@@ -82,24 +77,6 @@ std::unique_ptr<redis_client> first_serving(const std::vector<server_access>& ga
     }
   }
   throw import_failure{failures};
-}
-
-struct database_summary {
-  unsigned long long keys = 0;
-  bool has_field_expiry = false; ///< since Redis 7.4
-};
-
-/// Returns the databases that a reply to INFO lists.
-std::map<uint32_t, database_summary> databases_in(const std::string& info) {
-  std::map<uint32_t, database_summary> all;
-  std::istringstream lines{info};
-  for (std::string line; std::getline(lines, line);) {
-    uint32_t number = 0;
-    unsigned long long keys = 0;
-    if (std::sscanf(line.c_str(), "db%u:keys=%llu", &number, &keys) == 2)
-      all[number] = {keys, line.find("subexpiry=") != line.npos && line.find("subexpiry=0") == line.npos};
-  }
-  return all;
 }
 
 void require_current_data(redis_client& source) {
