@@ -87,7 +87,7 @@ redis_client::redis_client(std::string name, const redis_url& url, const tls_con
   : name_{std::move(name) + " at " + to_string(url.address)},
     timeout_{timeout},
     socket_{-1},
-    parser_{make_bounded_parser(reply_bytes_), redisReaderFree} {
+    parser_{make_bounded_parser(parsed_bytes_), redisReaderFree} {
   if (auto connected = connect_to(url.address, timeout))
     socket_.descriptor = *connected;
   else
@@ -110,15 +110,33 @@ void redis_client::send(const redis_command& command, handler on_reply) {
 }
 
 void redis_client::wait() {
-  while (!handlers_.empty()) {
-    auto reply = next_reply();
-    auto on_reply = std::move(handlers_.front());
-    handlers_.pop_front();
-    if (reply.is_error && !concerns_one_command(reply.text))
-      throw import_failure{name_ + ": " + reply.text + advice_for(reply.text)};
-    if (on_reply)
-      on_reply(reply);
-  }
+  while (!handlers_.empty())
+    dispatch(next_reply());
+}
+
+void redis_client::subscribe(std::string_view channel, handler on_message) {
+  require({"SUBSCRIBE", channel});
+  on_message_ = std::move(on_message);
+}
+
+void redis_client::poll() {
+  constexpr int max_transfers = 256; // A server that never stops sending must not hold up the caller.
+  for (int i = 0; i < max_transfers && transfer({}); ++i)
+    while (auto reply = parse_reply())
+      dispatch(*reply);
+}
+
+void redis_client::dispatch(const redis_reply& reply) {
+  if (on_message_ && reply.elements.size() == 3 && reply[0].text == "message")
+    return on_message_(reply[2]);
+  if (handlers_.empty())
+    disconnect("found a reply without a command: " + reply.text);
+  auto on_reply = std::move(handlers_.front());
+  handlers_.pop_front();
+  if (reply.is_error && !concerns_one_command(reply.text))
+    throw import_failure{name_ + ": " + reply.text + advice_for(reply.text)};
+  if (on_reply)
+    on_reply(reply);
 }
 
 redis_reply redis_client::call(const redis_command& command) {
@@ -144,21 +162,42 @@ void redis_client::discard_replies() {
 redis_reply redis_client::next_reply() {
   if (!is_connected_)
     disconnect("the connection is lost");
-  reply_bytes_ = 0;
+  for (;; wait_for_transfer())
+    if (auto reply = parse_reply())
+      return std::move(*reply);
+}
+
+/// Returns the next reply, or `nullopt` if it has not arrived completely.
+std::optional<redis_reply> redis_client::parse_reply() {
   void* parsed = nullptr;
-  while (redisReaderGetReply(parser_.get(), &parsed) == REDIS_OK && !parsed)
-    transfer();
-  if (!parsed)
+  if (redisReaderGetReply(parser_.get(), &parsed) != REDIS_OK)
     disconnect(std::string{"expected the Redis protocol: "} + parser_->errstr);
+  if (!parsed)
+    return std::nullopt;
+  reply_bytes_ = std::exchange(parsed_bytes_, 0);
   has_replied_ = true;
   std::unique_ptr<void, void (*)(void*)> owner{parsed, freeReplyObject};
   if (reply_bytes_ > max_reply_bytes)
-    return {.text = "ERR its elements are larger than any value-limit", .is_error = true};
+    return redis_reply{.text = "ERR its elements are larger than any value-limit", .is_error = true};
   return converted(*static_cast<redisReply*>(parsed));
 }
 
+void redis_client::wait_for_transfer() {
+  auto deadline = std::chrono::steady_clock::now() + timeout_;
+  do {
+    auto now = std::chrono::steady_clock::now();
+    if (now >= deadline)
+      disconnect("no reply within " + std::to_string(timeout_.count()) + " s");
+    if (background_work_ && now >= next_background_work_) {
+      background_work_();
+      next_background_work_ = std::chrono::steady_clock::now() + background_interval;
+    }
+  } while (!transfer(background_interval));
+}
+
 /// Sends and receives at the same time, because a server may stop reading while its replies are unread.
-void redis_client::transfer() {
+/// Returns false if the socket was not ready within `max_wait`.
+bool redis_client::transfer(std::chrono::milliseconds max_wait) {
   if (!tls_) {
     output_ += std::exchange(commands_, {});
   } else {
@@ -167,14 +206,17 @@ void redis_client::transfer() {
     output_ += tls_->take_output();
   }
   pollfd events{socket_.descriptor, static_cast<short>(output_.empty() ? POLLIN : POLLIN | POLLOUT), 0};
-  if (::poll(&events, 1, static_cast<int>(timeout_.count() * 1000)) == 0)
-    disconnect("no reply within " + std::to_string(timeout_.count()) + " s");
-  if (events.revents & ~POLLOUT) // An error is found by reading, after the last replies of the server.
-    return receive();
+  if (::poll(&events, 1, static_cast<int>(max_wait.count())) <= 0)
+    return false;
+  if (events.revents & ~POLLOUT) { // An error is found by reading, after the last replies of the server.
+    receive();
+    return true;
+  }
   auto sent = ::send(socket_.descriptor, output_.data() + output_sent_, output_.size() - output_sent_, MSG_NOSIGNAL);
   output_sent_ += static_cast<size_t>(std::max<ssize_t>(sent, 0));
   if (output_sent_ == output_.size())
     output_.erase(0, std::exchange(output_sent_, 0));
+  return true;
 }
 
 void redis_client::receive() {

@@ -52,6 +52,7 @@ public:
   static constexpr size_t max_commands = 4096;
   static constexpr size_t max_command_bytes = 4u << 20;
   static constexpr size_t max_reply_bytes = 80u << 20;
+  static constexpr std::chrono::milliseconds background_interval{10};
 
   /// A handler must not use the same client.
   using handler = std::function<void(const redis_reply&)>;
@@ -69,6 +70,12 @@ public:
   redis_reply require(const redis_command& command);
   /// Waits for the commands in flight and ignores their replies, so that the client is usable after an exception.
   void discard_replies();
+  /// Subscribes to a channel. Later calls pass the content of each message to `on_message`.
+  void subscribe(std::string_view channel, handler on_message);
+  /// Sends the queued commands, and handles the replies and messages that have arrived. Never waits for the server.
+  void poll();
+  /// Makes the client call `work` every `background_interval` while it waits. `work` may throw, and must not use this client.
+  void set_background_work(std::function<void()> work) { background_work_ = std::move(work); }
   /// Returns the size of the strings in the latest reply.
   size_t reply_bytes() const { return reply_bytes_; }
 
@@ -79,7 +86,10 @@ private:
   };
 
   redis_reply next_reply();
-  void transfer();
+  std::optional<redis_reply> parse_reply();
+  void dispatch(const redis_reply& reply);
+  void wait_for_transfer();
+  bool transfer(std::chrono::milliseconds max_wait);
   void receive();
   [[noreturn]] void disconnect(const std::string& why);
 
@@ -92,7 +102,11 @@ private:
   std::string commands_;         // not encrypted and not sent
   std::string output_;           // for the socket
   size_t output_sent_ = 0;
+  size_t parsed_bytes_ = 0; // of the incomplete reply
   size_t reply_bytes_ = 0;
+  handler on_message_;
+  std::function<void()> background_work_;
+  std::chrono::steady_clock::time_point next_background_work_;
   bool is_connected_ = true;
   bool has_replied_ = false;
 };
