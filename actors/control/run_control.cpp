@@ -128,12 +128,17 @@ CLI::App* add_import_command(CLI::App& app, synod::ctl::import_options& into) {
     ->add_option("URL", into.source_url,
                  "The source: redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE], or rediss:// for TLS (default: all databases)")
     ->required();
+  command->add_flag("--follow", into.follows,
+                    "Keeps copying while applications write; after the line \"pause\" on standard input, pauses the source's "
+                    "writes and copies the rest");
   command->add_flag("--replace", into.replaces, "Overwrites keys that exist in Synod");
   command->add_option("--extra-keys", into.extra_keys, "What to do with keys in Synod that the source does not have")
     ->check(CLI::IsMember({"fail", "delete", "keep"}))
     ->capture_default_str();
   command->add_option("--target", into.target_url, "HOST:PORT or URL of a gateway, instead of those in the cluster file");
-  command->add_option("--timeout", into.timeout_seconds, "Stops if a server is silent for this many seconds")
+  command
+    ->add_option("--timeout", into.timeout_seconds,
+                 "Stops if a server is silent, or the last round of --follow lasts, for this many seconds")
     ->check(CLI::Range(1, 86'400))
     ->capture_default_str();
   add_login_options(*command, "--source-", "the source", "SYNOD_SOURCE_PASSWORD", into.source);

@@ -42,6 +42,9 @@ covered = {
     ("config/operations/import.md", "Importing from Redis"),  # tests/end_to_end/import_redis_test.py
     ("config/operations/import.md", "Passwords and TLS"),  # tests/end_to_end/import_redis_test.py
     ("config/operations/import.md", "Leaving Synod"),  # tests/end_to_end/import_redis_test.py
+    ("config/operations/import.md", "Moving while applications write"),  # tests/end_to_end/import_follow_test.py
+    ("config/operations/import.md", "Sentinels"),  # tests/end_to_end/import_follow_test.py
+    ("config/operations/import.md", "From a dump.rdb"),  # tests/end_to_end/import_follow_test.py
     (OPERATIONS, "Installing"),  # the stage `package` of tests/run
     (EXAMPLE, "The counter"),  # tests/end_to_end/installed
     (EXAMPLE, "Redis clients for the counter"),

@@ -1,9 +1,16 @@
 synod_sources(synod_control
+  change_tracker.cpp
   import.cpp
   import_report.cpp
   key_copier.cpp
+  key_names.cpp
   key_reader.cpp
+  live_copy.cpp
+  operator_input.cpp
   redis_client.cpp
   redis_url.cpp
   server_info.cpp
+  source_follower.cpp
+  source_monitor.cpp
+  write_pause.cpp
 )

@@ -2,6 +2,7 @@
 
 #include "synod/actors/control/import/key_copier.hpp"
 #include "synod/actors/control/import/server_info.hpp"
+#include "synod/actors/control/import/source_follower.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/config_files.hpp"
 #include "synod/actors/role/error_text.hpp"
@@ -127,6 +128,8 @@ int import_redis(const import_options& options, const cluster* config, const std
   auto url = parse_redis_url(options.source_url);
   if (!url) // The error omits the URL, which may contain a password.
     return bad_arguments(std::string{"import: expected a URL of the form "} + redis_url_form);
+  if (options.follows && options.extra_keys == "keep")
+    return bad_arguments("import: --follow makes an exact copy, so it excludes --extra-keys=keep");
   auto origin = access_to(*url, options.source, "SYNOD_SOURCE_PASSWORD");
   if (!origin)
     return report_error(origin.error());
@@ -141,7 +144,16 @@ int import_redis(const import_options& options, const cluster* config, const std
     if (options.extra_keys == "delete")
       require_authority_to_delete(source);
     auto target = first_serving(*gateways, timeout);
-    key_copier copier{source, *target, report, options.replaces};
+    if (options.follows) {
+      auto connect = [&](const std::string& name) {
+        return std::make_unique<redis_client>(name, origin->url, origin->tls, timeout);
+      };
+      auto may_overwrite = options.replaces && options.extra_keys == "delete";
+      source_follower follower{source, *target, report, {connect, url->database, may_overwrite, timeout}};
+      follower.run();
+      return report.finish("");
+    }
+    key_copier copier{source, *target, report, options.replaces ? key_copier::mode::replace : key_copier::mode::keep};
     for (auto& entry : databases_in(target->require({"INFO", "keyspace"}).text))
       copier.delete_leftovers(entry.first);
     for (auto database : databases)

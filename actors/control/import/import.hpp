@@ -18,6 +18,7 @@ struct import_options {
   std::string target_url;
   login source, target;
   bool replaces = false;
+  bool follows = false;
   std::string extra_keys = "fail"; ///< or "delete" or "keep"
   int timeout_seconds = 60;
 };

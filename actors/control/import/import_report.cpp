@@ -72,10 +72,21 @@ void import_report::print(const char* label, std::optional<uint32_t> database, s
   has_skipped_ = true;
 }
 
+void import_report::announce(const std::string& text) {
+  terminal_.clear();
+  std::cerr << "import: " + text + "\n";
+}
+
+void import_report::start_phase(std::string label) {
+  phase_ = std::move(label);
+  keys_before_phase_ = handled_keys();
+  next_progress_ = clock::now();
+}
+
 void import_report::show_progress() {
-  if (clock::now() < next_progress_)
+  if (phase_.empty() || clock::now() < next_progress_)
     return;
-  auto text = fmt::format("import: {} of about {} keys done", copied + equal + gone + not_copied, expected);
+  auto text = fmt::format("import: {} of about {} keys {}", handled_keys() - keys_before_phase_, expected, phase_);
   auto is_terminal = ::isatty(STDERR_FILENO) == 1;
   if (is_terminal)
     terminal_.show(text);

@@ -32,6 +32,12 @@ public:
   void extra_key(uint32_t database, std::string_view key, const std::string& reason);
   /// Prints such a key that was deleted, to standard error, and counts it.
   void deleted_key(uint32_t database, std::string_view key);
+  /// Returns whether something was listed as not copied or extra.
+  bool has_problems() const { return has_skipped_; }
+  /// Prints a step of the import to standard error.
+  void announce(const std::string& text);
+  /// Restarts the progress at 0 keys, which are now called `label`. An empty label hides the progress.
+  void start_phase(std::string label);
   /// Updates a terminal every 100 ms. Otherwise prints a line every 5 s.
   void show_progress();
   /// Prints the totals, and the `failure` that has stopped the import unless it is empty. Returns the exit status.
@@ -42,7 +48,11 @@ private:
 
   void print(const char* label, std::optional<uint32_t> database, std::optional<std::string> key, const std::string& reason);
 
+  uint64_t handled_keys() const { return copied + equal + gone + not_copied; }
+
   bool json_;
+  std::string phase_ = "done";
+  uint64_t keys_before_phase_ = 0;
   bool has_skipped_ = false;
   terminal_progress terminal_;
   clock::time_point start_ = clock::now();

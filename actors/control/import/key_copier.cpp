@@ -36,6 +36,11 @@ bool have_similar_expiry(const scanned_key& one, const scanned_key& other) {
   return std::chrono::abs(*one.deadline - *other.deadline) < expiry_tolerance;
 }
 
+bool expires_soon(const scanned_key& key) {
+  auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+  return key.deadline && *key.deadline - now < expiry_tolerance;
+}
+
 void read_all(key_reader& reader, std::span<scanned_key> keys) {
   for (auto* key : reader.read_small(keys))
     reader.read_large(*key);
@@ -43,11 +48,11 @@ void read_all(key_reader& reader, std::span<scanned_key> keys) {
 
 } // namespace
 
-key_copier::key_copier(redis_client& source, redis_client& target, import_report& report, bool replaces)
+key_copier::key_copier(redis_client& source, redis_client& target, import_report& report, mode how)
   : source_{source},
     target_{target},
     report_{report},
-    replaces_{replaces},
+    mode_{how},
     is_source_synod_{source.require({"INFO", "replication"}).text.find("synod_ready:") != std::string::npos},
     marker_{unique_marker()},
     copying_reader_{source, [this](auto& key, auto& command) { write(key, command); }},
@@ -73,10 +78,7 @@ void key_copier::delete_temporary_keys(const std::string& prefix) {
 }
 
 void key_copier::copy_database(uint32_t database) {
-  database_ = database;
-  if (database != 0) // Some proxies have no SELECT. The databases are copied in ascending order.
-    source_.require({"SELECT", std::to_string(database)});
-  target_.require({"SELECT", std::to_string(database)});
+  select(database);
   try {
     std::string cursor = "0";
     do {
@@ -86,14 +88,66 @@ void key_copier::copy_database(uint32_t database) {
       cursor = page[0].text;
     } while (cursor != "0");
   } catch (const import_failure&) {
-    try {
-      target_.discard_replies();
-      delete_temporary_keys(marker_);
-    } catch (const import_failure&) {
-      print_warning(fmt::format("keys named {}* may remain in Synod; the next import deletes them", temporary_prefix));
-    }
+    clean_up();
     throw;
   }
+}
+
+void key_copier::clean_up() {
+  try {
+    target_.discard_replies();
+    delete_temporary_keys(marker_);
+  } catch (const import_failure&) {
+    print_warning(fmt::format("keys named {}* may remain in Synod; the next import deletes them", temporary_prefix));
+  }
+}
+
+void key_copier::select(uint32_t database) {
+  if (database != database_) // Some proxies have no SELECT.
+    source_.require({"SELECT", std::to_string(database)});
+  database_ = database;
+  target_.require({"SELECT", std::to_string(database)});
+}
+
+std::vector<scanned_key> key_copier::mirror(std::span<const std::string_view> names) {
+  std::vector<scanned_key> keys;
+  for (auto name : names) {
+    if (is_reserved(name))
+      report_.skip_key(database_, name, "Synod reserves this name");
+    else
+      keys.push_back({std::string{name}});
+  }
+  create(keys);
+  for (auto& key : keys)
+    if (key.is_gone())
+      target_.send({"DEL", key.name}, [&](const redis_reply& reply) {
+        if (reply.is_error)
+          report_.extra_key(database_, key.name, reply.text);
+      });
+  target_.wait();
+  return keys;
+}
+
+std::vector<scanned_key> key_copier::find_differences(std::span<const std::string_view> names) {
+  std::vector<scanned_key> keys;
+  for (auto name : names)
+    keys.push_back({std::string{name}});
+  auto copies = keys;
+  read_all(source_reader_, keys);
+  read_all(target_reader_, copies);
+  for (size_t i = 0; i < keys.size(); ++i) {
+    auto &key = keys[i], &copy = copies[i];
+    if (!key.problem.empty() || key.is_gone() || (copy.is_gone() && expires_soon(key)))
+      continue;
+    if (!copy.problem.empty())
+      key.problem = "its copy cannot be compared: " + copy.problem;
+    else if (key.type != copy.type || key.digest != copy.digest || !have_similar_expiry(key, copy))
+      key.problem = "its copy differs; check that no other client writes to Synod";
+    else
+      ++report_.equal;
+  }
+  std::erase_if(keys, [](auto& key) { return key.problem.empty(); });
+  return keys;
 }
 
 void key_copier::check_extra_keys(uint32_t database, bool deletes) {
@@ -155,7 +209,7 @@ void key_copier::copy_keys(const redis_reply& names) {
       target_.send({"EXISTS", name}, [&, name](const redis_reply& count) {
         if (count.is_error)
           return report_.skip_key(database_, name, count.text);
-        (count.number() > 0 && !replaces_ ? existing : missing).push_back({std::string{name}});
+        (count.number() > 0 && mode_ == mode::keep ? existing : missing).push_back({std::string{name}});
       });
   }
   target_.wait();
@@ -228,12 +282,14 @@ void key_copier::publish(std::span<scanned_key> keys) {
   if (target_.require({"EXISTS", marker_}).number() == 0) // This also waits for the replies to all writes.
     throw import_failure{marker_is_lost};
   for (auto& key : keys) {
+    if (key.is_busy && mode_ == mode::mirror)
+      continue;
     if (!key.problem.empty())
       report_.skip_key(database_, key.name, key.problem);
     else if (key.is_gone())
       ++report_.gone;
     else
-      target_.send({replaces_ ? "RENAME" : "RENAMENX", key.temporary_name, key.name},
+      target_.send({mode_ == mode::keep ? "RENAMENX" : "RENAME", key.temporary_name, key.name},
                    [this, &key](const redis_reply& reply) { count_renamed(key, reply); });
   }
   redis_command command{"DEL"}; // for the keys that were not renamed
@@ -244,8 +300,10 @@ void key_copier::publish(std::span<scanned_key> keys) {
   unpublished_bytes_ = 0;
 }
 
-void key_copier::count_renamed(const scanned_key& key, const redis_reply& reply) {
+void key_copier::count_renamed(scanned_key& key, const redis_reply& reply) {
   if (reply.text == "ERR no such key" && key.deadline)
+    key.type = "none"; // `mirror` must delete an older copy.
+  if (key.is_gone())
     ++report_.gone;
   else if (reply.is_error)
     report_.skip_key(database_, key.name, reply.text);

@@ -19,7 +19,13 @@ public:
   static constexpr size_t max_unpublished_bytes = 16u << 20;
   static constexpr std::chrono::seconds max_unpublished_time{1}; ///< A queued PEXPIRE would make its key expire late.
 
-  key_copier(redis_client& source, redis_client& target, import_report& report, bool replaces);
+  enum class mode {
+    keep,    ///< compares existing keys
+    replace, ///< overwrites existing keys
+    mirror,  ///< also leaves busy keys to the caller, instead of reporting them
+  };
+
+  key_copier(redis_client& source, redis_client& target, import_report& report, mode how);
 
   /// Deletes the temporary keys of all other imports in a database.
   void delete_leftovers(uint32_t database);
@@ -27,6 +33,16 @@ public:
   void copy_database(uint32_t database);
   /// Reports or deletes the keys of a database that only Synod has.
   void check_extra_keys(uint32_t database, bool deletes);
+  /// Deletes its own temporary keys after a failure, or warns if Synod is unreachable.
+  void clean_up();
+
+  /// Selects the database on both sides, for the functions below.
+  void select(uint32_t database);
+  uint32_t database() const { return database_; }
+  /// Copies these keys, and deletes those that the source does not have. Returns the keys as they were read.
+  std::vector<scanned_key> mirror(std::span<const std::string_view> names);
+  /// Returns the keys of the source whose copies differ, each with its `problem`. Counts the equal keys.
+  std::vector<scanned_key> find_differences(std::span<const std::string_view> names);
 
 private:
   std::vector<std::string_view> missing_in_source(const redis_reply& names, uint32_t database);
@@ -36,12 +52,12 @@ private:
   void create(std::vector<scanned_key>& keys);
   void write(scanned_key& key, const redis_command& command);
   void publish(std::span<scanned_key> keys);
-  void count_renamed(const scanned_key& key, const redis_reply& reply);
+  void count_renamed(scanned_key& key, const redis_reply& reply);
 
   redis_client& source_;
   redis_client& target_;
   import_report& report_;
-  bool replaces_;
+  mode mode_;
   bool is_source_synod_;
   std::string marker_;
   key_reader copying_reader_;

@@ -118,7 +118,9 @@ void key_reader::read_large(scanned_key& key) {
       failure = error.why;
     }
     server_.send({"MULTI"});
-    if (server_.require({"EXEC"}).is_nil && key.type != "string" && !key.is_gone()) // One GET is consistent anyway.
+    auto is_consistent_anyway = failure.empty() && (key.type == "string" || key.is_gone());
+    key.is_busy = server_.require({"EXEC"}).is_nil && !is_consistent_anyway;
+    if (key.is_busy)
       failure = "it has changed during each attempt to read it; stop its writers";
     if (failure.empty())
       return write_expiry(key, remaining_ms);

@@ -15,6 +15,7 @@ struct scanned_key {
   std::string problem{};        ///< why the key cannot be copied; empty if it can
   uint64_t digest = 0;          ///< equal for equal contents, regardless of the server and of the order of a scan
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> deadline{}; ///< by this host's clock
+  bool is_busy = false; ///< The key has changed during the last attempt to read it, which may have caused the problem.
 
   bool is_gone() const { return type == "none"; }
 };
