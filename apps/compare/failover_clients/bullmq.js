@@ -25,7 +25,7 @@ async function produce() {
 
 async function work(job) {
   record('ran', job.id);
-  await sleep(200);
+  await sleep(Number(process.env.JOB_MS ?? 200));
 }
 
 new Worker('jobs', work, { connection, concurrency: 5 }).on('error', report);

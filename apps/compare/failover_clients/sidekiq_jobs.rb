@@ -14,7 +14,7 @@ class Job
 
   def perform(id)
     record("ran", id)
-    sleep 0.1
+    sleep ENV.fetch("JOB_MS", 100).to_i / 1000.0
   end
 end
 
