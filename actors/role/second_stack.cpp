@@ -100,7 +100,7 @@ void second_stack::resume() {
 
 void second_stack::run_task() {
   try {
-    task_();
+    std::exchange(task_, nullptr)(); // A finished task must not keep an actor alive, which may refer to the owner.
   } catch (...) {
     if (!is_abandoned_)
       failure_ = std::current_exception();
