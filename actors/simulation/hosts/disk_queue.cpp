@@ -12,6 +12,8 @@ void disk_queue::submit(disk::lane where, job added) {
   to.jobs.push_back(std::move(added));
   auto begins = std::max(to.free_at, time_.now());
   to.free_at = begins + delay + random_.around(stalls ? stall : usual);
+  if (stalls)
+    stalled_until_ = std::max(stalled_until_, to.free_at);
   if (where == disk::lane::bulk)
     to.free_at += std::exchange(next_bulk_delay, {});
   if (on_next_write && where == disk::lane::durable)

@@ -30,6 +30,8 @@ public:
   void interrupt();
   /// Runs all jobs of a process that has stopped cleanly, and unplugs the disk.
   void complete();
+  /// Returns when the last stalled job ends, which can be long after the end of `stall`.
+  duration stalled_until() const { return stalled_until_; }
 
   duration stall{0};                   ///< the approximate duration of a stalled job; 0: no stalls
   duration delay{0};                   ///< is added to each job
@@ -52,6 +54,7 @@ private:
   simulated_disk& disk_;
   random_stream random_;
   duration bulk_job_time_;
+  duration stalled_until_{0};
   strand* owner_ = nullptr;
   std::array<lane, disk::lane_count> lanes_;
 };

@@ -236,9 +236,10 @@ void make_limits_small(random_stream random, plan& plan, std::map<std::string, o
   };
   auto max_request = 1024 + int64_t{9} * plan.large_value_bytes; // three operations with three values each, or a user's request
   if (plan.has(fault::members))
-    max_request = std::max<int64_t>(max_request, 4096); // a configuration
+    max_request = std::max<int64_t>(max_request, 4096);          // a configuration
+  int64_t healing_bytes = plan.has(fault::lost_disk) ? 2048 : 0; // the configuration that replaces a node
   if (random.below(3) == 0)
-    set("replica", "waiting-limit", random.between(max_request, 4 * max_request));
+    set("replica", "waiting-limit", std::max(healing_bytes, random.between(max_request, 4 * max_request)));
   if (random.below(3) == 0) {
     set("gateway", "command-limit", 16384);
     set("gateway", "outstanding-limit", random.between(1024, 16384));

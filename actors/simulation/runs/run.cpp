@@ -143,7 +143,10 @@ private:
 
   /// The clients continue meanwhile, and the limit is the same after faults of any length.
   void check_recovery() {
-    if (!is_served_within(recovery_limit))
+    auto faults_end = time.now();
+    for (auto& host : hosts)
+      faults_end = std::max(faults_end, host->disk_jobs.stalled_until());
+    if (!is_served_within(faults_end - time.now() + recovery_limit))
       checks->fail("recovery", fmt::format("no replica serves {} s after the faults have ended", recovery_limit.count()));
   }
 
