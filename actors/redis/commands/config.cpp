@@ -100,10 +100,7 @@ void config_get(const machine& m, arguments args, reply result) {
 /// config|set NAME VALUE
 void config_set(machine& m, arguments args, reply result) {
   for (size_t i = 0; i < std::size(decided_settings); ++i)
-    if (is(args[1], decided_setting_names[i])) {
-      if (decided_settings[i].since > m.version_in_use())
-        refuse(errors::invalid_setting(decided_setting_names[i],
-                                       "it needs a later version of the store; run synod-ctl raise-version"));
+    if (is(args[1], decided_setting_names[i]) && decided_settings[i].since <= m.version_in_use()) {
       decided_settings[i].set(m, decided_setting_names[i], args[2]);
       return result.status("OK");
     }

@@ -147,8 +147,10 @@ size_t find_keys(const machine& m, size_t cursor, const scan_options& options, s
   auto& data = m.data();
   for (size_t visited = 0; cursor < shard_count && visited < options.count; visited += data.at(cursor++).size())
     for (auto* stored : live_entries(m, data.at(cursor)))
-      if ((!options.type || is(*options.type, name_of(stored->type()))) && search.finds(stored->key()))
+      if ((!options.type || is(*options.type, name_of(stored->type()))) && search.finds(stored->key())) {
+        m.budget().hold(cost::listed_element_bytes);
         found.push_back(stored->key());
+      }
   return cursor;
 }
 

@@ -80,8 +80,10 @@ std::vector<size_t> find_elements(const machine& m, const tree& list, std::strin
   size_t compared = 0;
   for (auto visited : list.range(0, list.size(), from_end)) {
     ++compared;
-    if (has_element(m, visited, wanted) && (skipped == 0 || skipped-- == 0))
+    if (has_element(m, visited, wanted) && (skipped == 0 || skipped-- == 0)) {
+      m.budget().hold(cost::listed_element_bytes);
       ranks.push_back(from_end ? list.size() - compared : compared - 1);
+    }
     if ((count != 0 && ranks.size() == count) || compared == max_compared)
       break;
   }

@@ -9,6 +9,8 @@
 namespace synod::redis {
 
 bool pattern_search::finds(std::string_view text) {
+  if (budget_.is_long_command()) // One match cannot pause, so it must not use what millions of others have left.
+    bytes_left_ = std::min(bytes_left_, first_bytes);
   auto before = bytes_left_ += 64 + 4 * text.size();
   auto is_found = pattern_ == "*" || matches(pattern_, text, bytes_left_);
   budget_.spend(before - bytes_left_, cost::pattern_byte);
@@ -68,6 +70,7 @@ void scan_members(const machine& m, arguments args, value_type type, reply resul
     m.budget().spend(1, is_sorted ? cost::search : cost::step);
     if (!search.finds(member_in(key)))
       continue;
+    m.budget().hold(2 * cost::listed_element_bytes);
     found.push_back(member_in(key));
     if (type != value_type::set)
       found.push_back(is_sorted ? scores.emplace_back(score_text(sorted_set::hashed(scanned).score)) : scanned.value);

@@ -16,9 +16,11 @@ public:
   bool finds(std::string_view text);
 
 private:
+  static constexpr uint64_t first_bytes = 1u << 24;
+
   work_budget& budget_;
   std::string_view pattern_;
-  uint64_t bytes_left_ = 1u << 24;
+  uint64_t bytes_left_ = first_bytes;
 };
 
 struct scan_options {

@@ -151,9 +151,16 @@ void remove_range(machine& m, arguments args, reply result) {
   write_count(ranks.size(), result);
 }
 
-/// Returns whether building a tree from the remaining members is less work than erasing the others one by one.
-bool rebuilds(sorted_set set, rank_range erased) {
-  return erased.size() >= 1024 && erased.size() / 2 > set.size() - erased.size();
+size_t ordered_bytes(sorted_set set, rank_range ranks) {
+  return set.items().bytes(set.index_size() + ranks.first, set.index_size() + ranks.last);
+}
+
+/// Returns whether building a tree from the remaining members is less work than erasing the others one by one. A long command
+/// builds no larger tree than other commands can, because trimming must not need much memory.
+bool rebuilds(const machine& m, sorted_set set, rank_range erased) {
+  if (erased.size() < 1024 || erased.size() / 2 <= set.size() - erased.size())
+    return false;
+  return !m.budget().is_long_command() || set.items().bytes() - 2 * ordered_bytes(set, erased) <= work_budget::limit;
 }
 
 tree without_ranks(const machine& m, sorted_set set, rank_range erased) {
@@ -216,8 +223,8 @@ void write_scored(const machine& m, const std::vector<scored_member>& members, b
 }
 
 void pay_for_erasing(const machine& m, sorted_set set, rank_range ranks) {
-  auto bytes = set.items().bytes(set.index_size() + ranks.first, set.index_size() + ranks.last);
-  if (rebuilds(set, ranks))
+  auto bytes = ordered_bytes(set, ranks);
+  if (rebuilds(m, set, ranks))
     m.budget().prepay((set.size() - ranks.size()) * 2 * cost::search + (set.items().bytes() - 2 * bytes) * cost::byte, 1);
   else
     m.budget().prepay(ranks.size() * cost::search + bytes * cost::byte, 1);
@@ -227,7 +234,7 @@ void erase_ranks(const machine& m, collection& stored, rank_range ranks) {
   sorted_set set{*stored};
   if (!set.has_index())
     return stored.erase(ranks.first, ranks.last);
-  if (rebuilds(set, ranks))
+  if (rebuilds(m, set, ranks))
     return stored.assign(without_ranks(m, set, ranks));
   // The index precedes the ordered items. As it shrinks, the next member to erase therefore always has the same rank.
   auto next = set.index_size() + ranks.first;

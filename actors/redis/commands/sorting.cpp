@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <deque>
 
 namespace synod::redis {
 
@@ -146,13 +147,13 @@ std::vector<std::string_view> selected_elements(const machine& m, const entry& s
 }
 
 /// Returns the result of the command, and pays for returning or storing it.
-std::vector<found_text> sorted_outputs(const machine& m, std::string_view key, const sort_options& options) {
+std::deque<found_text> sorted_outputs(const machine& m, std::string_view key, const sort_options& options) {
   auto* source = m.data().find(key);
   if (!source)
     return {};
   if (auto type = source->type(); type != value_type::list && type != value_type::set && type != value_type::sorted_set)
     refuse(errors::wrong_type);
-  std::vector<found_text> outputs;
+  std::deque<found_text> outputs;
   for (auto element : selected_elements(m, *source, options))
     for (auto pattern : options.outputs) {
       auto bytes = outputs.emplace_back(look_up_pattern(m, pattern, element)).value_or("").size();
@@ -162,7 +163,7 @@ std::vector<found_text> sorted_outputs(const machine& m, std::string_view key, c
   return outputs;
 }
 
-void write_outputs(const std::vector<found_text>& outputs, reply result) {
+void write_outputs(const std::deque<found_text>& outputs, reply result) {
   array_writer out{result, outputs.size()};
   for (auto& text : outputs)
     text ? out.next().bulk(*text) : out.next().nil();

@@ -213,7 +213,7 @@ void machine::penalize(std::string_view sha) {
 void machine::with_budget_of(const command& found, auto perform) const {
   if (!found.is_long || version_in_use_ < 2)
     return perform();
-  if (auto used = budget_.allow_long_command(found.spec.name, limits_, perform); used.is_near_limit())
+  if (auto used = budget_.allow_long_command(found.spec.name, limits_, perform); used.is_near_limit() && !transaction_)
     limit_warning_.raise(std::string{"command "} + found.spec.name, used);
 }
 

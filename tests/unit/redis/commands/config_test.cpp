@@ -48,7 +48,7 @@ TEST_CASE_FIXTURE(fixture, "snapshots have the limit") {
 
 TEST_CASE_FIXTURE(fixture, "proto-max-bulk-len replaces value-limit from version 2 on, and snapshots have it") {
   const std::vector<std::string> large{"set", "key", std::string(2000, 'x')};
-  CHECK(run({"config|set", "proto-max-bulk-len", "1mb"}).ends_with("raise-version"));
+  CHECK(run({"config|set", "proto-max-bulk-len", "1mb"}).starts_with("-ERR Unknown option"));
   CHECK(run({"config|get", "proto*"}) == "*");
   context.version = 2;
   at(1);

@@ -2,6 +2,7 @@
 #include "machine_calls.hpp"
 #include "scripts_fixture.hpp"
 
+#include "synod/actors/redis/collections/members.hpp"
 #include "synod/actors/role/second_stack.hpp"
 
 #include <doctest/doctest.h>
@@ -102,6 +103,16 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that continues within a long command has 
   }
   CHECK((*this)("ZMSCORE ranked 4999 5000 14999 15000") == "*$4999 nil nil $15000 ");
   CHECK((*this)("ZRANGE ranked 4999 5000") == "*$4999 $15000 ");
+}
+
+TEST_CASE_FIXTURE(fixture, "one match of a long command cannot use the time that earlier matches have left") {
+  for (int i = 0; i < 100; ++i)
+    run({"SADD", "set", std::to_string(i) + std::string(200'000, 'x')});
+  std::string slow(12'000, 'a');
+  while (redis::member_hash(slow) < UINT32_MAX / 10 * 9) // The scan finds this member late.
+    slow += 'a';
+  run({"SADD", "set", slow});
+  CHECK(run({"SSCAN", "set", "0", "MATCH", "a*" + std::string(3000, 'a') + "b"}) == "-ERR the pattern takes too long to match");
 }
 
 TEST_CASE_FIXTURE(fixture, "a problem names a script or command that has used half of a limit, and the setting") {
