@@ -39,3 +39,12 @@ TEST_CASE("a task's exception reaches the caller, and an abandoned task destroys
   CHECK(observer.expired());
   CHECK_THROWS_AS(stack.start([] { throw std::length_error{"test"}; }), std::length_error);
 }
+
+TEST_CASE("a finished task releases what it has captured") {
+  synod::second_stack stack;
+  auto captured = std::make_shared<int>();
+  stack.start([captured] { synod::second_stack::pause(); });
+  CHECK(captured.use_count() == 2);
+  stack.resume();
+  CHECK(captured.use_count() == 1);
+}
