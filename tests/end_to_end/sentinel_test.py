@@ -173,9 +173,10 @@ def test_libraries_follow_the_new_master_and_lose_no_write(hosts, settings, pyte
 @pytest.mark.parametrize("settings", ["sentinel-port"], indirect=True)
 def test_the_sentinel_port_reports_its_mode_and_keeps_a_client_without_a_login(hosts, settings):
     ip("address", "add", "10.77.0.9/24", "dev", TAG)
-    agreed_master(settings)
+    master = agreed_master(settings)
     client = connect_to_sentinel("a", settings)
     first_id = client.client_id()
     assert client.info()["redis_mode"] == "sentinel" and client.execute_command("ROLE") == ["sentinel", ["mymaster"]]
     assert [other["port"] for other in client.sentinel_sentinels("mymaster")] == [SENTINEL_PORT] * 2
+    assert {other["ip"] for other in client.sentinel_slaves("mymaster")} == set(HOSTS.values()) - {HOSTS[master]}
     assert all(client.ping() for _ in range(2000)) and client.client_id() == first_id

@@ -62,9 +62,19 @@ void sentinel_masters(local_context& caller, arguments, resp::writer out) {
     write_master(caller, name, out);
 }
 
-/// Clients would refuse any node as a replica, because every ready node reports itself as a master.
-void sentinel_replicas(local_context&, arguments, resp::writer out) {
-  out.array(0);
+/// Most clients would refuse any node as a replica, because every ready node reports itself as a master. StackExchange.Redis,
+/// which needs the sentinel port, must know all nodes in advance. Otherwise it spreads a pipeline over the old and the new
+/// master.
+void sentinel_replicas(local_context& caller, arguments, resp::writer out) {
+  auto& masters = caller.shared.masters;
+  if (!caller.is_sentinel || !masters.master())
+    return out.array(0);
+  auto nodes = masters.others();
+  nodes.push_back(masters.self());
+  std::erase_if(nodes, [&](auto& other) { return other.node == masters.master()->node; });
+  out.array(nodes.size());
+  for (auto& other : nodes)
+    write_instance(other, to_string(other.address), "slave", 0, out);
 }
 
 void sentinel_sentinels(local_context& caller, arguments, resp::writer out) {

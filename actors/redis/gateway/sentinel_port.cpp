@@ -40,9 +40,10 @@ bool sentinel_port::admit(client& from) {
 }
 
 void sentinel_port::on_close(uint64_t id) {
-  if (auto removed = clients_.extract(id))
+  if (auto removed = clients_.extract(id)) {
     admitted_ -= removed.mapped().is_admitted;
-  std::erase(exhausted_, id);
+    exhausted_.erase({removed.mapped().lasted, id});
+  }
 }
 
 void sentinel_port::disconnect_all() {
@@ -66,10 +67,11 @@ void sentinel_port::on_tick() {
 
 /// An incomplete command prevents a renewal, so that its memory still counts towards the limit for all strangers.
 void sentinel_port::on_turn_end() {
-  for (; renewals_left_ > 0 && !exhausted_.empty(); --renewals_left_, exhausted_.pop_front()) {
-    auto id = exhausted_.front();
+  for (; renewals_left_ > 0 && !exhausted_.empty(); --renewals_left_) {
+    auto id = exhausted_.extract(exhausted_.begin()).value().second;
     if (auto& next = clients_.at(id); !next.is_admitted && !next.is_within_command) {
       next.used_bytes = 0;
+      next.renewed = shared_.now;
       std::exchange(next.parser, resp::parser{{max_command_bytes}}); // An assignment would keep the buffer.
       sockets_->set_stranger(id, true);
     }
@@ -84,9 +86,10 @@ void sentinel_port::on_bytes(uint64_t id, std::string_view bytes) {
   from.parser.feed(bytes);
   std::string output;
   auto stays = answer_all(from, output);
-  from.used_bytes += std::max(bytes.size() + output.size(), min_read_bytes);
-  if (!from.is_admitted && from.used_bytes >= allowance_bytes && std::ranges::count(exhausted_, id) == 0) {
-    exhausted_.push_back(id);
+  from.used_bytes += bytes.size() + output.size();
+  if (!from.is_admitted && from.used_bytes >= allowance_bytes && !exhausted_.contains({from.lasted, id})) {
+    from.lasted = shared_.now - from.renewed;
+    exhausted_.emplace(from.lasted, id);
     sockets_->read(id, false);
   }
   send(id, output);
@@ -97,7 +100,7 @@ void sentinel_port::on_bytes(uint64_t id, std::string_view bytes) {
 /// Answers the complete commands. Returns false if the connection must close.
 bool sentinel_port::answer_all(client& from, std::string& output) {
   using outcome = resp::parser::outcome;
-  for (from.is_within_command = true; output.size() <= max_output_bytes;) {
+  for (from.is_within_command = true;;) {
     resp::writer out{output, from.state.version};
     auto next = from.parser.next();
     if (next == outcome::incomplete)
@@ -106,11 +109,15 @@ bool sentinel_port::answer_all(client& from, std::string& output) {
       out.error(next == outcome::broken ? "ERR " + from.parser.error() : "ERR the command is too large for a sentinel");
       return false;
     }
+    from.used_bytes += command_overhead_bytes;
+    if (output.size() > max_output_bytes || (!from.is_admitted && from.used_bytes > 2 * allowance_bytes)) {
+      out.error("ERR the pipeline is too long for a sentinel");
+      return false;
+    }
     from.is_within_command = from.parser.buffered_bytes() > 0;
     if (!answer(from, from.parser.arguments(), out))
       return false;
   }
-  return false;
 }
 
 /// Returns false if the connection must close.

@@ -4,9 +4,9 @@
 #include "synod/actors/redis/gateway/local_commands.hpp"
 #include "synod/actors/role/sockets.hpp"
 
-#include <deque>
 #include <map>
 #include <memory>
+#include <set>
 
 namespace synod {
 
@@ -15,16 +15,16 @@ namespace synod {
 /// clients. Every command is answered at once.
 ///
 /// Bounds:
-/// - In a cluster with users, a client without a login is a stranger (`sockets::set_stranger`). When it has used
-/// `allowance_bytes`,
-///   it waits for one of `renewals_per_tick`. All strangers together can therefore send about 5,000 commands a second.
+/// - In a cluster with users, a client without a login is a stranger (`sockets::set_stranger`). After `allowance_bytes`, it waits
+///   for one of `renewals_per_tick`. The stranger whose allowance has lasted longest comes first, so a flood delays only itself.
+///   A stranger whose pipeline needs a second allowance is disconnected.
 /// - At most `max_clients` other clients are connected.
 /// - A client is disconnected if it exceeds `max_command_bytes` or `max_output_bytes`, or if its socket is full.
 /// - A client may subscribe to `max_subscriptions` names of `max_name_bytes`.
 class sentinel_port final : private socket_handler {
 public:
-  static constexpr size_t allowance_bytes = 16u << 10; ///< for input and output; a read counts at least `min_read_bytes`
-  static constexpr size_t min_read_bytes = 256;
+  static constexpr size_t allowance_bytes = 16u << 10; ///< for input and output
+  static constexpr size_t command_overhead_bytes = 256;
   static constexpr size_t renewals_per_tick = 8;
   static constexpr size_t max_command_bytes = 4096;
   static constexpr size_t max_output_bytes = 64u << 10; ///< for the commands of one read
@@ -44,6 +44,8 @@ public:
   size_t clients() const { return clients_.size(); }
 
 private:
+  using duration = client_state::time_point::duration;
+
   struct client {
     client_state state;
     resp::parser parser{{max_command_bytes}};
@@ -52,6 +54,8 @@ private:
     bool is_admitted = false;
     bool is_within_command = false;
     size_t used_bytes = 0; // of the allowance
+    client_state::time_point renewed = state.created;
+    duration lasted{}; // the latest allowance; part of the key in `exhausted_`
   };
 
   bool on_connect(uint64_t id, std::string remote, std::string local, std::string& refusal) override;
@@ -76,7 +80,7 @@ private:
   bool has_started_ = false;
   std::map<uint64_t, client> clients_;
   size_t admitted_ = 0;
-  std::deque<uint64_t> exhausted_; // strangers that wait for a renewal
+  std::set<std::pair<duration, uint64_t>, std::greater<>> exhausted_; // strangers that wait for a renewal
   size_t renewals_left_ = renewals_per_tick;
 };
 

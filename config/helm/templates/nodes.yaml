@@ -25,7 +25,7 @@ spec:
   template:
     metadata:
       labels: {{ merge (dict "synod/is-node" "true" "synod/has-gateway" (has "gateway" $group.roles | toString)) $labels $.Values.podLabels | toJson }}
-      annotations: {{ merge (dict "synod/settings" (print (include "synod.settings" $) $group.roles $.Values.listen $.Values.sentinel | sha256sum)) $.Values.podAnnotations | toJson }}
+      annotations: {{ merge (dict "synod/settings" (print (include "synod.settings" $) $group.roles $.Values.listen (ternary "sentinel" "" $.Values.sentinel) | sha256sum)) $.Values.podAnnotations | toJson }}
     spec:
       {{- include "synod.pod" $ | nindent 6 }}
         {{- if not $hasData }}

@@ -60,16 +60,33 @@ TEST_CASE_FIXTURE(fixture, "the sentinel port sends announcements to its subscri
   CHECK(reply_to("SUBSCRIBE a b c d e f g h i j k l m n o p q").ends_with("16 names of 64 bytes\r\n"));
 }
 
-TEST_CASE_FIXTURE(fixture, "a stranger that floods the sentinel port waits for the next tick, and others do not") {
-  size_t answered = 0;
-  for (port->reading[1] = true; port->reading[1] && answered < 10'000; ++answered)
-    reply_to("PING");
-  CHECK(answered == (1 + sentinel_port::renewals_per_tick) * sentinel_port::allowance_bytes / sentinel_port::min_read_bytes);
-  port->connect(2);
-  CHECK(reply_to("PING", 2) == "+PONG\r\n");
+TEST_CASE_FIXTURE(fixture, "strangers that flood the sentinel port wait, and a slow client overtakes them") {
+  auto ping_until_paused = [&](uint64_t client) {
+    size_t answered = 0;
+    for (port->reading[client] = true; port->reading[client] && answered < 1000; ++answered)
+      reply_to("PING", client);
+    CHECK(answered < 1000);
+  };
+  services.now += std::chrono::minutes{1};
+  for (uint64_t client = 2; client < 30; ++client) {
+    port->connect(client);
+    ping_until_paused(client);
+  }
+  ping_until_paused(1);
   subject.on_tick();
   CHECK(port->reading[1]);
+  CHECK(std::ranges::count_if(port->reading, [](auto& client) { return client.second; }) == sentinel_port::renewals_per_tick);
   CHECK(port->closed.empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "a long pipeline at the sentinel port needs a login") {
+  std::string pings;
+  for (int i = 0; i < 200; ++i)
+    pings += "PING\r\n";
+  CHECK(reply_to(pings).ends_with("too long for a sentinel\r\n"));
+  port->connect(2);
+  reply_to("AUTH test\r\n" + pings, 2);
+  CHECK(port->closed == std::set<uint64_t>{1});
 }
 
 TEST_CASE_FIXTURE(fixture, "the sentinel port disconnects a client with a large command, or with a full socket") {
