@@ -47,6 +47,29 @@ bool starts_with_tcl_parameter(std::string_view sql) {
   return std::string_view{"$@:#"}.find(sql.front()) != sql.npos && end != sql.end() && *end == '(';
 }
 
+/// Checks the words of `sql`, which is in lower case, outside of comments and quotes.
+void check_keywords(std::string_view sql) {
+  constexpr size_t max_selects = 1000; // SQLite resolves a chain of them recursively, without a limit.
+  auto needs_check = has_word(sql, "rollback") || has_word(sql, "replace") || sql.size() > max_selects;
+  std::string_view last, before_last;
+  for (size_t selects = 0; needs_check && !sql.empty();) {
+    std::string_view word{sql.begin(), std::ranges::find_if_not(sql, is_word_letter)};
+    if (word == "rollback")
+      throw_refusal("ROLLBACK would undo other commands too; use ABORT, or put a name in quotes");
+    if (starts_with_tcl_parameter(sql))
+      throw_refusal("a parameter of the form $name(...) could hide a keyword such as ROLLBACK");
+    if (word == "replace" && ((before_last == "update" && last == "or") || (before_last == "on" && last == "conflict")))
+      throw_refusal(
+        "an UPDATE that replaces rows can damage an index of SQLite; use INSERT OR REPLACE, or delete the rows first");
+    selects = sql.front() == ';' ? 0 : selects + (word == "select" || word == "values");
+    if (selects > max_selects)
+      throw_refusal("it has more than 1000 SELECTs, which could overflow the stack");
+    if (!word.empty() || sql.front() == '(')
+      before_last = std::exchange(last, word);
+    sql.remove_prefix(std::max<size_t>({1, word.size(), quoted_length(sql)}));
+  }
+}
+
 bool is_schema_table(std::string_view name) {
   return name == "sqlite_master" || name == "sqlite_schema" || name.starts_with("sqlite_temp_");
 }
@@ -58,7 +81,6 @@ void throw_refusal(const std::string& why) {
 }
 
 void check_text(std::string_view sql) {
-  constexpr std::string_view keyword = "rollback";
   auto lower = lower_case(sql);
   if (lower.find('\0') != lower.npos)
     throw_refusal("it contains a zero byte; pass such a value as a parameter");
@@ -66,14 +88,7 @@ void check_text(std::string_view sql) {
     throw_refusal("the name " + std::string{reserved_prefix} + " is reserved");
   if (lower.find("rootpage") != lower.npos)
     throw_refusal("the name rootpage is reserved, because that column of sqlite_schema differs between replicas");
-  auto is_in_word = false;
-  for (std::string_view rest = lower.find(keyword) != lower.npos ? std::string_view{lower} : ""; !rest.empty();) {
-    auto is_keyword = !is_in_word && rest.starts_with(keyword) && (rest == keyword || !is_word_letter(rest[keyword.size()]));
-    if (is_keyword || starts_with_tcl_parameter(rest))
-      throw_refusal("ROLLBACK would undo other commands too; use ABORT, or put a name in quotes");
-    is_in_word = is_word_letter(rest.front());
-    rest.remove_prefix(std::max<size_t>(1, quoted_length(rest)));
-  }
+  check_keywords(lower);
 }
 
 bool has_word(std::string_view sql, std::string_view word) {
@@ -101,9 +116,10 @@ rules::rules(connection& checked) {
     }
   };
   sqlite3_set_authorizer(handle, authorizer, this);
-  auto on_row = [](void* self, int, const char*, const char*, sqlite3_int64 rowid) {
+  auto on_row = [](void* self, int, const char*, const char* table, sqlite3_int64 rowid) {
+    // This hook does not see SQLite's own inserts into its table of counters, so that table needs a margin.
     if (auto* found = static_cast<rules*>(self)->found_)
-      found->uses_highest_rowid |= rowid == INT64_MAX;
+      found->uses_highest_rowid |= rowid == INT64_MAX || (rowid > INT64_MAX / 2 && std::string_view{table} == "sqlite_sequence");
   };
   sqlite3_update_hook(handle, on_row, this);
 }

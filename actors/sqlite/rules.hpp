@@ -11,8 +11,8 @@ constexpr std::string_view reserved_prefix = "synod_internal";
 
 [[noreturn]] void throw_refusal(const std::string& why);
 
-/// Throws `sql_error` if the text has the keyword ROLLBACK, `reserved_prefix`, "rootpage" or a zero byte. An authorizer
-/// sees neither a conflict clause, nor the parent of a foreign key, nor the columns of a natural join.
+/// Throws `sql_error` if the text has ROLLBACK, an UPDATE with REPLACE, too many SELECTs, `reserved_prefix`, "rootpage" or a zero
+/// byte. An authorizer sees neither a conflict clause, nor the parent of a foreign key, nor the columns of a natural join.
 void check_text(std::string_view sql);
 
 /// Returns whether `sql`, which is in lower case, has the whole word anywhere, also in quotes.

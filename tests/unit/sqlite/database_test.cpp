@@ -145,6 +145,25 @@ TEST_CASE("an exception undoes its SQL command and nothing else") {
   CHECK(subject.number("SELECT group_concat(id) FROM p") == "1,5");
 }
 
+TEST_CASE("SQL is refused if it would damage an index, overflow the stack, or give counters random rowids") {
+  replica subject;
+  subject.write("CREATE TABLE t(i INTEGER PRIMARY KEY AUTOINCREMENT, p REFERENCES t ON DELETE SET NULL, u UNIQUE);"
+                "CREATE INDEX by_parent ON t(p); INSERT INTO t VALUES(1, NULL, 1), (2, 1, 2)");
+  CHECK(contains(subject.write("UPDATE OR /* any */ REPLACE t SET u = 1 WHERE i = 2"), "damage an index"));
+  CHECK(contains(subject.write("CREATE TABLE other(u UNIQUE ON CONFLICT REPLACE)"), "damage an index"));
+  CHECK(subject.write("INSERT OR REPLACE INTO t VALUES(3, NULL, 1); UPDATE t SET u = replace(u, 'update or replace', '')") == "");
+  CHECK(contains(subject.write("INSERT INTO sqlite_sequence(rowid, name) VALUES(9223372036854775806, 'k')"), "at random"));
+  auto chain_of = [](int length) {
+    std::string sql = "WITH c0(x) AS (SELECT 'a')";
+    for (int i = 0; i < length; ++i)
+      sql += ", c" + std::to_string(i + 1) + " AS (SELECT x FROM c" + std::to_string(i) + ")";
+    return sql + " SELECT x FROM c" + std::to_string(length);
+  };
+  CHECK(subject.read(chain_of(998)) == "a");
+  CHECK(contains(subject.read(chain_of(30'000)), "overflow the stack"));
+  CHECK_FALSE(subject.failure());
+}
+
 TEST_CASE("an SQL command that catches an error continues, unless its changes cannot stay") {
   replica subject;
   subject.write("CREATE TABLE t(id INTEGER PRIMARY KEY)");
