@@ -273,6 +273,7 @@ def test_a_signal_lifts_the_pause_even_while_the_import_waits_for_a_reply(follow
 def test_a_pause_that_another_client_lifts_fails_the_import(follower, source):
     with follower.held_at(EXTEND_PAUSE):
         wait_until(lambda: b"flags=b" in source("CLIENT", "LIST"), "the import watches the pause")
+        follower.before_reply = lambda data: data == b":0\r\n" and follower.process.wait()  # The reply to its PFCOUNT is late.
         source("CLIENT", "UNPAUSE")
         wait_until(lambda: b"flags=b" not in source("CLIENT", "LIST"), "the pause is lifted")
     follower.fails("has lifted the pause")

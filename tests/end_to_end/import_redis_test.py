@@ -237,7 +237,7 @@ def test_everything_that_is_not_copied_is_listed(importer, source, target):
     source.pipeline([("SELECT", 16), ("MSET", "a", 1, "b", 2), ("SELECT", 0)])
     result = importer.imported(status=1, copied=1, not_copied=7, error=None)
     source("FUNCTION", "FLUSH")
-    for key, text in ("\\xff\\x0a", "proto-max-bulk-len"), ("huge", "value-limit"), ("element", "limit"), ("k" * 256 + "...", "limit"):
+    for key, text in ("\\xff\\x0a", "proto-max-bulk-len"), ("huge", "value-limit"), ("element", "proto-max-bulk-len"), ("k" * 256 + "...", "limit"):
         assert text in result["reasons"][key], "the reason for %s: %r" % (key, result)
     assert "0 to 15" in str(result["skipped"]) and "FUNCTION" in str(result["skipped"]), "the list: %r" % result
     assert content(target) == {(0, b"small"): b"1"}, "a part of a key remains"

@@ -127,9 +127,9 @@ void source_follower::pause_and_complete() {
   report_.announce("pausing the source's writes");
   auto start = clock::now();
   may_be_paused_ = true;
-  write_pause pause{std::move(connection), settings_.max_last_round};
+  write_pause pause{source_, std::move(connection), settings_.max_last_round};
   copy_.complete();
-  pause.extend(source_, final_pause);
+  pause.extend(final_pause);
   monitor_.check();
   poll();
   report_.announce(fmt::format("the copy is complete after a pause of {:.2f} s. The source stays paused for {} minutes.\n"

@@ -5,6 +5,7 @@ namespace synod::ctl {
 namespace {
 
 constexpr const char* unused_key = "__synod_import__:pause";
+constexpr const char* pause_was_lifted = "another client has lifted the pause before the last round was complete";
 
 void pause_writes(redis_client& source, std::chrono::milliseconds length) {
   source.require({"CLIENT", "PAUSE", std::to_string(length.count()), "WRITE"});
@@ -17,25 +18,39 @@ void write_pause::require_rights(redis_client& source) {
   source.require({"MULTI"});
   pause_writes(source, {});
   lift(source);
+  source.require({"CLIENT", "LIST"});
   source.require({"PFCOUNT", unused_key});
   source.require({"DISCARD"});
 }
 
-write_pause::write_pause(std::unique_ptr<redis_client> connection, std::chrono::seconds length)
-  : blocked_connection_{std::move(connection)}, expiry_{std::chrono::steady_clock::now() + length} {
+write_pause::write_pause(redis_client& source, std::unique_ptr<redis_client> connection, std::chrono::seconds length)
+  : source_{source},
+    blocked_connection_{std::move(connection)},
+    blocked_id_{blocked_connection_->require({"CLIENT", "ID"}).text},
+    expiry_{std::chrono::steady_clock::now() + length} {
   pause_writes(*blocked_connection_, length);
-  blocked_connection_->send({"PFCOUNT", unused_key}, [](const redis_reply&) {
-    throw import_failure{"another client has lifted the pause before the last round was complete"};
-  });
-  blocked_connection_->poll();
+  blocked_connection_->send({"PFCOUNT", unused_key}, [](const redis_reply&) { throw import_failure{pause_was_lifted}; });
+  do {
+    require_unexpired();
+    blocked_connection_->poll();
+  } while (!is_blocked());
 }
 
-void write_pause::extend(redis_client& source, std::chrono::seconds length) {
-  pause_writes(source, length);
+void write_pause::extend(std::chrono::seconds length) {
+  pause_writes(source_, length);
+  require_unexpired();
+  if (!is_blocked())
+    throw import_failure{pause_was_lifted};
+}
+
+/// Asks Redis, because the reply on the other connection may be delayed for any time.
+bool write_pause::is_blocked() {
+  return source_.require({"CLIENT", "LIST", "ID", blocked_id_}).text.find(" flags=b") != std::string::npos;
+}
+
+void write_pause::require_unexpired() const {
   if (std::chrono::steady_clock::now() >= expiry_)
     throw import_failure{"the pause has expired before the last round was complete; --timeout sets its length"};
-  source.require({"PING"}); // A reply that Redis has sent before the extension gets a round trip to arrive.
-  blocked_connection_->poll();
 }
 
 void write_pause::lift(redis_client& source) {
