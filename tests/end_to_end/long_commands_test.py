@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-MILLION, STEP = 1_000_000, 50_000
+MILLION, STEP = 1_000_000, 5000
 
 
 def repeat(client, count, call):
