@@ -6,7 +6,7 @@ endif()
 if(NOT SYNOD_STORE)
   return()
 endif()
-foreach(program synod-bench synod-dev synod-node)
+foreach(program compare synod-bench synod-dev synod-node)
   add_subdirectory(${program})
 endforeach()
 

@@ -1,5 +1,6 @@
 """Shared by the comparisons: servers on loopback, and writing results into the documentation."""
 
+import contextlib
 import json
 import os
 import platform
@@ -9,6 +10,7 @@ import socket
 import statistics
 import subprocess
 import sys
+import tempfile
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -57,6 +59,17 @@ class Processes:
                 each.wait()
 
 
+@contextlib.contextmanager
+def temporary_processes():
+    """Yields `Processes` in a new directory. Afterwards, stops them and removes the directory."""
+    with tempfile.TemporaryDirectory(prefix="synod-compare-") as directory:
+        processes = Processes(directory)
+        try:
+            yield processes
+        finally:
+            processes.stop()
+
+
 def program(name):
     path = os.path.join(os.environ.get("SYNOD_BIN", os.path.join(ROOT, "build/release/bin")), name)
     if not os.path.exists(path):
@@ -103,14 +116,17 @@ def start_redis(processes, replicas=0):
     return ports[0]
 
 
-def start_synod(processes, roles=(EVERY_ROLE,) * 3, server="synod-node", state_machine=None, write=("DEL", "missing")):
-    """Starts a node for each list of roles, with TLS on the links. Returns their Redis ports, once each has performed `write`."""
+def start_synod(processes, roles=(EVERY_ROLE,) * 3, server="synod-node", state_machine=None, write=("DEL", "missing"), has_tls=True, tables=""):
+    """Starts a node for each list of roles. Returns their Redis ports, once each has performed `write`.
+
+    `has_tls` concerns the links between the nodes. `tables` is a part of the cluster file."""
     ports = free_ports(2 * len(roles))
     config = os.path.join(processes.directory, "cluster.conf")
     with open(os.open(os.path.join(processes.directory, "secret"), os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:
         file.write(secrets.token_hex())
     with open(config, "w") as file:
-        file.write('cluster = "compare"\nmay-found = true\nsecret-file = "secret"\n' + ('state-machine = "%s"\n' % state_machine if state_machine else ""))
+        file.write('cluster = "compare"\nmay-found = true\n' + 'secret-file = "secret"\n' * has_tls)
+        file.write(('state-machine = "%s"\n' % state_machine if state_machine else "") + tables)
         for i, own in enumerate(roles):
             file.write('[[node]]\nname = "n%d"\naddress = "127.0.0.1:%d"\nresp = "127.0.0.1:%d"\nroles = %s\n' % (i, ports.pop(), ports[i], json.dumps(own)))
     for i in range(len(roles)):
