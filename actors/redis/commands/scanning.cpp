@@ -9,7 +9,7 @@
 namespace synod::redis {
 
 bool pattern_search::finds(std::string_view text) {
-  if (budget_.is_long_command()) // One match cannot pause, so it must not use what millions of others have left.
+  if (budget_.is_long_command()) // A match cannot pause, so it must not use what millions of others have left.
     bytes_left_ = std::min(bytes_left_, first_bytes);
   auto before = bytes_left_ += 64 + 4 * text.size();
   auto is_found = pattern_ == "*" || matches(pattern_, text, bytes_left_);
