@@ -1,7 +1,7 @@
 // The `disk` interface on the local file system.
 #pragma once
 
-#include "synod/actors/role/disk.hpp"
+#include "synod/actors/node/storage/local_file.hpp"
 #include "synod/actors/transport/loop_scheduler.hpp"
 
 #include <array>
@@ -65,17 +65,13 @@ private:
     void resume(std::optional<job> first = std::nullopt);
   };
 
-  struct alignas(block_bytes) staging {
-    std::array<std::byte, 256u << 10> bytes;
-  };
-
   bool write_in_ring(const records& appended, const completion& done);
   void on_written(int failure, const records& appended, const completion& done);
 
   std::array<worker, lane_count> workers_;
   loop_scheduler* loop_;
-  bool has_ring_ = true;                                                        // false once io_uring has proved unusable
-  std::unique_ptr<staging> staged_ = std::make_unique_for_overwrite<staging>(); // buffer of the ring's write
+  bool has_ring_ = true; // false once io_uring has proved unusable
+  std::unique_ptr<staging_buffer> staged_ = std::make_unique_for_overwrite<staging_buffer>(); // for the ring's write
 };
 
 } // namespace synod

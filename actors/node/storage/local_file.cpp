@@ -18,14 +18,9 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// A buffer with the alignment that O_DIRECT requires.
-struct alignas(disk::block_bytes) staging {
-  std::array<std::byte, 256u << 10> bytes;
-};
-
 /// Each thread needs only one buffer, because its writes are synchronous.
 std::span<std::byte> thread_staging_buffer() {
-  thread_local auto own = std::make_unique_for_overwrite<staging>();
+  thread_local auto own = std::make_unique_for_overwrite<staging_buffer>();
   return own->bytes;
 }
 

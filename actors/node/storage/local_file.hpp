@@ -12,6 +12,14 @@ namespace synod {
 /// Returns the error "PATH: DOING: errno text". `is_disk_full` recognizes the errors for ENOSPC and EDQUOT.
 caf::error file_problem(const std::filesystem::path& path, const std::string& doing, int why = errno);
 
+/// The bytes of one write, with the alignment that O_DIRECT requires.
+///
+/// A full batch fits, so that the disk gets it as one request. With 256 KiB, each part waited for a snapshot's write in between,
+/// and SETs of 16 KiB were a sixth slower.
+struct alignas(disk::block_bytes) staging_buffer {
+  std::array<std::byte, 2u << 20> bytes;
+};
+
 /// An open file of `local_disk`.
 ///
 /// Sequential writes (logs, snapshots) use whole blocks and O_DIRECT where the file system supports it. The data is rarely read

@@ -88,7 +88,7 @@ TEST_CASE("a ring write is synced before it completes") {
 }
 
 TEST_CASE_FIXTURE(fixture, "appends from the event loop are written in order, through the ring where possible") {
-  const std::vector<size_t> sizes{4, 100, 4000, 4096, 1, 8191, 300'000, 50'000, 4096, 7};
+  const std::vector<size_t> sizes{4, 100, 4000, 4096, 1, 8191, sizeof(staging_buffer) + 100, 50'000, 4096, 7};
   std::promise<uint64_t> failed;
   start([&](uint64_t number, auto& failure) {
     if (failure || number == sizes.size())

@@ -105,7 +105,8 @@ TEST_CASE_FIXTURE(fixture, "sequential writes of any size are read back from a n
   std::string expected;
   auto file = files.create(path("f"));
   REQUIRE(file);
-  for (size_t size : {1u, 4094u, 1u, 5000u, 300'000u, 3192u, 8192u, 0u, 600'000u, 7u}) {
+  constexpr unsigned large = sizeof(staging_buffer) + 37'856;
+  for (size_t size : {1u, 4094u, 1u, 5000u, large, 3192u, 8192u, 0u, 2 * large, 7u}) {
     std::string chunk(size, static_cast<char>('a' + expected.size() % 23));
     auto bytes = bytes_of(chunk);
     const std::span<const std::byte> parts[]{std::span{bytes}.first(size / 3), std::span{bytes}.subspan(size / 3)};
