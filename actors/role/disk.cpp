@@ -70,6 +70,9 @@ caf::error unfinished_file::create() {
   if (!file)
     return file.error();
   file_ = std::move(*file);
+  if (is_cached_)
+    if (auto cached = files_.open(temporary_)) // The first handle works too, and is only slower.
+      file_ = std::move(*cached);
   is_created_ = true;
   return caf::none;
 }

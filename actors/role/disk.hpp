@@ -70,7 +70,7 @@ public:
   /// Creates a directory and its parents durably, unless they exist. Also syncs the directory's existing entries, because an
   /// earlier process may have been killed before it synced them.
   virtual caf::error make_directory(const std::filesystem::path& directory) = 0;
-  /// Opens an existing file for reading and writing.
+  /// Opens an existing file for reading and writing. Only the writes to such a file use the page cache.
   virtual caf::expected<std::unique_ptr<file>> open(const std::filesystem::path& path) = 0;
   /// Opens an existing file for sequential writes. Each write may zero the rest of its last block (`block_bytes`).
   virtual caf::expected<std::unique_ptr<file>> open_to_append(const std::filesystem::path& path) = 0;
@@ -133,6 +133,8 @@ public:
   /// `files` must outlive this object. `kind` is part of the temporary name, so that several writers can target one `path`.
   unfinished_file(disk& files, const std::filesystem::path& path, const char* kind = "");
 
+  /// Lets the content pass through the page cache, for a file that is read at once. Call it before the first `append`.
+  void keep_in_cache() { is_cached_ = true; }
   /// Appends `parts` through a buffer. Syncs after about every `sync_bytes`, so that `finish` is quick.
   caf::error append(std::span<const std::span<const std::byte>> parts);
   /// Syncs the file, renames it, and syncs its directory.
@@ -154,6 +156,7 @@ private:
   std::filesystem::path path_;
   std::filesystem::path temporary_;
   std::unique_ptr<disk::file> file_;
+  bool is_cached_ = false;
   bool is_created_ = false; // created, and neither finished nor discarded
   std::vector<std::byte> buffer_;
   size_t size_ = 0; // excludes buffer_

@@ -110,6 +110,7 @@ std::optional<std::string_view> snapshot_copy::store(schema::SnapshotChunk::Read
     reset_download();
     info_ = {chunk.getSlotOut(), chunk.getToken(), chunk.getFileBytes()};
     file_ = std::make_shared<unfinished_file>(files_, snapshot_path(options_.directory, info_.slot_out), ".fetched");
+    file_->keep_in_cache(); // Otherwise `verify` waits for the disk to read the whole file.
   }
   if (chunk.getOffset() != received_ || received_ >= end_offset_)
     return "it does not have the requested offset";

@@ -151,6 +151,10 @@ TEST_CASE_FIXTURE(fixture, "appended records overwrite old content and zero the 
 
 TEST_CASE_FIXTURE(fixture, "an unfinished file can be read and then continued") {
   unfinished_file subject{files, path("f")};
+  SUBCASE("with direct writes") {}
+  SUBCASE("through the page cache") {
+    subject.keep_in_cache();
+  }
   std::string expected;
   auto append = [&](const std::string& text) {
     auto bytes = bytes_of(text);
