@@ -179,4 +179,5 @@ def test_the_sentinel_port_reports_its_mode_and_keeps_a_client_without_a_login(h
     assert client.info()["redis_mode"] == "sentinel" and client.execute_command("ROLE") == ["sentinel", ["mymaster"]]
     assert [other["port"] for other in client.sentinel_sentinels("mymaster")] == [SENTINEL_PORT] * 2
     assert {other["ip"] for other in client.sentinel_slaves("mymaster")} == set(HOSTS.values()) - {HOSTS[master]}
+    assert client.sentinel_master("mymaster")["num-slaves"] == client.info()["master0"]["slaves"] == 2
     assert all(client.ping() for _ in range(2000)) and client.client_id() == first_id

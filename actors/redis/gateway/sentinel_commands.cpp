@@ -31,11 +31,25 @@ std::vector<master_choice::candidate> other_sentinels(const local_context& calle
   return all;
 }
 
+/// Most clients would refuse any node as a replica, because every ready node reports itself as a master. StackExchange.Redis,
+/// which needs the sentinel port, must know all nodes in advance. Otherwise it spreads a pipeline over the old and the new
+/// master.
+std::vector<master_choice::candidate> listed_replicas(const local_context& caller) {
+  auto& masters = caller.shared.masters;
+  if (!caller.is_sentinel || !masters.master())
+    return {};
+  auto nodes = masters.others();
+  nodes.push_back(masters.self());
+  std::erase_if(nodes, [&](auto& other) { return other.node == masters.master()->node; });
+  return nodes;
+}
+
 /// Requires a master.
 void write_master(const local_context& caller, std::string_view name, resp::writer out) {
-  auto others = std::to_string(other_sentinels(caller).size());
+  auto replicas = std::to_string(listed_replicas(caller).size()), others = std::to_string(other_sentinels(caller).size());
   write_instance(*caller.shared.masters.master(), name, "master", 4, out);
-  for (auto* text : {"role-reported", "master", "num-slaves", "0", "num-other-sentinels", others.c_str(), "quorum", "1"})
+  for (auto* text :
+       {"role-reported", "master", "num-slaves", replicas.c_str(), "num-other-sentinels", others.c_str(), "quorum", "1"})
     out.bulk(text);
 }
 
@@ -62,16 +76,8 @@ void sentinel_masters(local_context& caller, arguments, resp::writer out) {
     write_master(caller, name, out);
 }
 
-/// Most clients would refuse any node as a replica, because every ready node reports itself as a master. StackExchange.Redis,
-/// which needs the sentinel port, must know all nodes in advance. Otherwise it spreads a pipeline over the old and the new
-/// master.
 void sentinel_replicas(local_context& caller, arguments, resp::writer out) {
-  auto& masters = caller.shared.masters;
-  if (!caller.is_sentinel || !masters.master())
-    return out.array(0);
-  auto nodes = masters.others();
-  nodes.push_back(masters.self());
-  std::erase_if(nodes, [&](auto& other) { return other.node == masters.master()->node; });
+  auto nodes = listed_replicas(caller);
   out.array(nodes.size());
   for (auto& other : nodes)
     write_instance(other, to_string(other.address), "slave", 0, out);
@@ -114,8 +120,9 @@ void sentinel_info(local_context& caller, arguments args, resp::writer out) {
     auto& names = caller.shared.profile.master_names;
     auto lines = fmt::format("sentinel_masters:{}\r\nsentinel_tilt:0\r\n", master ? names.size() : 0);
     for (size_t i = 0; master && i < names.size(); ++i)
-      lines += fmt::format("master{}:name={},status=ok,address={}:{},slaves=0,sentinels={}\r\n", i, names[i],
-                           master->address.host, master->address.port, other_sentinels(caller).size() + 1);
+      lines +=
+        fmt::format("master{}:name={},status=ok,address={}:{},slaves={},sentinels={}\r\n", i, names[i], master->address.host,
+                    master->address.port, listed_replicas(caller).size(), other_sentinels(caller).size() + 1);
     all.push_back({"# Sentinel\r\n", lines});
   }
   out.verbatim(format_info(all));
