@@ -47,14 +47,16 @@ covered = {
     ("config/operations/import.md", "From a dump.rdb"),  # tests/end_to_end/import_follow_test.py
     (OPERATIONS, "Installing"),  # the stage `package` of tests/run
     (EXAMPLE, "The counter"),  # tests/end_to_end/installed
-    (EXAMPLE, "Redis clients for the counter"),
+    (EXAMPLE, "Three nodes"),  # tests/end_to_end/installed
+    (EXAMPLE, "Simulating faults"),  # tests/end_to_end/installed
+    (EXAMPLE, "Redis clients for the counter"),  # tests/end_to_end/installed
+    (EXAMPLE, "Running the ticket office"),  # tests/end_to_end/installed
     ("apps/examples/roles.md", "A whole role"),  # tests/end_to_end/installed
     ("apps/examples/roles.md", "A role with a port"),  # tests/end_to_end/installed
     (EXAMPLE, "The scheduler"),  # tests/end_to_end/installed
     (EXAMPLE, "The bank"),  # tests/package/check and tests/end_to_end/installed
     ("apps/examples/sqlite.md", "Three nodes"),  # tests/end_to_end/installed
     (EXAMPLE, "Examples on disk"),  # tests/end_to_end/installed, in the stage `rocksdb` of tests/run
-    (EXAMPLE, "The reference"),  # tests/end_to_end/installed
     (EXAMPLE, "Installing from source"),  # tests/end_to_end/installed
     ("tests/README.md", "Unit tests"),  # tests/end_to_end/installed
     ("tests/README.md", "Regression scenarios"),  # tests/end_to_end/installed
@@ -303,6 +305,12 @@ def test_the_counter_is_printed_completely_in_20_lines(page, title):
 
 
 @pytest.mark.main_use
+@pytest.mark.parametrize("title, file, language", [("Three nodes", "cluster.conf", "toml"), ("Simulating faults", "simulate.cpp", "cpp")])
+def test_the_tutorial_quotes_the_files_of_the_counter(title, file, language):
+    assert blocks(EXAMPLE, title, language=language)[0] in (ROOT / "apps/examples/counter" / file).read_text()
+
+
+@pytest.mark.main_use
 @pytest.mark.parametrize("file, language", [("learner.cpp", "cpp"), ("cluster.conf", "toml")])
 def test_the_role_is_printed_completely_in_20_lines(file, language):
     source = (ROOT / "apps/examples/learner" / file).read_text()
@@ -323,4 +331,4 @@ def test_the_database_in_the_readme_is_that_of_the_guide():
 @pytest.mark.main_use
 def test_the_actor_and_the_coroutine_of_the_guide_are_those_of_a_unit_test():
     source = (ROOT / "tests/unit/library/embedding/own_threads_test.cpp").read_text()
-    assert [block in source for block in blocks(EXAMPLE, "Your own actors and coroutines", language="cpp")] == [True, True]
+    assert [block in source for block in blocks("apps/examples/reference.md", "Your own actors and coroutines", language="cpp")] == [True, True]
