@@ -27,17 +27,6 @@ write_basic_package_version_file(${PROJECT_BINARY_DIR}/synod-config-version.cmak
 install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cmake ${PROJECT_BINARY_DIR}/synod-config-version.cmake
   DESTINATION ${package_directory})
 
-# The target `reference` describes the installed headers in BUILD/reference/html. A warning makes it fail.
-set(headers "")
-foreach(library ${libraries})
-  get_target_property(own ${library} HEADER_SET_api)
-  list(APPEND headers ${own})
-endforeach()
-list(FILTER headers EXCLUDE REGEX "capnp\\.h$")
-list(JOIN headers "\" \"" headers)
-configure_file(config/cmake/Doxyfile ${PROJECT_BINARY_DIR}/Doxyfile @ONLY)
-add_custom_target(reference COMMAND doxygen Doxyfile WORKING_DIRECTORY ${PROJECT_BINARY_DIR} VERBATIM)
-
 if(SYNOD_APPS)
   set(synod-bench_is "measure the throughput and latency of a Synod cluster")
   set(synod-ctl_is "inspect and administer a Synod cluster")
@@ -45,15 +34,18 @@ if(SYNOD_APPS)
   set(synod-node_is "one node of a Synod cluster")
   set(synod-sim_is "simulate Synod clusters under faults")
   install(TARGETS ${programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-  # The pages keep their folders, so that the links between them work.
-  foreach(page README.md .github/CONTRIBUTING.md .github/SECURITY.md actors/README.md actors/page/README.md actors/page/page.png actors/page/steps/README.md actors/redis/README.md actors/redis/scripts/README.md
-      actors/redis/applications.md apps/compare/README.md apps/compare/compare.svg
-      apps/examples/README.md apps/examples/roles.md apps/examples/sqlite.md config/README.md config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf
-      config/gateway-only.conf config/guarantees.md config/debian/changelog messages/protocol.md tests/README.md tests/simulation/mutants.md)
+  # The manual's table of contents lists the pages. They keep their folders, so that the links between them work.
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS config/manual/README.md)
+  file(READ config/manual/README.md contents)
+  string(REGEX MATCHALL "\\.\\./[^()#]+\\.md" listed_pages "${contents}")
+  list(TRANSFORM listed_pages PREPEND config/manual/)
+  foreach(page ${listed_pages} config/manual/README.md actors/page/page.png apps/compare/compare.svg config/debian/changelog
+      config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf config/gateway-only.conf)
+    cmake_path(NORMAL_PATH page)
     cmake_path(GET page PARENT_PATH folder)
     install(FILES ${page} DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
   endforeach()
-  install(DIRECTORY config/container config/helm config/monitoring config/operations DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
+  install(DIRECTORY config/container config/helm config/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
   install(DIRECTORY apps/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/synod PATTERN *.md EXCLUDE PATTERN .clang-format EXCLUDE PATTERN build EXCLUDE)
 
   # Man pages are generated from --help.

@@ -1,4 +1,4 @@
-"""Runs the commands that the documentation prints, and checks its links. The programs of SYNOD_BIN take the place of `apps/run`."""
+"""Runs the commands that the documentation prints. The programs of SYNOD_BIN take the place of `apps/run`."""
 
 import contextlib
 import fcntl
@@ -22,14 +22,13 @@ RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
 GUARANTEES = "config/guarantees.md"
 KUBERNETES = "config/operations/kubernetes.md"
 CONTAINERS = "config/container/README.md"
-PAGES = ["README.md", OPERATIONS, CONTAINERS, APPLICATIONS, EXAMPLE, "apps/examples/roles.md", "apps/examples/sqlite.md", "actors/README.md", "actors/page/README.md",
-         "actors/page/steps/README.md", "actors/redis/applications.md", "apps/compare/README.md", "tests/README.md",
-         GUARANTEES, "actors/redis/scripts/README.md", "messages/protocol.md", ".github/CONTRIBUTING.md", ".github/SECURITY.md",
-         *(str(page.relative_to(ROOT)) for page in sorted(ROOT.glob("config/operations/*.md")))]
+CONTENTS = "config/manual/README.md"
+PAGES = [CONTENTS, *(os.path.normpath("config/manual/" + link) for link in re.findall(r"^- \[.*?\]\((.*?\.md)\)", (ROOT / CONTENTS).read_text(), re.M))]
 
 # The sections whose commands are tested. commands() adds those that run here; other tests run the ones listed below.
 covered = {
     ("README.md", "Two commands"),  # tests/package/check-source and .ci/run
+    (CONTENTS, "Building the manual"),  # tests/end_to_end/manual
     (CONTAINERS, "The image"),  # tests/kubernetes/build-images
     (CONTAINERS, "Your own programs"),  # tests/kubernetes/build-images
     (CONTAINERS, "The development cluster"),  # tests/kubernetes/image_test.py
@@ -271,13 +270,9 @@ def test_the_simulator_serves_and_exports_its_page(folder):
 
 @pytest.mark.main_use
 @pytest.mark.parametrize("page", PAGES)
-def test_a_page_has_no_untested_command_and_no_broken_link(page):
+def test_a_page_has_no_untested_command(page):
     for title, text in sections(page).items():
         assert "```sh" not in text or (page, title) in covered, "no test runs the commands of '%s' in %s" % (title, page)
-        for path, anchor in re.findall(r"\]\(([\w./-]*)#?([\w-]*)\)", re.sub(r"```.*?```", "", text, flags=re.S)):
-            target = (ROOT / page).parent / path if path else ROOT / page
-            assert target.exists() and (not anchor or anchor in [re.sub("[,/]", "", x.lower()).replace(" ", "-") for x in sections(target)]), \
-                "%s has a broken link: %s#%s" % (page, path, anchor)
 
 
 @pytest.mark.main_use
