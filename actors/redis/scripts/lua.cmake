@@ -1,12 +1,21 @@
 # Combines Debian's static Lua, cjson and bit into one object file of the library. Their code stays as it is, but:
-# - Their calls of the functions below go to synod_metered_NAME (metered_lua.cpp, metered_numbers.cpp).
+# - Their calls of the functions in `metered` go to synod_metered_NAME (metered_lua.cpp, metered_numbers.cpp).
 # - Their own functions get the prefix synod_, so that a program can link another Lua. lua_names.hpp has a macro for each one.
 # - Their references to the standard streams go to metered_lua.cpp, because a shared library could not link them.
 # - On arm64, patch-arm64 replaces the instructions whose results differ from those on x86-64.
 set(metered
   luaD_poscall luaD_precall luaD_throw luaF_findupval luaH_get luaH_getn luaH_getnum luaH_next luaH_set luaH_setnum luaH_setstr
-  luaS_newlstr luaX_token2str lua_checkstack lua_tointeger free malloc memcmp realloc strcoll strtod __snprintf_chk __sprintf_chk
-  acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
+  luaS_newlstr luaX_token2str lua_checkstack lua_tointeger free malloc memcmp realloc strcoll strtod strtoul
+  __snprintf_chk __sprintf_chk acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
+# All other imports must be in this list, because a new one could give other results on another replica.
+set(unmetered
+  # These have the same results on every host, because scripts run in the C locale.
+  __ctype_b_loc __ctype_tolower_loc __ctype_toupper_loc __errno_location __longjmp_chk __strncpy_chk __vsnprintf_chk _setjmp
+  ceil floor frexp ldexp localeconv memchr memcpy memset modf sqrt
+  strcat strchr strcmp strcpy strcspn strlen strncasecmp strncat strncmp strncpy strpbrk strstr
+  # These serve only fatal errors, and functions that sandbox.cpp removes or replaces.
+  __assert_fail __fprintf_chk __stack_chk_fail __stack_chk_guard __vfprintf_chk abort exit
+  fclose feof ferror fopen fputc fputs fread freopen fwrite getc rand srand stderr stdin stdout strerror ungetc)
 set(used lua_newstate luaopen_base luaopen_bit luaopen_cjson luaopen_math luaopen_string luaopen_table)
 
 find_path(SYNOD_LUA_INCLUDE lua5.1/lua.hpp REQUIRED)
@@ -30,7 +39,18 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(aarch64|arm64)$")
 else()
   execute_process(COMMAND ${link} COMMAND_ERROR_IS_FATAL ANY)
 endif()
+# Code that is compiled as C23 against glibc 2.38 or later calls strtoul by this name.
+execute_process(COMMAND ${CMAKE_OBJCOPY} --redefine-sym=__isoc23_strtoul=__wrap_strtoul ${object}.new COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND ${CMAKE_NM} --extern-only ${object}.new OUTPUT_VARIABLE symbols COMMAND_ERROR_IS_FATAL ANY)
+
+string(REGEX MATCHALL " [Uvw] [^\n]+" unknown "${symbols}")
+list(TRANSFORM unknown REPLACE "^ . (__wrap_)?" "")
+list(REMOVE_ITEM unknown ${metered} ${unmetered})
+if(unknown)
+  list(JOIN unknown ", " unknown)
+  message(FATAL_ERROR "this build of Lua imports ${unknown}, so scripts could get other results; use the packages of Debian 12 or 13, "
+    "or examine each function and add it to a list in ${CMAKE_CURRENT_LIST_FILE}")
+endif()
 
 set(renames --redefine-sym=stdin=synod_lua_stdin --redefine-sym=stdout=synod_lua_stdout --redefine-sym=stderr=synod_lua_stderr)
 foreach(name IN LISTS metered)

@@ -1,4 +1,4 @@
-// Replaces the functions of the C library whose results depend on the processor, and charges for the slow ones. See lua.cmake.
+// Replaces the functions of the C library whose results differ between hosts, and charges for the slow ones. See lua.cmake.
 #include "synod/actors/redis/scripts/lua.hpp"
 
 #include <mpfr.h>
@@ -94,6 +94,13 @@ double synod_metered_strtod(const char* text, char** end) {
   }
   charge((digits == size ? price::integer_text : price::float_text) + size * price::lookup);
   return with_plain_nan(std::strtod(text, end));
+}
+
+/// Follows C17, in which "0b" is no prefix. With glibc 2.38 or later, `std::strtoul` follows C23.
+unsigned long synod_metered_strtoul(const char* text, char** end, int base) {
+  auto* digits = text + std::strspn(text, " \f\n\r\t\v+-");
+  auto has_binary_prefix = (base == 0 || base == 2) && digits[0] == '0' && (digits[1] == 'b' || digits[1] == 'B');
+  return std::strtoul(text, end, has_binary_prefix ? 10 : base); // A decimal number ends before the letter.
 }
 
 lua_Integer synod_metered_lua_tointeger(lua_State* lua, int index) {

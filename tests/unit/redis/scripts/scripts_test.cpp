@@ -40,6 +40,18 @@ TEST_CASE_FIXTURE(scripts_fixture, "results and work are the same with every com
         == "$nan nan -9223372036854775808 ffffffffffffffff -9223372036854775808abc");
 }
 
+TEST_CASE_FIXTURE(scripts_fixture, "tonumber accepts no binary prefix, whichever C library the host has") {
+  auto number = [&](const char* text, const char* base) {
+    return run({"EVAL", "return tostring(tonumber(ARGV[1], ARGV[2]))", "0", text, base});
+  };
+  for (auto* text : {"0b11", "0B11", " \t+0b1", "-0b1", "0b", "+-0b1", "12", ""})
+    CHECK(number(text, "2") == "$nil");
+  CHECK(number(" +011 ", "2") == "$3");
+  CHECK(number("-1", "2") == "$1.844674407371e+19");
+  CHECK(number("0b11", "16") == "$2833");
+  CHECK(number("0x11", "16") == "$17");
+}
+
 TEST_CASE_FIXTURE(scripts_fixture, "two sources with the same SHA-1 are never confused") {
   auto sha = synod::redis::sha1_of("return 1");
   subject.known_scripts().add(sha, "return 2", true);
