@@ -44,6 +44,8 @@ covered = {
     ("config/operations/import.md", "Moving while applications write"),  # tests/end_to_end/import_follow_test.py
     ("config/operations/import.md", "Sentinels"),  # tests/end_to_end/import_follow_test.py
     ("config/operations/import.md", "From a dump.rdb"),  # tests/end_to_end/import_follow_test.py
+    (OPERATIONS, "The archive"),  # tests/package/check-archive
+    (OPERATIONS, "Building the archive"),  # the stage `archive` of tests/run
     (OPERATIONS, "Installing"),  # the stage `package` of tests/run
     (EXAMPLE, "The counter"),  # tests/end_to_end/installed
     (EXAMPLE, "Three nodes"),  # tests/end_to_end/installed
