@@ -8,6 +8,8 @@ from cluster import BIN, Cluster, check
 
 PROGRAM = os.path.join(BIN, "sql-node")
 ACCOUNTS, FIRST_BALANCE = 1000, 1_000_000
+# Returns a line for each row of a database in tests/samples.
+SAMPLE_ROWS = "SELECT group_concat(printf('%s %d %s %s %s %Q', name, number, hex(bytes), time, fraction, absent), char(10)) FROM writes"
 
 
 def numbers(count):

@@ -65,6 +65,19 @@ void read_cluster_file(sample_folder& from) {
     from.results.push_back(fmt::format("node {} => {} {} {}", node.name, to_string(node.node_port()),
                                        node.port("resp") ? to_string(node.port("resp")->to_bind()) : "-",
                                        fmt::join(node.roles, " ")));
+  for (auto& node : from.config.nodes)
+    for (auto& port : node.ports)
+      from.results.push_back(
+        fmt::format("port {}.{} => {} {}", node.name, port.key, to_string(port.address), to_string(port.to_bind())));
+}
+
+void verify_nodes(sample_folder& from, const fs::path& parent) {
+  for (auto& node : fs::directory_iterator{from.path / parent})
+    verify_data_directory(from.known, from.files, node, [](const finding& found) {
+      if (found.is_problem)
+        throw std::runtime_error{found.text};
+    });
+  from.results.push_back(parent.string() + " => intact");
 }
 
 std::vector<std::string> results_of(const fs::path& folder) {
@@ -77,11 +90,9 @@ std::vector<std::string> results_of(const fs::path& folder) {
     auto state = value_of(read_state(from.tools(), from.path / name, from.config));
     from.results.push_back(name + " => " + describe_state(state));
   }
-  for (auto& node : fs::directory_iterator{from.path / "data"})
-    verify_data_directory(from.known, from.files, node, [](const finding& found) {
-      if (found.is_problem)
-        throw std::runtime_error{found.text};
-    });
+  verify_nodes(from, "data");
+  if (fs::exists(from.path / "database")) // since 0.10.0
+    verify_nodes(from, "database/data");
   read_messages(from);
   return from.results;
 }

@@ -82,6 +82,8 @@ std::string describe_layout(capnp::Type type, std::set<std::string>& lines) {
       auto line = fmt::format("{}.{} => {}", name, declared.getName().cStr(), describe_layout(field.getType(), lines));
       if (declared.isSlot())
         line += fmt::format(" at {}", declared.getSlot().getOffset());
+      if (declared.isSlot() && declared.getSlot().getHadExplicitDefault()) // A default changes the meaning of the stored bits.
+        line += fmt::format(" default {}", kj::str(capnp::toDynamic(declared.getSlot().getDefaultValue())).cStr());
       if (declared.getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT)
         line += fmt::format(" case {}", declared.getDiscriminantValue());
       lines.insert(line);
@@ -101,7 +103,7 @@ template <class Element>
 constexpr bool is_local =
   caf::allowed_unsafe_message_type<Element>::value
   || caf::detail::is_one_of<Element, void, tick_atom, sync_atom, lease_atom, later_atom, wake_atom, record_atom, lead_atom,
-                            peers_atom, caf::close_atom, caf::connect_atom>::value;
+                            loaded_atom, peers_atom, caf::close_atom, caf::connect_atom>::value;
 
 /// The kinds of messages of this build.
 class message_kinds {
@@ -200,6 +202,8 @@ void read_messages(sample_folder& from) {
     from.results.push_back(kind + " =>"
                            + (kinds.examples.contains(kind) ? printable(kinds.values_of(content), 80) : " unhandled"));
   }
+  for (auto version = protocol_versions.oldest; version <= protocol_versions.newest; ++version)
+    from.results.push_back(fmt::format("protocol {} => supported", version));
   using namespace schema;
   describe_layouts<Promise, Truncation, SegmentStart, LogExtent, Identity, KnownNodes, KnownConfigurations, Incarnation,
                    LastBackup, Crashes, SnapshotHead, SnapshotSessions, SnapshotNotifications, SnapshotState, SnapshotEnd>(

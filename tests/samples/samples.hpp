@@ -59,7 +59,7 @@ std::string describe_state(replicated_state& state);
 
 /// Writes one message of each kind in the interfaces of the roles and the node.
 void write_messages(const sample_folder& to);
-/// Adds the content of those messages to the results, and the position of each field of the schemas.
+/// Adds the content of those messages to the results, the protocol's versions, and the position of each field of the schemas.
 void read_messages(sample_folder& from);
 
 } // namespace synod::samples
