@@ -14,6 +14,7 @@ import time
 from collections import Counter, deque
 
 from cluster import Failure, check
+from loopback import ports_of, silent_ports, slow_ports
 from resources import DISK_RESERVE
 
 PAUSE = (0.5, 4.0)  # seconds between two faults
@@ -111,6 +112,47 @@ class Stop(Fault):
     def signal(self, number):
         for node in self.nodes:
             self.cluster.signal(node, number)
+
+
+class PauseHost(Stop):
+    """Like a paused virtual machine, the node's kernel acknowledges no packet either. TCP therefore retransmits old commands later."""
+
+    name = "host paused"
+
+    @classmethod
+    def possible(cls, cluster):
+        return cluster.network.supports(silent_ports([1]))
+
+    def begin(self):
+        super().begin()
+        ports = [port for node in self.nodes for port in ports_of(self.cluster.processes[node].pid)]
+        self.silence = self.cluster.network.start(silent_ports(ports))
+
+    def end(self):
+        self.silence.close()
+        super().end()
+
+
+class SlowLinks(Fault):
+    """Delays the packets between all nodes, and limits their total rate. The clients' connections stay fast."""
+
+    name = "slow links"
+    # At 2 Mbit/s, the replacement of a node under this load stops all writes for longer than the checks wait.
+    MEGABITS_PER_SECOND, ROUND_TRIP_SECONDS = (8, 16, 32), (0.01, 0.05, 0.2)
+
+    def __init__(self, nemesis, nodes):
+        super().__init__(nemesis, nodes)
+        self.rate, self.round_trip = nemesis.rng.choice(self.MEGABITS_PER_SECOND), nemesis.rng.choice(self.ROUND_TRIP_SECONDS)
+
+    @classmethod
+    def possible(cls, cluster):
+        return cluster.network.supports(slow_ports([1], megabits_per_second=1, round_trip_seconds=0))
+
+    def begin(self):
+        self.slowness = self.cluster.network.start(slow_ports(self.cluster.address.values(), self.rate, self.round_trip))
+
+    def end(self):
+        self.slowness.close()
 
 
 class ResetClients(Fault):
@@ -217,7 +259,7 @@ class AllDisksFull(FullDisk):
     name, affected, serves = "all disks full", 3, False
 
 
-FAULTS = (Kill, KillAll, Terminate, LoseSnapshot, Stop, ResetClients, ResetLinks, ReplaceNode, FullDisk, AllDisksFull)
+FAULTS = (Kill, KillAll, Terminate, LoseSnapshot, Stop, PauseHost, SlowLinks, ResetClients, ResetLinks, ReplaceNode, FullDisk, AllDisksFull)
 
 
 class Nemesis:

@@ -6,6 +6,7 @@ import time
 
 from cluster import Cluster, check, ctl, wait_until
 from disks import Disk
+from loopback import Loopback
 from members import change, join, replace
 from resources import DISK, OPTIONS
 
@@ -25,6 +26,7 @@ class Sites(Cluster):
         self.leaving = {}  # processes of nodes that were removed, by name
         self.filled = 0  # the number of full disks
         self.filled_before, self.reported_until = 0, 0  # the previous number, and until when (ns) nodes may still report it
+        self.network = Loopback()
         super().__init__(extra=OPTIONS, secret=ctl("make-secret"))
         self.disks = {}  # empty if mounting is not possible
         try:
@@ -44,6 +46,7 @@ class Sites(Cluster):
             process.wait()
         for disk in self.disks.values():
             disk.close(self.keep)
+        self.network.close()
         super().__exit__(kind, value, trace)
 
     def node_name(self, name):
