@@ -2,4 +2,4 @@
 cmake_host_system_information(RESULT processor QUERY OS_PLATFORM)
 set(CPACK_PACKAGE_FILE_NAME synod-${CPACK_PACKAGE_VERSION}-linux-${processor})
 set(CPACK_PACKAGING_INSTALL_PREFIX /)
-set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/complete-archive.cmake)
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/optimized-node.cmake ${CMAKE_CURRENT_LIST_DIR}/complete-archive.cmake)
