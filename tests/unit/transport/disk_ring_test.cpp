@@ -104,6 +104,19 @@ TEST_CASE_FIXTURE(fixture, "appends from the event loop are written in order, th
     CHECK(in_ring >= 1);
 }
 
+TEST_CASE_FIXTURE(fixture, "a batch of the default limit passes through the ring") {
+  std::promise<void> done;
+  start([&](uint64_t number, auto& failure) {
+    if (failure || number == 3) // Several attempts, because the ring needs the lane's thread to be idle.
+      return done.set_value();
+    files.append(records((1u << 20) + 200), call(number + 1));
+  });
+  done.get_future().get();
+  check_content();
+  if (has_ring())
+    CHECK(in_ring >= 1);
+}
+
 TEST_CASE_FIXTURE(fixture, "jobs submitted during a ring write run after it, in order") {
   std::vector<uint64_t> completed;
   std::promise<void> done;

@@ -6,6 +6,10 @@
 
 #include <doctest/doctest.h>
 
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <atomic>
 #include <filesystem>
 #include <set>
@@ -29,6 +33,16 @@ std::string content_of(disk& files, const fs::path& path) {
   std::string text((*file)->size(), ' ');
   REQUIRE(!(*file)->read(0, std::as_writable_bytes(std::span{text})));
   return text;
+}
+
+bool is_first_page_cached(const fs::path& path) {
+  auto file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  auto* page = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, file, 0);
+  unsigned char state = 0;
+  CHECK(::mincore(page, 1, &state) == 0);
+  ::munmap(page, 1);
+  ::close(file);
+  return (state & 1) != 0;
 }
 
 struct fixture {
@@ -170,6 +184,15 @@ TEST_CASE_FIXTURE(fixture, "an unfinished file can be read and then continued") 
   append("the end");
   REQUIRE(!subject.finish());
   CHECK(content_of(files, path("f")) == expected);
+}
+
+TEST_CASE_FIXTURE(fixture, "an unfinished file stays in the page cache on request") {
+  unfinished_file subject{files, path("f")};
+  subject.keep_in_cache();
+  const std::vector<std::byte> bytes(16 * disk::block_bytes);
+  const std::span<const std::byte> part = bytes;
+  REQUIRE(!subject.append({&part, 1}));
+  CHECK(is_first_page_cached(*subject.flush()));
 }
 
 TEST_CASE_FIXTURE(fixture, "files can be created, listed, renamed and removed") {
