@@ -105,11 +105,9 @@ def on_config(config):
 
 
 def on_files(files, config):
-    for folder, subfolders, names in os.walk(ROOT):
-        subfolders[:] = [name for name in subfolders if name == ".github" or not name.startswith((".", "build", "node_modules"))]
-        for name in names:
-            path = os.path.relpath(os.path.join(folder, name), ROOT)
-            if name.endswith(".md") and path not in (API, *pages.values()):
+    for folder in ".github", "actors", "apps", "config", "messages", "tests":
+        for path in (page.relative_to(ROOT) for page in (ROOT / folder).rglob("*.md")):
+            if str(path) not in (API, *pages.values()) and {"build", "node_modules", ".pytest_cache"}.isdisjoint(path.parts):
                 log.warning("%s is missing from %s", path, CONTENTS)
     for name, path in pages.items():
         file = File(name, str(ROOT), config["site_dir"], use_directory_urls=False)
