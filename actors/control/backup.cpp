@@ -45,6 +45,15 @@ std::vector<node_report> sources(std::vector<node_report> found) {
   return found;
 }
 
+/// Returns "; node NAME at ADDRESS: WHY" for each node that has not answered.
+std::string connection_problems(const std::vector<node_report>& reports) {
+  std::string text;
+  for (auto& report : reports)
+    if (!report.status)
+      text += fmt::format("; node {} at {}: {}", report.node.name, to_string(report.node.address), report.problem);
+  return text;
+}
+
 /// A node that misses this report keeps an earlier time, which is harmless: alerts use the latest time of any node.
 void report_backup(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
   for (auto& report : reports)
@@ -152,8 +161,9 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
   if (from.empty() && !only.empty() && !file.find(only))
     return bad_arguments("unknown node '" + only + "'");
   if (from.empty())
-    return failure(only.empty() ? "no node with a replica is reachable; check the addresses in the cluster file"
-                                : "node " + only + " is unreachable, or its replica is missing, loading or quarantined");
+    return failure((only.empty() ? "no node with a replica is reachable"
+                                 : "node " + only + " is unreachable, or its replica is missing, loading or quarantined")
+                   + connection_problems(reports));
   auto rate = file.options_of("replica").bytes("snapshot-rate");
   auto suffix = fmt::format(".{:016x}", random_number()); // Concurrent backups use different temporary files.
   remove_at_signal(download_path(to).string() + suffix + unfinished_suffix);
