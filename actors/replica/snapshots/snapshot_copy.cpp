@@ -110,7 +110,8 @@ std::optional<std::string_view> snapshot_copy::store(schema::SnapshotChunk::Read
     reset_download();
     info_ = {chunk.getSlotOut(), chunk.getToken(), chunk.getFileBytes()};
     file_ = std::make_shared<unfinished_file>(files_, snapshot_path(options_.directory, info_.slot_out), ".fetched");
-    file_->keep_in_cache(); // Otherwise `verify` waits for the disk to read the whole file.
+    // `verify` then checks the transfer without waiting for the disk. Damage on the disk shows later, as in any other snapshot.
+    file_->keep_in_cache();
   }
   if (chunk.getOffset() != received_ || received_ >= end_offset_)
     return "it does not have the requested offset";
@@ -194,7 +195,7 @@ std::optional<disk_work> snapshot_copy::discard() {
 }
 
 bool snapshot_copy::should_report_no_source(time_point now) {
-  if (!wanted() || in_progress()) {
+  if (!wanted() || in_progress() || lacks_space()) {
     missing_.reset();
     return false;
   }
