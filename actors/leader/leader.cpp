@@ -370,8 +370,9 @@ void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
   auto was_loading = transfer_.is_local_loading();
   if (report->getNode() == options_.node)
-    report->getIsLoading() ? transfer_.set_local_loading()
-                           : transfer_.set_local_progress(below, report->getIsPaused() && !report->getIsBlocked());
+    report->getIsLoading()
+      ? transfer_.set_local_loading()
+      : transfer_.set_local_progress(below, report->getIsPaused() && !report->getIsBlocked(), report->getIsBehind());
   judge_proposer(*report);
   if (report->getIsLoading())
     return;

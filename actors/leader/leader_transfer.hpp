@@ -13,9 +13,11 @@ namespace synod {
 
 /// Chooses a successor for an active leader whose local replica lags. Unlike in the paper, the other replicas forward their
 /// requests to that replica. It proposes only within WINDOW slots of its `slot_out` (R5). If it lags further, all writes would
-/// wait until it has caught up.
+/// wait until it has caught up. A replica that needs a snapshot lags too, however few slots it lacks: it may not know the version
+/// in use, and can free no proposal.
 ///
-/// The progress of a replica is its `slot_out`, or 0 if the node has no replica or the replica is loading or has not reported.
+/// The progress of a replica is its `slot_out`, or 0 if the node has no replica or the replica is loading, is behind or has not
+/// reported.
 class leader_transfer {
 public:
   using time_point = caf::actor_clock::time_point;
@@ -27,8 +29,10 @@ public:
     : window_{window}, max_report_age_{5 * ping_interval} {}
 
   /// A replica that is paused in a long command does not lag because of its own proposals, which may fill the window.
-  void set_local_progress(slot_number below, bool is_paused = false) {
-    local_below_ = below;
+  /// `is_behind` is the field of its report.
+  void set_local_progress(slot_number below, bool is_paused = false, bool is_behind = false) {
+    is_behind_ = is_behind && !is_paused;
+    local_below_ = is_behind_ ? 0 : below;
     is_paused_ = is_paused;
     is_loading_ = false;
   }
@@ -47,7 +51,7 @@ public:
   void on_proposal(time_point now) { last_healthy_ = now; }
   /// Returns the connected leader with the most advanced replica, or `nullopt` if a transfer is unnecessary or would not help.
   std::optional<node_id> successor(slot_number decided_below, const node_set& connected, time_point now) {
-    if (!is_loading_ && (local_below_ == 0 || is_within_window(local_below_ + is_paused_, decided_below)))
+    if (!is_loading_ && !is_behind_ && (local_below_ == 0 || is_within_window(local_below_ + is_paused_, decided_below)))
       last_healthy_ = now;
     if (now - last_healthy_ < grace_period)
       return std::nullopt;
@@ -63,7 +67,7 @@ public:
   /// Returns whether the node has recently reported a replica that could propose now.
   bool is_ready(node_id other, slot_number decided_below, time_point now) const {
     auto found = others_.find(other);
-    return found != others_.end() && now - found->second.when <= max_report_age_
+    return found != others_.end() && now - found->second.when <= max_report_age_ && found->second.below > 0
            && is_within_window(found->second.below, decided_below);
   }
 
@@ -82,6 +86,7 @@ private:
   slot_number local_below_ = 0;
   bool is_paused_ = false;
   bool is_loading_ = false;
+  bool is_behind_ = false;
   std::map<node_id, progress_report> others_;
   time_point last_healthy_{}; // start of the grace period
 };

@@ -575,7 +575,8 @@ message<schema::Performed> replica::progress_report() const {
   performed->setAwaitsTransfer(transfers_.excuses_delay(now));
   performed->setIsStalled(proposer_.in_flight() > 0 && !decisions_.has(slot_out())
                           && transfers_.is_stalled(now, options_.times.min_timeout));
-  performed->setIsBehind(catch_up_.is_behind(gap(), now));
+  auto awaits_snapshot = gap().missing() > 0 && catch_up_.needs_snapshot(slot_out());
+  performed->setIsBehind(catch_up_.is_behind(gap(), now) || awaits_snapshot);
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());
   performed->setIsBacklogged(long_commands_.is_backlogged());

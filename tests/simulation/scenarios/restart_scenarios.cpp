@@ -101,6 +101,24 @@ void frees_state_before_loading(scripted_cluster& cluster) {
   cluster.expect(lagging, "GET started", "yes");
 }
 
+// Large values truncate the log within fewer than WINDOW slots.
+void leader_needs_snapshot(scripted_cluster& cluster) {
+  auto [leader, lagging, other] = cluster.nodes();
+  auto leads = [&host = cluster.host(lagging)] { return host.inspect().leads(); };
+  cluster.kill(lagging);
+  for (int i = 0; i < 30; ++i, cluster.wait(100ms))
+    cluster.expect(other, set_command(std::to_string(i), 40'000), "OK");
+  cluster.wait(2s);
+  cluster.start(lagging);
+  cluster.wait(3s);
+  auto move = cluster.start_ctl("move-leader", lagging);
+  cluster.wait_until("the lagging node leads", 2s, leads);
+  move.reset();
+  cluster.kill(leader);
+  cluster.expect(other, "SET key value", "OK", 1s);
+  cluster.check(!leads() && replica_of(cluster, lagging).performed().slot_out() == 1, "the node is passive, and still fetches");
+}
+
 // -- which nodes count as survivors -------------------------------------------
 
 void new_member_needs_snapshots(scripted_cluster& cluster) {
@@ -269,6 +287,8 @@ void fetched_snapshot_is_refused(scripted_cluster& cluster) {
 }
 
 constexpr scenario_cluster with_snapshots{.options = "[replica]\nsnapshot-after = \"32KiB\""};
+constexpr scenario_cluster with_slow_fetches{
+  .options = "[replica]\nsnapshot-after = \"32KiB\"\nsnapshot-rate = \"64KiB\"\nsnapshot-chunk = \"16KiB\""};
 constexpr scenario_cluster with_faulty_store{.options = with_snapshots.options, .machine = faulty_store::definition};
 
 constexpr scenario all[] = {
@@ -277,6 +297,8 @@ constexpr scenario all[] = {
   {"all-nodes-load", "after a restart of all nodes, the first loaded replica serves", all_nodes_load, with_snapshots},
   {"frees-state-before-loading", "a lagging replica gives up its state before it loads a fetched one", frees_state_before_loading,
    with_snapshots},
+  {"leader-needs-snapshot", "a leader whose replica needs a snapshot hands over within 1 s, even if it lacks few slots",
+   leader_needs_snapshot, with_slow_fetches},
   {"new-member-needs-snapshots", "status and ok-to-stop count a wiped node only when it can replace another one",
    new_member_needs_snapshots},
   {"crash-loop", "a node that keeps crashing counts as a survivor only after a minute", crash_loop},

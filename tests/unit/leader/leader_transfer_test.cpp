@@ -45,6 +45,16 @@ TEST_CASE_FIXTURE(fixture, "a leader whose replica is within the window needs no
   CHECK(successor() == 1);
 }
 
+TEST_CASE_FIXTURE(fixture, "a replica that is behind lags even within the window, and is not ready to take over") {
+  decided_below = 10;
+  subject.set_local_progress(5, false, true);
+  subject.set_remote_progress(1, subject.local_progress(), now);
+  subject.set_remote_progress(2, 10, now);
+  CHECK_FALSE(subject.is_ready(1, decided_below, now));
+  pass(leader_transfer::grace_period);
+  CHECK(successor() == 2);
+}
+
 TEST_CASE_FIXTURE(fixture, "a leader whose progress report is old is not chosen as successor") {
   subject.set_local_progress(100);
   subject.set_remote_progress(2, 1000, now);
