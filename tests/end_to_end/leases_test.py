@@ -3,6 +3,7 @@
 Under load, the leader is suspended until another leader has written, then killed, then moved. Every read at any node must see all
 writes acknowledged before it was sent. Failover times are printed but not checked."""
 
+import contextlib
 import os
 import signal
 import subprocess
@@ -110,13 +111,14 @@ def suspend_leader(cluster, register, turn):
     for each in connections[:10]:
         each.send(["GET", register.key])
     cluster.signal(leader, signal.SIGCONT)
+    # A node that was silent for a second disconnects its clients. That is no stale read either.
     for each in connections[10:]:
-        each.send(["GET", register.key])
+        with contextlib.suppress(ConnectionError):
+            each.send(["GET", register.key])
     for each in connections:
-        value = each.read()
-        if not isinstance(value, ReplyError):
-            register.check_read(floor, value, leader + ", which was stopped")
-        each.close()
+        with contextlib.closing(each), contextlib.suppress(ConnectionError):
+            if not isinstance(value := each.read(), ReplyError):
+                register.check_read(floor, value, leader + ", which was stopped")
     c.close()
 
 
