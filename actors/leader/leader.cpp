@@ -38,6 +38,8 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options s
     clock_{options_.node, options_.members.latest(), options_.clock_limit} {
   // The next configuration is decided at `latest_from` at the earliest, and applies WINDOW slots later.
   configured_below_ = options_.members.latest_from() + options_.window;
+  if (options_.members.latest().replicas().contains(options_.node))
+    transfer_.await_local_report();
 }
 
 leader::behavior_type leader::make_behavior() {

@@ -31,18 +31,20 @@ public:
   /// A replica that is paused in a long command does not lag because of its own proposals, which may fill the window.
   /// `is_behind` is the field of its report.
   void set_local_progress(slot_number below, bool is_paused = false, bool is_behind = false) {
+    local_below_ = below;
     is_behind_ = is_behind && !is_paused;
-    local_below_ = is_behind_ ? 0 : below;
     is_paused_ = is_paused;
     is_loading_ = false;
   }
+  /// The node has a replica, which counts as behind until its first report. A replica without any state sends none.
+  void await_local_report() { is_behind_ = true; }
   /// A replica that loads a snapshot counts as lagging.
   void set_local_loading() {
     local_below_ = 0;
     is_loading_ = true;
   }
   bool is_local_loading() const { return is_loading_; }
-  slot_number local_progress() const { return local_below_; }
+  slot_number local_progress() const { return is_behind_ ? 0 : local_below_; }
   /// Records the progress of the replica on the node of another leader.
   void set_remote_progress(node_id other, slot_number below, time_point now) { others_[other] = {below, now}; }
   void forget(node_id other) { others_.erase(other); }

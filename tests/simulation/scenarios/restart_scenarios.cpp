@@ -102,10 +102,9 @@ void frees_state_before_loading(scripted_cluster& cluster) {
 }
 
 // Large values truncate the log within fewer than WINDOW slots.
-void leader_needs_snapshot(scripted_cluster& cluster) {
-  auto [leader, lagging, other] = cluster.nodes();
+void lead_while_fetching(scripted_cluster& cluster, scripted_cluster::assignment nodes) {
+  auto [leader, lagging, other] = nodes;
   auto leads = [&host = cluster.host(lagging)] { return host.inspect().leads(); };
-  cluster.kill(lagging);
   for (int i = 0; i < 30; ++i, cluster.wait(100ms))
     cluster.expect(other, set_command(std::to_string(i), 40'000), "OK");
   cluster.wait(2s);
@@ -117,6 +116,28 @@ void leader_needs_snapshot(scripted_cluster& cluster) {
   cluster.kill(leader);
   cluster.expect(other, "SET key value", "OK", 1s);
   cluster.check(!leads() && replica_of(cluster, lagging).performed().slot_out() == 1, "the node is passive, and still fetches");
+}
+
+void leader_needs_snapshot(scripted_cluster& cluster) {
+  auto nodes = cluster.nodes();
+  cluster.kill(nodes.passive);
+  lead_while_fetching(cluster, nodes);
+}
+
+// Unlike a founder, a later member has no state at all without its snapshots. Operators remove them after a quarantine.
+void leader_has_no_state(scripted_cluster& cluster) {
+  auto nodes = cluster.nodes();
+  auto& host = cluster.host(nodes.passive);
+  cluster.kill(nodes.passive);
+  host.lose_disk();
+  cluster.start(nodes.passive);
+  cluster.wait(15s);
+  cluster.kill(nodes.passive);
+  for (auto& [path, content] : host.disk().copy())
+    if (path.ends_with(".snapshot"))
+      host.disk().replace(path, std::nullopt);
+  lead_while_fetching(cluster, nodes);
+  cluster.check(!replica_of(cluster, nodes.passive).performed().has_state(), "the replica has no state");
 }
 
 // -- which nodes count as survivors -------------------------------------------
@@ -299,6 +320,7 @@ constexpr scenario all[] = {
    with_snapshots},
   {"leader-needs-snapshot", "a leader whose replica needs a snapshot hands over within 1 s, even if it lacks few slots",
    leader_needs_snapshot, with_slow_fetches},
+  {"leader-has-no-state", "a leader whose replica has no state hands over within 1 s", leader_has_no_state, with_slow_fetches},
   {"new-member-needs-snapshots", "status and ok-to-stop count a wiped node only when it can replace another one",
    new_member_needs_snapshots},
   {"crash-loop", "a node that keeps crashing counts as a survivor only after a minute", crash_loop},
