@@ -43,7 +43,7 @@ struct Performed {
   quarantined @8 :Bool;
   disksAreFull @9 :Bool;     # the replica refuses writes, because the leader reports full disks
   machineIsFull @10 :Bool;   # the state machine refuses commands that add data
-  isBehind @11 :Bool;        # the replica has lagged for some seconds, and at least WINDOW slots are missing
+  isBehind @11 :Bool;        # the replica needs a snapshot, or has lagged for some seconds and lacks WINDOW slots
   isCatchingUp @12 :Bool;    # the replica sends new sessions to other replicas
   isPaused @13 :Bool;        # the replica is within a long command
   awaitsTransfer @14 :Bool;  # commands wait for large values in transit

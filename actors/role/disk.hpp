@@ -70,7 +70,7 @@ public:
   /// Creates a directory and its parents durably, unless they exist. Also syncs the directory's existing entries, because an
   /// earlier process may have been killed before it synced them.
   virtual caf::error make_directory(const std::filesystem::path& directory) = 0;
-  /// Opens an existing file for reading and writing. Only the writes to such a file use the page cache.
+  /// Opens an existing file for reading and writing. Unlike sequential writes, its writes stay in the page cache.
   virtual caf::expected<std::unique_ptr<file>> open(const std::filesystem::path& path) = 0;
   /// Opens an existing file for sequential writes. Each write may zero the rest of its last block (`block_bytes`).
   virtual caf::expected<std::unique_ptr<file>> open_to_append(const std::filesystem::path& path) = 0;

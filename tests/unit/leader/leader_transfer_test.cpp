@@ -54,7 +54,7 @@ TEST_CASE_FIXTURE(fixture, "a replica that is behind lags even within the window
   pass(leader_transfer::grace_period);
   CHECK(successor() == 2);
   subject.set_remote_progress(2, 5, now);
-  CHECK_FALSE(successor()); // That replica is stuck at the same slot.
+  CHECK_FALSE(successor()); // Both replicas are stuck at the same slot.
 }
 
 TEST_CASE_FIXTURE(fixture, "a leader whose progress report is old is not chosen as successor") {
