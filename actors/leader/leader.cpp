@@ -39,7 +39,7 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options s
   // The next configuration is decided at `latest_from` at the earliest, and applies WINDOW slots later.
   configured_below_ = options_.members.latest_from() + options_.window;
   if (options_.members.latest().replicas().contains(options_.node))
-    transfer_.await_local_report();
+    transfer_.set_local_progress(0, leader_transfer::replica_state::behind); // A replica without any state never reports.
 }
 
 leader::behavior_type leader::make_behavior() {
@@ -372,9 +372,7 @@ void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
   auto was_loading = transfer_.is_local_loading();
   if (report->getNode() == options_.node)
-    report->getIsLoading()
-      ? transfer_.set_local_loading()
-      : transfer_.set_local_progress(below, report->getIsPaused() && !report->getIsBlocked(), report->getIsBehind());
+    transfer_.set_local_progress(below, leader_transfer::state_of(*report));
   judge_proposer(*report);
   if (report->getIsLoading())
     return;

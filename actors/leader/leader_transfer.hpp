@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/messages/configuration.hpp"
+#include "synod/messages/replica.capnp.h"
 
 #include <caf/actor_clock.hpp>
 
@@ -28,23 +29,30 @@ public:
   leader_transfer(uint64_t window, std::chrono::milliseconds ping_interval)
     : window_{window}, max_report_age_{5 * ping_interval} {}
 
-  /// A replica that is paused in a long command does not lag because of its own proposals, which may fill the window.
-  /// `is_behind` is the field of its report.
-  void set_local_progress(slot_number below, bool is_paused = false, bool is_behind = false) {
+  /// The condition of the replica on this leader's node.
+  enum class replica_state {
+    performing, ///< lags if it lacks WINDOW slots
+    paused,     ///< in a long command; its own proposals may fill the window, which is no lag
+    behind,     ///< lags, by its own report or because it has sent none
+    loading,    ///< lags until it has loaded a snapshot
+  };
+
+  /// Returns the condition that a replica has reported.
+  static replica_state state_of(schema::Performed::Reader report) {
+    if (report.getIsLoading())
+      return replica_state::loading;
+    if (report.getIsPaused() && !report.getIsBlocked())
+      return replica_state::paused;
+    return report.getIsBehind() ? replica_state::behind : replica_state::performing;
+  }
+
+  /// Records the local replica's `slot_out`, or 0 if that is unknown. Never call this on a node without a replica.
+  void set_local_progress(slot_number below, replica_state state = replica_state::performing) {
     local_below_ = below;
-    is_behind_ = is_behind && !is_paused;
-    is_paused_ = is_paused;
-    is_loading_ = false;
+    local_ = state;
   }
-  /// The node has a replica, which counts as behind until its first report. A replica without any state sends none.
-  void await_local_report() { is_behind_ = true; }
-  /// A replica that loads a snapshot counts as lagging.
-  void set_local_loading() {
-    local_below_ = 0;
-    is_loading_ = true;
-  }
-  bool is_local_loading() const { return is_loading_; }
-  slot_number local_progress() const { return is_behind_ ? 0 : local_below_; }
+  bool is_local_loading() const { return local_ == replica_state::loading; }
+  slot_number local_progress() const { return is_local_unable() ? 0 : local_below_; }
   /// Records the progress of the replica on the node of another leader.
   void set_remote_progress(node_id other, slot_number below, time_point now) { others_[other] = {below, now}; }
   void forget(node_id other) { others_.erase(other); }
@@ -53,7 +61,8 @@ public:
   void on_proposal(time_point now) { last_healthy_ = now; }
   /// Returns the connected leader with the most advanced replica, or `nullopt` if a transfer is unnecessary or would not help.
   std::optional<node_id> successor(slot_number decided_below, const node_set& connected, time_point now) {
-    if (!is_loading_ && !is_behind_ && (local_below_ == 0 || is_within_window(local_below_ + is_paused_, decided_below)))
+    auto is_paused = local_ == replica_state::paused;
+    if (!is_local_unable() && (local_below_ == 0 || is_within_window(local_below_ + is_paused, decided_below)))
       last_healthy_ = now;
     if (now - last_healthy_ < grace_period)
       return std::nullopt;
@@ -79,6 +88,7 @@ private:
     time_point when;
   };
 
+  bool is_local_unable() const { return local_ == replica_state::behind || is_local_loading(); }
   bool is_within_window(slot_number performed_below, slot_number decided_below) const {
     return decided_below < performed_below + window_;
   }
@@ -86,9 +96,7 @@ private:
   uint64_t window_;
   std::chrono::milliseconds max_report_age_;
   slot_number local_below_ = 0;
-  bool is_paused_ = false;
-  bool is_loading_ = false;
-  bool is_behind_ = false;
+  replica_state local_ = replica_state::performing;
   std::map<node_id, progress_report> others_;
   time_point last_healthy_{}; // start of the grace period
 };

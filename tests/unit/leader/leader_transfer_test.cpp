@@ -47,7 +47,7 @@ TEST_CASE_FIXTURE(fixture, "a leader whose replica is within the window needs no
 
 TEST_CASE_FIXTURE(fixture, "a replica that is behind lags even within the window, and is not ready to take over") {
   decided_below = 10;
-  subject.set_local_progress(5, false, true);
+  subject.set_local_progress(5, leader_transfer::replica_state::behind);
   subject.set_remote_progress(1, subject.local_progress(), now);
   subject.set_remote_progress(2, 10, now);
   CHECK_FALSE(subject.is_ready(1, decided_below, now));
