@@ -128,7 +128,13 @@ std::optional<disk_work> snapshot_copy::next_write() {
   working_ = true;
   writing_bytes_ = unwritten_.size();
   auto bytes = std::make_shared<std::vector<std::byte>>(std::exchange(unwritten_, {}));
-  return disk_work{disk::lane::bulk, [to = file_, bytes] {
+  // The first chunk is exempt, because its failure is retried every few seconds, and a source would keep its export forever.
+  auto needed_bytes = written_ == 0 ? 0 : info_.bytes - written_;
+  return disk_work{disk::lane::bulk, [&files = files_, directory = options_.directory, needed_bytes, to = file_, bytes] {
+                     // A download that cannot fit would only take the space of the acceptor's log.
+                     if (auto free = files.free_bytes(directory); free && *free < needed_bytes)
+                       return disk_full_error(directory.string() + ": the disk lacks " + std::to_string(needed_bytes - *free)
+                                              + " bytes for the snapshot");
                      std::span<const std::byte> part{*bytes};
                      return to->append({&part, 1});
                    }};
@@ -195,7 +201,7 @@ std::optional<disk_work> snapshot_copy::discard() {
 }
 
 bool snapshot_copy::should_report_no_source(time_point now) {
-  if (!wanted() || in_progress() || lacks_space()) {
+  if (!wanted() || in_progress() || !after_failure_.due(now)) {
     missing_.reset();
     return false;
   }

@@ -396,4 +396,35 @@ TEST_CASE_FIXTURE(fixture, "while the disk is too full for the first chunk, the 
   }
 }
 
+TEST_CASE_FIXTURE(fixture, "a download that cannot fit stops before it fills the disk, and succeeds once there is space") {
+  here.fill(value.size() / 2);
+  subject.want(1);
+  REQUIRE(fetch() == snapshot_copy::outcome::failed);
+  CHECK(subject.lacks_space());
+  CHECK(here.free_bytes() > 0);
+  REQUIRE_FALSE(subject.discard()->run());
+  here.fill(2 * value.size());
+  while (!subject.in_progress())
+    if (auto request = to_ask({1}))
+      take(answer(*request));
+    else
+      now += milliseconds{50};
+  CHECK(fetch() == snapshot_copy::outcome::complete);
+  CHECK(verify() == snapshot_copy::outcome::verified);
+}
+
+TEST_CASE_FIXTURE(fixture, "a missing source is reported after the pause that follows a failure, but not during it") {
+  auto reports_within = [this](std::chrono::seconds duration) {
+    for (auto end = now + duration; now < end; now += milliseconds{500})
+      if (subject.should_report_no_source(now))
+        return true;
+    return false;
+  };
+  subject.want(1);
+  for (int i = 0; i < 4; ++i) // The pause grows to 40 s.
+    subject.fail(disk_full_error("the disk is full"), now);
+  CHECK_FALSE(reports_within(std::chrono::seconds{49}));
+  CHECK(reports_within(std::chrono::seconds{2}));
+}
+
 } // namespace synod::snapshot_copy_test
