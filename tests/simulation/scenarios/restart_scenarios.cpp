@@ -88,7 +88,8 @@ void all_nodes_load(scripted_cluster& cluster) {
 }
 
 void frees_state_before_loading(scripted_cluster& cluster) {
-  auto [leader, lagging, other] = cluster.nodes();
+  auto [leader, passive, other] = cluster.nodes();
+  auto lagging = passive; // Clang 14 cannot capture a structured binding.
   cluster.cut(leader, lagging);
   cluster.cut(other, lagging);
   truncate_log(cluster, leader);
@@ -259,7 +260,7 @@ void apply_throws_on_one_host(scripted_cluster& cluster) {
     return host.runs_on(*time.current());
   };
   cluster.expect(leader, "APPEND key x", "1");
-  cluster.wait_until("the replica is quarantined", 2500ms, [&] { return is_quarantined(faulty); });
+  cluster.wait_until("the replica is quarantined", 2500ms, [&, at = faulty] { return is_quarantined(at); });
   cluster.wait(1s);
   cluster.expect(faulty, "GET key", "x");
   expect_causes(cluster, "[replica-quarantined]");
