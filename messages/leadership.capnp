@@ -43,7 +43,7 @@ struct Pong {
   hasLeaderContact @4 :Bool; # the sender is not active, but has contact with the leader that it watches
   decidedBelow @5 :UInt64;   # all lower slots are decided
   clusterTime @6 :ClusterTime;
-  performedBelow @7 :UInt64; # slot_out of the sender's local replica; 0 if unknown
+  performedBelow @7 :UInt64; # slot_out of the sender's local replica; 0 if unknown, or if the sender cannot take over
   fitness @8 :Fitness;
   stalls @9 :ElectionCount;  # elections that replaced a stalled leader
   takeovers @10 :ElectionCount; # elections that a leader without contact requested

@@ -231,7 +231,7 @@ void leader::answer_ping() {
   pong->setHasLeaderContact(std::holds_alternative<passive>(state_) && detector_.watched_is_alive(running_time()));
   pong->setWallClock(environment_->wall_clock_ms());
   pong->setDecidedBelow(leading ? leading->decided.below() : elections_.decided_below());
-  pong->setPerformedBelow(transfer_.local_progress());
+  pong->setPerformedBelow(elections_.may_lead() ? transfer_.local_progress() : 0); // 0 makes the leader choose another successor.
   if (leading)
     write(cluster_time(), pong->initClusterTime());
   send(caf::actor_cast<leader_actor>(current_sender()), pong.finish());

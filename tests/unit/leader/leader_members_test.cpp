@@ -194,6 +194,14 @@ TEST_CASE_FIXTURE(fixture, "a removed leader asks for a successor, stays active 
   CHECK_FALSE(acceptors[1]->has<message<schema::P1a>>());
 }
 
+TEST_CASE_FIXTURE(fixture, "a removed leader does not offer itself as a successor") {
+  begin();
+  reconfigure(nodes_of({1, 2, 3}, 1));
+  forget_messages();
+  ping({});
+  CHECK(std::get<0>(other->take<message<schema::Pong>>())->getPerformedBelow() == 0);
+}
+
 TEST_CASE_FIXTURE(fixture, "a candidate restarts its election when it learns of a newer configuration") {
   begin();
   reconfigure(nodes_of({0, 1, 3}, 1));
