@@ -11,6 +11,7 @@ message<schema::RoleStatus> replica::status() const {
   auto& state = execution_->state();
   auto in_use = state.version, newest = state.newest_version();
   auto performed = execution_->commands_performed(), collisions = proposer_.collisions();
+  auto lags = catch_up_.is_behind(gap(), clock().now()) || (fetcher_.is_downloading() && gap().missing() > 0);
   all.gauge("slot_in", proposer_.slot_in(), "The next slot for a proposal")
     .gauge("slot_out", slot_out(), "All lower slots are performed")
     .gauge("missing slots", is_loading() ? 0 : gap().missing(), "Slots that are known to be decided and are not performed")
@@ -36,7 +37,7 @@ message<schema::RoleStatus> replica::status() const {
     .histogram("decision duration", proposer_.decision_times(), "Time from a proposal of this replica to its decision")
     .histogram("perform duration", perform_times_, "Time to perform a batch and to send its replies")
     .gauge("log time", std::chrono::milliseconds{state.log_time}, "Time of the latest batch, since 1970")
-    .problem("replica-behind", !is_loading() && catch_up_.is_behind(gap(), clock().now()),
+    .problem("replica-behind", !is_loading() && lags,
              fmt::format("the replica of this node lags by {} slots; wait for it to catch up, and check its log if the lag does "
                          "not shrink",
                          gap().missing()))

@@ -111,6 +111,7 @@ void lead_while_fetching(scripted_cluster& cluster, scripted_cluster::assignment
   cluster.wait(2s);
   cluster.start(lagging);
   cluster.wait(3s);
+  expect_text(cluster, causes(cluster), "[replica-behind]");
   auto move = cluster.start_ctl("move-leader", lagging);
   cluster.wait_until("the lagging node leads", 2s, leads);
   move.reset();
