@@ -149,6 +149,8 @@ snapshot_copy::outcome snapshot_copy::done(const caf::error& failure, time_point
     fail(failure, now);
     return outcome::failed;
   }
+  if (written_ > 0) // This job has found space for the whole file.
+    lacked_space_ = false;
   written_ += bytes;
   return bytes == 0 ? outcome::verified : written_ == info_.bytes ? outcome::complete : outcome::needs_more;
 }

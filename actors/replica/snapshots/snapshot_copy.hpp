@@ -78,7 +78,7 @@ public:
   };
   outcome done(const caf::error& failure, time_point now);
   const std::string& problem() const { return problem_; }
-  /// Returns whether a full disk has stopped an attempt to fetch the snapshot that is wanted now.
+  /// Returns whether a full disk has stopped an attempt to fetch the wanted snapshot, and no later attempt has found space.
   bool lacks_space() const { return wanted() && lacked_space_; }
 
   /// Returns the disk job that checks, syncs and renames the downloaded file.

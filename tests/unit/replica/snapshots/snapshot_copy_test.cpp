@@ -410,6 +410,7 @@ TEST_CASE_FIXTURE(fixture, "a download that cannot fit stops before it fills the
     else
       now += milliseconds{50};
   CHECK(fetch() == snapshot_copy::outcome::complete);
+  CHECK_FALSE(subject.lacks_space());
   CHECK(verify() == snapshot_copy::outcome::verified);
 }
 
