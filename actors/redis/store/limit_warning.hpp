@@ -15,7 +15,7 @@ namespace synod::redis {
 class limit_warning {
 public:
   /// Twice the time after which the alert SynodProblem fires, so that a single call raises that alert.
-  static constexpr int64_t length_ms = 10 * 60'000;
+  static constexpr int64_t length_ms = 600'000;
 
   /// `call` names the script or command. Requires `used.is_near_limit()`.
   void raise(const std::string& call, const limit_use& used) {
