@@ -49,8 +49,8 @@ void leader::on_ping_interval(time_point now) {
 // Runs on the tick, because clock readings arrive with every p2b.
 void leader::check_wall_clock(time_point now) {
   if (auto wrong = clock_.check_local_clock(environment_->wall_clock_ms(), now); wrong && *wrong)
-    environment_->log().warn("this node's wall clock is far from the others'; log time is not affected; check the time "
-                             "synchronization of this host; clock_limit_ms={}",
+    environment_->log().warn("this node's wall clock is far from the others', or their messages arrive very late; log "
+                             "time is not affected; check this host's time synchronization and links; clock_limit_ms={}",
                              options_.clock_limit.count());
   else if (wrong)
     environment_->log().info("this node's wall clock agrees with the others' again");
