@@ -77,7 +77,7 @@ gateway::behavior_type gateway::make_behavior() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
-    [this](status_atom) { return status(); },
+    [this](status_atom) { return sending_gateway() ? status_for_gateways() : status(); },
     [this](const message<schema::Health>& health) { on_health(health); },
     [this](const message<schema::NodeStatus>& status) { on_node_status(status); },
     [this](const message<schema::Opened>& opened) { on_opened(opened); },
@@ -508,7 +508,7 @@ void gateway::follow_readiness(readiness::action next) {
     sentinel_->disconnect_all();
   session_.end(*this);
   for (auto& [node, other] : gateways_) // The links may still work in this direction.
-    send(caf::actor_cast<redis_gateway_actor>(other), status());
+    send(caf::actor_cast<redis_gateway_actor>(other), status_for_gateways());
 }
 
 void gateway::on_other_gateway(const peer& change) {
@@ -519,10 +519,16 @@ void gateway::on_other_gateway(const peer& change) {
   announce_master();
 }
 
+std::optional<node_id> gateway::sending_gateway() {
+  for (auto& [node, other] : gateways_)
+    if (caf::actor_cast<caf::strong_actor_ptr>(other) == current_sender())
+      return node;
+  return std::nullopt;
+}
+
 void gateway::on_gateway_status(const message<schema::RoleStatus>& status) {
-  auto sender = std::ranges::find_if(
-    gateways_, [this](auto& entry) { return caf::actor_cast<caf::strong_actor_ptr>(entry.second) == current_sender(); });
-  if (sender == gateways_.end())
+  auto sender = sending_gateway();
+  if (!sender)
     return events_.ignored("status", "the sender is not a connected gateway");
   auto other = status->getGateway();
   endpoint address{other.getHost().cStr(), other.getPort()};
@@ -531,9 +537,9 @@ void gateway::on_gateway_status(const message<schema::RoleStatus>& status) {
     return !at.host.empty() && at.port != 0 && !(is_loopback(at.host) && options_.spans_hosts);
   };
   if (is_reachable(address) && other.getCanBeMaster())
-    masters_.add({sender->first, address, is_reachable(sentinel) ? std::optional{sentinel} : std::nullopt}, other.getIsMaster());
+    masters_.add({*sender, address, is_reachable(sentinel) ? std::optional{sentinel} : std::nullopt}, other.getIsMaster());
   else
-    masters_.remove(sender->first);
+    masters_.remove(*sender);
   announce_master();
 }
 

@@ -150,6 +150,11 @@ private:
   void on_health(const message<schema::Health>& health);
   void extend_timeouts(schema::Health::Reader health);
   void on_other_gateway(const peer& change);
+  /// Returns the node of the gateway that sent the current message, or `nullopt` if no connected gateway did.
+  std::optional<node_id> sending_gateway();
+  /// Returns only the facts for SENTINEL. Gateways ask in each probe round, so the full status would double the idle traffic.
+  message<schema::RoleStatus> status_for_gateways() const;
+  void write_sentinel_facts(schema::GatewayFacts::Builder facts) const;
   void on_gateway_status(const message<schema::RoleStatus>& status);
   void announce_master();
   void follow_readiness(readiness::action next);

@@ -176,16 +176,32 @@ info_sections gateway::info(arguments sections) const {
 
 // -- status ---------------------------------------------------------------------
 
+void gateway::write_sentinel_facts(schema::GatewayFacts::Builder facts) const {
+  auto* master = masters_.master();
+  facts.setHost(options_.address.host);
+  facts.setPort(options_.address.port);
+  facts.setCanBeMaster(master != nullptr);
+  facts.setIsMaster(master && master->node == options_.node);
+  if (sentinel_) {
+    facts.setSentinelHost(options_.sentinel_address.host);
+    facts.setSentinelPort(options_.sentinel_address.port);
+  }
+}
+
+message<schema::RoleStatus> gateway::status_for_gateways() const {
+  builder<schema::RoleStatus> built{512};
+  built->setRole("gateway");
+  write_sentinel_facts(built->initGateway());
+  return built.finish();
+}
+
 message<schema::RoleStatus> gateway::status() const {
   auto* master = masters_.master();
   auto& counted = clients_.counted();
   builder<schema::RoleStatus> built{status_bytes};
   auto facts = built->initGateway();
-  facts.setHost(options_.address.host);
-  facts.setPort(options_.address.port);
+  write_sentinel_facts(facts);
   facts.setListeningPort(sockets_->port());
-  facts.setCanBeMaster(master != nullptr);
-  facts.setIsMaster(master && master->node == options_.node);
   facts.setClients(clients_.size());
   facts.setCommands(session_.submitted());
   facts.setCommandsTimedOut(session_.timed_out());
@@ -223,11 +239,8 @@ message<schema::RoleStatus> gateway::status() const {
     .counter("commands without permission", access_.denials(denial::no_permission),
              "Commands that were refused for lack of a right")
     .gauge("session", session_.session(), "Id of the open session, or 0");
-  if (sentinel_) {
-    facts.setSentinelHost(options_.sentinel_address.host);
-    facts.setSentinelPort(options_.sentinel_address.port);
+  if (sentinel_)
     all.gauge("sentinel clients", sentinel_->clients(), "Connected clients of the sentinel port");
-  }
   all.write("gateway", *built);
   return built.finish();
 }

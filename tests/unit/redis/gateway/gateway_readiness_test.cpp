@@ -53,6 +53,17 @@ TEST_CASE_FIXTURE(fixture, "SENTINEL waits briefly for a node that has just star
   }
 }
 
+TEST_CASE_FIXTURE(fixture, "another gateway gets only the part of the status that SENTINEL needs") {
+  report("");
+  report_other("10.0.0.2");
+  other.send(subject, status_atom_v);
+  in.run();
+  auto [status] = other->take<message<schema::RoleStatus>>();
+  CHECK(status->getGateway().getPort() == 7);
+  CHECK(status->getGateway().getCanBeMaster());
+  CHECK(status->totalSize().wordCount < 32);
+}
+
 TEST_CASE_FIXTURE(fixture, "SENTINEL lists the configured names, accepts any name, and has no replicas") {
   report("");
   clients->connect(5);
