@@ -64,22 +64,33 @@ void chosen_value_stays_chosen(scripted_cluster& cluster) {
   cluster.expect(other, "GET value", "chosen", 2s);
 }
 
-// Section 2.1. Usually one replica proposes, and the others forward their requests to it.
-void two_proposals_for_one_slot(scripted_cluster& cluster) {
-  std::map<slot_number, std::set<scripted_cluster::node>> proposers;
-  cluster.on_message = [&](auto from, const caf::message& content) {
-    if (content.size() > 1 && content.match_element<propose_atom>(0))
-      proposers[content.get_as<message<schema::Pvalue>>(1)->getSlot()].insert(from);
-  };
+/// Makes replicas a and b both propose, as in the paper.
+void separate_replicas(scripted_cluster& cluster) {
   cluster.reset_connection(0, 1);
   cluster.cut(0, 1);
   cluster.narrate("Here, replicas a and b both propose.",
                   "They cannot reach each other. Usually one replica proposes, and the others forward their requests to it.");
   cluster.wait(60ms); // Both ends notice the reset.
-  auto first = cluster.send(0, "APPEND word ab"), second = cluster.send(1, "APPEND word cd");
-  auto word = cluster.reply_to(first, 20ms) == "2" ? "abcd" : "cdab";
-  cluster.reply_to(second, 20ms);
+}
+
+/// Sends a write to a and one to b, and checks that they compete for a slot. Returns both replies.
+std::array<std::string, 2> compete(scripted_cluster& cluster, const std::string& at_a, const std::string& at_b) {
+  std::map<slot_number, std::set<scripted_cluster::node>> proposers;
+  separate_replicas(cluster);
+  cluster.on_message = [&](auto from, const caf::message& content) {
+    if (content.size() > 1 && content.match_element<propose_atom>(0))
+      proposers[content.get_as<message<schema::Pvalue>>(1)->getSlot()].insert(from);
+  };
+  auto first = cluster.send(0, at_a), second = cluster.send(1, at_b);
+  std::array replies{cluster.reply_to(first, 20ms), cluster.reply_to(second, 20ms)};
+  cluster.on_message = nullptr;
   cluster.check(proposers.begin()->second.size() == 2, "both replicas have proposed for the same slot");
+  return replies;
+}
+
+// Section 2.1.
+void two_proposals_for_one_slot(scripted_cluster& cluster) {
+  auto word = compete(cluster, "APPEND word ab", "APPEND word cd")[0] == "2" ? "abcd" : "cdab";
   cluster.expect(0, "GET word", word, 10ms);
   cluster.expect(1, "GET word", word, 10ms);
 }
@@ -124,12 +135,13 @@ scripted_cluster::assignment tour_nodes(scripted_cluster& cluster) {
 }
 
 void tour_two_clients(scripted_cluster& cluster) {
-  for (auto write : {cluster.send(0, "SET color blue"), cluster.send(1, "SET color orange")})
-    cluster.check(cluster.reply_to(write) == "OK", "both writes are performed");
+  for (auto& reply : compete(cluster, "SET color blue", "SET color orange"))
+    cluster.check(reply == "OK", "both writes are performed");
   cluster.expect(1, "GET color", cluster.reply_to(cluster.send(0, "GET color")));
 }
 
 void tour_leader_fails(scripted_cluster& cluster) {
+  separate_replicas(cluster);
   cluster.expect(0, "SET color blue", "OK");
   cluster.wait(200ms);
   cluster.cut_power(tour_nodes(cluster).leader);
