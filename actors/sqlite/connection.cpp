@@ -65,6 +65,7 @@ void internal::throw_wrong_width(size_t found, size_t expected) {
 
 std::vector<value_view> internal::views_of(const std::vector<value>& values) {
   std::vector<value_view> views;
+  views.reserve(values.size());
   for (auto& one : values)
     views.push_back(view_of(one));
   return views;

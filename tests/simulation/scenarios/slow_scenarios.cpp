@@ -79,9 +79,9 @@ void large_value(scripted_cluster& cluster) {
   cluster.set_uplinks(mbit_100);
   auto command = set_command("large", 8 * megabyte);
   send_among_writers(cluster, roles.leader, command, "+OK\r\n", {0, 1, 2}, 1400ms);
-  expect_traffic(cluster, 2 * 8 * megabyte);
+  expect_traffic(cluster, 2 * (8 * megabyte));
   send_among_writers(cluster, roles.passive, command, "+OK\r\n", {0, 1, 2}, 2100ms);
-  expect_traffic(cluster, 5 * 8 * megabyte);
+  expect_traffic(cluster, 5 * (8 * megabyte));
   expect_elections(cluster, 0);
 }
 
@@ -91,7 +91,7 @@ void large_value_with_separate_roles(scripted_cluster& cluster) {
   constexpr node gateway = 5;
   cluster.set_uplinks(mbit_100);
   send_among_writers(cluster, gateway, set_command("large", 8 * megabyte), "+OK\r\n", {0, 1, gateway}, 5s);
-  expect_traffic(cluster, 7 * 8 * megabyte);
+  expect_traffic(cluster, 7 * (8 * megabyte));
   expect_elections(cluster, 0);
 }
 
@@ -130,7 +130,7 @@ void large_transaction(scripted_cluster& cluster) {
     replies += "+OK\r\n";
   }
   send_among_writers(cluster, cluster.nodes().leader, commands + "EXEC", replies, {0, 1, 2}, 600ms);
-  expect_traffic(cluster, 2 * 30 * megabyte);
+  expect_traffic(cluster, 2 * (30 * megabyte));
   expect_elections(cluster, 0);
 }
 

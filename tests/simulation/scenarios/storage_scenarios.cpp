@@ -90,7 +90,7 @@ void restart_replays_little(scripted_cluster& cluster) {
 
 void killed_during_commit(scripted_cluster& cluster) {
   auto [leader, victim, other] = cluster.nodes();
-  auto is_only_visible = [&] {
+  auto is_only_visible = [&, victim = victim] {
     auto visible = simulated_database::committed_slot(cluster.host(victim).process_environment().files(), database_folder);
     return visible > cluster.context.checks->committed_slot(victim);
   };
@@ -179,11 +179,12 @@ void crash_during_load(scripted_cluster& cluster) {
   cluster.wait_until("the download starts", 5s, [&] { return has_file(".fetched.new"); });
   cluster.cut_power(victim);
   cluster.start(victim);
-  cluster.wait_until("the load starts", 15s, [&] { return has_file(".snapshot") && replica_of(cluster, victim).is_loading(); });
+  auto is_loading = [&, at = victim] { return replica_of(cluster, at).is_loading(); };
+  cluster.wait_until("the load starts", 15s, [&] { return has_file(".snapshot") && is_loading(); });
   uint64_t operations = 0;
   for (;; ++operations) {
     host.disk().unplug_after(operations);
-    cluster.wait_until("the load ends", 1s, [&] { return !host.disk().plugged() || !replica_of(cluster, victim).is_loading(); });
+    cluster.wait_until("the load ends", 1s, [&] { return !host.disk().plugged() || !is_loading(); });
     if (host.disk().plugged())
       break;
     operations % 2 == 0 ? cluster.cut_power(victim) : cluster.kill(victim);

@@ -281,7 +281,7 @@ TEST_CASE_FIXTURE(fixture, "values are read in the background, with one read per
 
 TEST_CASE_FIXTURE(fixture, "a Learned has the requested size, up to peer-limit") {
   auto item_bytes = static_cast<uint32_t>(value_of(low, 1, 10).size_bytes() + 64);
-  set("peer-limit", 3 * item_bytes);
+  set("peer-limit", 3 * int64_t{item_bytes});
   for (slot_number slot = 1; slot <= 5; ++slot)
     p2a(value_of(low, slot, 10));
   for (auto items : {2u, 5u}) {

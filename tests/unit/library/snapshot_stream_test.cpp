@@ -147,6 +147,7 @@ TEST_CASE("a snapshot passes the exception of its state on") {
 TEST_CASE("the default snapshot of an untyped state machine buffers only its first megabytes") {
   struct large_machine : machine_wrapper {
     using machine_wrapper::machine_wrapper;
+    // NOLINTNEXTLINE(bugprone-parent-virtual-call): the test needs the default, which the wrapper replaces
     std::unique_ptr<snapshot_source> begin_snapshot() override { return state_machine::begin_snapshot(); }
   } subject{made<plain>()};
   CHECK_FALSE(subject.begin_snapshot()->delays_writes());

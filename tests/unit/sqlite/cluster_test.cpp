@@ -67,7 +67,7 @@ TEST_CASE_FIXTURE(fixture, "a replica whose database is gone fetches an export, 
   for (int i = 0; i < 300; ++i)
     client.call(i % 2 == 0 ? transfer{"anna", "bert", 1} : transfer{"bert", "anna", 1}).get();
   std::filesystem::remove_all(folder.path() / "c/replica/state");
-  std::ofstream{folder.path() / "c/replica/unrelated"}; // An empty folder would count as a lost disk.
+  std::ofstream{folder.path() / "c/replica/unrelated"}.close(); // An empty folder would count as a lost disk.
   cluster.start(2);
   client.call(announce{20}).get();
   cluster[1].backup(folder.path() / "backup");
