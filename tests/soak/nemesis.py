@@ -137,7 +137,7 @@ class SlowLinks(Fault):
     """Delays the packets between all nodes, and limits their total rate. The clients' connections stay fast."""
 
     name = "slow links"
-    # The guarantees expect 8 Mbit/s for each link. With 2 Mbit/s for all links together, this load stalls the replacement of a node.
+    # The guarantees expect 8 Mbit/s for each link. Here all links share the rate, and four idle nodes already send 1.5 Mbit/s.
     MEGABITS_PER_SECOND, ROUND_TRIP_SECONDS = (8, 16, 32), (0.01, 0.05, 0.2)
 
     def __init__(self, nemesis, nodes):
