@@ -223,12 +223,15 @@ TEST_CASE("every wait of a singleton ends with its tenure, also without a majori
   local_cluster cluster{counting, 3, options};
   auto client = cluster[0].client();
   client.call(add{0}).get();
-  std::promise<void> started, is_alone, has_sent;
+  std::promise<void> started, is_alone, turns[2], has_sent;
   auto job = cluster[0].singleton("job", {1h}, [&](tenure& held) {
     started.set_value();
     awaited(is_alone);
     auto write = client.call(add{1}, held), read = client.call(value{}, held);
-    client.call(value{}, 0s).wait_for(patience);
+    for (auto& turn : turns) { // The loop sends the calls at the end of the first turn, at the latest.
+      client.call(value{}, 0s).then([&turn](auto&) { turn.set_value(); });
+      awaited(turn);
+    }
     has_sent.set_value();
     CHECK_THROWS_AS(write.get(), outcome_unknown);
     CHECK_THROWS_AS(read.get(), error);
