@@ -56,6 +56,7 @@ def test_elements_go_to_waiters_that_are_there(cluster):
     assert other_database.read() == [b"jobs", b"3"], "a moved key wakes the waiters of its new database"
 
 
+@pytest.mark.alone
 def test_expensive_commands_are_performed_or_refused(cluster):
     """The scenario pipeline-of-expensive-commands checks in virtual time that they cause no election."""
     client = cluster.client("a", timeout=PATIENCE)

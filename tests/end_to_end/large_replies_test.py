@@ -40,6 +40,7 @@ def cluster(serving):
     return cluster
 
 
+@pytest.mark.alone
 def test_a_reply_above_the_limit_is_refused_with_bounded_memory(cluster):
     c = cluster.client("a", timeout=PATIENCE)
     before = peak_bytes(cluster, "a", since_now=True)
@@ -58,6 +59,7 @@ def test_a_reply_above_the_limit_is_refused_with_bounded_memory(cluster):
         assert cluster.resident_bytes(node) < 200 * MIB, "node %s uses memory for another node's replies" % node
 
 
+@pytest.mark.alone
 def test_pipelined_large_replies_use_bounded_memory(cluster):
     before = peak_bytes(cluster, "a", since_now=True)
     reader = cluster.client("a", timeout=PATIENCE)
@@ -76,6 +78,7 @@ def test_pipelined_large_replies_use_bounded_memory(cluster):
     assert grown < 600 * MIB, "pipelined large replies cost %d MiB" % (grown // MIB)
 
 
+@pytest.mark.alone
 def test_clients_that_share_a_query_get_their_own_replies(cluster):
     """The reads of several clients share a query. Each client must get its own replies, in order."""
     clients = [cluster.client("a", timeout=PATIENCE) for _ in range(6)]
@@ -90,6 +93,7 @@ def test_clients_that_share_a_query_get_their_own_replies(cluster):
     assert received == sizes, "replies are mixed up: %s" % received
 
 
+@pytest.mark.alone
 def test_large_replies_during_watch_use_bounded_memory(cluster):
     """Reads in the same round as a WATCH respect the reply budget. The scenario clients-read-nothing checks the delay of WATCH."""
     before = peak_bytes(cluster, "a", since_now=True)
@@ -107,6 +111,7 @@ def test_large_replies_during_watch_use_bounded_memory(cluster):
         each.close()
 
 
+@pytest.mark.alone
 def test_a_client_that_reads_only_after_its_last_command_stays_connected(serving):
     cluster = serving(Cluster())
     count = 300000

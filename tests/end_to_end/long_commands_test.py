@@ -20,7 +20,7 @@ def timed(client, *command):
     return reply
 
 
-@pytest.mark.long
+@pytest.mark.alone
 def test_keys_finds_a_few_among_a_million(cluster):
     client = cluster.client("a", 120)
     repeat(client, MILLION, "'set', (i % 1000 == 0 and 'page:' or 'user:') .. i, 1")
@@ -28,7 +28,7 @@ def test_keys_finds_a_few_among_a_million(cluster):
     assert client("EVAL", "return redis.call('del', unpack(redis.call('keys', 'page:*')))", 0) == 1000
 
 
-@pytest.mark.long
+@pytest.mark.alone
 def test_large_sorted_sets_are_trimmed_and_combined(cluster):
     client = cluster.client("a", 120)
     repeat(client, MILLION, "'zadd', 'all', i, 'member:' .. i")

@@ -41,7 +41,7 @@ def hosts(start_hosts):
     return hosts
 
 
-@pytest.mark.long
+@pytest.mark.alone
 @pytest.mark.parametrize("mbit", [100, 24])
 def test_a_large_value_crosses_each_slow_link_once_without_an_election(hosts, mbit):
     wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)

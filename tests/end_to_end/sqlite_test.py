@@ -213,6 +213,7 @@ def test_a_node_with_a_full_database_disk_stops_and_catches_up_later(mounts, sta
         disk.close()
 
 
+@pytest.mark.alone
 def test_a_slow_select_runs_once_and_causes_no_election(ledger):
     ballot = ledger.replica("a")["active ballot"]
     passive = next(node for node in "abc" if node != ledger.leader())
