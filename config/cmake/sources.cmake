@@ -8,6 +8,14 @@
 set(SYNOD_GROUP all)
 set(SYNOD_GROUP_IS_COLD OFF)
 
+# On x86, -O2 implies two options for the processor. GCC 14 rejects a precompiled header if they differ; GCC 12 lacks the first.
+include(CheckCXXCompilerFlag)
+check_cxx_compiler_flag("-munroll-only-small-loops -mvzeroupper" SYNOD_HAS_IMPLIED_OPTIONS)
+set(SYNOD_COLD_OPTIONS -Og)
+if(SYNOD_HAS_IMPLIED_OPTIONS)
+  list(APPEND SYNOD_COLD_OPTIONS -munroll-only-small-loops -mvzeroupper)
+endif()
+
 # synod_folders(GROUP [COLD] FOLDER ...)
 # Adds subdirectories whose sources form one group. COLD marks a group that has no notable share in the time of a command, such as
 # option parsing. An optimized build gives that group only -Og, which compiles faster and shares the precompiled header.
@@ -41,7 +49,7 @@ function(synod_sources target)
     target_sources(${target} PRIVATE ${unit})
     string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
     if(SYNOD_GROUP_IS_COLD AND CMAKE_CXX_FLAGS_${build_type} MATCHES "-O[23]")
-      set_source_files_properties(${unit} TARGET_DIRECTORY ${target} PROPERTIES COMPILE_OPTIONS -Og)
+      set_source_files_properties(${unit} TARGET_DIRECTORY ${target} PROPERTIES COMPILE_OPTIONS "${SYNOD_COLD_OPTIONS}")
     endif()
   endif()
   file(REAL_PATH ${directory} directory) # Relative paths start from here, even if build/ is a link.
