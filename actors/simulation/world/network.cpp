@@ -151,7 +151,8 @@ network::handle network::local_handle(uint32_t index, const caf::actor& role) {
 
 network::handle network::connect(uint32_t from, uint32_t to, const caf::actor& published) {
   auto& conn = of(from, to);
-  establish(conn);
+  if (!conn.up[0] || !conn.up[1])
+    establish(conn);
   return proxy_for(conn, conn.ends[0] == from ? 0 : 1, caf::actor_cast<handle>(published));
 }
 

@@ -113,7 +113,7 @@ public:
   handle local_handle(uint32_t index, const caf::actor& role);
 
   /// Opens a connection between two running hosts, and returns the handle of `published` for `from`. As in the real transport,
-  /// the connection replaces an earlier one.
+  /// an open connection is reused, and one that an end has lost is replaced.
   handle connect(uint32_t from, uint32_t to, const caf::actor& published);
 
   /// These three functions correspond to those of `remote_link`.
