@@ -6,6 +6,7 @@
 #include "synod/actors/simulation/hosts/simulated_worker.hpp"
 
 #include <fstream>
+#include <sstream>
 
 namespace synod::simulation::stored {
 
@@ -69,8 +70,9 @@ public:
   }
 
   std::string open(const std::filesystem::path& folder) {
-    std::ifstream file{file_ = folder / "counter"};
-    if (std::string bytes{std::istreambuf_iterator{file}, {}}; !bytes.empty()) {
+    std::ostringstream content;
+    content << std::ifstream{file_ = folder / "counter"}.rdbuf();
+    if (auto bytes = std::move(content).str(); !bytes.empty()) {
       encoding::reader from{bytes};
       mark_ = from.text();
       encoding::read<figures>(from, *this);
