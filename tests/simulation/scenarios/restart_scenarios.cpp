@@ -103,21 +103,28 @@ void frees_state_before_loading(scripted_cluster& cluster) {
 }
 
 // Large values truncate the log within fewer than WINDOW slots.
-void lead_while_fetching(scripted_cluster& cluster, scripted_cluster::assignment nodes) {
-  auto [leader, lagging, other] = nodes;
-  auto leads = [&host = cluster.host(lagging)] { return host.inspect().leads(); };
+void start_fetching(scripted_cluster& cluster, scripted_cluster::node stopped, scripted_cluster::node running) {
   for (int i = 0; i < 30; ++i, cluster.wait(100ms))
-    cluster.expect(other, set_command(std::to_string(i), 40'000), "OK");
+    cluster.expect(running, set_command(std::to_string(i), 40'000), "OK");
   cluster.wait(2s);
-  cluster.start(lagging);
+  cluster.start(stopped);
   cluster.wait(3s);
   expect_text(cluster, causes(cluster), "[replica-behind]");
-  auto move = cluster.start_ctl("move-leader", lagging);
-  cluster.wait_until("the lagging node leads", 2s, leads);
-  move.reset();
+}
+
+void make_leader(scripted_cluster& cluster, scripted_cluster::node next) {
+  auto move = cluster.start_ctl("move-leader", next);
+  cluster.wait_until("the leader moves", 2s, [&] { return cluster.host(next).inspect().leads(); });
+}
+
+void lead_while_fetching(scripted_cluster& cluster, scripted_cluster::assignment nodes) {
+  auto [leader, lagging, other] = nodes;
+  start_fetching(cluster, lagging, other);
+  make_leader(cluster, lagging);
   cluster.kill(leader);
   cluster.expect(other, "SET key value", "OK", 1s);
-  cluster.check(!leads() && replica_of(cluster, lagging).performed().slot_out() == 1, "the node is passive, and still fetches");
+  cluster.check(!cluster.host(lagging).inspect().leads() && replica_of(cluster, lagging).performed().slot_out() == 1,
+                "the node is passive, and still fetches");
 }
 
 void leader_needs_snapshot(scripted_cluster& cluster) {
@@ -140,6 +147,24 @@ void leader_has_no_state(scripted_cluster& cluster) {
       host.disk().replace(path, std::nullopt);
   lead_while_fetching(cluster, nodes);
   cluster.check(!replica_of(cluster, nodes.passive).performed().has_state(), "the replica has no state");
+}
+
+// Among equally advanced replicas, a comes first. That node stays after its removal until the members have written snapshots.
+void successor_is_removed(scripted_cluster& cluster) {
+  auto d = cluster.join();
+  cluster.ctl("apply d");
+  make_leader(cluster, b);
+  cluster.kill(c);
+  start_fetching(cluster, c, b);
+  for (auto at : {b, d})
+    cluster.host(at).disk_jobs.next_bulk_delay = 8s;
+  auto removal = cluster.start_ctl("remove-node a", b);
+  cluster.wait(2s);
+  cluster.check(!cluster.host(b).members().is_member(cluster.host(a).id()), "a is removed");
+  cluster.kill(b);
+  cluster.wait_until("c takes over", 2s, [&] { return cluster.host(c).inspect().leads(); });
+  cluster.expect(d, "SET key value", "OK", 1s);
+  cluster.check(!cluster.host(a).has_left() && !cluster.host(c).inspect().leads(), "a still runs, and c has handed over");
 }
 
 // -- which nodes count as survivors -------------------------------------------
@@ -323,6 +348,8 @@ constexpr scenario all[] = {
   {"leader-needs-snapshot", "a leader whose replica needs a snapshot hands over within 1 s, even if it lacks few slots",
    leader_needs_snapshot, with_slow_fetches},
   {"leader-has-no-state", "a leader whose replica has no state hands over within 1 s", leader_has_no_state, with_slow_fetches},
+  {"successor-is-removed", "a lagging leader hands over to a member within 1 s, although a removed node still runs",
+   successor_is_removed, with_slow_fetches},
   {"new-member-needs-snapshots", "status and ok-to-stop count a wiped node only when it can replace another one",
    new_member_needs_snapshots},
   {"crash-loop", "a node that keeps crashing counts as a survivor only after a minute", crash_loop},
