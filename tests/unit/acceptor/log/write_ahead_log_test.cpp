@@ -126,6 +126,21 @@ TEST_CASE_FIXTURE(fixture, "after a failed write, all later writes fail") {
   CHECK(first->append());
 }
 
+TEST_CASE_FIXTURE(fixture, "records that a start finds after a failed sync survive a power failure") {
+  {
+    auto x = open();
+    for (auto number : numbers(1, 100)) // The failed sync stores about half of their sectors.
+      x.log->append(record_kind::pvalue, numbered(number));
+    on.on_sync = [&] { on.behaviour().error_per_million = 1'000'000; };
+    REQUIRE(x.log->next_write()->append());
+  }
+  on.on_sync = nullptr;
+  on.behaviour().error_per_million = 0;
+  REQUIRE(open().found == numbers(1, 100));
+  on.cut_power();
+  CHECK(open().found == numbers(1, 100));
+}
+
 TEST_CASE_FIXTURE(fixture, "the mark covers neither the write in flight nor queued records") {
   auto x = open();
   x.log->append(record_kind::pvalue, numbered(1));
