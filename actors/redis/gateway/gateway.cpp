@@ -449,6 +449,9 @@ void gateway::on_replica_lagging() {
 
 void gateway::on_health(const message<schema::Health>& health) {
   auto now = now_ = clock().now();
+  if (auto frozen = environment_->frozen_time(now);
+      frozen_at_reset_ && frozen - *frozen_at_reset_ < options_.times.node_silence())
+    frozen_at_reset_ = frozen; // Short freezes do not add up, because the Alive below would keep a session open.
   auto previous_leader = masters_.leader();
   masters_.on_health(*health);
   follow_readiness(readiness_.on_health(*health));

@@ -152,6 +152,19 @@ TEST_CASE_FIXTURE(serving_fixture, "a closed session resets all connections once
     open(local_replica, 78, false);
     CHECK(clients->renewals == 2);
   }
+  SUBCASE("a report of the node follows that freeze") {
+    environment_->frozen += 1s;
+    report("");
+    open(local_replica, 78, false);
+    CHECK(clients->renewals == 2);
+  }
+  SUBCASE("the process runs between short freezes") {
+    environment_->frozen += 600ms;
+    report("");
+    environment_->frozen += 600ms;
+    open(local_replica, 78, false);
+    CHECK(clients->renewals == 1);
+  }
 }
 
 } // namespace synod::gateway_readiness_test
