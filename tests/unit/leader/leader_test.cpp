@@ -159,6 +159,20 @@ TEST_CASE_FIXTURE(leader_fixture, "C2: after a recovery is replaced, a leader pr
   CHECK(p2a()->getValue().getTime() == 33);
 }
 
+TEST_CASE_FIXTURE(leader_fixture, "C1: a recovery starts no second commander for a slot that has a proposal") {
+  start();
+  become_active();
+  propose(value_of(mine, 1, 10));
+  forget_messages();
+  ask_to_decide_again(1, 2);
+  promise(0, asked(0));
+  promise(1, asked(1));
+  CHECK_FALSE(has_p2a());
+  vote(0, mine, {1});
+  vote(1, mine, {1});
+  CHECK(decision()->getValue().getTime() == 10);
+}
+
 TEST_CASE_FIXTURE(leader_fixture, "A4: a slot that is decided during its recovery is not proposed with another value") {
   start();
   become_active();
