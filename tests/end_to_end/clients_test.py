@@ -108,6 +108,7 @@ def test_a_client_may_send_all_commands_before_it_reads_a_reply(cluster):
     assert got == expected and c("PING") == "PONG", "as many replies as commands"
 
 
+@pytest.mark.alone
 def test_a_value_may_be_as_large_as_the_limit(cluster):
     port = cluster.resp["a"]
     c = Client(port, PATIENCE)
