@@ -54,6 +54,15 @@ TEST_CASE_FIXTURE(fixture, "a proposal puts the queued requests into the first f
   CHECK(subject.last_proposed() == 4);
 }
 
+TEST_CASE_FIXTURE(fixture, "R5: a proposer that lags by WINDOW slots waits, although it has no proposal in flight") {
+  add(1);
+  decided_below = 5;
+  CHECK_FALSE(propose());
+  perform_below(2);
+  CHECK(propose());
+  CHECK(subject.last_proposed() == 5);
+}
+
 TEST_CASE_FIXTURE(fixture, "a proposer that knows no version in use waits for the earlier slots") {
   test::state_of(performed).version = {};
   add(1);
