@@ -23,8 +23,8 @@ class takeovers {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  /// After a restart, the relay's node may connect at once, and the active leader's node only after its backoff of a second.
-  static constexpr std::chrono::milliseconds min_relay_contact{1200};
+  /// After a restart, the relay's node may connect at once, and the active leader's node only after its backoff of up to 1.5 s.
+  static constexpr std::chrono::milliseconds min_relay_contact{1700};
 
   explicit takeovers(timing times) : times_{times} {}
 
