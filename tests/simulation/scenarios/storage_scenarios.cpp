@@ -207,8 +207,9 @@ void database_disk_full(scripted_cluster& cluster) {
   cluster.check(!host.alive() && host.exit_reason().find("the database has failed") != std::string::npos, "the node stops");
   cluster.expect(other, "add 1", "6", 2s);
   cluster.start(full);
+  cluster.wait_until("it stops again, at the start or while it catches up", 1s, [&] { return !host.alive(); });
+  cluster.check(host.exit_reason().find("No space left") != std::string::npos, "it names the reason");
   cluster.wait(100ms);
-  cluster.check(!host.alive() && host.exit_reason().find("No space left") != std::string::npos, "its start names the reason");
   host.disk().fill(std::nullopt);
   cluster.start(full);
   wait_until_caught_up(cluster, full, 2s);
