@@ -227,6 +227,28 @@ void torn_write_is_no_damage(scripted_cluster& cluster) {
   cluster.expect(b, "INCR n", "1");
 }
 
+/// The restarted acceptor reads the vote from the page cache, but the disk has only some of its sectors.
+void sync_fails_before_power_cut(scripted_cluster& cluster) {
+  auto [leader, victim, absent] = cluster.nodes();
+  cluster.kill(absent);
+  cluster.wait(3s);
+  auto& disk = cluster.host(victim).disk();
+  disk.on_sync = [&disk] { disk.behaviour().error_per_million = 1'000'000; };
+  cluster.send(leader, set_command("key", 20'000));
+  cluster.wait_until("the failed sync stops the node", 1s, [&, at = victim] { return !cluster.host(at).alive(); });
+  cluster.wait(100ms);
+  disk.on_sync = nullptr;
+  disk.behaviour().error_per_million = 0;
+  cluster.start(victim);
+  cluster.wait(3s);
+  cluster.expect(leader, "STRLEN key", "20000");
+  cluster.cut_power(leader);
+  cluster.cut_power(victim);
+  start(cluster, {victim, absent});
+  cluster.wait(3s);
+  cluster.expect(absent, "STRLEN key", "20000");
+}
+
 void fetch_after_damage(scripted_cluster& cluster, harm how) {
   auto noticed = [&](node source) { return cluster.host(source).inspect().find<replica>()->parts().snapshots.damaged(); };
   auto before = noticed(a) + noticed(b);
@@ -263,6 +285,8 @@ constexpr scenario all[] = {
    old_votes_are_damaged},
   {"torn-write-is-no-damage", "after a power cut of all hosts, two of them serve although a write is torn",
    torn_write_is_no_damage},
+  {"sync-fails-before-power-cut", "a vote that a node finds after a failed sync survives a later power cut",
+   sync_fails_before_power_cut},
   {"snapshots-are-damaged", "sources replace their damaged snapshots, and a lagging replica catches up within 5 s",
    snapshots_are_damaged},
 };
