@@ -73,7 +73,7 @@ gateway::behavior_type gateway::make_behavior() {
   set_exit_handler([this](caf::exit_msg& exit_message) { on_exit_message(exit_message); });
   now_ = rate_.since = clock().now();
   readiness_.start(now_);
-  frozen_at_reset_ = environment_->frozen_time(now_);
+  frozen_at_report_ = environment_->frozen_time(now_);
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
@@ -221,11 +221,11 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
     return on_replica_lagging();
   now_ = clock().now();
   if (session_.accepts(*opened)) {
-    if (may_have_missed_closing(*opened)) {
-      mark_rare<"gateway: learns of a closed session when it opens the next one">();
+    if (frozen_at_report_ ? was_silent() : !opened->getContinues()) {
+      mark_rare<"gateway: learns of a closed session when it opens the next one">(!frozen_at_report_);
       reset_connections();
     }
-    frozen_at_reset_.reset();
+    frozen_at_report_.reset();
   }
   session_.on_opened(opened, now_, *this);
   if (opened->isSession() && replicas_.current()) {
@@ -236,25 +236,23 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
   flush();
 }
 
-/// Connections that have had no session need no second reset, unless the node was silent again while it opened this one.
-bool gateway::may_have_missed_closing(schema::Opened::Reader opened) const {
-  if (frozen_at_reset_)
-    return environment_->frozen_time(now_) - *frozen_at_reset_ >= options_.times.node_silence();
-  return !opened.getContinues();
+/// Returns whether a cut or a freeze would have closed a session. Requires `frozen_at_report_`.
+bool gateway::was_silent() const {
+  return readiness_.is_cut_off() || environment_->frozen_time(now_) - *frozen_at_report_ >= options_.times.node_silence();
 }
 
 /// Any connection may still deliver a command whose client has given up long ago, because TCP retransmits it.
 void gateway::reset_connections() {
   if (auto problem = sockets_->listen_again()) // This comes first, so that clients reconnect to the new socket.
     environment_->fatal(*problem);
-  events_.changed("without a session", "the replicas have closed it", {{"clients", clients_.size()}});
+  events_.changed("without a session", "the node was silent", {{"clients", clients_.size()}});
   if (clients_.size() > 0)
-    environment_->log().warn("gateway disconnects its clients, so that no late command takes effect: this node was silent, and "
-                             "has lost its session; clients={}",
+    environment_->log().warn("gateway disconnects its clients, so that no late command takes effect: this node was silent or "
+                             "cut off, and has no session; clients={}",
                              clients_.size());
   dropped_connections_ += clients_.close_now(client_table::selection::all);
   session_.abandon(*this);
-  frozen_at_reset_ = environment_->frozen_time(clock().now());
+  frozen_at_report_ = environment_->frozen_time(clock().now());
 }
 
 void gateway::on_command_replies(const message<schema::CommandReplies>& replies) {
@@ -449,9 +447,8 @@ void gateway::on_replica_lagging() {
 
 void gateway::on_health(const message<schema::Health>& health) {
   auto now = now_ = clock().now();
-  if (auto frozen = environment_->frozen_time(now);
-      frozen_at_reset_ && frozen - *frozen_at_reset_ < options_.times.node_silence())
-    frozen_at_reset_ = frozen; // Short freezes do not add up, because the Alive below would keep a session open.
+  if (frozen_at_report_ && !was_silent())
+    frozen_at_report_ = environment_->frozen_time(now); // Short freezes do not add up, because each report causes an Alive.
   auto previous_leader = masters_.leader();
   masters_.on_health(*health);
   follow_readiness(readiness_.on_health(*health));
@@ -497,6 +494,8 @@ void gateway::follow_readiness(readiness::action next) {
     return;
   }
   if (next == readiness::action::resume) {
+    if (frozen_at_report_) // The cluster has had no session to close.
+      reset_connections();
     events_.changed("in contact with a majority", "the links of the node work again");
     return environment_->log().info("gateway accepts commands again: a majority answers");
   }

@@ -127,7 +127,7 @@ private:
   void check_denied_commands();
   void flush();
   void on_opened(const message<schema::Opened>& opened);
-  bool may_have_missed_closing(schema::Opened::Reader opened) const;
+  bool was_silent() const;
   void reset_connections();
   void on_command_replies(const message<schema::CommandReplies>& replies);
   void on_query_replies(const message<schema::QueryReplies>& replies);
@@ -201,7 +201,8 @@ private:
                              .events = events_};
   client_table clients_;
   std::optional<sentinel_port> sentinel_;
-  std::optional<std::chrono::nanoseconds> frozen_at_reset_; // set from the start or a reset until a session is open
+  /// The `frozen_time` at the last report before a silence. Set from the start or a reset until a session is open.
+  std::optional<std::chrono::nanoseconds> frozen_at_report_;
 
   replica_selector replicas_{options_.node};
   time_point chosen_{};         // when the current replica was chosen

@@ -149,6 +149,25 @@ void host_is_suspended(scripted_cluster& cluster) {
   }
 }
 
+/// The cluster has no session to close, but a command may still wait in an earlier connection.
+void node_starts_cut_off(scripted_cluster& cluster) {
+  auto victim = cluster.nodes().passive;
+  cluster.kill(victim);
+  cut_off(cluster, victim);
+  cluster.start(victim);
+  cluster.wait(2s);
+  auto early = cluster.send(victim, "SET key first");
+  cluster.check(cluster.await_reply(early, 3010ms).starts_with("TRYAGAIN"), "the node gives up 5 s after its start");
+  cluster.send_next(early, "PING");
+  cluster.check(cluster.await_reply(early) == "PONG", "the connection stays open during the cut");
+  cluster.expect((victim + 1) % 3, "SET key new", "OK");
+  heal(cluster, victim);
+  cluster.wait(3s);
+  cluster.send_next(early, "SET key old");
+  cluster.wait(100ms);
+  cluster.expect(victim, "GET key", "new");
+}
+
 void follower_stalls(scripted_cluster& cluster) {
   auto victim = cluster.nodes().passive;
   auto writer = cluster.send(victim, "SET key first");
@@ -469,6 +488,7 @@ constexpr scenario all_cut_scenarios[] = {
   {"late-pvalues-are-adopted", "replicas skip the late commands that a later leader adopts", late_pvalues_are_adopted},
   {"host-is-suspended", "commands that TCP retransmits after a pause of the host never take effect", host_is_suspended,
    with_gateway},
+  {"node-starts-cut-off", "a node that starts without a majority closes its connections on its return", node_starts_cut_off},
   {"follower-stalls", "after a stall of 1.5 s, writers wait only for one reconnect, although short connections arrive",
    follower_stalls},
   {"sessions-of-killed-gateways", "the session of a killed gateway ends within 1.5 s, also after a restart of all nodes",

@@ -89,6 +89,9 @@ TEST_CASE_FIXTURE(fixture, "SENTINEL never names the loopback address of another
 
 TEST_CASE_FIXTURE(fixture, "a node that is cut off disconnects its clients, and never sends their commands later") {
   report("");
+  reach(remote_replica, 2);
+  open(remote_replica, 76);
+  caf::anon_send(subject, peer{2, "replica", nullptr});
   reach(local_replica, 1);
   clients->connect(5);
   say("SET a 1");
@@ -103,6 +106,25 @@ TEST_CASE_FIXTURE(fixture, "a node that is cut off disconnects its clients, and 
   open(local_replica, 77);
   while (local_replica->has<message<schema::Request>>())
     CHECK(std::get<0>(local_replica->take<message<schema::Request>>())->isOpen());
+}
+
+TEST_CASE_FIXTURE(fixture, "a cut before the first session resets all connections once, when it ends") {
+  clients->connect(5);
+  report_health([](auto health) {
+    health.setIsCutOff(true);
+    health.setNoReads("no majority");
+  });
+  CHECK(clients->closed.empty());
+  SUBCASE("a report ends the cut") {
+    report("");
+    CHECK(clients->closed.contains(5));
+  }
+  SUBCASE("the session opens first") {}
+  reach(local_replica, 1);
+  open(local_replica, 77, false);
+  CHECK(clients->closed.contains(5));
+  report("");
+  CHECK(clients->renewals == 1);
 }
 
 /// Client 5 has a write in flight, and client 6 is idle.

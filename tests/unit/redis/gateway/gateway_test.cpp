@@ -268,8 +268,9 @@ TEST_CASE_FIXTURE(fixture, "without a majority clients are refused at once, unti
   CHECK(environment_->reported("refused command: no majority answers; client=5"));
   report_health();
   CHECK(environment_->reported("is now in contact with a majority"));
-  receive(5, "GET a\r\n");
-  CHECK(clients->take(5).empty());
+  clients->connect(6);
+  receive(6, "GET a\r\n");
+  CHECK(clients->take(6).empty());
   CHECK(local_replica->has<message<schema::Query>>());
 }
 
