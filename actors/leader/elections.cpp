@@ -114,7 +114,8 @@ std::optional<ballot> elections::on_pong(schema::Pong::Reader pong, const node_s
   if (reported > counted_) {
     counted_ = reported;
     stall_count_.read(pong.getStalls(), now);
-    takeover_count_.read(pong.getTakeovers(), now);
+    if (pong.getTakeovers().getCount() > 0) // A leader forgets the count when it restarts.
+      takeover_count_.read(pong.getTakeovers(), now);
   }
   if (!pong.getActive())
     return std::nullopt;

@@ -46,6 +46,18 @@ TEST_CASE_FIXTURE(fixture, "the count of stalled leaders passes from leader to l
   CHECK(subject.recent_stalls(start + 10min) == 0);
 }
 
+TEST_CASE_FIXTURE(fixture, "a restarted leader that wins an election does not erase the count of takeovers") {
+  subject.start({elections::trigger::takeover, ""}, start);
+  builder<schema::Pong> restarted, own;
+  restarted->setNode(2);
+  write({4, 2, 2}, restarted->initBallot());
+  restarted->setFitness(schema::Fitness::FIT);
+  restarted->setActive(true);
+  REQUIRE(subject.on_pong(*restarted.finish(), {1, 2}, start));
+  subject.write_counts(*own, start);
+  CHECK(own->getTakeovers().getCount() == 1);
+}
+
 TEST_CASE_FIXTURE(fixture, "a retiring leader starts no election, and asks the other leaders in turn") {
   CHECK(subject.may_lead());
   subject.retire();
