@@ -436,13 +436,14 @@ void calm_with_slow_disks(scripted_cluster& cluster) {
   });
 }
 
-// Leaders without progress replace each other again and again.
+// No stall ends together with a write, so all acceptors store the same slots. Otherwise only the leader's replica may answer
+// reads, and the other gateways rightly move to it.
 void calm_with_stalled_disks(scripted_cluster& cluster) {
   expect_calm(
     cluster,
     [&] {
       for (auto at : {a, b, c})
-        cluster.host(at).slow_down_disk(7s);
+        cluster.host(at).slow_down_disk(7250ms);
       write_everywhere(cluster);
     },
     1);
