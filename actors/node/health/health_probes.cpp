@@ -219,12 +219,17 @@ bool health_probes::is_busy(const configuration& members, time_point now) const 
          && std::ranges::any_of(replicas_, may_serve);
 }
 
-/// Returns the local replica, or on a node without one any usable replica. Returns null if there is none.
+/// Returns the local replica, or on a node without one a usable replica. Returns null if there is none.
+/// Prefers the furthest replica that `serves`, because a slow one may still report the previous leader.
 const health_probes::replica_state* health_probes::serving_replica(const configuration& members, time_point now) const {
-  for (auto& [node, replica] : replicas_)
-    if (self_.has("replica") ? node == self_.id : is_usable(replica, members, now) && !links_.is_lost(node))
-      return &replica;
-  return nullptr;
+  auto progress = [&](const replica_state& replica) { return serves(replica, now) ? replica.report->getBelow() : 0; };
+  const replica_state* found = nullptr;
+  for (auto& [node, replica] : replicas_) {
+    auto is_eligible = self_.has("replica") ? node == self_.id : is_usable(replica, members, now) && !links_.is_lost(node);
+    if (is_eligible && (!found || progress(replica) > progress(*found)))
+      found = &replica;
+  }
+  return found;
 }
 
 std::string health_probes::why_no_reads(const configuration& members, time_point now, const node_weaknesses& known) const {

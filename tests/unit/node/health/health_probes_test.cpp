@@ -107,6 +107,22 @@ TEST_CASE_FIXTURE(fixture, "late answers make a node busy, and only silent links
   CHECK_FALSE(health()->getIsBusy());
 }
 
+TEST_CASE_FIXTURE(fixture, "a node without a replica takes the leader from the furthest replica") {
+  subject = {{"node-6", 6, {}, {client_port{"resp", "gateway", {}}}, {"gateway"}}, timing{}, 0ms};
+  for (auto [node, below] : {std::pair{1u, 19u}, {2u, 32u}, {3u, 20u}}) {
+    subject.on_peer({node, "replica", any_role.ptr()});
+    probe();
+    answer_read();
+    builder<schema::Performed> report;
+    report->setNode(node);
+    report->setBelow(below);
+    report->setHasLeader(true);
+    report->setLeader(node);
+    subject.on_report(report.finish());
+  }
+  CHECK(health()->getLastLeader() == 2);
+}
+
 TEST_CASE_FIXTURE(fixture, "reads do not pile up at a replica that cannot answer") {
   size_t reads = 0;
   for (auto end = now + 3 * health_probes::retry_pause; now < end; now += timing::probe_interval)
