@@ -300,8 +300,9 @@ void change_answer::raise_version() {
   if (in_use.includes(newest) && obstacles.empty())
     return finish(outcome::DONE,
                   fmt::format("version {} is already in use, and no replica supports a later one", to_string(in_use)));
+  auto may_use_common = !in_use.is_set() || in_use.includes(common); // A replica that has just started knows no version.
   for (auto& [name, version] : supported)
-    if (!version.includes(in_use) || (in_use.includes(common) && version != newest))
+    if (!version.includes(in_use) || (may_use_common && version != newest))
       obstacles.push_back(fmt::format("node {} supports only up to version {}", name, to_string(version)));
   if (!obstacles.empty()) {
     // After a proposal, a refusal could be untrue, because the proposal may still be decided.

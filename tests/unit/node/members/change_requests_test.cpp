@@ -66,6 +66,17 @@ TEST_CASE_FIXTURE(fixture, "a removal spares a node that has taken the name afte
   CHECK(proposals == 1);
 }
 
+TEST_CASE_FIXTURE(fixture, "a node that does not know the version in use refuses to raise it while the releases differ") {
+  node.newest = {1, 2};
+  for (auto* name : {"b", "c"})
+    connect(named(name), {1, 1});
+  builder<schema::Change> goal;
+  goal->setRaiseVersion();
+  auto step = answer_change(*poller.next(*goal, node.now), node);
+  CHECK(step.reply->getOutcome() == outcome::REFUSED);
+  CHECK(step.reply->getText().endsWith("node c supports only up to version 1 (rules 1)"));
+}
+
 TEST_CASE_FIXTURE(fixture, "a new address must be unused, and without a secret a loopback address") {
   connect(named("b"));
   auto obstacle_at = [&](const char* host) {

@@ -23,8 +23,9 @@ struct member_fixture {
 
   member named(const std::string& name) const { return *node.latest().find(name); }
 
-  void connect_without_progress(const member& other) {
+  void connect_without_progress(const member& other, cluster_version newest = {}) {
     builder<schema::Hello> hello;
+    newest.write(*hello);
     hello->setId(other.id);
     hello->setNode(other.name);
     hello->setHost(other.host);
@@ -36,8 +37,8 @@ struct member_fixture {
     links.set_up(*hello, {});
   }
 
-  void connect(const member& other) {
-    connect_without_progress(other);
+  void connect(const member& other, cluster_version newest = {}) {
+    connect_without_progress(other, newest);
     links.note_progress(other.id, 10);
   }
 
