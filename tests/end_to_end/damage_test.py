@@ -49,7 +49,7 @@ def verify(cluster, node):
 
 def wait_for_repair(cluster, node):
     wait_until(lambda: role(cluster, node, "acceptor")["doubted slot"] == 0, "the repair of " + node, PATIENCE)
-    assert role(cluster, node, "acceptor")["damaged ranges"] > 0 and cluster.logged(node, "is damaged")
+    assert role(cluster, node, "acceptor")["damaged ranges"] > 0 and cluster.logged(node, "damaged; ")
 
 
 def test_the_cluster_waits_for_the_only_intact_copy_of_a_write():
