@@ -220,7 +220,7 @@ bool health_probes::is_busy(const configuration& members, time_point now) const 
 }
 
 /// Returns the local replica, or on a node without one a usable replica. Returns null if there is none.
-/// Prefers the furthest replica that `serves`, because a slow one may still report the previous leader.
+/// Prefers the most up-to-date replica that `serves`, because a slow one may still report the previous leader.
 const health_probes::replica_state* health_probes::serving_replica(const configuration& members, time_point now) const {
   auto progress = [&](const replica_state& replica) { return serves(replica, now) ? replica.report->getBelow() : 0; };
   const replica_state* found = nullptr;

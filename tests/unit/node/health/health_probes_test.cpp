@@ -107,7 +107,7 @@ TEST_CASE_FIXTURE(fixture, "late answers make a node busy, and only silent links
   CHECK_FALSE(health()->getIsBusy());
 }
 
-TEST_CASE_FIXTURE(fixture, "a node without a replica takes the leader from the furthest replica that has one") {
+TEST_CASE_FIXTURE(fixture, "a node without a replica takes the leader from the most up-to-date replica that has one") {
   subject = {{"node-6", 6, {}, {client_port{"resp", "gateway", {}}}, {"gateway"}}, timing{}, 0ms};
   for (auto [node, below] : {std::pair{1u, 19u}, {2u, 32u}, {3u, 20u}, {4u, 33u}}) {
     subject.on_peer({node, "replica", any_role.ptr()});
