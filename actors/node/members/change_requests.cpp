@@ -265,7 +265,7 @@ void change_answer::await_snapshots(const node_set& excused, const std::string& 
 /// leader would then transfer the leadership away again.
 void change_answer::move_leader() {
   if (!node_.self.has("leader"))
-    return finish(outcome::REFUSED, "this node has no leader");
+    return finish(outcome::REFUSED, "node " + node_.self.name + " does not have the role leader");
   if (auto missing = node_.report ? node_.report->getMissing() : 0; missing >= node_.window())
     return wait(fmt::format("the replica of this node is {} slots behind: it has to catch up first", missing));
   to_send_ = caf::make_message(lead_atom_v);
@@ -312,6 +312,8 @@ void change_answer::raise_version() {
     return finish(waits ? outcome::WAITS : outcome::REFUSED,
                   fmt::format("every replica must run and support the new version: {}", fmt::join(obstacles, "; ")));
   }
+  if (!raised_to_.is_set() && !confirm_members()) // A lagging replica may not know that `common` is already in use.
+    return;
 
   raised_to_ = common;
   wait(fmt::format("version {} is proposed", to_string(common)));

@@ -77,6 +77,17 @@ TEST_CASE_FIXTURE(fixture, "a node that does not know the version in use refuses
   CHECK(step.reply->getText().endsWith("node c supports only up to version 1 (rules 1)"));
 }
 
+TEST_CASE_FIXTURE(fixture, "a version is proposed only after a fresh read") {
+  node.newest = {1, 2};
+  for (auto* name : {"b", "c"})
+    connect(named(name), node.newest);
+  builder<schema::Change> goal;
+  goal->setRaiseVersion();
+  CHECK(answer_change(*poller.next(*goal, node.now), node).to_send.empty());
+  node.last_read = node.now;
+  CHECK(!answer_change(*poller.next(*goal, node.now), node).to_send.empty());
+}
+
 TEST_CASE_FIXTURE(fixture, "a new address must be unused, and without a secret a loopback address") {
   connect(named("b"));
   auto obstacle_at = [&](const char* host) {
