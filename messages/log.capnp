@@ -24,6 +24,7 @@ struct SegmentStart {
   segment @3 :UInt64;
   size @4 :UInt64;           # of the file, in bytes; fixed when the segment starts
   token @5 :UInt64;          # random id of the log; seeds the checksums of all records except SegmentStart
+  clusterIdPrefix @6 :UInt32; # the upper half of the cluster's id, because this record must keep its size; 0 from release 0.9.0
 }
 
 struct LogExtent {

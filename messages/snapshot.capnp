@@ -10,6 +10,7 @@ struct SnapshotHead {
   # Identifies the snapshot, its cluster and its slot.
   formatVersion @0 :UInt32;
   cluster @1 :Text;
+  clusterId @14 :UInt64;     # a restored cluster has the same name, but another id; 0 in files of release 0.9.0
   stateMachine @2 :Text;     # name of the state machine
   token @3 :UInt64;          # random id of the snapshot; seeds the checksums of all other records
   slotOut @4 :UInt64;        # every slot below was performed
@@ -29,7 +30,7 @@ struct SnapshotHead {
   }
   mark @13 :Mark;            # set only in the mark of a database, which has no chunks
   struct Mark {
-    clusterId @0 :UInt64;    # a restored cluster has the same name, but another id
+    clusterId @0 :UInt64;    # must match, and is never 0
     olderPoint @1 :UInt64;   # slot_out of the second newest retention point
     newerPoint @2 :UInt64;
     bytesSincePoint @3 :UInt64; # of the values that were performed after the newer point

@@ -39,10 +39,11 @@ caf::expected<acceptor::memory> acceptor_memory(const role_context& context) {
     recovered.accepted.accept(message<schema::Pvalue>{content}, ++number, where);
     recovered.accepted.durable(number);
   };
-  auto log = write_ahead_log::open(host.files(),
-                                   {host.data_directory() / "acceptor", context.self.config->name, context.self.self().name,
-                                    context.options.bytes("segment-size"), host.random(), context.has_stored},
-                                   visit, log_progress(host, "acceptor: replaying the log"));
+  auto log =
+    write_ahead_log::open(host.files(),
+                          {host.data_directory() / "acceptor", context.self.config->name, context.self.self().name,
+                           context.options.bytes("segment-size"), host.random(), context.has_stored, context.self.config->id},
+                          visit, log_progress(host, "acceptor: replaying the log"));
   if (!log)
     return log.error();
   recovered.log = std::move(*log);
@@ -62,7 +63,8 @@ namespace {
 constexpr auto& max_unwritten_bytes = shrinkable<"restore: unwritten bytes of the log", 1u << 20, 1024>();
 
 void verify_log(const stored_context& stored) {
-  log_segments segments{{stored.data_directory / "acceptor", stored.cluster, stored.node, log_segments::smallest_bytes, 0, true}};
+  log_segments segments{
+    {stored.data_directory / "acceptor", stored.cluster, stored.node, log_segments::smallest_bytes, 0, true, stored.cluster_id}};
   auto log = scan_log(stored.files, segments, {}, stored.reading("acceptor: the log"));
   if (!log || !log->missing.empty())
     return stored.report({"acceptor", text_of(log ? log->missing.front() : log.error()), true});
@@ -86,7 +88,7 @@ void verify_log(const stored_context& stored) {
 caf::error restore_log(const restore_context& to) {
   auto log = write_ahead_log::open(to.files,
                                    {to.data_directory / "acceptor", to.config.name, to.node,
-                                    to.config.options_of("acceptor").bytes("segment-size"), to.random(), false},
+                                    to.config.options_of("acceptor").bytes("segment-size"), to.random(), false, to.config.id},
                                    [](record_kind, const block_ptr&, const record_position&) {});
   if (!log)
     return log.error();

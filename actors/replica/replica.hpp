@@ -65,7 +65,6 @@ public:
     std::map<std::string, int64_t> file_options{}; ///< the cluster file's values for `machine_limits::changeable_options`
     bool is_alone = false;                         ///< the cluster has no other replica
     bool awaits_acceptor = false;                  ///< see `cluster::awaits_acceptor`
-    uint64_t cluster_id = 0;
 
     /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.
     decisions::limits decision_limits() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }
@@ -264,7 +263,7 @@ private:
   read_rounds read_rounds_{execution_->members(), options_.node, options_.waiting_limit_bytes};
   read_service reads_{*environment_, read_rounds_, *execution_, comparison_.digests(), outbox_};
   catch_up catch_up_{execution_->members(), options_.window, options_.node, events_};
-  state_folder folder_{environment_->files(), options_.snapshots.directory, options_.snapshots.origin, options_.cluster_id};
+  state_folder folder_{environment_->files(), options_.snapshots.directory, options_.snapshots.origin};
   snapshots snapshots_;
   snapshot_service snapshot_service_{*environment_, snapshots_, *execution_, comparison_.digests(),
                                      snapshot_service::options{options_.node, options_.snapshots.origin,

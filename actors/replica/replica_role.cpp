@@ -22,7 +22,7 @@ replica::options replica_options(const role_context& context) {
           own.bytes("peer-limit"),
           own.bytes("waiting-limit"),
           {.directory = context.environment->data_directory() / "replica",
-           .origin = {config.name, config.state_machine},
+           .origin = {config.name, config.state_machine, config.id},
            .after_bytes = own.bytes("snapshot-after"),
            .are_exports = context.environment->make_state_machine()->traits().storage != nullptr,
            .reserve_bytes = config.options_of("acceptor").bytes("disk-reserve")},
@@ -38,8 +38,7 @@ replica::options replica_options(const role_context& context) {
           config.options_of("leader").duration("lease"),
           std::move(file_options),
           config.members().latest().replicas().size() == 1,
-          config.awaits_acceptor,
-          config.id};
+          config.awaits_acceptor};
 }
 
 caf::expected<replica::recovered> recover_replica(environment& here, const replica::options& options) {
@@ -73,7 +72,8 @@ void verify_snapshots(const stored_context& stored) {
   for (auto& name : *names) {
     if (!snapshot_slot(name))
       continue;
-    auto found = check_snapshot(stored.files, directory / name, {stored.cluster, {}}, stored.reading("replica: " + name));
+    auto found =
+      check_snapshot(stored.files, directory / name, {stored.cluster, {}, stored.cluster_id}, stored.reading("replica: " + name));
     stored.report(found ? finding{"replica", name + " is intact: " + std::to_string(found->bytes) + " bytes, every slot below "
                                                + std::to_string(found->slot_out)}
                         : finding{"replica", text_of(found.error()), true});
@@ -100,8 +100,9 @@ caf::error restore_backup(const restore_context& to) {
   auto directory = to.data_directory / "replica";
   if (auto failure = to.files.make_directory(directory))
     return failure;
-  auto copied = copy_snapshot(to.files, to.backup, directory, {to.config.name, to.config.state_machine}, to.config.members(),
-                              to.slot_out, std::max<uint64_t>(1, to.random()), to.writing("replica: the snapshot"));
+  auto copied =
+    copy_snapshot(to.files, to.backup, directory, {to.config.name, to.config.state_machine, to.config.id}, to.config.members(),
+                  to.slot_out, std::max<uint64_t>(1, to.random()), to.writing("replica: the snapshot"));
   return copied ? caf::error{} : copied.error();
 }
 

@@ -71,6 +71,7 @@ struct stored_context {
   const std::function<void(const finding&)>& report; ///< call it for each finding, without delay
   /// Creates a progress callback for a long read. `label` names the data for the user.
   const std::function<progress(const std::string& label)>& reading;
+  uint64_t cluster_id = 0; ///< differs between clusters that have the same name
 };
 
 /// The argument of `role_definition::restore`: a new data directory for a restored cluster. Valid only during that call.

@@ -48,6 +48,7 @@ public:
     size_t segment_bytes = 16u << 20;
     log_token token = 0;     ///< a random number, used if the log is new
     bool must_exist = false; ///< an earlier incarnation created the log
+    uint64_t cluster_id = 0; ///< 0 matches any id
   };
 
   explicit log_segments(options opts) : options_{std::move(opts)} {}
@@ -98,6 +99,7 @@ public:
   caf::expected<std::vector<block_ptr>> read(disk& files, const std::vector<record_position>& where) const;
 
 private:
+  uint32_t cluster_id_prefix() const { return static_cast<uint32_t>(options_.cluster_id >> 32); }
   using opened = caf::expected<std::unique_ptr<disk::file>>;
 
   caf::error write_zeros(disk& files, uint64_t number, size_t bytes) const;

@@ -74,7 +74,7 @@ caf::expected<replicated_state> surviving_databases::open_copy(const surviving_n
   }
   auto state = state_before_restore(tools_, file_);
   state.machine = tools_.known.machine(file_.state_machine)->make(file_.machine_options, tools_.random());
-  if (auto failure = state_folder{files, folder_, {file_.name, file_.state_machine}, node.cluster_id}.open(state))
+  if (auto failure = state_folder{files, folder_, {file_.name, file_.state_machine, node.cluster_id}}.open(state))
     return with_context("the copy of " + original.string(), failure);
   return state;
 }

@@ -36,6 +36,7 @@ public:
     std::filesystem::path data_directory;
     std::string cluster;
     std::string node;
+    uint64_t cluster_id = 0;
   };
 
   explicit surviving_slots(disk& files) : files_{files} {}

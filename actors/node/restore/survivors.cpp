@@ -131,7 +131,7 @@ private:
           report_.warnings.push_back(text);
       if (!node.has_log)
         continue;
-      if (auto failure = slots_.add({node.directory, file_.name, node.name},
+      if (auto failure = slots_.add({node.directory, file_.name, node.name, node.cluster_id},
                                     tools_.progress_of("reading the log in " + node.directory.string())))
         return failure;
     }
@@ -156,8 +156,12 @@ private:
       report_.warnings.push_back(text_of(comparison.error()) + "; the replica may have been quarantined");
     auto is_trusted = !comparison || !comparison->is_quarantined();
     for (auto& name : *names)
-      if (auto slot = snapshot_slot(name))
-        all.push_back({is_trusted, *slot, directory / name});
+      if (auto slot = snapshot_slot(name)) {
+        if (auto head = describe_snapshot(tools_.files, directory / name); head && head->origin.has_other_id(node.cluster_id))
+          report_.warnings.push_back(text_of(other_cluster_error(directory / name)));
+        else
+          all.push_back({is_trusted, *slot, directory / name});
+      }
     if (std::ranges::count(*names, state_folder::name) == 0)
       return caf::none;
     if (!databases_.can_open())

@@ -79,7 +79,7 @@ bool verify_data_directory(const registry& known, disk& files, const fs::path& d
   std::string cluster = (*identity)->getCluster().cStr(), node = (*identity)->getNode().cStr();
   for (auto& [name, role] : known.roles())
     if (role.verify && fs::is_directory(directory / name, ignored))
-      role.verify({files, directory, cluster, node, record_finding, make_progress});
+      role.verify({files, directory, cluster, node, record_finding, make_progress, (*identity)->getClusterId()});
   return good;
 }
 

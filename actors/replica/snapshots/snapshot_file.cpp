@@ -64,10 +64,11 @@ public:
     auto is_machine = origin.machine.empty() || head->getStateMachine() == origin.machine.c_str();
     auto is_cluster = origin.cluster.empty() || head->getCluster() == origin.cluster.c_str();
     if (!is_cluster || !is_machine)
-      return caf::make_error(caf::sec::invalid_argument, path_.string() + ": belongs to cluster '" + head->getCluster().cStr()
-                                                           + "' with state machine '" + head->getStateMachine().cStr()
-                                                           + "', expected '" + origin.cluster + "' with '" + origin.machine
-                                                           + "'");
+      return needs_other_program(std::string{"belongs to cluster '"} + head->getCluster().cStr() + "' with state machine '"
+                                 + head->getStateMachine().cStr() + "', expected '" + origin.cluster + "' with '" + origin.machine
+                                 + "'");
+    if (origin.has_other_id(head->getClusterId()))
+      return other_cluster_error(path_);
     bytes_.set_token(head->getToken());
     head_ = *message<schema::SnapshotHead>::from((*found)->content); // `next` has validated the record.
     if (into) {
@@ -236,6 +237,10 @@ std::optional<slot_number> snapshot_slot(const std::string& name) {
   return number_of_name(name, snapshot_suffix);
 }
 
+caf::error other_cluster_error(const fs::path& path) {
+  return runtime_failure(path.string() + ": belongs to a cluster that was founded or restored separately; move this file away");
+}
+
 caf::expected<snapshot_info> read_snapshot_header(disk& files, const fs::path& path, const snapshot_origin& origin) {
   auto file = files.open(path);
   if (!file)
@@ -252,7 +257,8 @@ caf::expected<snapshot_description> describe_snapshot(disk& files, const fs::pat
   if (!found)
     return found.error();
   auto& head = records.head();
-  return snapshot_description{*found, {head.getCluster().cStr(), head.getStateMachine().cStr()}, head.getLogTime()};
+  return snapshot_description{
+    *found, {head.getCluster().cStr(), head.getStateMachine().cStr(), head.getClusterId()}, head.getLogTime()};
 }
 
 caf::expected<snapshot_info> check_snapshot(disk& files, const fs::path& path, const snapshot_origin& origin,
@@ -299,6 +305,7 @@ namespace {
 void write_identity(schema::SnapshotHead::Builder head, const snapshot_origin& origin, const snapshot_info& what,
                     const configurations& members) {
   head.setCluster(origin.cluster);
+  head.setClusterId(origin.cluster_id);
   head.setStateMachine(origin.machine);
   head.setToken(what.token);
   head.setSlotOut(what.slot_out);
@@ -530,7 +537,7 @@ std::string make_mark(const replicated_state& state, const mark_description& of)
   };
   state_snapshot source{state, of.origin, state.slot_out, std::make_unique<no_chunks>(), next_session};
   auto fields = source.head_->initMark();
-  fields.setClusterId(of.cluster_id);
+  fields.setClusterId(of.origin.cluster_id);
   fields.setOlderPoint(of.points.older);
   fields.setNewerPoint(of.points.newer);
   fields.setBytesSincePoint(of.points.bytes_since);
@@ -551,8 +558,7 @@ caf::expected<mark_description> read_mark(std::string_view mark, const fs::path&
     return failure;
   auto& head = records.head();
   auto fields = head.getMark();
-  return mark_description{{head.getCluster().cStr(), head.getStateMachine().cStr()},
-                          fields.getClusterId(),
+  return mark_description{{head.getCluster().cStr(), head.getStateMachine().cStr(), fields.getClusterId()},
                           head.getSlotOut(),
                           {fields.getOlderPoint(), fields.getNewerPoint(), fields.getBytesSincePoint()}};
 }

@@ -14,10 +14,13 @@
 
 namespace synod {
 
-/// The names of the cluster and state machine that a snapshot belongs to. When reading, an empty name matches any name.
+/// The cluster and state machine that a snapshot belongs to. When reading, an empty name matches any name.
 struct snapshot_origin {
   std::string cluster;
   std::string machine;
+  uint64_t cluster_id = 0; ///< 0 matches any id
+
+  bool has_other_id(uint64_t id) const { return cluster_id != 0 && id != 0 && cluster_id != id; }
 };
 
 /// Identifies a snapshot file.
@@ -37,6 +40,9 @@ std::filesystem::path snapshot_path(const std::filesystem::path& directory, slot
 /// Returns the slot in a snapshot's file name, or `nullopt` if `name` is not such a name.
 std::optional<slot_number> snapshot_slot(const std::string& name);
 
+/// Returns the error for a snapshot with another cluster id.
+caf::error other_cluster_error(const std::filesystem::path& path);
+
 /// The contents of a snapshot's header record.
 struct snapshot_description {
   snapshot_info info;
@@ -45,7 +51,7 @@ struct snapshot_description {
 };
 
 // The following functions block. Their errors name the file, and the offset where useful. `caf::sec::invalid_argument` means that
-// the file is damaged or has an unreadable block, or has another origin or format version.
+// the file is damaged or has an unreadable block, or has another format version. A file of another origin must not be deleted.
 
 /// Reads the header of a snapshot of any origin.
 caf::expected<snapshot_description> describe_snapshot(disk& files, const std::filesystem::path& path);
@@ -75,7 +81,6 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const std::filesystem::p
 /// a database stores with each commit (`machine_storage`).
 struct mark_description {
   snapshot_origin origin;
-  uint64_t cluster_id = 0;
   slot_number slot_out = 1;
   retention_points points{};
 };

@@ -101,12 +101,12 @@ caf::expected<state_folder::contents> state_folder::inspect(replicated_state& st
     return contents{.damage = text_of(described.error())};
   if (!described)
     return described.error();
-  if (described->cluster_id != cluster_id_ || described->origin.machine != origin_.machine)
+  if (described->origin.cluster_id != origin_.cluster_id || described->origin.machine != origin_.machine)
     return runtime_failure(
       fmt::format("{}: belongs to cluster '{}' with id {:016x} and state machine '{}', expected id {:016x} and "
                   "'{}'; move this folder away, or put the right one back",
-                  path().string(), described->origin.cluster, described->cluster_id, described->origin.machine, cluster_id_,
-                  origin_.machine));
+                  path().string(), described->origin.cluster, described->origin.cluster_id, described->origin.machine,
+                  origin_.cluster_id, origin_.machine));
   return contents{std::move(mark), *described};
 }
 
@@ -121,7 +121,7 @@ caf::expected<state_folder::outcome> state_folder::commit_after_open(replicated_
 }
 
 stored_commit state_folder::commit(replicated_state& state, const retention_points& points) const {
-  auto mark = make_mark(state, {origin_, cluster_id_, state.slot_out, points});
+  auto mark = make_mark(state, {origin_, state.slot_out, points});
   storage_of(state).commit(mark);
   return {state.slot_out, points, mark.size(), files_->used_bytes(path())};
 }

@@ -23,8 +23,8 @@ public:
   static constexpr const char* damage_file = "state-damaged";
 
   /// `directory` is that of the replica. `files` must outlive this object.
-  state_folder(disk& files, std::filesystem::path directory, snapshot_origin origin, uint64_t cluster_id)
-    : files_{&files}, directory_{std::move(directory)}, origin_{std::move(origin)}, cluster_id_{cluster_id} {}
+  state_folder(disk& files, std::filesystem::path directory, snapshot_origin origin)
+    : files_{&files}, directory_{std::move(directory)}, origin_{std::move(origin)} {}
 
   /// A snapshot file in the directory.
   struct replacement {
@@ -65,7 +65,6 @@ private:
   disk* files_;
   std::filesystem::path directory_;
   snapshot_origin origin_;
-  uint64_t cluster_id_;
 };
 
 } // namespace synod

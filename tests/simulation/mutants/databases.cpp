@@ -37,7 +37,7 @@ struct commits_within_batches {
     auto& state = self.performed().state();
     auto& options = self.parts().limits;
     if (self.performed().is_in_batch() && !std::exchange(has_committed, true))
-      state.machine.traits().storage->commit(make_mark(state, {options.snapshots.origin, options.cluster_id}));
+      state.machine.traits().storage->commit(make_mark(state, {options.snapshots.origin}));
     return content;
   }
   bool has_committed = false; // Timers still fire after the run, when the host is gone.

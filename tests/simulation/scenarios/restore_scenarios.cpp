@@ -59,7 +59,8 @@ void opening_is_hidden(scripted_cluster& cluster) {
   cluster.expect(cluster.start(restored), "GET n", "1000");
 }
 
-void two_clusters_with_one_name(scripted_cluster& cluster) {
+/// Founds a second cluster with the same names, and returns its node a.
+scripted_cluster::node found_twin(scripted_cluster& cluster) {
   std::vector<scripted_cluster::node> twins;
   for (auto node : {a, b, c}) {
     twins.push_back(cluster.clone(node, clone_file::staging));
@@ -70,9 +71,50 @@ void two_clusters_with_one_name(scripted_cluster& cluster) {
     cluster.start(node);
   cluster.wait_until("the twins found a cluster", 2s, [&] { return cluster.host(twins[0]).has_roles(); });
   cluster.expect(twins[0], "SET key other", "OK");
-  auto blended = cluster.restore({survivor(cluster, c), survivor(cluster, twins[0])}, true);
+  return twins[0];
+}
+
+void two_clusters_with_one_name(scripted_cluster& cluster) {
+  auto twin = found_twin(cluster);
+  auto blended = cluster.restore({survivor(cluster, c), survivor(cluster, twin)}, true);
   cluster.check(contains(blended.refusal.value_or(""), "belongs to a different cluster") && blended.created.empty(),
                 "the restore refuses the directories");
+}
+
+/// Stops node a, and overwrites its files whose paths contain `part` with those of a twin that has decided more slots.
+void copy_from_twin(scripted_cluster& cluster, const std::string& part) {
+  cluster.expect(a, "SET key own", "OK");
+  auto twin = found_twin(cluster);
+  count(cluster, twin, 1, 200);
+  cluster.kill(a);
+  auto mixed = cluster.host(a).disk().copy();
+  for (auto& [path, content] : survivor(cluster, twin))
+    if (contains(path, part))
+      mixed[path] = content;
+  cluster.host(a).disk().put_back(mixed);
+}
+
+void expect_refused_start(scripted_cluster& cluster) {
+  cluster.allow_lost_writes(); // Otherwise the exit would count as a violation.
+  cluster.start(a);
+  cluster.wait(5s);
+  cluster.expect(b, "GET key", "own");
+  cluster.check(contains(cluster.host(a).exit_reason(), "founded or restored separately"), "node a exits, and says why");
+}
+
+void snapshot_is_foreign(scripted_cluster& cluster) {
+  copy_from_twin(cluster, ".snapshot");
+  auto report = cluster.restore({survivor(cluster, a), survivor(cluster, b)}, false).report;
+  cluster.check(report.slot_out < 100 && report.gaps.empty(), "a restore skips the snapshot");
+  cluster.check(!report.warnings.empty() && contains(report.warnings[0], "founded or restored separately"), "the restore warns");
+  expect_refused_start(cluster);
+}
+
+void log_is_foreign(scripted_cluster& cluster) {
+  copy_from_twin(cluster, "/acceptor/");
+  auto restored = cluster.restore({survivor(cluster, a), survivor(cluster, b)}, true);
+  cluster.check(contains(restored.refusal.value_or(""), "founded or restored separately"), "a restore refuses the log");
+  expect_refused_start(cluster);
 }
 
 void survivor_had_left(scripted_cluster& cluster) {
@@ -172,6 +214,11 @@ constexpr scenario all[] = {
    "a restore keeps 1,000 writes of sessions whose openings are hidden by values that were never chosen", opening_is_hidden},
   {"restore-two-clusters", "a restore refuses the directories of two clusters that have the same name",
    two_clusters_with_one_name},
+  {"snapshot-is-foreign",
+   "a node and a restore refuse the snapshot of another cluster that has the same name",
+   snapshot_is_foreign,
+   {.options = "[replica]\nsnapshot-after = \"4KiB\""}},
+  {"log-is-foreign", "a node and a restore refuse the log of another cluster that has the same name", log_is_foreign},
   {"restore-survivor-had-left", "a restore names a directory of a node that had left", survivor_had_left},
   {"restore-bit-is-flipped", "a flipped bit in the only log is a gap, and loses only the write in its record", bit_is_flipped},
   {"restore-survivor-is-quarantined",

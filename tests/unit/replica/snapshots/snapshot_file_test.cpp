@@ -38,14 +38,14 @@ struct fixture {
     REQUIRE(!file.finish());
   }
 
-  std::string problem() {
+  std::string problem(caf::sec expected = caf::sec::invalid_argument) {
     auto into = fresh();
     auto restored = restore_snapshot(*files, path, origin, into);
     auto checked = check_snapshot(*files, path, origin);
     CHECK(static_cast<bool>(restored) == static_cast<bool>(checked));
     if (restored)
       return {};
-    CHECK(restored.error() == caf::sec::invalid_argument);
+    CHECK(restored.error() == expected);
     return text_of(restored.error());
   }
 
@@ -171,13 +171,14 @@ TEST_CASE_FIXTURE(fixture, "records from another snapshot are reported as damage
   CHECK(problem().find("damaged") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(fixture, "a snapshot of another cluster or state machine is refused with both names") {
+TEST_CASE_FIXTURE(fixture, "a snapshot of another cluster or state machine is refused with both names, and is not damaged") {
   write();
   origin.cluster = "other";
-  CHECK(problem().find("belongs to cluster 'test' with state machine 'key-value', expected 'other' with 'key-value'")
+  CHECK(problem(caf::sec::runtime_error)
+          .find("belongs to cluster 'test' with state machine 'key-value', expected 'other' with 'key-value'")
         != std::string::npos);
   origin = {"test", "bank"};
-  CHECK(problem().find("expected 'test' with 'bank'") != std::string::npos);
+  CHECK(problem(caf::sec::runtime_error).find("expected 'test' with 'bank'") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a state machine must read all its chunks, but need not read past the last one") {
