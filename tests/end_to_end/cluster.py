@@ -354,7 +354,7 @@ class Cluster:
 
     def refusal(self, at, of):
         """Returns why node `at` refuses node `of` according to its status, or an empty string."""
-        begin = "node %s refuses node %s: " % (at, of)
+        begin = "node %s cannot work with node %s: " % (at, of)
         node = self.status().get(at, {})
         texts = [x["text"] for x in node.get("problems", []) + node.get("consequences", [])]
         return "".join(x[len(begin):] for x in texts if x.startswith(begin))

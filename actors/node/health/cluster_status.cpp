@@ -93,7 +93,7 @@ void add_link_problems(std::vector<cluster_problem>& all, const node_report& fro
     std::string peer = link.getNode().cStr();
     if (link.getProblem().size() > 0) {
       all.push_back(
-        {"node-refused", name, fmt::format("node {} refuses node {}: {}", name, peer, link.getProblem().cStr()), peer});
+        {"node-refused", name, fmt::format("node {} cannot work with node {}: {}", name, peer, link.getProblem().cStr()), peer});
     } else if (!link.getUp() && !may_lack_connection(name) && !may_lack_connection(peer)) {
       missing.push_back(peer);
       if (link.getFailure().size() > 0)

@@ -247,7 +247,7 @@ void link_table::describe(schema::NodeStatus::Builder status, status_entries& en
       connections[i].setProblem(link.refused->reason);
       entries.problem(
         "node-refused", true,
-        fmt::format("this node refuses node {}: {}; check the logs of both nodes", link.name, link.refused->reason));
+        fmt::format("this node cannot work with node {}: {}; check the logs of both nodes", link.name, link.refused->reason));
     } else if (now - link.absent_since >= absence_warning_delay) {
       entries.problem("not-connected", true,
                       "this node is not connected to node " + link.name + "; check that node and the network");

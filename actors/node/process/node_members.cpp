@@ -121,8 +121,9 @@ void node_members::check_files() {
       *found = std::move(*file);
     return caf::error{};
   };
-  files.submit(disk::lane::bulk, read, when_stored([this, found] {
+  files.submit(disk::lane::bulk, read, when_stored([this, found, number = known_.number()] {
                  next_file_ = found;
+                 file_read_in_ = number;
                  is_reading_file_ = false;
                }));
 }
@@ -134,10 +135,11 @@ void node_members::describe(schema::NodeStatus::Builder status, status_entries& 
     if (identity.has_voted_as_copy && known_.is_member(other))
       entries.problem("older-copy-voted", true, voting_copy_error(identity.name));
   auto is_member = known_.is_member(options_.self);
+  auto is_file_current = !options_.read_file || file_read_in_ == known_.number();
   auto difference = known_.contradiction(*next_file_);
   auto lacks_member =
     std::ranges::any_of(knowledge.latest().nodes(), [this](auto& node) { return !next_file_->find(node.name); });
-  entries.problem("file-differs", is_member && difference,
+  entries.problem("file-differs", is_member && is_file_current && difference,
                   "on this node, " + difference.value_or("")
                     + (lacks_member
                          ? "; update the file on every host, or a node could found a second cluster after losing its disk"

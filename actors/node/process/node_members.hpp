@@ -51,6 +51,7 @@ private:
   caf::actor_clock::time_point learned_at_{};                // when this node learned the latest configuration
   bool retry_store_ = false;                                 // the disk was full; store the members again on the next tick
   std::shared_ptr<const cluster> next_file_ = options_.file; // the cluster file as the next start will find it
+  uint64_t file_read_in_ = 0;                                // the latest configuration when that file was read
   bool is_reading_file_ = false;
   bool has_previous_ = options_.has_previous;
 };

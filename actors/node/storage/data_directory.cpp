@@ -128,7 +128,7 @@ std::optional<std::string> data_directory::defect() const {
     return path_.string() + ": " + older_copy_error(node_name_);
   if (missing_entries_.empty())
     return std::nullopt;
-  return fmt::format("{}: is incomplete: missing {} (present at the last start)", path_.string(),
+  return fmt::format("{}: is incomplete: missing {} (had data at the last start)", path_.string(),
                      fmt::join(missing_entries_, ", "));
 }
 

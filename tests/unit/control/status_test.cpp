@@ -105,7 +105,7 @@ TEST_CASE("status states each cause and what to do, and omits the consequences")
     ctl::status_text(reports, 256)
       .ends_with("unreachable\n\n"
                  "PROBLEM: role gateway of node a is not running or does not answer; check the node's log [role-silent]\n\n"
-                 "PROBLEM: node b refuses node a: no, thanks [node-refused]\n\n"
+                 "PROBLEM: node b cannot work with node a: no, thanks [node-refused]\n\n"
                  "PROBLEM: node c at 127.0.0.1:7303 is unreachable: connection refused; check the node's process, its address "
                  "and the network [not-reached]\n"));
   CHECK(problems_of(reports, 256).size() == 6);
@@ -157,7 +157,7 @@ TEST_CASE("the JSON status contains roles, connections and problems") {
   auto json = ctl::status_json({reached("a", 1, {replica(120)}, {{"b", "why not"}}), not_reached("c", 3, "it is gone")}, 256);
   CHECK(json[0]["roles"]["replica"]["slot_out"] == 120);
   CHECK(json[0]["connections"]["b"] == false);
-  CHECK(json[0]["problems"] == nlohmann::json{{{"code", "node-refused"}, {"text", "node a refuses node b: why not"}}});
+  CHECK(json[0]["problems"] == nlohmann::json{{{"code", "node-refused"}, {"text", "node a cannot work with node b: why not"}}});
   CHECK(json[0]["resident bytes"] == 150 << 20);
   CHECK(json[0]["uptime ms"] == 3'723'000);
   CHECK(json[1]["reached"] == false);

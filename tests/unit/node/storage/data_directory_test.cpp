@@ -120,7 +120,7 @@ TEST_CASE_FIXTURE(fixture, "a directory that lacks an entry from its last start 
     REQUIRE(!files->remove("/data/nodes"));
   }
   REQUIRE(!open());
-  CHECK(subject.defect().value().find("missing " + gone + " (present") != std::string::npos);
+  CHECK(subject.defect().value().find("missing " + gone + " (had data") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "has_stored reports whether a role had data at an earlier start") {
