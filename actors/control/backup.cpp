@@ -21,6 +21,7 @@
 #include <cstring>
 #include <fstream>
 #include <iostream>
+#include <set>
 
 namespace synod::ctl {
 
@@ -45,6 +46,14 @@ std::vector<node_report> sources(std::vector<node_report> found) {
   return found;
 }
 
+bool has_several_clusters(const std::vector<node_report>& reports) {
+  std::set<uint64_t> ids;
+  for (auto& report : reports)
+    if (report.cluster_id != 0)
+      ids.insert(report.cluster_id);
+  return ids.size() > 1;
+}
+
 /// Returns "; node NAME at ADDRESS: WHY" for each node that has not answered.
 std::string connection_problems(const std::vector<node_report>& reports) {
   std::string text;
@@ -65,14 +74,13 @@ void report_backup(caf::scoped_actor& self, const cluster& file, const std::vect
 int show(std::ostream& out, const std::filesystem::path& path, const snapshot_description& description, const char* done,
          bool json) {
   if (json)
-    out << nlohmann::json{{"file", path.string()},
-                          {"cluster", description.origin.cluster},
-                          {"state machine", description.origin.machine},
-                          {"slot_out", description.info.slot_out},
-                          {"log time ms", description.log_time},
-                          {"bytes", description.info.bytes},
-                          {"token", fmt::format("{:016x}", description.info.token)}}
-             .dump(2)
+    out << json_text(nlohmann::json{{"file", path.string()},
+                                    {"cluster", description.origin.cluster},
+                                    {"state machine", description.origin.machine},
+                                    {"slot_out", description.info.slot_out},
+                                    {"log time ms", description.log_time},
+                                    {"bytes", description.info.bytes},
+                                    {"token", fmt::format("{:016x}", description.info.token)}})
         << std::endl;
   else
     out << fmt::format("{}: {}: backup {:016x} of cluster '{}', state machine {}, every slot below {}, log time {} UTC, "
@@ -164,6 +172,8 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
     return failure((only.empty() ? "no node with a replica is reachable"
                                  : "node " + only + " is unreachable, or its replica is missing, loading or quarantined")
                    + connection_problems(reports));
+  if (has_several_clusters(from))
+    return failure("the nodes belong to more than one cluster; see synod-ctl status, and choose a node with --node");
   auto rate = file.options_of("replica").bytes("snapshot-rate");
   auto suffix = fmt::format(".{:016x}", random_number()); // Concurrent backups use different temporary files.
   remove_at_signal(download_path(to).string() + suffix + unfinished_suffix);

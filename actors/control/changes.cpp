@@ -1,6 +1,7 @@
 #include "synod/actors/control/changes.hpp"
 
 #include "synod/actors/control/status_request.hpp"
+#include "synod/actors/control/table.hpp"
 
 #include "synod/actors/node/admin/node_connection.hpp"
 #include "synod/actors/node/members/change_requests.hpp"
@@ -32,7 +33,7 @@ constexpr seconds leader_limit{15};
 int print_outcome(schema::ChangeState::Outcome outcome, const std::string& text, bool json) {
   auto done = outcome == schema::ChangeState::Outcome::DONE;
   if (json)
-    std::cout << nlohmann::json{{"done", done}, {"text", text}}.dump(2) << std::endl;
+    std::cout << json_text(nlohmann::json{{"done", done}, {"text", text}}) << std::endl;
   else if (done)
     std::cout << text << std::endl;
   else
@@ -205,6 +206,13 @@ int change_members(const cluster& file, const std::string& only, schema::Change:
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
   auto where = find_proposer(self, file, only, goal);
+  if (!where && only.empty()) { // A script may have just started the nodes.
+    std::cerr << "waiting for a member with a replica" << std::endl;
+    for (auto end = clock::now() + change_silence_limit; !where && clock::now() < end;) {
+      self->receive([] {}, caf::after(change_poll_interval) >> [] {});
+      where = find_proposer(self, file, only, goal);
+    }
+  }
   if (!where)
     return print_outcome(schema::ChangeState::Outcome::REFUSED,
                          only.empty() ? "no member with a replica is reachable; synod-ctl status shows why"

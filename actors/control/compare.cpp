@@ -121,7 +121,7 @@ int compare_states(const cluster& file, bool json) {
   auto summary = digests.size() > 1 ? "no difference before slot {}, but replicas with different formats were not compared"
                                     : "all replicas have the same state before slot {}";
   if (json) {
-    std::cout << nlohmann::json{{"slot_out", listed.empty() ? 0 : slot}, {"replicas", listed}, {"problems", problems}}.dump(2)
+    std::cout << json_text(nlohmann::json{{"slot_out", listed.empty() ? 0 : slot}, {"replicas", listed}, {"problems", problems}})
               << std::endl;
   } else {
     std::cout << (rows.empty() ? "" : rows.text());

@@ -1,6 +1,7 @@
 #include "synod/actors/control/ok_to_stop.hpp"
 
 #include "synod/actors/control/status_request.hpp"
+#include "synod/actors/control/table.hpp"
 
 #include "synod/actors/node/health/ok_to_stop.hpp"
 #include "synod/actors/node/process/command_line.hpp"
@@ -55,7 +56,7 @@ int ok_to_stop(const cluster& file, const std::string& name, std::chrono::second
       std::cerr << "waiting: " << *obstacle << std::endl;
   }
   if (json)
-    std::cout << nlohmann::json{{"node", name}, {"ok", !obstacle}, {"reason", obstacle.value_or("")}}.dump(2) << std::endl;
+    std::cout << json_text(nlohmann::json{{"node", name}, {"ok", !obstacle}, {"reason", obstacle.value_or("")}}) << std::endl;
   else if (obstacle)
     std::cout << "node " << name << " must not stop now: " << *obstacle << std::endl;
   else

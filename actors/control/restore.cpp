@@ -1,5 +1,7 @@
 #include "synod/actors/control/restore.hpp"
 
+#include "synod/actors/control/table.hpp"
+
 #include "synod/actors/node/admin/node_connection.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/terminal_progress.hpp"
@@ -106,9 +108,9 @@ int restore_backup(const registry& known, const cluster& file, const fs::path& b
     return failure(synod::text_of(restored.error()));
   auto& info = restored->info;
   if (json)
-    std::cout
-      << nlohmann::json{{"node", file.founder().name}, {"directory", directory.string()}, {"slot_out", info.slot_out}}.dump(2)
-      << std::endl;
+    std::cout << json_text(
+      nlohmann::json{{"node", file.founder().name}, {"directory", directory.string()}, {"slot_out", info.slot_out}})
+              << std::endl;
   else
     print_created(
       directory, file,
@@ -118,9 +120,13 @@ int restore_backup(const registry& known, const cluster& file, const fs::path& b
 
 int restore_survivors(const registry& known, const cluster& file, const survivor_options& options, const fs::path& directory,
                       bool json) {
-  for (auto& source : options.directories)
+  for (auto& source : options.directories) {
     if (is_within(directory, source))
       return failure(directory.string() + ": is within " + source.string() + ", which must not change");
+    std::error_code none;
+    if (std::ranges::count_if(options.directories, [&](auto& other) { return fs::equivalent(source, other, none); }) > 1)
+      return bad_arguments(source.string() + ": is named twice");
+  }
   local_tools local{known};
   nlohmann::json summary;
   auto created = synod::restore_survivors(local.tools, file, options, directory, [&](const survivor_report& report) {
@@ -135,7 +141,7 @@ int restore_survivors(const registry& known, const cluster& file, const survivor
   if (created)
     summary.update({{"node", file.founder().name}, {"directory", directory.string()}});
   if (json && !summary.is_null()) // A program needs the gaps that have stopped the restore.
-    std::cout << summary.dump(2) << std::endl;
+    std::cout << json_text(summary) << std::endl;
   if (!created)
     return failure(synod::text_of(created.error()));
   if (!json)

@@ -10,6 +10,7 @@
 #include "synod/actors/control/secrets.hpp"
 #include "synod/actors/control/status.hpp"
 #include "synod/actors/control/status_request.hpp"
+#include "synod/actors/control/table.hpp"
 
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
@@ -33,18 +34,19 @@
 
 namespace {
 
-/// Prints the status of the nodes. Returns exit status 1 if there is a problem.
+/// Prints the status of the nodes. Returns exit status 1 if there is a problem, or if the cluster cannot serve.
 int show_status(const synod::cluster& config, const std::string& only, bool json, bool with_tables) {
   auto reports = synod::ctl::ask_nodes(config, only);
   if (reports.empty())
     return synod::bad_arguments("unknown node '" + only + "'");
   auto window = static_cast<uint64_t>(config.options_of("replica").number("window"));
   if (json)
-    std::cout << synod::ctl::status_json(reports, window, only.empty()).dump(2) << std::endl;
+    std::cout << synod::ctl::json_text(synod::ctl::status_json(reports, window, only.empty())) << std::endl;
   else
     std::cout << synod::ctl::status_text(reports, window, only.empty()) << (with_tables ? synod::ctl::status_tables(reports) : "")
               << std::flush;
-  return synod::problems_of(reports, window, only.empty()).empty() ? synod::exit_status::clean : synod::exit_status::failed;
+  auto is_good = synod::problems_of(reports, window, only.empty()).empty() && (!only.empty() || synod::ctl::can_serve(reports));
+  return is_good ? synod::exit_status::clean : synod::exit_status::failed;
 }
 
 /// Prints the history of a slot. Returns exit status 1 if a node is unreachable.
@@ -53,7 +55,7 @@ int show_slot(const synod::cluster& config, const std::string& only, uint64_t sl
   if (reports.empty())
     return synod::bad_arguments("unknown node '" + only + "'");
   if (json)
-    std::cout << synod::ctl::explain_json(slot, reports).dump(2) << std::endl;
+    std::cout << synod::ctl::json_text(synod::ctl::explain_json(slot, reports)) << std::endl;
   else
     std::cout << synod::ctl::explain_text(slot, reports) << std::flush;
   return synod::ctl::all_reached(reports) ? synod::exit_status::clean : synod::exit_status::failed;
@@ -75,7 +77,7 @@ int show_directory(const synod::registry& known, const std::string& directory, b
                                            [&](const std::string& what) { return progress.of("reading " + what); });
   progress.clear();
   if (json)
-    std::cout << nlohmann::json{{"directory", directory}, {"good", good}, {"findings", all}}.dump(2) << std::endl;
+    std::cout << synod::ctl::json_text(nlohmann::json{{"directory", directory}, {"good", good}, {"findings", all}}) << std::endl;
   else
     std::cout << directory << (good ? ": no problems found" : ": verification failed; see the PROBLEM lines above") << std::endl;
   return good ? synod::exit_status::clean : synod::exit_status::failed;
@@ -162,7 +164,8 @@ int run(const synod::registry& known, int argc, char** argv) {
   app.add_flag("--json", json, "Print JSON");
   app.set_version_flag("--version", synod::release_version);
   auto* status = app.add_subcommand(
-    "status", "Shows whether the cluster serves, each node, and the cause of each problem; exits with 1 if there is a problem");
+    "status", "Shows whether the cluster serves, each node, and the cause of each problem; exits with 1 if there is a problem "
+              "or no service");
   auto with_tables = false;
   status->add_flag("--tables", with_tables, "Also prints the figures of each role");
   auto* init =
@@ -298,9 +301,14 @@ void synod::run_control(const registry& known, int argc, char** argv) {
   if (::fcntl(STDOUT_FILENO, F_GETFD) < 0) // A backup or a secret would be lost.
     ::_exit(synod::bad_arguments("standard output is closed"));
   synod::hold_standard_descriptors();
-  auto status = run(known, argc, argv);
+  int status = synod::exit_status::failed;
+  try {
+    status = run(known, argc, argv);
+  } catch (const std::filesystem::filesystem_error& problem) { // For example, the working directory was deleted.
+    status = synod::failure(problem.what());
+  }
   if (!std::cout.flush() && status == synod::exit_status::clean)
-    status = synod::exit_status::failed;
+    status = synod::failure("cannot write to standard output");
   // Skips static destructors, because threads of detached actors may still be running.
   ::_exit(status);
 }

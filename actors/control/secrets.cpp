@@ -1,5 +1,7 @@
 #include "synod/actors/control/secrets.hpp"
 
+#include "synod/actors/control/table.hpp"
+
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/role/digest.hpp"
 #include "synod/actors/role/user_table.hpp"
@@ -13,7 +15,7 @@ namespace synod::ctl {
 
 int make_secret(bool json) {
   auto secret = to_hex(secure_random_bytes());
-  std::cout << (json ? nlohmann::json{{"secret", secret}}.dump(2) : secret) << std::endl;
+  std::cout << (json ? json_text(nlohmann::json{{"secret", secret}}) : secret) << std::endl;
   return exit_status::clean;
 }
 
@@ -31,7 +33,7 @@ int hash_password(bool from_input, bool json) {
   if (!from_input)
     result["password"] = password;
   if (json)
-    std::cout << result.dump(2) << std::endl;
+    std::cout << json_text(result) << std::endl;
   else
     for (auto& [name, value] : result.items())
       std::cout << name << ' ' << value.get<std::string>() << std::endl;

@@ -196,17 +196,18 @@ bool serves_clients(const node_report& report) {
   return report.node.has("replica");
 }
 
+bool any_server(reports_ref reports, auto test) {
+  return std::ranges::any_of(reports, [&](auto& report) { return serves_clients(report) && test(report.status->getHealth()); });
+}
+
 std::string verdict_of(reports_ref reports, const std::vector<cluster_problem>& problems) {
   if (std::ranges::count(problems, "different-clusters", &cluster_problem::code) > 0)
     return "The nodes belong to more than one cluster.\n";
-  auto any_server = [&](auto test) {
-    return std::ranges::any_of(reports, [&](auto& report) { return serves_clients(report) && test(report.status->getHealth()); });
-  };
   if (std::ranges::none_of(reports, [](auto& report) { return static_cast<bool>(report.status); }))
     return "No node answers.\n";
-  if (!any_server([](auto health) { return health.getNoReads().size() == 0; }))
+  if (!can_serve(reports))
     return "The cluster cannot serve.\n";
-  if (!any_server([](auto health) { return health.getNoWrites().size() == 0; }))
+  if (!any_server(reports, [](auto health) { return health.getNoWrites().size() == 0; }))
     return "The cluster serves only reads.\n";
   auto spare = failures_tolerated(reports).value_or(0);
   auto is_reliable = [](auto& report) {
@@ -243,6 +244,10 @@ std::string summary_table(reports_ref reports) {
 }
 
 } // namespace
+
+bool can_serve(reports_ref reports) {
+  return any_server(reports, [](auto health) { return health.getNoReads().size() == 0; });
+}
 
 nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all_nodes) {
   auto all = nlohmann::json::array();

@@ -15,6 +15,9 @@ namespace synod::ctl {
 /// Returns the status and the problems of each node as JSON.
 nlohmann::json status_json(const std::vector<node_report>& reports, uint64_t window, bool covers_all_nodes = true);
 
+/// Returns whether any node serves reads to clients.
+bool can_serve(const std::vector<node_report>& reports);
+
 /// Returns a verdict, one line for each node, and one for each cause of problems.
 std::string status_text(const std::vector<node_report>& reports, uint64_t window, bool covers_all_nodes = true);
 

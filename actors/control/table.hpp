@@ -1,5 +1,7 @@
-// Tables of text.
+// Tables and other formats of the output.
 #pragma once
+
+#include <nlohmann/json_fwd.hpp>
 
 #include <initializer_list>
 #include <optional>
@@ -37,5 +39,7 @@ std::string mib(std::optional<int64_t> bytes);
 std::string duration_text(uint64_t milliseconds);
 /// Formats a time in UTC: "2026-11-26 23:38:30.123".
 std::string time_text(int64_t ms_since_1970);
+/// Returns indented JSON. Replaces bytes that are not UTF-8, which paths and names may contain.
+std::string json_text(const nlohmann::json& value);
 
 } // namespace synod::ctl

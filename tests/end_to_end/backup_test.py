@@ -239,6 +239,36 @@ def test_a_restored_node_and_its_old_cluster_refuse_each_other(cluster, path):
     cluster.start("a")
     wait_until(lambda: cluster.logged("b", "founded or restored separately"), "node b refuses node a", 60)
     assert "different-clusters" in cluster.problems()
+    refused("more than one cluster", "--config-file=" + cluster.config, "backup", path + ".second")
+
+
+def test_verify_reports_files_of_the_cluster_before_a_restore(cluster, path, scratch):
+    restored = os.path.join(scratch, "restored")
+    succeeds("--config-file=" + cluster.config, "restore", path, restored)
+    cluster.kill("a")
+    shutil.copy(path, os.path.join(restored, "replica", "%020d.snapshot" % 10 ** 9))
+    shutil.copytree(os.path.join(cluster.data("a"), "acceptor"), os.path.join(restored, "acceptor"), dirs_exist_ok=True)
+    findings = json.loads(ctl("--json", "verify", restored)[1])["findings"]
+    assert [x["part"] for x in findings if x["problem"] and "restored separately" in x["text"]] == ["acceptor", "replica"], findings
+
+
+def test_apply_waits_for_a_node_that_starts(serving):
+    cluster = serving(Cluster(layout={"a": ROLES}))
+    cluster.kill("a")
+    with subprocess.Popen([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "apply"], stderr=subprocess.PIPE, text=True) as apply:
+        assert apply.stderr.readline().startswith("waiting for a member")
+        cluster.start("a")
+        assert apply.wait(60) == 0, apply.stderr.read()
+
+
+def test_unusual_paths_cause_no_crash(cluster, scratch):
+    config = "--config-file=" + cluster.config
+    refused("An argument is empty", config, "backup", "", status=2)
+    refused("is named twice", config, "restore", cluster.data("a"), cluster.data("a") + "/", os.path.join(scratch, "none"), status=2)
+    assert json.loads(succeeds(config, "--json", "backup", os.path.join(scratch, os.fsdecode(b"\xff"))))["file"].endswith("\ufffd")
+    done = subprocess.run(["sh", "-c", 'mkdir gone && cd gone && rmdir ../gone && exec "$0" "$1" backup file', os.path.join(BIN, "synod-ctl"), config],
+                          cwd=scratch, capture_output=True, text=True)
+    assert done.returncode == 1 and "No such file" in done.stderr, done
 
 
 def test_synod_dev_runs_a_restored_node_only_alone(path, scratch):

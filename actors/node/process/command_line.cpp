@@ -50,6 +50,9 @@ void read_numbers_as_decimal(CLI::App& app) {
 } // namespace
 
 caf::error parse_command_line(CLI::App& app, int argc, char** argv) {
+  for (int i = 1; i < argc; ++i)
+    if (*argv[i] == '\0') // An unset variable of a script must not select a default.
+      return invalid_input("An argument is empty\nSee " + app.get_name() + " --help.");
   // For "--name=" the library would take the next argument as the value.
   for (int i = 1; i < argc; ++i)
     if (std::string_view text{argv[i]}; text.starts_with("--") && text.ends_with('=') && text.find('=') == text.size() - 1)
