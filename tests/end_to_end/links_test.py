@@ -34,7 +34,7 @@ def test_recorded_traffic_contains_no_key_and_no_value(hosts):
     assert not any(b"private-" in each for each in packets), "a key or value is sent in plain text"
 
 
-@pytest.mark.long
+@pytest.mark.alone
 def test_a_flooding_role_causes_no_election_and_closes_no_link(hosts):
     """A role that sends 1 GiB to slow hosts causes no election and closes no link."""
     def flooder(name):
