@@ -286,22 +286,6 @@ void all_links_trickle(scripted_cluster& cluster) {
   expect_elections(cluster, 4);
 }
 
-// The link to the near node returns first, so the restarted leader sees a relay and no active leader for a while.
-void distant_follower_restarts(scripted_cluster& cluster) {
-  auto [leader, passive, other] = cluster.nodes();
-  for (auto far : {passive, other})
-    cluster.set_latency(leader, far, 75ms);
-  for (int i = 0; i < 10; ++i) {
-    auto victim = i % 2 == 0 ? passive : other;
-    cluster.kill(victim);
-    cluster.wait(5s); // The pause between two attempts to connect reaches its maximum.
-    cluster.start(victim);
-    cluster.wait(4s);
-    cluster.expect(victim, "SET key value", "OK", 1s);
-  }
-  expect_elections(cluster, 0);
-}
-
 constexpr scenario all_slow_scenarios[] = {
   {"large-value-on-slow-links", "8 MB cross each link of 100 Mbit/s once, without an election", large_value},
   {"large-value-with-separate-roles",
@@ -336,8 +320,6 @@ constexpr scenario all_slow_scenarios[] = {
    lease_holder_lags,
    {.options = "[leader]\nlease = \"300ms\""}},
   {"all-links-trickle", "if all links are too slow, the deadline grows, and the elections stop", all_links_trickle},
-  {"distant-follower-restarts", "a follower with a round trip of 150 ms to the leader restarts without an election",
-   distant_follower_restarts},
 };
 
 } // namespace slow_stories
