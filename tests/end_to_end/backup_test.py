@@ -252,6 +252,15 @@ def test_verify_reports_files_of_the_cluster_before_a_restore(cluster, path, scr
     assert [x["part"] for x in findings if x["problem"] and "restored separately" in x["text"]] == ["acceptor", "replica"], findings
 
 
+def test_restore_accepts_the_directory_of_a_node_that_was_killed_in_its_first_start(cluster, path, scratch):
+    target = os.path.join(scratch, "killed")
+    os.mkdir(target)
+    with open(os.path.join(target, "identity.new"), "wb") as f:
+        f.write(bytes(100))
+    succeeds("--config-file=" + cluster.config, "restore", path, target)
+    succeeds("verify", target)
+
+
 def test_apply_waits_for_a_node_that_starts(serving):
     cluster = serving(Cluster(layout={"a": ROLES}))
     cluster.kill("a")

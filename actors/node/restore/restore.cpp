@@ -57,6 +57,7 @@ caf::error check_empty(disk& files, const fs::path& directory) {
     return names.error();
   if (has_only_waited(files, directory))
     std::erase(*names, data_directory::identity_file);
+  std::erase(*names, std::string{data_directory::identity_file} + unfinished_suffix); // A node was killed in its first start.
   auto other =
     std::find_if(names->begin(), names->end(), [](auto& name) { return name != "lost+found" && name != restore_scratch_folder; });
   if (other != names->end())
