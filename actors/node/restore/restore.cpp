@@ -104,10 +104,11 @@ replicated_state state_before_restore(const restore_tools& tools, const cluster&
           static_cast<uint64_t>(options.number("window"))};
 }
 
-caf::expected<replicated_state> read_state(const restore_tools& tools, const fs::path& snapshot, const cluster& config) {
+caf::expected<replicated_state> read_state(const restore_tools& tools, const fs::path& snapshot, const cluster& config,
+                                           uint64_t cluster_id) {
   auto state = state_before_restore(tools, config);
-  auto read =
-    restore_snapshot(tools.files, snapshot, {{}, config.state_machine}, state, tools.progress_of("reading " + snapshot.string()));
+  auto read = restore_snapshot(tools.files, snapshot, {{}, config.state_machine, cluster_id}, state,
+                               tools.progress_of("reading " + snapshot.string()));
   if (!read)
     return read.error();
   return state;

@@ -42,9 +42,10 @@ caf::error check_target(disk& files, const std::filesystem::path& directory);
 /// Returns the state before slot 1. If the registry lacks the state machine, or that lives on disk, the state's machine discards
 /// what it restores.
 replicated_state state_before_restore(const restore_tools& tools, const cluster& config);
-/// Reads a whole snapshot into such a state. Returns an error if the snapshot is unusable.
+/// Reads a whole snapshot into such a state. Returns an error if the snapshot is unusable, or has another `cluster_id`. The id 0
+/// matches any cluster.
 caf::expected<replicated_state> read_state(const restore_tools& tools, const std::filesystem::path& snapshot,
-                                           const cluster& config);
+                                           const cluster& config, uint64_t cluster_id = 0);
 
 /// The state with which a new cluster starts. See restore_context.
 struct initial_state {

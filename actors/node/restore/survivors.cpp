@@ -143,7 +143,8 @@ private:
     bool is_trusted; // its replica was not quarantined
     slot_number slot_out;
     fs::path path;
-    const surviving_node* database_of = nullptr;
+    const surviving_node* node;
+    bool is_database = false;
   };
 
   caf::error find_states(const surviving_node& node, std::vector<stored_state>& all) {
@@ -157,10 +158,11 @@ private:
     auto is_trusted = !comparison || !comparison->is_quarantined();
     for (auto& name : *names)
       if (auto slot = snapshot_slot(name)) {
+        // The slot of a foreign snapshot must not count as decided.
         if (auto head = describe_snapshot(tools_.files, directory / name); head && head->origin.has_other_id(node.cluster_id))
           report_.warnings.push_back(text_of(other_cluster_error(directory / name)));
         else
-          all.push_back({is_trusted, *slot, directory / name});
+          all.push_back({is_trusted, *slot, directory / name, &node});
       }
     if (std::ranges::count(*names, state_folder::name) == 0)
       return caf::none;
@@ -171,7 +173,7 @@ private:
     if (auto slot = databases_.slot_out(node); !slot)
       report_.warnings.push_back(text_of(slot.error()));
     else if (*slot > 1)
-      all.push_back({is_trusted, *slot, directory / state_folder::name, &node});
+      all.push_back({is_trusted, *slot, directory / state_folder::name, &node, true});
     return caf::none;
   }
 
@@ -189,7 +191,7 @@ private:
     for (auto& found : all)
       if (!options_.failed_slots.empty() && found.slot_out > *options_.failed_slots.begin()) {
         has_later_snapshot_ = true;
-        has_later_database |= found.database_of != nullptr;
+        has_later_database |= found.is_database;
       } else if (use(found)) {
         return caf::none;
       }
@@ -202,8 +204,8 @@ private:
 
   /// Returns false after a warning if the state is unusable.
   bool use(const stored_state& found) {
-    auto file = found.database_of ? databases_.export_snapshot(*found.database_of) : found.path;
-    auto state = file ? read_state(tools_, *file, file_) : file.error();
+    auto file = found.is_database ? databases_.export_snapshot(*found.node) : found.path;
+    auto state = file ? read_state(tools_, *file, file_, found.node->cluster_id) : file.error();
     if (!state) {
       report_.warnings.push_back(text_of(state.error()));
       return false;
