@@ -112,9 +112,9 @@ void snapshot_is_foreign(scripted_cluster& cluster) {
 
 void log_is_foreign(scripted_cluster& cluster) {
   copy_from_twin(cluster, "/acceptor/");
+  expect_refused_start(cluster);
   auto restored = cluster.restore({survivor(cluster, a), survivor(cluster, b)}, true);
   cluster.check(contains(restored.refusal.value_or(""), "founded or restored separately"), "a restore refuses the log");
-  expect_refused_start(cluster);
 }
 
 void survivor_had_left(scripted_cluster& cluster) {
