@@ -4,6 +4,7 @@
 #include "synod/actors/control/table.hpp"
 
 #include "synod/actors/node/admin/snapshot_fetch.hpp"
+#include "synod/actors/node/health/cluster_status.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/terminal_progress.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
@@ -21,7 +22,6 @@
 #include <cstring>
 #include <fstream>
 #include <iostream>
-#include <set>
 
 namespace synod::ctl {
 
@@ -44,14 +44,6 @@ std::vector<node_report> sources(std::vector<node_report> found) {
   std::erase_if(found, [](auto& report) { return !report.answers("replica") || report.is_quarantined() || report.is_loading(); });
   std::stable_partition(found.begin(), found.end(), [](auto& report) { return !report.leads(); });
   return found;
-}
-
-bool has_several_clusters(const std::vector<node_report>& reports) {
-  std::set<uint64_t> ids;
-  for (auto& report : reports)
-    if (report.cluster_id != 0)
-      ids.insert(report.cluster_id);
-  return ids.size() > 1;
 }
 
 /// Returns "; node NAME at ADDRESS: WHY" for each node that has not answered.
@@ -172,7 +164,7 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
     return failure((only.empty() ? "no node with a replica is reachable"
                                  : "node " + only + " is unreachable, or its replica is missing, loading or quarantined")
                    + connection_problems(reports));
-  if (has_several_clusters(from))
+  if (different_clusters(from))
     return failure("the nodes belong to more than one cluster; see synod-ctl status, and choose a node with --node");
   auto rate = file.options_of("replica").bytes("snapshot-rate");
   auto suffix = fmt::format(".{:016x}", random_number()); // Concurrent backups use different temporary files.

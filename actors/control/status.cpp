@@ -201,7 +201,7 @@ bool any_server(reports_ref reports, auto test) {
 }
 
 std::string verdict_of(reports_ref reports, const std::vector<cluster_problem>& problems) {
-  if (std::ranges::count(problems, "different-clusters", &cluster_problem::code) > 0)
+  if (different_clusters(reports))
     return "The nodes belong to more than one cluster.\n";
   if (std::ranges::none_of(reports, [](auto& report) { return static_cast<bool>(report.status); }))
     return "No node answers.\n";

@@ -46,6 +46,19 @@ std::optional<uint32_t> failures_tolerated(reports_ref reports) {
   return lowest;
 }
 
+std::optional<cluster_problem> different_clusters(reports_ref reports) {
+  auto first = std::ranges::find_if(reports, [](auto& report) { return report.cluster_id != 0; });
+  auto is_foreign = [&](auto& report) { return report.cluster_id != 0 && report.cluster_id != first->cluster_id; };
+  auto other = std::find_if(first, reports.end(), is_foreign);
+  if (other == reports.end())
+    return std::nullopt;
+  return cluster_problem{
+    "different-clusters", "",
+    fmt::format("nodes {} and {} belong to different clusters, because they were founded or restored separately; "
+                "keep one cluster, and let the other nodes join it with empty data directories",
+                first->node.name, other->node.name)};
+}
+
 namespace {
 
 /// Returns the problem if the nodes use different content for this option.
@@ -202,13 +215,8 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
   for (auto* option : {"secret-file", "users-file", "resp-tls"})
     if (auto difference = difference_in(reports, option))
       all.push_back(std::move(*difference));
-  auto reached = std::find_if(reports.begin(), reports.end(), [](auto& report) { return report.cluster_id != 0; });
-  auto is_foreign = [&](auto& report) { return report.cluster_id != 0 && report.cluster_id != reached->cluster_id; };
-  if (auto other = std::find_if(reached, reports.end(), is_foreign); other != reports.end())
-    all.push_back({"different-clusters", "",
-                   fmt::format("nodes {} and {} belong to different clusters, because they were founded or restored separately; "
-                               "keep one cluster, and let the other nodes join it with empty data directories",
-                               reached->node.name, other->node.name)});
+  if (auto difference = different_clusters(reports))
+    all.push_back(std::move(*difference));
   if (auto kept = highest(reports, [](auto& report) { return report.acceptor().getFirstKept(); });
       knows_progress && kept > slot_out)
     all.push_back(

@@ -19,6 +19,9 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
 /// others do not, so the lowest number counts.
 std::optional<uint32_t> failures_tolerated(reports_ref reports);
 
+/// Returns the problem if the nodes belong to more than one cluster.
+std::optional<cluster_problem> different_clusters(reports_ref reports);
+
 /// Returns the highest slot that `slot_of` finds in any report, or 0 without reports.
 slot_number highest(reports_ref reports, auto slot_of) {
   slot_number slot = 0;
