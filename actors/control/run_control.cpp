@@ -34,7 +34,7 @@
 
 namespace {
 
-/// Prints the status of the nodes. Returns exit status 1 if there is a problem, or if the cluster cannot serve.
+/// Prints the status of the nodes. Returns exit status 1 if there is a problem.
 int show_status(const synod::cluster& config, const std::string& only, bool json, bool with_tables) {
   auto reports = synod::ctl::ask_nodes(config, only);
   if (reports.empty())
@@ -45,7 +45,7 @@ int show_status(const synod::cluster& config, const std::string& only, bool json
   else
     std::cout << synod::ctl::status_text(reports, window, only.empty()) << (with_tables ? synod::ctl::status_tables(reports) : "")
               << std::flush;
-  auto is_good = synod::problems_of(reports, window, only.empty()).empty() && (!only.empty() || synod::ctl::can_serve(reports));
+  auto is_good = synod::ctl::status_problems(reports, window, only.empty()).empty();
   return is_good ? synod::exit_status::clean : synod::exit_status::failed;
 }
 

@@ -200,6 +200,10 @@ bool any_server(reports_ref reports, auto test) {
   return std::ranges::any_of(reports, [&](auto& report) { return serves_clients(report) && test(report.status->getHealth()); });
 }
 
+bool can_serve(reports_ref reports) {
+  return any_server(reports, [](auto health) { return health.getNoReads().size() == 0; });
+}
+
 std::string verdict_of(reports_ref reports, const std::vector<cluster_problem>& problems) {
   if (different_clusters(reports))
     return "The nodes belong to more than one cluster.\n";
@@ -245,13 +249,19 @@ std::string summary_table(reports_ref reports) {
 
 } // namespace
 
-bool can_serve(reports_ref reports) {
-  return any_server(reports, [](auto health) { return health.getNoReads().size() == 0; });
+std::vector<cluster_problem> status_problems(reports_ref reports, uint64_t window, bool covers_all_nodes) {
+  auto all = problems_of(reports, window, covers_all_nodes);
+  auto server = std::ranges::find_if(reports, serves_clients);
+  if (all.empty() && covers_all_nodes && server != reports.end() && !can_serve(reports))
+    all.push_back({"not-serving", "",
+                   fmt::format("no node is ready for clients (node {}: {}); check the logs if this lasts", server->node.name,
+                               server->status->getHealth().getNoReads().cStr())});
+  return all;
 }
 
 nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all_nodes) {
   auto all = nlohmann::json::array();
-  auto problems = problems_of(reports, window, covers_all_nodes);
+  auto problems = status_problems(reports, window, covers_all_nodes);
   for (auto& report : reports) {
     all.push_back(json_of(report));
     all.back()["consequences"] = all.back()["problems"] = nlohmann::json::array();
@@ -264,7 +274,7 @@ nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all
 }
 
 std::string status_text(reports_ref reports, uint64_t window, bool covers_all_nodes) {
-  auto problems = problems_of(reports, window, covers_all_nodes);
+  auto problems = status_problems(reports, window, covers_all_nodes);
   auto text = (covers_all_nodes ? verdict_of(reports, problems) : "") + summary_table(reports) + upgrade_text(reports);
   for (auto& problem : problems)
     if (!problem.is_consequence)

@@ -12,11 +12,12 @@
 
 namespace synod::ctl {
 
+/// Returns the result of `problems_of`. If that is empty although no node serves clients, returns the problem "not-serving".
+std::vector<cluster_problem> status_problems(const std::vector<node_report>& reports, uint64_t window,
+                                             bool covers_all_nodes = true);
+
 /// Returns the status and the problems of each node as JSON.
 nlohmann::json status_json(const std::vector<node_report>& reports, uint64_t window, bool covers_all_nodes = true);
-
-/// Returns whether any node serves reads to clients.
-bool can_serve(const std::vector<node_report>& reports);
 
 /// Returns a verdict, one line for each node, and one for each cause of problems.
 std::string status_text(const std::vector<node_report>& reports, uint64_t window, bool covers_all_nodes = true);

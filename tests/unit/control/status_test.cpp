@@ -97,6 +97,20 @@ TEST_CASE("a node that has just started may still be connecting") {
   CHECK(problem_count(5000) == 1);
 }
 
+TEST_CASE("a cluster that cannot serve always has a problem") {
+  auto ready = reached("a", 1, {leader(leader_state::ACTIVE, 1), replica(1)});
+  auto unready = ready;
+  builder<schema::NodeStatus> status;
+  status.setRoot(*ready.status);
+  status.getRoot<schema::NodeStatus>().getHealth().setNoReads("starting");
+  unready.status = status.finish();
+  CHECK(ctl::status_json({unready}, 256)[0]["problems"][0]["code"] == "not-serving");
+  CHECK(has(ctl::status_text({unready}, 256), "PROBLEM: no node is ready for clients (node a: starting); "));
+  CHECK(ctl::status_problems({unready, ready}, 256).empty());
+  CHECK(ctl::status_problems({unready}, 256, false).empty());
+  CHECK_FALSE(has(ctl::status_text({unready, not_reached("b", 2, "connection refused")}, 256), "not-serving"));
+}
+
 TEST_CASE("status states each cause and what to do, and omits the consequences") {
   auto a = reached("a", 1, {leader(leader_state::PASSIVE, 1000), replica(1000)}, {{"b", "down"}, {"c", "down"}});
   a.node.roles.push_back("gateway");
