@@ -164,8 +164,7 @@ int run(const synod::registry& known, int argc, char** argv) {
   app.add_flag("--json", json, "Print JSON");
   app.set_version_flag("--version", synod::release_version);
   auto* status = app.add_subcommand(
-    "status", "Shows whether the cluster serves, each node, and the cause of each problem; exits with 1 if there is a problem "
-              "or no service");
+    "status", "Shows whether the cluster serves, each node, and the cause of each problem; exits with 1 if there is a problem");
   auto with_tables = false;
   status->add_flag("--tables", with_tables, "Also prints the figures of each role");
   auto* init =
