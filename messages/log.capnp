@@ -80,6 +80,7 @@ struct KnownConfigurations {
   last @1 :Configurations;   # the latest configurations
   left @2 :Bool;             # the node was removed and has shut down
   isRestored @3 :Bool;       # synod-ctl restore has created this directory, and no second acceptor has become a member
+  clusterId @4 :UInt64;      # 0 in files of release 0.9.0
 }
 
 struct Incarnation {

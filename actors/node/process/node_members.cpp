@@ -42,7 +42,7 @@ bool node_members::learn(const configurations& reported) {
 }
 
 void node_members::store() {
-  options_.files->submit(disk::lane::background, known_.remember(*options_.files, options_.directory),
+  options_.files->submit(disk::lane::background, known_.remember(*options_.files, options_.directory, config_->id),
                          when_stored(
                            [this] {
                              auto& all = known_.all();

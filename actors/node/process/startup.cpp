@@ -78,7 +78,7 @@ caf::error startup::load(disk& files) {
                   "session lifetime and state machine options are fixed",
                   path().string(), differs->first, differs->second));
   lost_file_ = directory_.defect() ? caf::error{} : find_lost_file(files, directory_);
-  if (auto problem = members_.read(files, path()); problem && !defect())
+  if (auto problem = members_.read(files, path(), directory_.cluster_id()); problem && !defect())
     return problem;
   if (auto differs = members_.role_mismatch(*file_, id_))
     return invalid_input(*differs);
@@ -122,7 +122,7 @@ caf::error startup::enter(disk& files, const found_cluster& found) {
   auto* namesake = found.members.latest().find(name_);
   auto id = namesake && !self().has_paxos_role() && !description_of(*namesake, *file_).has_paxos_role() ? namesake->id : next_id_;
   members_.begin(found.members, id);
-  if (auto problem = members_.remember(files, path())())
+  if (auto problem = members_.remember(files, path(), found.id)())
     return problem;
   if (auto problem = directory_.enter(files, file_with(id, found.id, found.shared_settings), id))
     return problem;

@@ -83,7 +83,7 @@ caf::error write_directory(const restore_tools& tools, const fs::path& directory
   membership members;
   members.begin(config.members(), self.id);
   members.mark_restored();
-  if (auto failure = members.remember(files, directory)())
+  if (auto failure = members.remember(files, directory, config.id)())
     return failure;
   return data_directory{directory, config.name, self.name}.enter(files, config, self.id);
 }

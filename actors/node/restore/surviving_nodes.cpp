@@ -56,7 +56,7 @@ caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesy
     for (auto entry : identity->getRequiredEntries())
       node.has_log |= entry == "acceptor";
   }
-  if (auto problem = node.members.read(files, directory))
+  if (auto problem = node.members.read(files, directory, node.cluster_id))
     node.unreadable.push_back(text_of(problem));
   return node;
 }

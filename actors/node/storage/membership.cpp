@@ -1,5 +1,6 @@
 #include "synod/actors/node/storage/membership.hpp"
 
+#include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -26,13 +27,17 @@ uint64_t last_move(const configurations& all, node_id node) {
 
 } // namespace
 
-caf::error membership::read(disk& files, const std::filesystem::path& directory) {
+caf::error membership::read(disk& files, const std::filesystem::path& directory, uint64_t cluster_id) {
   auto names = files.list(directory);
   if (!names || std::find(names->begin(), names->end(), file_name) == names->end())
     return caf::none; // `data_directory` reports an unreadable directory.
   auto found = read_message<schema::KnownConfigurations>(files, directory / file_name);
   if (!found)
     return found.error();
+  if (auto stored = (*found)->getClusterId(); stored != 0 && cluster_id != 0 && stored != cluster_id)
+    return invalid_input(directory.string()
+                         + ": the files 'identity' and 'configurations' belong to clusters that were founded or restored "
+                           "separately; put the right file back, or start the node with an empty data directory");
   auto reported = configurations_of((*found)->getLast());
   auto initial = configurations_of((*found)->getInitial());
   if (reported.empty())
@@ -98,10 +103,11 @@ bool membership::may_leave(node_id node) const {
          || (all_.latest().replicas().size() > 1 && std::ranges::all_of(replicas_without_snapshot(), is_displaced));
 }
 
-std::function<caf::error()> membership::remember(disk& files, const std::filesystem::path& directory) const {
+std::function<caf::error()> membership::remember(disk& files, const std::filesystem::path& directory, uint64_t cluster_id) const {
   builder<schema::KnownConfigurations> known;
   write(initial_, known->initInitial());
   write(all_, known->initLast());
+  known->setClusterId(cluster_id);
   known->setLeft(left_);
   known->setIsRestored(is_restored_);
   return

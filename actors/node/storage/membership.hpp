@@ -20,7 +20,8 @@ public:
   static constexpr const char* file_name = "configurations";
 
   /// Loads the stored configurations. Leaves this object unchanged if the directory or the file does not exist. Blocks.
-  caf::error read(disk& files, const std::filesystem::path& directory);
+  /// Refuses a file with another `cluster_id`, because peers would adopt its later configurations. The id 0 matches any file.
+  caf::error read(disk& files, const std::filesystem::path& directory, uint64_t cluster_id = 0);
 
   /// Starts with the configurations from the founding, a restore or a peer.
   void begin(const configurations& reported, node_id self);
@@ -60,7 +61,7 @@ public:
   void mark_restored() { is_restored_ = true; }
   void leave() { left_ = true; }
   /// Returns a disk job that stores the current state. The job may outlive this object. Run jobs in the order of their creation.
-  std::function<caf::error()> remember(disk& files, const std::filesystem::path& directory) const;
+  std::function<caf::error()> remember(disk& files, const std::filesystem::path& directory, uint64_t cluster_id) const;
 
   /// Returns `file` with its nodes replaced by the current members. Node `self` is always included, as `file` describes it.
   cluster now(const cluster& file, node_id self) const;

@@ -30,7 +30,8 @@ bool verify_identity(disk& files, const fs::path& directory, const message<schem
   return true;
 }
 
-void verify_rest(disk& files, const fs::path& directory, const std::function<void(const finding&)>& on_finding) {
+void verify_rest(disk& files, const fs::path& directory, uint64_t cluster_id,
+                 const std::function<void(const finding&)>& on_finding) {
   constexpr auto incarnation = data_directory::incarnation_file;
   auto names = files.list(directory);
   if (!names)
@@ -41,7 +42,7 @@ void verify_rest(disk& files, const fs::path& directory, const std::function<voi
     on_finding(found ? finding{incarnation, fmt::format("started {} times", (*found)->getNumber())}
                      : finding{incarnation, text_of(found.error()), true});
   }
-  if (auto problem = membership{}.read(files, directory))
+  if (auto problem = membership{}.read(files, directory, cluster_id))
     on_finding({membership::file_name, text_of(problem), true});
   if (has(peer_identities::file_name)) {
     auto found = read_message<schema::KnownNodes>(files, directory / peer_identities::file_name);
@@ -75,7 +76,7 @@ bool verify_data_directory(const registry& known, disk& files, const fs::path& d
     return cannot_verify(text_of(identity.error()));
   if (!verify_identity(files, directory, *identity, record_finding))
     return good;
-  verify_rest(files, directory, record_finding);
+  verify_rest(files, directory, (*identity)->getClusterId(), record_finding);
   std::string cluster = (*identity)->getCluster().cStr(), node = (*identity)->getNode().cStr();
   for (auto& [name, role] : known.roles())
     if (role.verify && fs::is_directory(directory / name, ignored))

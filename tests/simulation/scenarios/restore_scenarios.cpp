@@ -117,6 +117,15 @@ void log_is_foreign(scripted_cluster& cluster) {
   cluster.check(contains(restored.refusal.value_or(""), "founded or restored separately"), "a restore refuses the log");
 }
 
+void members_are_foreign(scripted_cluster& cluster) {
+  copy_from_twin(cluster, "/configurations");
+  expect_refused_start(cluster);
+  auto restored = cluster.restore({survivor(cluster, a), survivor(cluster, b)}, false);
+  auto& warnings = restored.report.warnings;
+  cluster.check(!warnings.empty() && contains(warnings[0], "founded or restored separately"), "a restore warns");
+  cluster.check(!restored.refusal && restored.report.has_majority, "the restore uses both logs, and the members of node b");
+}
+
 void survivor_had_left(scripted_cluster& cluster) {
   auto before_removal = survivor(cluster, c);
   auto d = cluster.join();
@@ -219,6 +228,7 @@ constexpr scenario all[] = {
    snapshot_is_foreign,
    {.options = "[replica]\nsnapshot-after = \"4KiB\""}},
   {"log-is-foreign", "a node and a restore refuse the log of another cluster that has the same name", log_is_foreign},
+  {"members-are-foreign", "a node refuses the configurations of another cluster that has the same name", members_are_foreign},
   {"restore-survivor-had-left", "a restore names a directory of a node that had left", survivor_had_left},
   {"restore-bit-is-flipped", "a flipped bit in the only log is a gap, and loses only the write in its record", bit_is_flipped},
   {"restore-survivor-is-quarantined",

@@ -54,20 +54,20 @@ TEST_CASE_FIXTURE(fixture, "the decided and the initial configuration are stored
   CHECK_FALSE(subject.learn(file.members()));
   CHECK(subject.learn(later()));
   CHECK_FALSE(subject.learn(later()));
-  REQUIRE(!subject.remember(*files, "/data")());
+  REQUIRE(!subject.remember(*files, "/data", file.id)());
   auto found = read();
   CHECK(found.all() == later());
   CHECK(found.now(file, id("a")).initial_members() == file.members());
   CHECK_FALSE(found.has_left());
   found.leave();
-  REQUIRE(!found.remember(*files, "/data")());
+  REQUIRE(!found.remember(*files, "/data", file.id)());
   CHECK(read().has_left());
 }
 
 TEST_CASE_FIXTURE(fixture, "a node that joined has no initial configuration") {
   membership joined;
   joined.begin(file.members(), 77);
-  REQUIRE(!joined.remember(*files, "/data")());
+  REQUIRE(!joined.remember(*files, "/data", file.id)());
   CHECK(read().all() == file.members());
   CHECK(read().now(file, id("a")).initial_members().empty());
 }
@@ -127,6 +127,16 @@ TEST_CASE_FIXTURE(fixture, "a node that has moved trusts only addresses that wer
   move("b");
   CHECK(trusts_stored_address(all, id("a"), moved_a, id("b")));
   CHECK_FALSE(trusts_stored_address(all, id("a"), moved_a, 77));
+}
+
+TEST_CASE_FIXTURE(fixture, "the file of another cluster is refused, unless an earlier release has stored no id") {
+  REQUIRE(!subject.remember(*files, "/data", 7)());
+  membership found;
+  CHECK(found.read(*files, "/data", 9) == caf::sec::invalid_argument);
+  CHECK(found.empty());
+  CHECK_FALSE(found.read(*files, "/data", 7));
+  REQUIRE(!subject.remember(*files, "/data", 0)());
+  CHECK_FALSE(found.read(*files, "/data", 9));
 }
 
 TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
