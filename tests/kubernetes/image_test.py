@@ -140,3 +140,9 @@ def test_the_nodes_of_compose_fail_over_and_keep_their_data():
         shell(documented("Stopping the three nodes") + "; docker volume rm synod_data-{a,b,c}; " + COMPOSE + "up --detach a b c")
         wait_until(lambda: shell(COMPOSE + "exec -T b synod-ctl status || true").count("not ready: waiting") == 3, "all nodes wait", PATIENCE)
         assert "synod-ctl" not in shell(COMPOSE + "exec -T a sh -c 'cat /proc/*/comm; true'")
+
+
+def test_a_rebuilt_image_has_the_latest_programs():
+    """The cache in SYNOD_IMAGES has the layers of earlier runs."""
+    checksums = "docker run --rm --network none localhost/%s sha256sum /usr/bin/synod-node /usr/bin/synod-ctl"
+    assert shell(checksums % "synod") == shell(checksums % "synod-build")
