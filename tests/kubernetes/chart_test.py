@@ -1,6 +1,7 @@
 """The procedures of config/operations/kubernetes.md, as printed, while a client with Sentinel settings writes."""
 
 import base64
+import contextlib
 import itertools
 import json
 import os
@@ -44,6 +45,14 @@ def status(pod="synod-0"):
 
 def pod_ids():
     return set(shell("kubectl get pods -l synod/is-node -o jsonpath='{.items[*].metadata.uid}'").split())
+
+
+@contextlib.contextmanager
+def deleting_pods(count):
+    """Waits until that many of the pods are gone. The wait of kubectl 1.34 can hang if a new pod has the same name."""
+    before = pod_ids()
+    yield
+    await_true(lambda: len(before - pod_ids()) == count)
 
 
 class Namespace:
@@ -133,7 +142,8 @@ def test_no_write_is_lost_through_an_upgrade_deleted_pods_a_deleted_claim_and_a_
     space.follow("Upgrading")
     assert not before & pod_ids()
     space.check("rolling upgrade")
-    shell("kubectl delete pods --all")
+    with deleting_pods(3):
+        shell("kubectl delete --wait=false pods --all")
     space.check("deletion of all pods")
     space.follow("A lost volume")
     space.check("deleted claim")
@@ -165,7 +175,8 @@ def test_after_two_deleted_claims_no_pod_serves_until_the_restore(space):
     space.writer.start()
     shell("helm install synod config/helm --wait")
     space.check("installation")
-    shell("kubectl delete pvc/data-synod-{0,1} pod/synod-{0,1}")
+    with deleting_pods(2):
+        shell("kubectl delete --wait=false pvc/data-synod-{0,1} pod/synod-{0,1}")
     await_true(lambda: "data-lost" in shell("kubectl exec synod-2 -- synod-ctl --json status", check=False))
     for number in range(3):
         with pytest.raises(redis.RedisError):
