@@ -145,7 +145,8 @@ def test_no_write_is_lost_through_an_upgrade_deleted_pods_a_deleted_claim_and_a_
     with deleting_pods(3):
         shell("kubectl delete --wait=false pods --all")
     space.check("deletion of all pods")
-    space.follow("A lost volume")
+    with deleting_pods(1):
+        space.follow("A lost volume")
     space.check("deleted claim")
     shell("change --set backup.enabled=true")  # The writes up to the start of the Job should count.
     before = set(space.acknowledged)
@@ -237,7 +238,8 @@ def test_a_client_that_writes_for_ever_gets_oom_and_the_nodes_stay_below_their_l
     client.delete(*range(count - 10, count))
     with pytest.raises(redis.ResponseError, match="memory"):
         client.eval("local s = ('x'):rep(1e5) for i = 1, 1e9 do redis.call('set', 's' .. i, s) end", 0)
-    space.follow("A lost volume")
+    with deleting_pods(1):
+        space.follow("A lost volume")
     for key in range(count - 10):  # Snapshots hold the old values meanwhile.
         client.set(key, b"x" * 1_000_000)
     await_true(lambda: "is healthy, and survives 1 more" in status())
