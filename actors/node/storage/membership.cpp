@@ -37,7 +37,8 @@ caf::error membership::read(disk& files, const std::filesystem::path& directory,
   if (auto stored = (*found)->getClusterId(); stored != 0 && cluster_id != 0 && stored != cluster_id)
     return invalid_input(directory.string()
                          + ": the files 'identity' and 'configurations' belong to clusters that were founded or restored "
-                           "separately; put the right file back, or start the node with an empty data directory");
+                           "separately; put the right file back. Only if a majority runs, you can instead start the node with an "
+                           "empty data directory");
   auto reported = configurations_of((*found)->getLast());
   auto initial = configurations_of((*found)->getInitial());
   if (reported.empty())
