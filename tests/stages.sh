@@ -1,0 +1,204 @@
+# shellcheck shell=bash
+# The function stage_NAME runs a stage of stages.txt. tests/run calls it in a subshell, in the top directory.
+compilers="$(config/build-jobs)" || exit 2
+
+build() { # PRESET [TARGET ...]
+  SYNOD_WERROR="${SYNOD_WERROR:-OFF}" config/build "$@" && return
+  [ $? -ne 3 ] || suggest_container
+  return 1
+}
+
+# Most cases wait for timeouts, so more of them run at a time than there are processors.
+end_to_end() { # PRESET [OPTION of pytest ...]
+  SYNOD_BIN="$PWD/build/$1/bin" /usr/bin/python3 -m pytest --quiet --numprocesses=$((4 * $(nproc))) --maxprocesses=16 "${@:2}"
+}
+
+# With a tenth of a processor, the nodes of these cases would pause for over a second, and rightly disconnect their clients.
+run_alone() { end_to_end "$1" --numprocesses=0 -m "alone${2:+ and $2}" tests/end_to_end; } # PRESET [MARKER]
+
+# Runs a command that computes while the cases of pytest wait. Prints its output afterwards.
+overlap() { # PRESET MARKERS COMMAND ...
+  local log="build/$1/overlap.log" status=0
+  # A background job would ignore Ctrl-C.
+  (trap - INT && renice -n 5 -p $BASHPID >/dev/null; "${@:3}") >"$log" 2>&1 &
+  local computing=$!
+  end_to_end "$1" -m "$2" tests/soak tests/end_to_end || status=1
+  tail --lines=+1 --follow --pid=$computing "$log"
+  wait $computing && return $status
+}
+
+run_ctest() { ctest --preset "$1" --parallel "$(nproc)" "${@:2}"; } # PRESET [OPTION of ctest ...]
+
+# Installs the packages of tests/FOLDER/package.json in build/FOLDER, and changes to that directory.
+enter_npm_folder() { # FOLDER [DEBIAN_PACKAGE ...]
+  local packages="${*:2}"
+  command -v npm >/dev/null || packages+=" nodejs npm" # Debian's packages would conflict with another Node.js.
+  mkdir -p "build/$1" && echo "$packages" >"build/$1/packages.txt" && config/install-packages "build/$1/packages.txt" \
+    && cp "tests/$1/package.json" "build/$1" && cd "build/$1" && npm install --no-audit --no-fund
+}
+
+default_ctest() {
+  build release unit-tests samples regression-sim global-nodes ledger-sim && run_ctest release --label-exclude 'extended|installed|marks'
+}
+
+stage_default() {
+  build release synod-{node,dev,ctl,bench,sim} counter scheduler submit hiredis-client orders-node sql-node && overlap release main_use default_ctest
+}
+
+stage_lint() { (enter_npm_folder lint pyflakes3 shellcheck) && tests/lint/check; }
+
+stage_manual() { tests/end_to_end/manual; }
+
+stage_marks() { build release regression-sim unit-tests && run_ctest release --label-regex marks --verbose; }
+
+stage_extended() {
+  build release && tests/tools/unpack-servers || return
+  local status=0
+  overlap release 'not main_use and not alone' run_ctest release --label-regex extended --verbose || status=1
+  run_alone release && return $status
+}
+
+stage_instructions() { build release synod-node calls-benchmark && tests/tools/instructions; }
+
+stage_installed() { build release installed-files unit-tests regression-sim && ctest --preset release --tests-regex '^installed$' --verbose; }
+
+stage_rocksdb() {
+  build release installed-files && echo librocksdb-dev >build/rocksdb-packages.txt && config/install-packages build/rocksdb-packages.txt \
+    && tests/end_to_end/installed "$PWD" "$PWD/build/release" --on-disk
+}
+
+stage_package() {
+  build release installed-files && rm -rf build/package && bash -ec "$(tests/tools/documented-commands config/README.md Installing)" \
+    && tests/package/check build/package/*.deb
+}
+
+stage_kubernetes() { tests/kubernetes/run; }
+
+stage_core() { build core && run_ctest core --exclude-regex model; }
+
+stage_debian-13() { tests/package/check-source trixie; }
+
+stage_archive() {
+  build release installed-files && rm -rf build/archive || return
+  SYNOD_OPTIMIZE=ON bash -ec "$(tests/tools/documented-commands config/README.md 'Building the archive')" || return
+  tests/package/check-archive build/archive/*.tar.gz trixie || return
+  cmake -B build/optimized -DSYNOD_TESTS=ON >/dev/null && cmake --build build/optimized --parallel "$compilers" --target samples \
+    && build/optimized/bin/samples check tests/samples
+}
+
+stage_arm64() { tests/tools/unpack-arm64 && build arm64 samples unit-tests && run_ctest arm64; }
+
+stage_upgrade() { build release orders-node synod-ctl && SYNOD_BIN="$PWD/build/release/bin" tests/soak/upgrade; }
+
+build_asan() { build asan unit-tests synod-sim; }
+
+stage_asan() {
+  [ -z "$early_build" ] || tail --lines=+1 --follow --pid="$early_build" build/asan.log
+  build_asan && run_ctest asan --exclude-regex 'fuzz|samples'
+}
+
+stage_asan-extended() {
+  export UBSAN_OPTIONS=print_stacktrace=1 ASAN_OPTIONS=detect_stack_use_after_return=1
+  build asan samples synod-{node,dev,ctl} hiredis-client sql-node fuzz-{client,http,link,member,script,store} || return
+  local status=0
+  overlap asan 'sanitized and not alone' run_ctest asan --tests-regex 'fuzz|samples' || status=1
+  run_alone asan sanitized && return $status
+}
+
+# Builds the prerequisites for compiling any source: generated sources and the precompiled headers.
+prepare_sources() { build "$1" {messages/CMakeFiles/synod_messages,tests/CMakeFiles/test_header}.dir/cmake_pch.hxx.pch; } # PRESET
+
+stage_separate() {
+  prepare_sources separate || return
+  cd build/separate || return
+  ninja -t commands synod-dev synod-node synod-ctl synod-bench synod-sim | grep -- ' -c ' | grep --invert-match -- -emit-pch | sed 's/$/ -fsyntax-only/' | xargs --delimiter='\n' --max-args=1 --max-procs="$(nproc)" bash -c
+}
+
+stage_page() {
+  local source=$PWD
+  build release synod-dev synod-node synod-ctl synod-sim find-mutants && enter_npm_folder page chromium || return
+  export SYNOD_BIN="$source/build/release/bin"
+  node "$source/tests/page/all.mjs" && node "$source/tests/page/picture.mjs"
+}
+
+stage_applications() {
+  build release synod-node synod-ctl synod-bench sql-node write-limit || return
+  local status=0
+  tests/applications/run || status=1
+  tests/applications/documented || status=1
+  tests/applications/move || status=1
+  apps/compare/jobs --rounds=1 --seconds=0.5 || status=1
+  apps/compare/limit --rounds=1 --seconds=0.5 || status=1
+  apps/compare/leases --rounds=1 || status=1
+  apps/compare/databases --rounds=1 --seconds=0.5 || status=1
+  [ "$(id -u)" -ne 0 ] || apps/compare/failover --trials=1 || status=1 # Network namespaces need root.
+  [ "$(id -u)" -ne 0 ] || apps/compare/networks --rounds=1 --seconds=0.5 --sizes 100000 || status=1
+  return $status
+}
+
+stage_queue-and-lock() {
+  build release synod-node synod-ctl && tests/applications/run bullmq redlock redis-py-lock && tests/applications/documented --only-recipe
+}
+
+search_new_seeds() {
+  local seed=$SRANDOM status=0
+  echo "the seeds start at $seed"
+  build/release/bin/synod-sim --seed=$seed --runs=200 || status=1
+  build/release/bin/regression-sim --seed=$seed --scenario=all --runs=20 || status=1
+  [ $status -eq 0 ] || echo "keep each bug as a scenario in tests/simulation/scenarios/"
+  return $status
+}
+
+stage_simulation() {
+  build release synod-sim regression-sim synod-node synod-ctl || return
+  local number seed=$SRANDOM status=0
+  for number in {1..10}; do part "seeds-$number" search_new_seeds || status=1; done
+  part redis end_to_end release tests/end_to_end/differential_test.py --seed=$seed && return $status
+}
+
+stage_tidy() { prepare_sources asan && tests/tools/tidy build/asan; }
+
+stage_tsan() {
+  tests/tools/build-caf build/tsan-caf && build tsan unit-tests synod-node synod-dev synod-ctl sql-node && ctest --preset tsan \
+    && end_to_end tsan --numprocesses=0 tests/end_to_end/threads_test.py # Each case keeps two processors busy.
+}
+
+# Each part first runs the checks without any edit, so a part has several edits.
+stage_edits() {
+  local all names first status=0
+  all="$(tests/tools/edits --list)" && mapfile -t names <<<"$all" || return
+  for ((first = 0; first < ${#names[@]}; first += 10)); do
+    part "from-${names[first]}" tests/tools/edits "${names[@]:first:10}" || status=1
+  done
+  return $status
+}
+
+flaky_round() {
+  local status=0
+  end_to_end release -m 'not alone' tests/soak tests/end_to_end || status=1
+  run_alone release && return $status
+}
+
+stage_flaky() {
+  local stage_pid=$BASHPID round rounds="${SYNOD_ROUNDS:-20}" status=0
+  [[ "$rounds" =~ ^[1-9][0-9]*$ ]] || { echo "SYNOD_ROUNDS: found '$rounds', expected a positive number"; return 1; }
+  build release && tests/tools/unpack-servers || return
+  for _ in $(seq "$(nproc)"); do
+    while kill -0 $stage_pid 2>/dev/null; do :; done & # Stops with this stage, even if the stage is killed.
+  done
+  for round in $(seq "$rounds"); do part "round-$round" flaky_round || status=1; done
+  output_of_parts | grep -Eo '^(FAILED|ERROR) [^ ]+' | sort | uniq --count # How often each test has failed.
+  return $status
+}
+
+# Runs once, before the given stages.
+prepare_stages() { # STAGE ...
+  config/install-packages config/debian-packages.txt config/debian-packages-tests.txt || { suggest_container; return 1; }
+  # Earlier stages often wait for timeouts and downloads. The longest build uses that time, if the memory suffices for two builds.
+  early_build=
+  if [[ " ${*:2} " == *" asan "* && "$(config/build-jobs $((2 * compilers)))" -eq $((2 * compilers)) ]]; then
+    mkdir -p build
+    (trap - INT && renice -n 19 -p $BASHPID >/dev/null && build_asan) >build/asan.log 2>&1 &
+    early_build=$!
+  fi
+}
