@@ -97,7 +97,3 @@ SYNOD_SENT(caf::atom_value, synod::message<synod::schema::Pvalue>, uint64_t)
 #undef SYNOD_SENT_ALONE
 #undef SYNOD_SENT
 #undef SYNOD_VALUE
-
-// The formatting function that all log calls use.
-SYNOD_INSTANTIATED void fmt::detail::vformat_to<char>(buffer<char>&, basic_string_view<char>,
-                                                      basic_format_args<buffer_context<type_identity_t<char>>>, locale_ref);

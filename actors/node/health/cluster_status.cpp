@@ -1,6 +1,6 @@
 #include "synod/actors/node/health/cluster_status.hpp"
 
-#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <algorithm>
 #include <set>

@@ -20,6 +20,7 @@
 #include "synod/messages/versions.hpp"
 
 #include <caf/all.hpp>
+#include <spdlog/fmt/ranges.h>
 #include <spdlog/spdlog.h>
 
 #include <malloc.h>

@@ -8,7 +8,7 @@
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/messages/log.capnp.h"
 
-#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <fcntl.h>
 #include <sys/file.h>

@@ -60,7 +60,7 @@ bool same_key::operator()(const entry_ptr& stored, const expiring_key& wanted) c
 store::location store::look_up(std::string_view key) const {
   auto hash = key_hash{}(key);
   auto index = shard_of(hash);
-  return {index, at(index).find(key, hash)};
+  return {index, at(index).find(hashed_key{hash, key})};
 }
 
 /// A lookup has three dependent memory accesses: the table, the bucket and the entry. Doing each step for all keys before the
@@ -75,7 +75,7 @@ store::location store::look_up(std::string_view key) const {
   for (size_t i = 0; i < keys.size(); ++i)
     at(shard_of(hashes[i])).prefetch(prefetch_key{hashes[i]});
   for (size_t i = 0; i < keys.size(); ++i)
-    static_cast<void>(at(shard_of(hashes[i])).find(prefetch_key{hashes[i]}, hashes[i]));
+    static_cast<void>(at(shard_of(hashes[i])).find(prefetch_key{hashes[i]}));
 }
 
 std::vector<const entry*> store::sorted(const shard& unsorted) {
@@ -95,7 +95,7 @@ std::optional<size_t> store::remove_expired() {
   static_cast<void>(at(shard_of(hash)).find(expiring_key{hash, deadline_ms, first}));
   check_invariant(first != nullptr, "deadlines", "the index has a key that is not stored");
   auto key = first->key();
-  remove({shard_of(hash), at(shard_of(hash)).find(key, hash)});
+  remove({shard_of(hash), at(shard_of(hash)).find(hashed_key{hash, key})});
   ++expired_keys_;
   return key.size();
 }
