@@ -10,7 +10,7 @@ set(metered
 # All other imports must be in this list, because a new one could give other results on another replica.
 set(unmetered
   # These have the same results on every host, because scripts run in the C locale.
-  __ctype_b_loc __ctype_tolower_loc __ctype_toupper_loc __errno_location __longjmp_chk __strncpy_chk __vsnprintf_chk _setjmp
+  __ctype_b_loc __ctype_tolower_loc __ctype_toupper_loc __errno_location __longjmp_chk __vsnprintf_chk _setjmp
   ceil floor frexp ldexp localeconv memchr memcpy memset modf sqrt
   strcat strchr strcmp strcpy strcspn strlen strncasecmp strncat strncmp strncpy strpbrk strstr
   # These serve only fatal errors, and functions that sandbox.cpp removes or replaces.
@@ -45,7 +45,9 @@ execute_process(COMMAND ${CMAKE_NM} --extern-only ${object}.new OUTPUT_VARIABLE 
 
 string(REGEX MATCHALL " [Uvw] [^\n]+" unknown "${symbols}")
 list(TRANSFORM unknown REPLACE "^ . (__wrap_)?" "")
-list(REMOVE_ITEM unknown ${metered} ${unmetered})
+# _FORTIFY_SOURCE replaces NAME by __NAME_chk. That variant of a metered function stays unknown, because it would bypass the meter.
+list(TRANSFORM unmetered REPLACE "(.+)" "__\\1_chk" OUTPUT_VARIABLE fortified)
+list(REMOVE_ITEM unknown ${metered} ${unmetered} ${fortified})
 if(unknown)
   list(JOIN unknown ", " unknown)
   message(FATAL_ERROR "this build of Lua imports ${unknown}, so scripts could get other results; use the packages of Debian 12 or 13, "
