@@ -4,8 +4,8 @@ project(synod VERSION 0.10.0 LANGUAGES C CXX
 include(CMakeDependentOption)
 include(GNUInstallDirs)
 
-# As a subproject, Synod builds only its libraries and enables no compiler warnings.
-option(SYNOD_STORE "Build the store for Redis applications and its servers, which need Lua and MPFR" ON)
+# As a subproject, Synod builds only its libraries without the store, and enables no compiler warnings.
+option(SYNOD_STORE "Build the store for Redis applications and its servers, which need Lua and MPFR" ${PROJECT_IS_TOP_LEVEL})
 option(SYNOD_APPS "Build the executables" ${PROJECT_IS_TOP_LEVEL})
 cmake_dependent_option(SYNOD_TESTS "Build the tests and their dependencies" ${PROJECT_IS_TOP_LEVEL} SYNOD_APPS OFF)
 option(SYNOD_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})

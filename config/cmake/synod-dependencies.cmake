@@ -14,6 +14,23 @@ function(synod_import target library header)
     INTERFACE_INCLUDE_DIRECTORIES ${${variable}_INCLUDE})
 endfunction()
 
+# The transport derives from CAF's internal classes, which differ between versions.
+function(synod_check_caf)
+  find_path(SYNOD_caf_core_INCLUDE caf/all.hpp)
+  set(problem "none is installed")
+  if(EXISTS "${SYNOD_caf_core_INCLUDE}/caf/config.hpp")
+    file(STRINGS "${SYNOD_caf_core_INCLUDE}/caf/config.hpp" version REGEX "^#define CAF_VERSION 1706$")
+    if(version)
+      return()
+    endif()
+    set(problem "${SYNOD_caf_core_INCLUDE}/caf has another version")
+  endif()
+  unset(SYNOD_caf_core_INCLUDE CACHE) # The next run searches again.
+  message(FATAL_ERROR "Synod needs the C++ Actor Framework (CAF) 0.17.6, but ${problem}. On Debian and Ubuntu, install libcaf-dev. "
+    "Elsewhere, use the container in Synod's .devcontainer/, or build CAF's tag 0.17.6 and name its prefix in CMAKE_PREFIX_PATH.")
+endfunction()
+
+synod_check_caf() # First, because CAF is the dependency that most systems lack.
 include(CMakeFindDependencyMacro)
 find_dependency(Threads)
 find_dependency(spdlog)
@@ -22,12 +39,6 @@ find_package(SQLite3 3.40 QUIET) # Only programs that link synod::sqlite need it
 synod_import(synod::boost_context boost_context boost/context/fiber.hpp)
 synod_import(synod::caf_core caf_core caf/all.hpp)
 synod_import(synod::caf_io caf_io caf/io/all.hpp)
-# The transport derives from CAF's internal classes, which differ between versions.
-file(STRINGS ${SYNOD_caf_core_INCLUDE}/caf/config.hpp synod_caf_version REGEX "^#define CAF_VERSION 1706$")
-if(NOT synod_caf_version)
-  message(FATAL_ERROR "Synod needs the C++ Actor Framework 0.17.6, but ${SYNOD_caf_core_INCLUDE}/caf has another version. "
-    "Install Debian's libcaf-dev, or name that version's prefix in CMAKE_PREFIX_PATH, and use a new build directory.")
-endif()
 # Cap'n Proto's own CMake package can be loaded only once, so it is left to the user's project.
 synod_import(synod::capnp capnp capnp/message.h)
 synod_import(synod::kj kj kj/common.h)
