@@ -2,6 +2,8 @@
 
 #include "synod/actors/simulation/workloads/resp_text.hpp"
 
+#include <spdlog/fmt/ranges.h>
+
 namespace synod::simulation {
 
 namespace {
