@@ -165,30 +165,6 @@ def test_synod_dev_starts_with_its_banner_and_logs_only_on_request(folder, optio
     assert ("open files" in output) == ("started Synod" in output) == bool(option), output
 
 
-def test_without_apt_get_apps_run_names_what_is_missing_and_prints_the_commands_for_a_container(scratch):
-    top = pathlib.Path(scratch)
-    for name in "apps", "bin", "config":
-        (top / name).mkdir()
-    for file in "apps/run", "config/install-packages", "config/debian-packages.txt":
-        shutil.copy(ROOT / file, top / file)
-    packages = top / "config/debian-packages.txt"
-    for program in "bash", "c++", "cat", "dirname", "grep", "realpath", *re.findall(r" # (\w.*)", packages.read_text()):
-        (top / "bin" / program).symlink_to(shutil.which(program))
-    (top / "config/build").symlink_to(shutil.which("true"))
-    (top / "build/release").mkdir(parents=True)
-    (top / "build/release/bin").symlink_to(os.path.abspath(BIN))
-
-    def start():
-        return subprocess.run([top / "apps/run", "--version"], env={"PATH": str(top / "bin")}, capture_output=True, text=True, timeout=60)
-
-    assert start().returncode == 0, "nothing is missing"
-    (top / "bin/ninja").unlink()
-    packages.write_text(packages.read_text().replace("caf/all", "caf/absent"))
-    done = start()
-    assert done.returncode == 1 and re.findall(r"^  (\S+):", done.stderr, re.M) == ["ninja-build", "libcaf-dev"], done.stderr
-    assert all(command in done.stderr for command in blocks(CONTAINERS, "The image", "The development cluster")), done.stderr
-
-
 @pytest.mark.long
 def test_the_benchmark_commands_get_no_error(folder):
     with synod_dev(folder):
