@@ -60,7 +60,9 @@ stage_extended() {
 
 stage_instructions() { build release synod-node calls-benchmark && tests/tools/instructions; }
 
-stage_installed() { build release installed-files unit-tests regression-sim && ctest --preset release --tests-regex '^installed$' --verbose; }
+stage_installed() { build release installed-files && ctest --preset release --tests-regex '^installed$' --verbose; }
+
+stage_examples() { build release installed-files unit-tests regression-sim && tests/end_to_end/installed "$PWD" "$PWD/build/release" --extended; }
 
 stage_rocksdb() {
   build release installed-files && echo librocksdb-dev >build/rocksdb-packages.txt && config/install-packages build/rocksdb-packages.txt \
@@ -77,6 +79,10 @@ stage_kubernetes() { tests/kubernetes/run; }
 stage_core() { build core && run_ctest core --exclude-regex model; }
 
 stage_debian-13() { tests/package/check-source trixie; }
+
+stage_debian-testing() { tests/package/check-source testing; }
+
+stage_containers() { tests/package/check-containers; }
 
 stage_archive() {
   build release installed-files && rm -rf build/archive || return
