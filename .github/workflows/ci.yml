@@ -3,6 +3,7 @@ name: CI
 on:
   push:
     branches: [main]
+    tags: ["v*"]
   pull_request:
   schedule:
     - cron: "17 2 * * *"
@@ -16,26 +17,82 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  commit:
-    if: github.event_name != 'schedule'
+  stages:
+    runs-on: ubuntu-latest
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        shell: bash
+        env:
+          GROUP: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'nightly' || 'commit' }}
+        run: tests/run --list commit "$GROUP" | jq --raw-input --null-input --raw-output '"names=\([inputs])"' >>"$GITHUB_OUTPUT"
+
+  test:
+    needs: stages
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(needs.stages.outputs.names) }}
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
       image: debian:12
-      options: --init --privileged # The tests use io_uring and network namespaces.
+      # The tests use io_uring and network namespaces. The stage package boots systemd on overlays in /var/tmp.
+      options: --init --privileged --cgroupns=host --volume /var/tmp
+    env:
+      CCACHE_DIR: /var/cache/ccache
+      CCACHE_MAXSIZE: 500M
     steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
+      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git zstd
       - uses: actions/checkout@v4
-      - run: .ci/run
+      - uses: actions/cache@v4
+        with:
+          path: ${{ env.CCACHE_DIR }}
+          key: ccache/${{ matrix.stage }}/${{ github.sha }}
+          restore-keys: ccache/${{ matrix.stage }}/
+      - run: .ci/run ${{ matrix.stage }}
 
-  nightly:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+  # These containers have no container engine, so apps/run must build natively.
+  ubuntu:
+    strategy:
+      fail-fast: false
+      matrix:
+        version: ["24.04", "26.04"]
     runs-on: ubuntu-latest
-    timeout-minutes: 180
-    container:
-      image: debian:12
-      options: --init --privileged --cgroupns=host --volume /var/tmp # The stage package boots systemd on overlays in /var/tmp.
+    timeout-minutes: 45
+    container: ubuntu:${{ matrix.version }}
     steps:
-      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
-      - run: .ci/run nightly
+      - run: apps/run --version
+
+  build-release:
+    if: github.event_name == 'push' && github.ref_type == 'tag'
+    strategy:
+      matrix:
+        system: [debian-12, debian-13]
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - run: .ci/release ${{ matrix.system }} "$GITHUB_REF_NAME"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.system }}
+          path: build/published
+
+  attach-release:
+    needs: [test, build-release]
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          path: build/published
+          merge-multiple: true
+      - run: .ci/release attach "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
