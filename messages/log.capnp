@@ -24,7 +24,7 @@ struct SegmentStart {
   segment @3 :UInt64;
   size @4 :UInt64;           # of the file, in bytes; fixed when the segment starts
   token @5 :UInt64;          # random id of the log; seeds the checksums of all records except SegmentStart
-  clusterIdPrefix @6 :UInt32; # the upper half of the cluster's id, because this record must keep its size; 0 from release 0.9.0
+  clusterIdPrefix @6 :UInt32; # the upper half of the cluster's id, because this record must keep its size
 }
 
 struct LogExtent {
@@ -80,7 +80,7 @@ struct KnownConfigurations {
   last @1 :Configurations;   # the latest configurations
   left @2 :Bool;             # the node was removed and has shut down
   isRestored @3 :Bool;       # synod-ctl restore has created this directory, and no second acceptor has become a member
-  clusterId @4 :UInt64;      # 0 in files of release 0.9.0
+  clusterId @4 :UInt64;      # must equal that of the Identity
 }
 
 struct Incarnation {

@@ -10,7 +10,7 @@ struct SnapshotHead {
   # Identifies the snapshot, its cluster and its slot.
   formatVersion @0 :UInt32;
   cluster @1 :Text;
-  clusterId @14 :UInt64;     # a restored cluster has the same name, but another id; 0 in files of release 0.9.0
+  clusterId @14 :UInt64;     # a restored cluster has the same name, but another id
   stateMachine @2 :Text;     # name of the state machine
   token @3 :UInt64;          # random id of the snapshot; seeds the checksums of all other records
   slotOut @4 :UInt64;        # every slot below was performed

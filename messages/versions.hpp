@@ -16,9 +16,9 @@ struct version_range {
   uint16_t newest;
 };
 
-/// Versions of the protocol between processes. Two processes connect if their ranges overlap. Release 0.9.0 had
-/// version 11. That release was never published, so its nodes are refused.
-constexpr version_range protocol_versions{12, 12};
+/// Versions of the protocol between processes. Two processes connect if their ranges overlap. Release 0.10.0 had
+/// version 12. That release was never published, so its nodes are refused.
+constexpr version_range protocol_versions{13, 13};
 
 /// Versions of the rules by which a replica performs requests, for any state machine.
 constexpr version_range rules_versions{1, 1};

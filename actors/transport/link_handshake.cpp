@@ -29,7 +29,8 @@ const char* meaning_of_alert(int alert) {
       return "the connection leads back to this process; check the addresses in the cluster file, unless this node replaces the "
              "other one";
     case SSL_AD_NO_APPLICATION_PROTOCOL:
-      return "it has no protocol version in common with this program; upgrade the older one, one release at a time";
+      return "it has no protocol version in common with this program; upgrade the older one, one release at a time. "
+             "From release 0.10.0, take a backup with its synod-ctl, and restore that with the new one";
     default:
       return "it did not prove that it knows the cluster's secret";
   }

@@ -30,7 +30,7 @@ def recorded_hello(group, for_nodes=False):
     """Returns a ClientHello. The one for nodes is valid, as if it was recorded from a member."""
     derive = lambda purpose: hmac.digest(purpose, SECRET.encode() + b"\ntest", hashlib.sha256).hex()
     identity = "\n".join([derive(b"Synod link key id")[:16], "process", "b", "test"])
-    member = ["-alpn", "synod/12", "-psk", derive(b"Synod link key"), "-psk_identity", identity] * for_nodes
+    member = ["-alpn", "synod/13", "-psk", derive(b"Synod link key"), "-psk_identity", identity] * for_nodes
     with socket.create_server(("127.0.0.1", 0)) as listener, subprocess.Popen(
             ["openssl", "s_client", "-connect", "127.0.0.1:%d" % listener.getsockname()[1], "-tls1_3", "-groups", group, *member],
             stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env={**os.environ, **NO_HOST_POLICY}):

@@ -3,7 +3,6 @@
 import glob
 import os
 import shutil
-import subprocess
 
 import pytest
 
@@ -148,12 +147,6 @@ def test_init_fails_if_the_existing_cluster_cannot_serve(cluster):
     wait_for_problem(cluster, "data-lost")
     wait_until(lambda: ctl(cluster, "init", "--timeout=1")[0] == 1, "init fails")
     refused(cluster, "the cluster exists, but", "init", "--timeout=1")
-
-
-def test_the_error_for_join_names_its_successor(cluster):
-    done = subprocess.run([cluster.program, "--config-file=" + cluster.config, "--node=a", "--data-dir=" + cluster.data("a"), "--join"],
-                          capture_output=True, text=True, timeout=60)
-    assert done.returncode == 2 and "synod-ctl apply" in done.stderr, done.stderr
 
 
 def test_a_corrected_cluster_file_ends_its_problem_without_a_restart(cluster):

@@ -96,7 +96,7 @@ def test_a_missing_role_is_reported():
         with open(whole) as f:
             parts = f.read().split('name = "c"')
         with open(cluster.config, "w") as f:
-            f.write(parts[0] + 'name = "c"' + parts[1].replace(', "gateway"', ""))
+            f.write(parts[0] + 'name = "c"' + parts[1].replace(', "gateway"', "").replace(cluster.client_ports("c"), ""))
         cluster.start("c")
         cluster.config = whole
         wait_until(lambda: cluster.status()["c"].get("silent") == ["gateway"], "only the gateway of node c is missing")

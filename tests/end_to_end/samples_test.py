@@ -1,18 +1,21 @@
 """Real nodes use the data directories and the backup of each release in tests/samples."""
 
 import pathlib
+import shlex
 import shutil
+import subprocess
 
 import pytest
 
-from cluster import EVERY_ROLE, Cluster
+from cluster import BIN, EVERY_ROLE, Cluster
 from ledgers import SAMPLE_ROWS, Ledger
 from members import EXTRA, change
 
-RELEASES = sorted((pathlib.Path(__file__).parent / "../samples").glob("[0-9]*"))
+SAMPLES = pathlib.Path(__file__).parent / "../samples"
+RELEASES = sorted(SAMPLES.glob("[0-9]*"))
+FROM_0_10 = SAMPLES / "from-0.10.0"
 pytestmark = [pytest.mark.main_use, pytest.mark.sanitized]
 each_release = pytest.mark.parametrize("release", [pytest.param(path, id=path.name) for path in RELEASES])
-since_0_10 = pytest.mark.parametrize("release", [pytest.param(path, id=path.name) for path in RELEASES if path.name != "0.9.0"])
 
 
 def writes(cluster, node):
@@ -37,20 +40,7 @@ def test_the_backup_of_a_release_is_restored(serving, release):
 
 
 @each_release
-def test_later_commands_wait_for_raise_version(serving, release):
-    cluster = Cluster({"a": EVERY_ROLE}, extra=EXTRA)
-    change(cluster, "restore", shutil.copy(release / "backup", cluster.dir), cluster.data("a"))
-    client = serving(cluster).client("a", timeout=60)
-    commands = [("PFADD", "h", 1), ("SORT_RO", "none"), ("EVAL", "return redis.call('pfcount', 'h')", 0),
-                ("CONFIG", "SET", "proto-max-bulk-len", "9mb"), ("SUNIONSTORE", "united", *["wide"] * 300)]
-    client("SADD", "wide", "x" * 1_000_000)
-    assert [isinstance(reply, Exception) for reply in client.pipeline(commands)] == [release.name == "0.9.0"] * 5
-    change(cluster, "raise-version")
-    assert client.pipeline(commands)[1:] == [[], 1, "OK", 1]
-
-
-@since_0_10
-def test_a_backup_keeps_the_values_and_settings_of_version_2(serving, release):
+def test_a_backup_keeps_hyperloglogs_and_settings(serving, release):
     cluster = Cluster({"a": EVERY_ROLE}, extra=EXTRA)
     change(cluster, "restore", shutil.copy(release / "backup", cluster.dir), cluster.data("a"))
     client = serving(cluster).client("a", timeout=60)
@@ -62,7 +52,7 @@ def rows(cluster, node):
     return cluster.call(node, "TEXT", SAMPLE_ROWS).splitlines()
 
 
-@since_0_10
+@each_release
 def test_nodes_continue_with_the_databases_of_a_release(serving, release):
     """Node a performs the last command again, and must get the random numbers and the time that node b has stored."""
     cluster = Ledger(EXTRA, layout=dict.fromkeys("ab", EVERY_ROLE))
@@ -73,8 +63,42 @@ def test_nodes_continue_with_the_databases_of_a_release(serving, release):
     cluster.must("compare-states")
 
 
-@since_0_10
+@each_release
 def test_the_backup_of_a_database_is_restored(serving, release):
     cluster = Ledger(EXTRA, layout={"a": EVERY_ROLE})
     cluster.must("restore", shutil.copy(release / "database/backup", cluster.dir), cluster.data("a"))
     assert rows(serving(cluster), "a") == (release / "database/rows.txt").read_bytes().splitlines()[:1]
+
+
+def cluster_for(sample, nodes):
+    """Returns a cluster that is not started, and the command line of its synod-ctl."""
+    layout = dict.fromkeys(nodes, EVERY_ROLE)
+    cluster = Ledger(EXTRA, layout=layout) if sample == "sqlite" else Cluster(layout, extra=EXTRA)
+    program = [cluster.program, "ctl"] if sample == "sqlite" else [BIN + "/synod-ctl"]
+    return cluster, [*program, "--config-file=" + cluster.config]
+
+
+@pytest.mark.parametrize("sample", ["store", "store-version-1", "sqlite"])
+def test_a_backup_of_0_10_0_is_restored_with_all_its_data(serving, sample):
+    cluster, ctl = cluster_for(sample, "a")
+    subprocess.run([*ctl, "restore", shutil.copy(FROM_0_10 / (sample + ".backup"), cluster.dir), cluster.data("a")], check=True)
+    client = serving(cluster).client("a", timeout=60)
+    for line in (FROM_0_10 / (sample + ".txt")).read_text().splitlines():
+        command, reply = line.split(" => ")
+        assert repr(client(*shlex.split(command))) == reply, command
+
+
+@pytest.mark.parametrize("sample", ["store", "sqlite"])
+def test_a_data_directory_of_0_10_0_is_refused_untouched_with_advice(sample):
+    cluster, ctl = cluster_for(sample, "ab")
+    data = pathlib.Path(shutil.copytree(FROM_0_10 / sample, cluster.data("a")))
+
+    def content():
+        return {path: (path.stat().st_mtime_ns, path.is_file() and path.read_bytes()) for path in [data, *data.rglob("*")]}
+
+    before = content()
+    node = [cluster.program, "--config-file=" + cluster.config, "--node=a", "--data-dir", data]
+    for command, status in (node, 2), ([*ctl, "verify", data], 1), ([*ctl, "restore", data, cluster.data("new")], 1):
+        done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+        assert done.returncode == status and "with release 0.10.0, take a backup" in done.stdout, done.stdout
+        assert content() == before, command

@@ -43,7 +43,7 @@ def is_closed(s):
     return len(read(s, 4096)) < 4096
 
 
-def openssl_client(port, name="", version="synod/12", key=None):
+def openssl_client(port, name="", version="synod/13", key=None):
     """Starts a client that knows the secret, and sends its standard input after the handshake."""
     derive = lambda purpose: hmac.digest(purpose, SECRET.encode() + b"\ntest", hashlib.sha256).hex()
     identity = "\n".join([derive(b"Synod link key id")[:16], "process", name, "test"])
@@ -170,8 +170,8 @@ def random_frames(cluster):
 def other_version(cluster):
     assert talk(cluster.address["c"], name="a", version="synod/999") == b"", "another version is accepted"
     wait_until(lambda: cluster.logged("c", "it has no protocol version in common"), "another version is not logged")
-    assert talk(cluster.address["c"], name="a", version="synod/11") == b"", "a node of 0.9.0 is accepted"
-    assert b"\nc\n" in talk(cluster.address["c"], bytes(100), version="synod/13,synod/12"), "the next release is refused"
+    assert talk(cluster.address["c"], name="a", version="synod/12") == b"", "a node of 0.10.0 is accepted"
+    assert b"\nc\n" in talk(cluster.address["c"], bytes(100), version="synod/14,synod/13"), "the next release is refused"
 
 
 def test_all_kinds_of_strangers_together_cost_little_memory_and_fail_no_client():
@@ -220,7 +220,7 @@ def test_a_node_refuses_impostors():
         make_certificate(stem)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(stem + ".crt", stem + ".key")
-        context.set_alpn_protocols(["synod/12"])
+        context.set_alpn_protocols(["synod/13"])
         with listen(cluster.address["b"]) as listener:
             def pretend():
                 with contextlib.suppress(OSError), context.wrap_socket(listener.accept()[0], server_side=True) as s:

@@ -11,6 +11,7 @@
 
 #include <spdlog/fmt/ranges.h>
 
+#include <cctype>
 #include <fstream>
 #include <iostream>
 #include <sstream>
@@ -91,8 +92,7 @@ std::vector<std::string> results_of(const fs::path& folder) {
     from.results.push_back(name + " => " + describe_state(state));
   }
   verify_nodes(from, "data");
-  if (fs::exists(from.path / "database")) // since 0.10.0
-    verify_nodes(from, "database/data");
+  verify_nodes(from, "database/data");
   read_messages(from);
   return from.results;
 }
@@ -127,7 +127,7 @@ size_t count_differences(const fs::path& folder) {
 void check_releases(const fs::path& parent) {
   size_t releases = 0, differences = 0;
   for (auto& folder : fs::directory_iterator{parent})
-    if (folder.is_directory()) {
+    if (std::isdigit(static_cast<unsigned char>(folder.path().filename().string().front()))) {
       ++releases;
       differences += count_differences(folder);
     }

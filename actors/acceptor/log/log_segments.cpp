@@ -48,7 +48,7 @@ caf::error log_segments::check_start(schema::SegmentStart::Reader start, uint64_
   if (start.getCluster() != options_.cluster.c_str() || start.getNode() != options_.node.c_str())
     return log_problem(path, "belongs to node '" + std::string{start.getNode().cStr()} + "' of cluster '"
                                + start.getCluster().cStr() + "', not to '" + options_.node + "' of '" + options_.cluster + "'");
-  if (auto found = start.getClusterIdPrefix(); found != 0 && cluster_id_prefix() != 0 && found != cluster_id_prefix())
+  if (start.getClusterIdPrefix() != cluster_id_prefix())
     return log_problem(path, "belongs to a cluster that was founded or restored separately; put the right folder back. Only if a "
                              "majority runs, you can instead start the node with an empty data directory");
   if (start.getSize() > file_bytes)

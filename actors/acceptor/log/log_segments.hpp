@@ -48,7 +48,7 @@ public:
     size_t segment_bytes = 16u << 20;
     log_token token = 0;     ///< a random number, used if the log is new
     bool must_exist = false; ///< an earlier incarnation created the log
-    uint64_t cluster_id = 0; ///< 0 matches any id
+    uint64_t cluster_id = 0;
   };
 
   explicit log_segments(options opts) : options_{std::move(opts)} {}

@@ -370,9 +370,8 @@ int run_node(const registry& known, int argc, char** argv) try {
   if (!options.allows_core_dumps)
     forbid_core_dumps();
 
-  membership stored;
   // A node that its cluster file still names joins again. The start reports or heals a file that cannot be read.
-  if (local_disk files; !stored.read(files, options.data_directory) && stored.has_left())
+  if (local_disk files; membership::has_left(files, options.data_directory))
     if (auto file = read_cluster(options.config_file, known, options.secret_file);
         !file || !file->find(name) || !file->self_healing)
       return report_removed(name, options.data_directory);

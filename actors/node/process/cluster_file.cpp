@@ -20,8 +20,6 @@ namespace {
 
 constexpr size_t max_nodes = 64;
 constexpr size_t max_name_bytes = 64;
-/// Release 0.9.0 has accepted this port on any node, also if no role opens it.
-constexpr const char* tolerated_port = "resp";
 
 bool is_name(const std::string& text) {
   return !text.empty() && text.size() <= max_name_bytes && std::all_of(text.begin(), text.end(), [](char c) {
@@ -95,8 +93,6 @@ private:
     for (auto& [name, role] : known_.roles())
       for (auto& port : role.ports)
         add_port_key(name, port);
-    if (!is_node_key(tolerated_port))
-      add_port_key("", {tolerated_port});
   }
 
   void add_port_key(const std::string& role, const port_spec& port) {
@@ -320,9 +316,7 @@ private:
     node_description node;
     for (auto&& [key, value] : table) {
       std::string name{key.str()};
-      if (name == "id") {
-        refuse(key.source(), "key 'id' no longer exists: delete it; each data directory gets a random id at its first start");
-      } else if (name == "name") {
+      if (name == "name") {
         node.name = text(value, name);
         if (!is_name(node.name))
           refuse(value.source(), fmt::format("key 'name': expected 1 to {} letters, digits, '-', '_' and '.', found '{}'",
@@ -386,7 +380,7 @@ private:
     note_exposed("clients", table, to_bind ? listen_key : spec.key, node, port.to_bind());
     if (node.has(role))
       node.ports.push_back(std::move(port));
-    else if (spec.key != tolerated_port)
+    else
       refuse(address->source(), fmt::format("key '{}': expected also the role '{}' on node '{}'", spec.key, role, node.name));
   }
 

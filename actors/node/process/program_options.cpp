@@ -36,11 +36,6 @@ void add_node_options(CLI::App& app, node_program_options& options) {
   app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->required();
   app.add_option("--secret-file", options.secret_file,
                  "Overrides secret-file of the cluster file, unless the given file has no content");
-  auto refuse_join = [] {
-    throw CLI::ValidationError{"--join no longer exists: leave it out. A node with an empty data directory finds its cluster "
-                               "by itself, and synod-ctl apply adds a new node"};
-  };
-  app.add_flag_callback("--join", refuse_join)->group(""); // An empty group hides the option.
 }
 
 } // namespace

@@ -153,7 +153,6 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
     }
   }
   auto record_number = self().has("acceptor") ? steps.last_record() : uint64_t{0};
-  has_database_ = machine.storage && self().has("replica");
   return record_number ? seal(host->files(), host->random(), *record_number) : record_number.error();
 }
 
@@ -174,7 +173,7 @@ caf::error startup::count_start(disk& files) {
 }
 
 caf::error startup::seal(disk& files, uint64_t random, uint64_t record_number) {
-  if (auto problem = directory_.seal(files, *config_, has_database_))
+  if (auto problem = directory_.seal(files, *config_))
     return problem;
   if (auto problem = directory_.add_start(files, random, record_number))
     return problem;

@@ -92,7 +92,6 @@ private:
   int64_t last_backup_ms_ = 0;
   uint32_t crashes_ = 0;
   std::string commands_; // for `store_commands`
-  bool has_database_ = false;
   release release_;
   membership members_;
   data_directory directory_;

@@ -205,7 +205,9 @@ private:
   /// Returns false after a warning if the state is unusable.
   bool use(const stored_state& found) {
     auto file = found.is_database ? databases_.export_snapshot(*found.node) : found.path;
-    auto state = file ? read_state(tools_, *file, file_, found.node->cluster_id) : file.error();
+    auto cluster_id =
+      found.is_database ? 0 : found.node->cluster_id; // The export has no id. Opening the database has checked it.
+    auto state = file ? read_state(tools_, *file, file_, cluster_id) : file.error();
     if (!state) {
       report_.warnings.push_back(text_of(state.error()));
       return false;

@@ -74,12 +74,13 @@ caf::error data_directory::read(disk& files) {
 }
 
 std::optional<std::string> data_directory::check_format(schema::Identity::Reader identity) {
-  if (identity.getFormatVersion() == format_version || identity.getFormatVersion() == database_format_version)
+  auto found = identity.getFormatVersion();
+  if (found == format_version)
     return std::nullopt;
-  return fmt::format(
-    "has format version {}, but this program supports only versions {} and {}; keep the directory, and use it with the "
-    "program that wrote it",
-    identity.getFormatVersion(), format_version, database_format_version);
+  auto* advice = found > format_version ? "keep the directory, and use it with the later release that wrote it"
+                                        : "run the cluster with release 0.10.0, take a backup with its synod-ctl, and restore "
+                                          "that into a new directory with this release (see upgrades.md)";
+  return fmt::format("has format version {}, but this program supports only version {}; {}", found, format_version, advice);
 }
 
 std::string data_directory::shared_settings_in(disk& files, const fs::path& path) {
@@ -98,7 +99,6 @@ caf::error data_directory::read_identity(disk& files) {
     return wrong_directory(std::string{"belongs to node '"} + known.getNode().cStr() + "' of cluster '"
                            + known.getCluster().cStr() + "', not to node '" + node_name_ + "' of cluster '" + cluster_name_
                            + "'");
-  format_version_ = known.getFormatVersion();
   state_ = known.getState();
   id_ = known.getId();
   cluster_id_ = known.getClusterId();
@@ -190,7 +190,7 @@ caf::error data_directory::move_entries(disk& files) {
 
 caf::error data_directory::write_identity(disk& files, const fs::path& folder) const {
   builder<schema::Identity> identity;
-  identity->setFormatVersion(format_version_);
+  identity->setFormatVersion(format_version);
   identity->setCluster(cluster_name_);
   identity->setNode(node_name_);
   identity->setId(id_);
@@ -231,7 +231,7 @@ caf::error data_directory::write_incarnation(disk& files) const {
   return write_in_place(files, path_ / incarnation_file, known.finish().content());
 }
 
-caf::error data_directory::seal(disk& files, const cluster& config, bool has_database) {
+caf::error data_directory::seal(disk& files, const cluster& config) {
   auto before = required_entries_.size(); // Entries of roles that the node no longer has stay, because a role may return.
   auto names = files.list(path_);
   if (!names)
@@ -248,9 +248,7 @@ caf::error data_directory::seal(disk& files, const cluster& config, bool has_dat
         required_entries_.insert(role);
     }
   auto earlier_settings = std::exchange(shared_settings_, shared_settings_of(config)); // A release may add an option.
-  auto earlier_version = std::exchange(format_version_, has_database ? database_format_version : format_version_);
-  auto is_unchanged =
-    required_entries_.size() == before && earlier_settings == shared_settings_ && earlier_version == format_version_;
+  auto is_unchanged = required_entries_.size() == before && earlier_settings == shared_settings_;
   return is_unchanged ? caf::error{} : write_identity(files, path_);
 }
 

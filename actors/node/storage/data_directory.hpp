@@ -28,9 +28,7 @@ namespace synod {
 /// damaged directory is `invalid_argument`. Other errors mean that the directory is unreadable or unwritable.
 class data_directory {
 public:
-  static constexpr uint32_t format_version = 7;
-  /// For a state on disk. Earlier releases refuse this version, because they would overlook the database.
-  static constexpr uint32_t database_format_version = 8;
+  static constexpr uint32_t format_version = 9; ///< release 0.10.0 had 7 and 8
   static constexpr const char* identity_file = "identity";
   static constexpr const char* incarnation_file = "incarnation";
   static constexpr const char* previous_folder = "previous";
@@ -53,7 +51,7 @@ public:
   caf::error count_start(disk& files);
   /// Records the settings, and the existing entries as required for later starts. Call it after the roles have started and before
   /// they talk to other nodes.
-  caf::error seal(disk& files, const cluster& config, bool has_database = false);
+  caf::error seal(disk& files, const cluster& config);
   /// Records this start, after `seal`. `number` is random, `record_number` the last record of the acceptor's log.
   caf::error add_start(disk& files, uint64_t number, uint64_t record_number);
 
@@ -90,7 +88,6 @@ private:
   std::filesystem::path path_;
   std::string cluster_name_;
   std::string node_name_;
-  uint32_t format_version_ = format_version;
   state state_ = state::EMPTY;
   node_id id_ = 0;
   uint64_t cluster_id_ = 0;

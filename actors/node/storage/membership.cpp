@@ -1,5 +1,6 @@
 #include "synod/actors/node/storage/membership.hpp"
 
+#include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 
@@ -34,7 +35,7 @@ caf::error membership::read(disk& files, const std::filesystem::path& directory,
   auto found = read_message<schema::KnownConfigurations>(files, directory / file_name);
   if (!found)
     return found.error();
-  if (auto stored = (*found)->getClusterId(); stored != 0 && cluster_id != 0 && stored != cluster_id)
+  if ((*found)->getClusterId() != cluster_id)
     return invalid_input(directory.string()
                          + ": the files 'identity' and 'configurations' belong to clusters that were founded or restored "
                            "separately; put the right file back. Only if a majority runs, you can instead start the node with an "
@@ -48,6 +49,14 @@ caf::error membership::read(disk& files, const std::filesystem::path& directory,
   left_ = (*found)->getLeft();
   is_restored_ = (*found)->getIsRestored();
   return caf::none;
+}
+
+bool membership::has_left(disk& files, const std::filesystem::path& directory) {
+  auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);
+  if (!identity || data_directory::check_format(**identity))
+    return false;
+  membership stored;
+  return !stored.read(files, directory, (*identity)->getClusterId()) && stored.has_left();
 }
 
 void membership::begin(const configurations& reported, node_id self) {

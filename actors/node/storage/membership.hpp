@@ -20,8 +20,11 @@ public:
   static constexpr const char* file_name = "configurations";
 
   /// Loads the stored configurations. Leaves this object unchanged if the directory or the file does not exist. Blocks.
-  /// Refuses a file with another `cluster_id`, because peers would adopt its later configurations. The id 0 matches any file.
-  caf::error read(disk& files, const std::filesystem::path& directory, uint64_t cluster_id = 0);
+  /// Refuses a file with another `cluster_id`, because peers would adopt its later configurations.
+  caf::error read(disk& files, const std::filesystem::path& directory, uint64_t cluster_id);
+  /// Returns whether a data directory records that its node has left the cluster. Returns false if a start would refuse its
+  /// files. Blocks.
+  static bool has_left(disk& files, const std::filesystem::path& directory);
 
   /// Starts with the configurations from the founding, a restore or a peer.
   void begin(const configurations& reported, node_id self);

@@ -42,7 +42,8 @@ void verify_rest(disk& files, const fs::path& directory, uint64_t cluster_id,
     on_finding(found ? finding{incarnation, fmt::format("started {} times", (*found)->getNumber())}
                      : finding{incarnation, text_of(found.error()), true});
   }
-  if (auto problem = membership{}.read(files, directory, cluster_id))
+  // A node that was killed while it entered its first cluster has the file already, but never reads it.
+  if (auto problem = cluster_id == 0 ? caf::error{} : membership{}.read(files, directory, cluster_id))
     on_finding({membership::file_name, text_of(problem), true});
   if (has(peer_identities::file_name)) {
     auto found = read_message<schema::KnownNodes>(files, directory / peer_identities::file_name);

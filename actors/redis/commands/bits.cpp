@@ -122,7 +122,7 @@ size_t bit_offset_in(const machine& m, std::string_view argument, size_t field_b
   if (__builtin_mul_overflow(offset, counts_fields ? field_bits : 1, &offset) || offset > UINT32_MAX) // as in Redis
     refuse(error);
   if (offset / 8 >= m.bounds().max_value_bytes())
-    refuse_at_limit(error + std::string{" "} + m.value_limit_name());
+    refuse_at_limit(error + std::string{" (proto-max-bulk-len)"});
   return offset;
 }
 

@@ -69,10 +69,9 @@ void set_receipt_keys(machine& m, std::string_view name, std::string_view value)
 struct decided_setting {
   std::string (*get)(const machine&);
   void (*set)(machine&, std::string_view name, std::string_view value);
-  uint16_t since = 1; // the version of the store
 };
 
-/// In the order of `decided_setting_names`, which is also that of their versions.
+/// In the order of `decided_setting_names`.
 constexpr decided_setting decided_settings[] = {
   {[](const machine& m) { return std::to_string(m.bounds().store_bytes); }, set_max_memory},
   {[](const machine& m) { return m.changes().filter.text(); }, set_change_filter},
@@ -80,7 +79,7 @@ constexpr decided_setting decided_settings[] = {
   {[](const machine& m) { return std::to_string(m.bounds().script_work); }, set_script_work},
   {[](const machine& m) { return std::to_string(m.bounds().script_bytes); }, set_script_memory},
   {[](const machine& m) { return std::string{m.receipts().patterns()}; }, set_receipt_keys},
-  {[](const machine& m) { return std::to_string(m.bounds().max_value_bytes()); }, set_bulk_limit, 2},
+  {[](const machine& m) { return std::to_string(m.bounds().max_value_bytes()); }, set_bulk_limit},
 };
 static_assert(std::size(decided_settings) == std::size(decided_setting_names));
 
@@ -88,7 +87,7 @@ static_assert(std::size(decided_settings) == std::size(decided_setting_names));
 void config_get(const machine& m, arguments args, reply result) {
   auto bytes_left = setting_pattern_bytes;
   std::vector<std::string> texts;
-  for (size_t i = 0; i < std::size(decided_settings) && decided_settings[i].since <= m.version_in_use(); ++i)
+  for (size_t i = 0; i < std::size(decided_settings); ++i)
     if (auto name = matching_setting(args.subspan(1), decided_setting_names[i], bytes_left))
       texts.insert(texts.end(), {std::string{*name}, decided_settings[i].get(m)});
   m.budget().spend(setting_pattern_bytes - bytes_left, cost::pattern_byte);
@@ -100,7 +99,7 @@ void config_get(const machine& m, arguments args, reply result) {
 /// config|set NAME VALUE
 void config_set(machine& m, arguments args, reply result) {
   for (size_t i = 0; i < std::size(decided_settings); ++i)
-    if (is(args[1], decided_setting_names[i]) && decided_settings[i].since <= m.version_in_use()) {
+    if (is(args[1], decided_setting_names[i])) {
       decided_settings[i].set(m, decided_setting_names[i], args[2]);
       return result.status("OK");
     }

@@ -77,9 +77,9 @@ void pfmerge(machine& m, arguments args, reply result) {
 std::span<const command> hyperloglog_commands() {
   using namespace row;
   static constexpr command table[] = {
-    since(2, adds("pfadd", -2, pfadd)),
-    since(2, reads("pfcount", -2, pfcount, {1, -1})),
-    since(2, adds("pfmerge", -2, pfmerge, {1, -1})),
+    adds("pfadd", -2, pfadd),
+    reads("pfcount", -2, pfcount, {1, -1}),
+    adds("pfmerge", -2, pfmerge, {1, -1}),
   };
   return table;
 }

@@ -191,8 +191,7 @@ void sort_and_store(machine& m, arguments args, reply result) {
 
 std::span<const command> sorting_commands() {
   using namespace row;
-  static constexpr command table[] = {since(2, pausing(adds("sort", -2, sort_and_store))),
-                                      since(2, pausing(reads("sort_ro", -2, sort_read_only)))};
+  static constexpr command table[] = {pausing(adds("sort", -2, sort_and_store)), pausing(reads("sort_ro", -2, sort_read_only))};
   return table;
 }
 

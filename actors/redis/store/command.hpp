@@ -20,7 +20,7 @@ struct command {
   bool is_scripting = false;                                 ///< needs the right to use scripts, and is not allowed in one
   bool stores_arguments = false;                             ///< each argument after the key must respect the limit on values
   bool logs_caller = false;                                  ///< the command names its user in a warning
-  bool is_long = false;                                      ///< from version 2 on, a long command of `work_budget`
+  bool is_long = false;                                      ///< a long command of `work_budget`
 };
 
 /// Returns all commands, of all versions.

@@ -50,7 +50,7 @@ machine_traits machine::traits() {
     return list;
   }());
   return {.commands = specs,
-          .versions = version_range{1, script_penalties::first_version},
+          .versions = version_range{1, 2}, // Both behave alike. A backup of release 0.10.0 can have either number.
           .needs_aligned_arguments = false,
           .transactions = this,
           .expiry = this,
@@ -205,13 +205,12 @@ void machine::warn(std::string text) {
 void machine::penalize(std::string_view sha) {
   batch_.warn("a script has exceeded a limit after long work, and was undone; script=" + std::string{sha}
               + " user=" + excerpt(caller_.user()));
-  if (version_in_use_ >= script_penalties::first_version)
-    penalties_.add(sha, now_ + script_penalties::length_ms(limits_.script_work));
+  penalties_.add(sha, now_ + script_penalties::length_ms(limits_.script_work));
 }
 
 /// Calls `perform`, and extends the budget meanwhile if `found` is a long command.
 void machine::with_budget_of(const command& found, auto perform) const {
-  if (!found.is_long || version_in_use_ < 2)
+  if (!found.is_long)
     return perform();
   if (auto used = budget_.allow_long_command(found.spec.name, limits_, perform); used.is_near_limit() && !transaction_)
     limit_warning_.raise(std::string{"command "} + found.spec.name, used);

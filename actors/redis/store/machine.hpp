@@ -78,12 +78,10 @@ public:
   uint16_t version_in_use() const { return version_in_use_; }
   const limits& bounds() const { return limits_; }
   limits& bounds() { return limits_; }
-  /// Returns the name under which errors mention the limit on values, in parentheses.
-  const char* value_limit_name() const { return version_in_use_ >= 2 ? "(proto-max-bulk-len)" : "(value-limit)"; }
   /// Throws `refusal` if a value or element must not have this size.
   void check_value_size(size_t bytes) const {
     if (bytes > limits_.max_value_bytes())
-      refuse_at_limit(std::string{"ERR string exceeds maximum allowed size "} + value_limit_name());
+      refuse_at_limit("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
   }
   /// Returns the size that counts towards the store's limit.
   size_t bytes() const;

@@ -14,12 +14,11 @@ namespace synod::redis {
 /// some time. Its cheap calls still succeed, while the retries of an endless call end quickly, also those that are already
 /// decided.
 ///
-/// This is replicated state from version 2 on. A transaction never undoes it.
+/// This is replicated state. A transaction never undoes it.
 ///
 /// Bound: `max_scripts`; a further script replaces the one whose penalty ends first.
 class script_penalties {
 public:
-  static constexpr uint16_t first_version = 2;
   static constexpr size_t max_scripts = 16;
   static constexpr uint64_t divisor = 100; ///< of the limit
 

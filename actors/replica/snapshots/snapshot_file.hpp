@@ -18,9 +18,9 @@ namespace synod {
 struct snapshot_origin {
   std::string cluster;
   std::string machine;
-  uint64_t cluster_id = 0; ///< 0 matches any id
+  uint64_t cluster_id = 0; ///< the reader of a backup passes 0, to accept any cluster
 
-  bool has_other_id(uint64_t id) const { return cluster_id != 0 && id != 0 && cluster_id != id; }
+  bool has_other_id(uint64_t id) const { return cluster_id != 0 && cluster_id != id; }
 };
 
 /// Identifies a snapshot file.

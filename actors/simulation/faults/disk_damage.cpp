@@ -12,8 +12,10 @@ namespace {
 
 using harm = simulated_disk::harm;
 
-bool is_proven(simulated_host& host, disk& copy, const std::filesystem::path& path, size_t begin, size_t end) {
-  log_segments segments{{path.parent_path(), host.file()->name, host.node_name()}};
+bool is_proven(simulated_host& host, uint64_t cluster_id, disk& copy, const std::filesystem::path& path, size_t begin,
+               size_t end) {
+  log_segments segments{
+    {.directory = path.parent_path(), .cluster = host.file()->name, .node = host.node_name(), .cluster_id = cluster_id}};
   auto log = scan_log(copy, segments, {});
   return log && log->torn.empty()
          && (path != segments.path_of(log->last.segment)
@@ -93,7 +95,8 @@ bool damage_any_file(run_context& context, simulated_host& host, random_stream& 
   simulated_disk scratch{0, 0};
   scratch.put_back(files);
   auto copy = scratch.plug();
-  auto is_covered = kind == ".log"        ? is_proven(host, *copy, path, offset / unit * unit, offset / unit * unit + unit)
+  auto is_covered = kind == ".log"
+                      ? is_proven(host, context.cluster_id, *copy, path, offset / unit * unit, offset / unit * unit + unit)
                     : kind == ".snapshot" ? !is_being_written(host, path) && has_other_snapshot(context, host, *copy, path, paths)
                                           : !has_differing_copies(bytes);
   if (is_covered)

@@ -69,7 +69,7 @@ void nemesis::start_clones(random_stream& random) {
     if (membership stored; context_.drawn.joins(original.index())) {
       simulated_disk copy{0, 0};
       copy.put_back(original.disk().copy());
-      if (stored.read(*copy.plug(), simulated_host::directory) || !stored.is_member(original.id()))
+      if (stored.read(*copy.plug(), simulated_host::directory, context_.cluster_id) || !stored.is_member(original.id()))
         continue;
     }
     context_.tracer.note("fault", context_.time.now(), "{} IS A CLONE of {}", (*clone)->name(), original.name());

@@ -31,7 +31,10 @@ void restore_checks::add_survivor(simulated_disk::image& files, random_stream* d
   auto identity = read_message<schema::Identity>(*plugged, directory / data_directory::identity_file);
   if (!identity || plugged->list(directory / "acceptor")->empty())
     return;
-  log_segments segments{{directory / "acceptor", (*identity)->getCluster(), (*identity)->getNode()}};
+  log_segments segments{{.directory = directory / "acceptor",
+                         .cluster = (*identity)->getCluster(),
+                         .node = (*identity)->getNode(),
+                         .cluster_id = (*identity)->getClusterId()}};
   std::vector<std::pair<message<schema::Pvalue>, record_position>> accepted;
   auto visit = [&](record_kind kind, const block_ptr& content, const record_position& where) {
     if (kind == record_kind::pvalue)

@@ -268,7 +268,7 @@ void simulated_host::wait_for_cluster(std::optional<uint64_t> operations) {
 /// Remains of a torn write could continue the log after a further crash. That needs records of equal sizes, which few runs have.
 void simulated_host::check_repaired_log() {
   log_segments segments{{std::filesystem::path{directory} / "acceptor", start_->config()->name, start_->self().name,
-                         log_segments::smallest_bytes, 0, true}};
+                         log_segments::smallest_bytes, 0, true, start_->config()->id}};
   auto found = scan_log(environment_->files(), segments, {});
   if (!found)
     return context_.checks->fail("storage", text_of(found.error()));

@@ -29,7 +29,10 @@ void damage(scripted_cluster& cluster, node at, std::string_view text, const cha
 /// Damages the last record for whose kind and content `matches` holds. Requires a stopped node.
 void damage_last_record(scripted_cluster& cluster, node at, auto matches) {
   auto& host = cluster.host(at);
-  log_segments segments{{std::filesystem::path{simulated_host::directory} / "acceptor", host.file()->name, host.node_name()}};
+  log_segments segments{{.directory = std::filesystem::path{simulated_host::directory} / "acceptor",
+                         .cluster = host.file()->name,
+                         .node = host.node_name(),
+                         .cluster_id = cluster.context.cluster_id}};
   record_position last;
   auto visit = [&](record_kind kind, auto& content, auto& where) { last = matches(kind, content) ? where : last; };
   cluster.check(scan_log(*host.disk().plug(), segments, visit) && last.bytes > 0, "the log has the record");

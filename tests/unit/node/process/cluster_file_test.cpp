@@ -98,6 +98,7 @@ TEST_CASE("an error in a cluster file names file, line, key, what was found and 
     CHECK_ERROR(replaced(valid, "127.0.0.1:7302", std::string{any} + ":7302"),
                 "file.conf:9: key 'address': expected an address at which other nodes reach this one, found '");
   auto two = replaced(valid, "7302\"\n", "7302\"\nresp = \"7201\"\n");
+  two = replaced(two, R"(["acceptor"])", R"(["gateway"])");
   CHECK_ERROR(two,
               "file.conf:10: key 'resp': node 'b' has the resp of node 'a' in line 5, 127.0.0.1:7201: expected a unique address");
   CHECK_ERROR(replaced(two, "\"7201\"", "\"localhost:7302\""), "key 'address': node 'b' has the resp of node 'a'");
@@ -118,7 +119,7 @@ TEST_CASE("an error in a cluster file names file, line, key, what was found and 
 }
 
 TEST_CASE("the error for the key id names what has replaced it") {
-  CHECK_ERROR(replaced(valid, "name = \"b\"", "name = \"b\"\nid = 7"), "each data directory gets a random id");
+  CHECK_ERROR(replaced(valid, "name = \"b\"", "name = \"b\"\nid = 7"), "unknown key 'id'");
 }
 
 TEST_CASE("a mutated cluster file is read or refused") {
@@ -220,6 +221,7 @@ TEST_CASE("loopback is recognized by the address, not by a prefix of the host na
 TEST_CASE("nodes on different hosts may have the same loopback address for clients") {
   auto apart =
     replaced(replaced(valid, "127.0.0.1:7301", "192.0.2.1:7301"), "127.0.0.1:7302\"\n", "192.0.2.2:7302\"\nresp = \"7201\"\n");
+  apart = replaced(apart, R"(["acceptor"])", R"(["gateway"])");
   CHECK(error_with_secret(apart) == "no error");
   CHECK_ERROR(replaced(apart, "192.0.2.2", "192.0.2.1"), "key 'resp': node 'b' has the resp of node 'a'");
 }
@@ -324,10 +326,8 @@ TEST_CASE("a tool accepts unknown keys only on a node with an unknown role") {
   CHECK(error_of(valid + "lines = '7501'", known) != "no error");
 }
 
-TEST_CASE("a program without the gateway accepts the key resp, and opens no port") {
-  auto found = parse_cluster(replaced(valid, ", \"gateway\"", ""), "file.conf", with_store());
-  REQUIRE(found);
-  CHECK_FALSE(found->nodes[0].serves_clients());
+TEST_CASE("the key resp needs the role gateway") {
+  CHECK_ERROR(replaced(valid, ", \"gateway\"", ""), "key 'resp': expected also the role 'gateway' on node 'a'");
 }
 
 } // namespace synod::cluster_file_test

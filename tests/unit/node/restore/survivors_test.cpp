@@ -41,7 +41,7 @@ struct fixture {
     REQUIRE(!files->make_directory(directory));
     auto state = fresh();
     state.slot_out = slot_out;
-    state_snapshot source{state, {config.name, config.state_machine}, 99};
+    state_snapshot source{state, {config.name, config.state_machine, 7}, 99};
     unfinished_file file{*files, snapshot_path(directory, slot_out)};
     for (auto records = source.next(); !records.empty(); records = source.next())
       for (auto& record : records) {

@@ -165,7 +165,7 @@ TEST_CASE_FIXTURE(fixture, "a directory that was made by another version is refu
   REQUIRE(wrong);
   CHECK((on.copy() == before));
   CHECK(wrong == caf::sec::invalid_argument);
-  CHECK(text_of(wrong).find("has format version 6, but this program supports only versions 7 and 8") != std::string::npos);
+  CHECK(text_of(wrong).find("has format version 6, but this program supports only version 9") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "a directory that holds something else is refused") {

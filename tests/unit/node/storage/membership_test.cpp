@@ -2,6 +2,7 @@
 #include "harness.hpp"
 
 #include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 #include "with_redis.hpp"
@@ -38,7 +39,7 @@ struct fixture {
 
   membership read() {
     membership found;
-    REQUIRE(!found.read(*files, "/data"));
+    REQUIRE(!found.read(*files, "/data", file.id));
     return found;
   }
 
@@ -62,6 +63,16 @@ TEST_CASE_FIXTURE(fixture, "the decided and the initial configuration are stored
   found.leave();
   REQUIRE(!found.remember(*files, "/data", file.id)());
   CHECK(read().has_left());
+}
+
+TEST_CASE_FIXTURE(fixture, "only a file of its own cluster shows that a node has left") {
+  file.id = 7;
+  REQUIRE(!data_directory("/data", file.name, "a").enter(*files, file, id("a")));
+  subject.leave();
+  for (uint64_t cluster_id : {0u, 7u, 9u}) {
+    REQUIRE(!subject.remember(*files, "/data", cluster_id)());
+    CHECK(membership::has_left(*files, "/data") == (cluster_id == 7));
+  }
 }
 
 TEST_CASE_FIXTURE(fixture, "a node that joined has no initial configuration") {
@@ -129,20 +140,20 @@ TEST_CASE_FIXTURE(fixture, "a node that has moved trusts only addresses that wer
   CHECK_FALSE(trusts_stored_address(all, id("a"), moved_a, 77));
 }
 
-TEST_CASE_FIXTURE(fixture, "the file of another cluster is refused, unless an earlier release has stored no id") {
+TEST_CASE_FIXTURE(fixture, "the file of another cluster is refused, and so is a file without an id") {
   REQUIRE(!subject.remember(*files, "/data", 7)());
   membership found;
   CHECK(found.read(*files, "/data", 9) == caf::sec::invalid_argument);
   CHECK(found.empty());
   CHECK_FALSE(found.read(*files, "/data", 7));
   REQUIRE(!subject.remember(*files, "/data", 0)());
-  CHECK_FALSE(found.read(*files, "/data", 9));
+  CHECK(found.read(*files, "/data", 9) == caf::sec::invalid_argument);
 }
 
 TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
   REQUIRE(files->create("/data/configurations"));
   membership found;
-  CHECK(found.read(*files, "/data"));
+  CHECK(found.read(*files, "/data", file.id));
 }
 
 TEST_CASE_FIXTURE(fixture, "a cluster file that changes the node's Paxos roles is an error") {

@@ -23,6 +23,7 @@ namespace {
 struct fixture {
   fixture() {
     auto config = dev_cluster(1, 7101, with_redis());
+    config.id = 7;
     data_directory directory{path, "test", "a"};
     REQUIRE(!directory.read(files));
     REQUIRE(!directory.enter(files, config, 1));

@@ -46,11 +46,8 @@ TEST_CASE_FIXTURE(fixture, "snapshots have the limit") {
   CHECK(other.subject.bounds().store_bytes == 77);
 }
 
-TEST_CASE_FIXTURE(fixture, "proto-max-bulk-len replaces value-limit from version 2 on, and snapshots have it") {
+TEST_CASE_FIXTURE(fixture, "proto-max-bulk-len replaces value-limit, and snapshots have it") {
   const std::vector<std::string> large{"set", "key", std::string(2000, 'x')};
-  CHECK(run({"config|set", "proto-max-bulk-len", "1mb"}).starts_with("-ERR Unknown option"));
-  CHECK(run({"config|get", "proto*"}) == "*");
-  context.version = 2;
   at(1);
   auto before = snapshot_of(subject);
   CHECK(run(large).ends_with("(proto-max-bulk-len)"));

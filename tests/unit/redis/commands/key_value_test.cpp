@@ -128,8 +128,8 @@ TEST_CASE_FIXTURE(fixture, "APPEND, GETRANGE and SETRANGE work on parts of a val
   CHECK(r("SETRANGE new 2 x") == ":3");
   CHECK(run({"GET", "new"}) == std::string("$\0\0x", 4));
   CHECK(r("SETRANGE k -1 x") == "-ERR offset is out of range");
-  CHECK(r("SETRANGE k 5000 x") == "-ERR string exceeds maximum allowed size (value-limit)");
-  CHECK(run({"SET", "k", std::string(1001, 'x')}) == "-ERR string exceeds maximum allowed size (value-limit)");
+  CHECK(r("SETRANGE k 5000 x") == "-ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+  CHECK(run({"SET", "k", std::string(1001, 'x')}) == "-ERR string exceeds maximum allowed size (proto-max-bulk-len)");
   CHECK(r("SETRANGE none 0 ''") == ":0");
   CHECK(r("EXISTS none") == ":0");
 }

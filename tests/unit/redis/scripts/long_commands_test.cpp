@@ -14,11 +14,6 @@ namespace {
 struct fixture : test::scripts_fixture {
   fixture() {
     subject.bounds() = {};
-    use_version(2);
-  }
-
-  void use_version(uint16_t version) {
-    context.version = version;
     at(1000);
   }
 
@@ -57,10 +52,7 @@ uint64_t digest_of(snapshot_source& source) {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a long command has the budget of a script from version 2 on") {
-  use_version(1);
-  CHECK(run(union_of(300)) == std::string{"-"} + redis::work_budget::exceeded_error);
-  use_version(2);
+TEST_CASE_FIXTURE(fixture, "a long command has the budget of a script") {
   CHECK(run(union_of(2100)).ends_with("raise synod-script-limit"));
   CHECK(run({"EXISTS", "united"}) == ":0");
   CHECK(run(union_of(300)) == ":1");

@@ -174,11 +174,15 @@ TEST_CASE_FIXTURE(scripts_fixture, "a flush is logged with its user, unless it i
   CHECK((logged.starts_with("FLUSHDB has emptied database 3") && logged.ends_with("user=default")));
 }
 
+TEST_CASE_FIXTURE(scripts_fixture, "neither a script nor a gateway's prefix reaches a command of a later version") {
+  context.version = 0; // All commands have version 1.
+  at(2000);
+  CHECK(eval("return redis.call('incr', 'n')").starts_with("-ERR Unknown Redis command"));
+  CHECK(run({"gateway|select", "0", "INCR", "n"}).starts_with("-ERR unknown command"));
+}
+
 TEST_CASE_FIXTURE(scripts_fixture, "a script that has reached the limit gets a hundredth of it for a while") {
   auto count_to = [&](const char* end) { return run({"EVAL", "for i = 1, tonumber(ARGV[1]) do end return 1", "0", end}); };
-  CHECK(count_to("1e12").starts_with(work_error));
-  CHECK(count_to("1e6") == ":1"); // Version 1 has no penalties.
-  context.version = 2;
   at(2000);
   CHECK(count_to("1e12").starts_with(work_error));
   REQUIRE(!restore(chunks_of(subject)));
@@ -197,7 +201,6 @@ TEST_CASE_FIXTURE(scripts_fixture, "a script that has reached the limit gets a h
 }
 
 TEST_CASE_FIXTURE(scripts_fixture, "a script that has reached the memory limit after long work gets a penalty too") {
-  context.version = 2;
   at(2000);
   run({"config|set", "synod-script-memory", "16mb"});
   auto* script = "for i = 1, 5e6 do end local t = {} while true do t[#t + 1] = ('x'):rep(1e5) .. #t end";

@@ -105,8 +105,8 @@ TEST_CASE_FIXTURE(fixture, "each limit undoes a script or transaction, and names
          {"r('setrange', 0, 1e5, 'x') for i = 1, 99 do r('rename', i - 1, i) end", "synod-script-memory"},
          {"r('rename', 'hash', 0) for i = 1, 2000 do r('rename', i - 1, i) r('lset', i, 9, i) end", "synod-script-memory"},
          {"local s, t = ('x'):rep(1e6), {} for i = 1, 63 do t[i] = s end return t", "60 MiB"},
-         {"redis.pcall('setrange', 'k', 1e8, 'x')", "value-limit"},
-         {"redis.pcall('setbit', 'k', 1e9, 1)", "value-limit"},
+         {"redis.pcall('setrange', 'k', 1e8, 'x')", "proto-max-bulk-len"},
+         {"redis.pcall('setbit', 'k', 1e9, 1)", "proto-max-bulk-len"},
        }) {
     auto source = all_changes + rest;
     CAPTURE(source);

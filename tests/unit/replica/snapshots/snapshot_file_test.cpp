@@ -98,6 +98,12 @@ TEST_CASE_FIXTURE(fixture, "a snapshot restores the state machine, the sessions 
   CHECK(*read_snapshot_header(*files, path, origin) == *found);
 }
 
+TEST_CASE_FIXTURE(fixture, "a snapshot without a cluster id belongs to no cluster") {
+  write();
+  origin.cluster_id = 7;
+  CHECK(problem(caf::sec::runtime_error) == text_of(other_cluster_error(path)));
+}
+
 TEST_CASE_FIXTURE(fixture, "snapshots work for an empty state and for more sessions than fit into one record") {
   write();
   CHECK(problem().empty());
