@@ -97,3 +97,9 @@ SYNOD_SENT(caf::atom_value, synod::message<synod::schema::Pvalue>, uint64_t)
 #undef SYNOD_SENT_ALONE
 #undef SYNOD_SENT
 #undef SYNOD_VALUE
+
+// The formatting function that all log calls use. It would add seconds to each source. From fmt 11 on, it is no template.
+#if FMT_VERSION < 110000
+SYNOD_INSTANTIATED void fmt::detail::vformat_to<char>(buffer<char>&, basic_string_view<char>,
+                                                      basic_format_args<buffer_context<type_identity_t<char>>>, locale_ref);
+#endif
