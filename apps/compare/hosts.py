@@ -71,7 +71,7 @@ class SlowNetwork(Network):
             for other in set(SERVERS.values()) - {address}:
                 ip("-n", self.prefix + server, "route", "add", other, "dev", self.DEVICE, "src", address)
             self.tc(server, "qdisc", "add", "dev", self.DEVICE, "root", "tbf", "rate", f"{megabits_per_second}mbit", "burst", "128k", "latency", "20ms")
-        self.run_script(NEAR, "delay.py", str(round_trip_seconds / 2), *(f"{address}={device}" for address, device in devices.items()),
+        self.run_script(NEAR, "../../tests/rig/delay.py", str(round_trip_seconds / 2), *(f"{address}={device}" for address, device in devices.items()),
                         pass_fds=devices.values())
 
     def add_tun_device(self, server):

@@ -10,7 +10,7 @@ import sys
 
 from isolation import own_network
 
-DELAY = pathlib.Path(__file__).resolve().parents[2] / "apps/compare/delay.py"
+DELAY = pathlib.Path(__file__).resolve().parents[2] / "tests/rig/delay.py"
 
 
 def run(command):
