@@ -1,4 +1,4 @@
-"""Real clusters for end-to-end tests: processes of synod-node, and a small RESP client."""
+"""Real clusters for tests and comparisons: processes of synod-node, and a small RESP client."""
 
 import glob
 import json
@@ -207,10 +207,13 @@ class Cluster:
     """One process per node, on free loopback ports. `layout` maps node names to roles."""
 
     may_found = True  # False: the cluster needs synod-ctl init
+    base_environment = NO_HOST_POLICY  # additional environment variables of all nodes
 
-    def __init__(self, layout=None, extra="", program="synod-node", state_machine=None, top="", secret=None, has_http=False):
-        """`top` and `extra` are the first and the last lines of the cluster file."""
-        self.dir = tempfile.mkdtemp(prefix="synod-test-")
+    def __init__(self, layout=None, extra="", program="synod-node", state_machine=None, top="", secret=None, has_http=False,
+                 cluster_name="test", directory=None):
+        """`top` and `extra` are the first and the last lines of the cluster file. The default `directory` is a new one."""
+        self.cluster_name = cluster_name
+        self.dir = directory or tempfile.mkdtemp(prefix="synod-test-")
         self.layout = layout or {n: EVERY_ROLE for n in "abc"}
         self.program = os.path.join(BIN, program)
         ports = free_ports(2 * len(self.layout))
@@ -255,17 +258,20 @@ class Cluster:
     def write_config(self, path, nodes):
         """Writes a cluster file with these nodes. Nodes that are not in the layout get every role."""
         with open(path, "w") as f:
-            f.write(self.top + 'cluster = "test"\n' + ("may-found = true\n" if self.may_found else ""))
+            f.write(self.top + 'cluster = "%s"\n' % self.cluster_name + ("may-found = true\n" if self.may_found else ""))
             if self.state_machine:
                 f.write('state-machine = "%s"\n' % self.state_machine)
             for each in nodes:
-                f.write('[[node]]\nname = "%s"\naddress = "127.0.0.1:%d"\nroles = %s\n' % (
-                    self.node_name(each), self.address[each], json.dumps(self.layout.get(each, EVERY_ROLE))))
-                if each in self.resp:
-                    f.write('resp = "127.0.0.1:%d"\n' % self.resp[each])
-                if each in self.http:
-                    f.write('http = "127.0.0.1:%d"\n' % self.http[each])
+                f.write('[[node]]\nname = "%s"\naddress = "%s"\nroles = %s\n%s' % (
+                    self.node_name(each), self.peer_address(each), json.dumps(self.layout.get(each, EVERY_ROLE)), self.client_ports(each)))
             f.write(self.extra)
+
+    def peer_address(self, name):
+        return "127.0.0.1:%d" % self.address[name]
+
+    def client_ports(self, name):
+        """Returns the lines of the cluster file that open the node's ports for clients."""
+        return "".join('%s = "127.0.0.1:%d"\n' % (key, ports[name]) for key, ports in (("resp", self.resp), ("http", self.http)) if name in ports)
 
     def node_name(self, name):
         """Returns the node's name in the cluster file. The soak test overrides this."""
@@ -290,13 +296,20 @@ class Cluster:
             line = self.processes[name].stdout.readline()
             check(line.startswith("ready node=" + self.node_name(name)), "node %s is not ready: %r" % (name, line))
 
+    def command_prefix(self, name):
+        """Returns the start of a command that runs on the node's host."""
+        return []
+
+    def node_command(self, name, config=None):
+        return [self.program, "--config-file=" + (config or self.config), "--node=" + self.node_name(name), "--data-dir=" + self.data(name)]
+
     def launch(self, name, *options, config=None):
-        args = [self.program, "--config-file=" + (config or self.config), "--node=" + self.node_name(name), "--data-dir=" + self.data(name)]
+        args = self.command_prefix(name) + self.node_command(name, config)
         if LOG_LEVEL:
             args.append("--log-level=" + LOG_LEVEL)
         with open(self.log(name), "a") as log:
             self.processes[name] = subprocess.Popen([*args, *options], stdout=subprocess.PIPE, stderr=self.stderr.get(name, log),
-                                                    text=True, env={**os.environ, **NO_HOST_POLICY, **self.environment.get(name, {})})
+                                                    text=True, env={**os.environ, **self.base_environment, **self.environment.get(name, {})})
 
     def launch_for_founding(self, name, nodes):
         """The node answers the founder, but starts no role, because its own file has wrong addresses for the other `nodes`."""
@@ -383,6 +396,24 @@ class Cluster:
                     check(time.monotonic() - begin < limit, "no service at node %s within %s s: %s" % (name, limit, problem))
                     time.sleep(0.02)
         return time.monotonic() - begin
+
+
+class NetworkCluster(Cluster):
+    """Each node runs on the host of its name in a `Network`. Methods that connect over loopback cannot reach these nodes."""
+
+    def __init__(self, network, roles, ports, **options):
+        """`ports` maps each node's name to its lines for client ports, in which the host's address replaces HOST."""
+        self.network, self.ports = network, ports
+        super().__init__(dict.fromkeys(ports, roles), **options)
+
+    def peer_address(self, name):
+        return self.network.addresses[name] + ":7301"
+
+    def client_ports(self, name):
+        return self.ports[name].replace("HOST", self.network.addresses[name]) + "\n"
+
+    def command_prefix(self, name):
+        return self.network.on(name)
 
 
 class Load:

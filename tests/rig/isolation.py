@@ -16,6 +16,14 @@ def system_call(name, *args):
         raise OSError(ctypes.get_errno(), "%s: %s" % (name, os.strerror(ctypes.get_errno())))
 
 
+def run(*command):
+    """Returns the output of the command, or raises OSError."""
+    done = subprocess.run(command, capture_output=True, text=True)
+    if done.returncode != 0:
+        raise OSError("%s: %s" % (" ".join(command), done.stderr.strip()))
+    return done.stdout
+
+
 def children():
     """Returns the ids of this process's children."""
     pids = set()
