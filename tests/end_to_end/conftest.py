@@ -3,14 +3,14 @@
 import contextlib
 import os
 import resource
-import subprocess
 import tempfile
 
 import pytest
 
-from cluster import Cluster, Load
-from hosts import Hosts
-from isolation import own_mounts, own_network, own_processes
+from cluster import EVERY_ROLE, Cluster, Load, NetworkCluster, ctl
+from hosts import HOSTS, TAG, Hosts
+from isolation import own_mounts, own_processes
+from network import Network, own_namespaces
 
 STARTED = pytest.StashKey()
 
@@ -84,18 +84,16 @@ def mounts(start):
 
 @pytest.fixture
 def start_hosts(start):
-    """`start_hosts(...)` returns running `Hosts(...)`. Skips the case if network namespaces are not available."""
+    """`start_hosts(...)` starts a NetworkCluster and returns its `Hosts`. Skips the case if network namespaces are not available."""
     try:
-        start(own_network())
-        start(own_mounts())
+        start(own_namespaces())
     except PermissionError as problem:
         pytest.skip("network namespaces need root: %s" % problem)
-    # With private names, the namespaces vanish with their processes even if pytest is killed.
-    subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "synod-test", "/run/netns"], check=True)
+    try:
+        network = Network(TAG, HOSTS, start(contextlib.ExitStack()))
+    except OSError as problem:
+        pytest.skip("this kernel cannot connect network namespaces: %s" % problem)
 
-    def start_or_skip(*args, **options):
-        try:
-            return start(Hosts(*args, **options))
-        except PermissionError as problem:
-            pytest.skip("this kernel cannot connect network namespaces: %s" % problem)
-    return start_or_skip
+    def start_nodes(program="synod-node", roles=EVERY_ROLE, ports='resp = "7201"', **options):
+        return Hosts(start(NetworkCluster(network, roles, dict.fromkeys(HOSTS, ports), program=program, secret=ctl("make-secret"), **options)))
+    return start_nodes

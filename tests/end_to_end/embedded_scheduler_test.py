@@ -38,7 +38,7 @@ def holder(hosts):
 
 @pytest.mark.long
 def test_each_job_runs_once_under_kills_pauses_and_partitions(start_hosts):
-    hosts = start_hosts("scheduler", ROLES, 'state-machine = "jobs"\n[scheduler]\nsingleton-ttl = "2s"\ninterval = "20ms"\n')
+    hosts = start_hosts("scheduler", ROLES, state_machine="jobs", extra='[scheduler]\nsingleton-ttl = "2s"\ninterval = "20ms"\n')
     load = Load()
 
     def schedule(name):

@@ -12,8 +12,9 @@ import time
 import pytest
 
 from cluster import Client, Load, ReplyError, ctl, make_certificate, wait_until, write_private
-from hosts import HOSTS, TAG, ip
+from hosts import HOSTS, TAG
 from monitoring import example, get, program, server
+from network import ip
 from secure_cluster import PASSWORD
 
 OWN_ADDRESS = "10.77.0.9"
@@ -82,7 +83,7 @@ def spread_clients():
 
 @pytest.fixture
 def hosts(start_hosts):
-    hosts = start_hosts(extra="allow-plain-traffic = true\n", ports='resp = "HOST:7201"\nhttp = "HOST:%d"' % HTTP_PORT)
+    hosts = start_hosts(top="allow-plain-traffic = true\n", ports='resp = "HOST:7201"\nhttp = "HOST:%d"' % HTTP_PORT)
     ip("address", "add", OWN_ADDRESS + "/24", "dev", TAG)
     wait_until(lambda: all(map(is_ready, HOSTS)), "all nodes are ready", PATIENCE)
     return hosts

@@ -13,7 +13,8 @@ import time
 import pytest
 import redis
 
-from hosts import HOSTS, OUTAGES, TAG, ip
+from hosts import HOSTS, OUTAGES, TAG
+from network import ip
 
 LARGEST_VALUE = 8 << 20
 
@@ -102,7 +103,7 @@ def test_the_majority_continues_without_an_isolated_leader_which_then_catches_up
 
 
 def test_commands_at_a_host_that_is_cut_off_never_take_effect(start_hosts):
-    hosts = start_hosts(extra="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:7201"')
+    hosts = start_hosts(top="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:7201"')
     ip("address", "add", "10.77.0.9/24", "dev", TAG)
     cut, heal = hosts.fault("cut-off-from-peers")
     for name in HOSTS:
@@ -131,7 +132,7 @@ def test_commands_at_a_host_that_is_cut_off_never_take_effect(start_hosts):
 
 @pytest.mark.long
 def test_commands_that_tcp_retransmits_after_a_pause_of_the_host_never_take_effect(start_hosts):
-    hosts = start_hosts(extra="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:7201"')
+    hosts = start_hosts(top="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:7201"')
     ip("address", "add", "10.77.0.9/24", "dev", TAG)
     for name in HOSTS:
         wait_for(hosts, name, 30)

@@ -15,7 +15,8 @@ import pytest
 import redis
 
 from cluster import Load, openssl, wait_until, write_private
-from hosts import HOSTS, TAG, ip
+from hosts import HOSTS, TAG
+from network import ip
 from secure_cluster import PASSWORD
 
 PORT, SENTINEL_PORT, PATIENCE = 7201, 26379, 60
@@ -129,8 +130,9 @@ def settings(request, scratch):
 @pytest.fixture
 def hosts(start_hosts, settings, scratch):
     if not settings:  # SENTINEL must not name a wildcard.
-        return start_hosts(extra="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:%d"' % PORT)
-    return start_hosts(extra='users-file = "{0}/users"\n[resp-tls]\ncertificate = "{0}/certificate"\nkey = "{0}/key"\n'.format(scratch),
+        return start_hosts(top="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:%d"' % PORT)
+    return start_hosts(top='users-file = "%s/users"\n' % scratch,
+                       extra='[resp-tls]\ncertificate = "{0}/certificate"\nkey = "{0}/key"\n'.format(scratch),
                        ports='resp = "HOST:%d"\nsentinel = "HOST:%d"' % (PORT, SENTINEL_PORT))
 
 
