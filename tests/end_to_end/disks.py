@@ -3,17 +3,8 @@
 import os
 import shutil
 import subprocess
-import sys
 
-
-def enter_mount_namespace():
-    """Re-executes the script in a private mount namespace, so that its mounts vanish with it. Returns False if not permitted."""
-    if os.environ.get("SYNOD_TEST_MOUNTS"):
-        return True
-    if not shutil.which("unshare") or subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
-        return False
-    os.environ["SYNOD_TEST_MOUNTS"] = "own"
-    os.execvp("unshare", ["unshare", "--mount", sys.executable, os.path.abspath(sys.argv[0])] + sys.argv[1:])
+from isolation import run
 
 
 class Disk:
@@ -25,26 +16,20 @@ class Disk:
         self.path, self.ballast = path, os.path.join(path, "ballast")
         os.mkdir(path)
         if not (synced and self.mount_file(size)):
-            self.run("mount", "-t", "tmpfs", "-o", "size=%d" % size, "synod-test", path)
+            run("mount", "-t", "tmpfs", "-o", "size=%d" % size, "synod-test", path)
 
     def mount_file(self, size):
         image = self.path + ".image"
         with open(image, "wb") as f:
             f.truncate(size)
         try:
-            self.run("mkfs.ext4", "-q", "-m", "0", image)
-            self.run("mount", "-o", "loop", image, self.path)
+            run("mkfs.ext4", "-q", "-m", "0", image)
+            run("mount", "-o", "loop", image, self.path)
         except OSError:
             return False
         finally:
             os.remove(image)  # The mount keeps the content alive.
         return True
-
-    @staticmethod
-    def run(*command):
-        done = subprocess.run(command, capture_output=True, text=True)
-        if done.returncode != 0:
-            raise OSError("%s: %s" % (" ".join(command), done.stderr.strip()))
 
     def fill(self, left=0):
         """Allocates all free space except for `left` bytes."""

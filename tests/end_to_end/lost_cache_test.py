@@ -10,7 +10,7 @@ import signal
 import pytest
 
 from cluster import Cluster, wait_until
-from disks import Disk
+from isolation import run
 from ledgers import Ledger
 
 KEYS = 200
@@ -18,13 +18,13 @@ KEYS = 200
 
 def mount(image, mount_point):
     os.makedirs(mount_point, exist_ok=True)
-    Disk.run("mount", "-o", "loop", image, mount_point)
+    run("mount", "-o", "loop", image, mount_point)
 
 
 def make(image, size):
     with open(image, "wb") as f:
         f.truncate(size)
-    Disk.run("mkfs.ext4", "-q", "-m", "0", image)
+    run("mkfs.ext4", "-q", "-m", "0", image)
 
 
 @pytest.mark.parametrize("kind", [Cluster, Ledger], ids=["store", "sqlite"])
@@ -49,7 +49,7 @@ def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts, kind):
                 pytest.skip("no file can be mounted here: %s" % why)
             cluster.start("a")
             cluster.wait_for_service()
-            Disk.run("sync", "--file-system", mount_point)
+            run("sync", "--file-system", mount_point)
             client = cluster.client("a")
             not_synced = os.path.join(cluster.data("a"), "not synced")
             with open(not_synced, "wb") as f:
@@ -63,7 +63,7 @@ def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts, kind):
             shutil.copyfile(outer, after)  # Simulates the power failure.
             cluster.kill("a")
             for each in reversed(mounted):
-                Disk.run("umount", each)
+                run("umount", each)
             mounted.clear()
             mount(after, mount_point)
             mounted.append(mount_point)
@@ -79,4 +79,4 @@ def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts, kind):
         finally:
             cluster.kill(*cluster.processes)
             for each in reversed(mounted):
-                Disk.run("umount", "--lazy", each)
+                run("umount", "--lazy", each)

@@ -1,24 +1,10 @@
 """Drops or delays the packets of chosen TCP ports, on the loopback device of a private network namespace."""
 
 import contextlib
-import fcntl
-import os
 import pathlib
-import struct
-import subprocess
-import sys
 
-from isolation import own_network
-
-DELAY = pathlib.Path(__file__).resolve().parents[2] / "tests/rig/delay.py"
-
-
-def run(command):
-    """Returns the output of the command, or raises OSError."""
-    done = subprocess.run(command.split(), capture_output=True, text=True)
-    if done.returncode != 0:
-        raise OSError("%s: %s" % (command, done.stderr.strip()))
-    return done.stdout
+from isolation import own_network, run
+from network import add_tun_device, delay_packets, ip, limit_rate
 
 
 class Loopback(contextlib.ExitStack):
@@ -29,7 +15,7 @@ class Loopback(contextlib.ExitStack):
         self.is_private = False
         with contextlib.suppress(OSError):
             self.enter_context(own_network())
-            run("ip link set lo mtu 1500")  # The rate limit would drop packets that exceed its burst.
+            ip("link", "set", "lo", "mtu", "1500")  # The rate limit would drop packets that exceed its burst.
             self.is_private = True
 
     def start(self, fault):
@@ -50,37 +36,33 @@ class Loopback(contextlib.ExitStack):
 
 def ports_of(pid):
     """Returns the local ports of the process's listeners and connections."""
-    return {int(line.split()[3].rpartition(":")[2]) for line in run("ss -Hatnp").splitlines() if "pid=%d," % pid in line}
+    return {int(line.split()[3].rpartition(":")[2]) for line in run("ss", "-Hatnp").splitlines() if "pid=%d," % pid in line}
 
 
 @contextlib.contextmanager
 def silent_ports(ports):
     rules = "".join("tcp %s { %s } drop; " % (side, ", ".join(map(str, ports))) for side in ("sport", "dport"))
-    run("nft table ip silent { chain input { type filter hook input priority 0; %s}; }" % rules)
+    run("nft", "table ip silent { chain input { type filter hook input priority 0; %s}; }" % rules)
     try:
         yield
     finally:
-        run("nft delete table ip silent")
+        run("nft", "delete table ip silent")
 
 
 @contextlib.contextmanager
 def slow_ports(ports, megabits_per_second, round_trip_seconds):
-    """Redirects the packets to a tun device with a rate limit, from which delay.py returns them."""
-    set_interface, tun_with_virtio_header = 0x400454CA, 0x5001  # TUNSETIFF: IFF_TUN | IFF_NO_PI | IFF_VNET_HDR
+    """Redirects the packets to a tun device with a rate limit, from which they return after a delay."""
     with contextlib.ExitStack() as cleanup:
-        device = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK)
-        cleanup.callback(os.close, device)
-        fcntl.ioctl(device, set_interface, struct.pack("16sH22x", b"slow", tun_with_virtio_header))
+        device = add_tun_device("slow", cleanup)
         # By default, the kernel accepts packets of 127.0.0.1 only from the loopback device.
         for setting, value in ("slow/route_localnet", "1"), ("slow/accept_local", "1"), ("slow/rp_filter", "0"), ("all/rp_filter", "0"):
             pathlib.Path("/proc/sys/net/ipv4/conf", setting).write_text(value)
-        run("ip link set slow up")
-        run("tc qdisc add dev slow root tbf rate %dmbit burst 20kb latency 100ms" % megabits_per_second)
-        delay = cleanup.enter_context(subprocess.Popen([sys.executable, DELAY, str(round_trip_seconds / 2), "127.0.0.1=%d" % device], pass_fds=[device]))
-        cleanup.callback(delay.kill)
-        run("tc qdisc add dev lo ingress")
-        cleanup.callback(run, "tc qdisc delete dev lo ingress")
+        ip("link", "set", "slow", "up")
+        limit_rate("slow", megabits_per_second)
+        delay_packets({"127.0.0.1": device}, round_trip_seconds, cleanup)
+        run("tc", "qdisc", "add", "dev", "lo", "ingress")
+        cleanup.callback(run, "tc", "qdisc", "delete", "dev", "lo", "ingress")
         for port in ports:
             for side in "sport", "dport":
-                run("tc filter add dev lo ingress protocol ip u32 match ip %s %d 0xffff action mirred egress redirect dev slow" % (side, port))
+                run(*f"tc filter add dev lo ingress protocol ip u32 match ip {side} {port} 0xffff action mirred egress redirect dev slow".split())
         yield

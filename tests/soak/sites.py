@@ -1,11 +1,13 @@
 """The soak test's cluster: three sites, each with its own disk and one node that can be replaced."""
 
+import contextlib
 import os
 import shutil
 import time
 
 from cluster import Cluster, check, ctl, wait_until
 from disks import Disk
+from isolation import own_mounts
 from loopback import Loopback
 from members import change, join, replace
 from resources import DISK, OPTIONS
@@ -20,17 +22,19 @@ class Sites(Cluster):
     Clients and monitors therefore keep working when a node is replaced. A joining node is addressed by its own name until
     then."""
 
-    def __init__(self, may_mount):
+    def __init__(self):
         self.names = {}  # node name by site, if the original node was replaced
         self.replaced = 0
         self.leaving = {}  # processes of nodes that were removed, by name
         self.filled = 0  # the number of full disks
         self.filled_before, self.reported_until = 0, 0  # the previous number, and until when (ns) nodes may still report it
-        self.network = Loopback()
+        self.namespaces = contextlib.ExitStack()
+        self.network = self.namespaces.enter_context(Loopback())
         super().__init__(extra=OPTIONS, secret=ctl("make-secret"))
         self.disks = {}  # empty if mounting is not possible
         try:
-            for site in self.layout if may_mount else ():
+            self.namespaces.enter_context(own_mounts())
+            for site in self.layout:
                 self.disks[site] = Disk(self.disk(site), DISK, synced=True)
         except OSError:
             for disk in self.disks.values():
@@ -46,7 +50,7 @@ class Sites(Cluster):
             process.wait()
         for disk in self.disks.values():
             disk.close(self.keep)
-        self.network.close()
+        self.namespaces.close()
         super().__exit__(kind, value, trace)
 
     def node_name(self, name):
