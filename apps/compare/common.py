@@ -15,17 +15,11 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
+sys.path.append(os.path.join(ROOT, "tests/rig"))
+from cluster import BIN, Cluster, free_ports
+
 SECONDS_TO_START = 30
 EVERY_ROLE = ["acceptor", "leader", "replica", "gateway"]
-
-
-def free_ports(count):
-    """Returns distinct ports that were free at the time of the call."""
-    held = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in held]
-    for each in held:
-        each.close()
-    return ports
 
 
 def wait_for(port, what):
@@ -37,41 +31,29 @@ def wait_for(port, what):
     wait_until(listens, "%s listens on port %d" % (what, port))
 
 
-class Processes:
-    """The server processes that the comparison starts and stops."""
+class Processes(contextlib.ExitStack):
+    """Server processes with a temporary directory. Leaving the `with` block stops them and removes the directory."""
 
-    def __init__(self, directory):
-        self.directory = directory
-        self.all = []
+    def __init__(self):
+        super().__init__()
+        self.directory = self.enter_context(tempfile.TemporaryDirectory(prefix="synod-compare-"))
 
     def start(self, name, *args):
         with open(os.path.join(self.directory, name + ".log"), "w") as log:
-            self.all.append(subprocess.Popen(args, stdout=log, stderr=log, stdin=subprocess.DEVNULL))
+            self.callback(self.stop, subprocess.Popen(args, stdout=log, stderr=log, stdin=subprocess.DEVNULL))
 
-    def stop(self):
-        for each in self.all:
-            each.terminate()
-        for each in self.all:
-            try:
-                each.wait(20)
-            except subprocess.TimeoutExpired:
-                each.kill()
-                each.wait()
-
-
-@contextlib.contextmanager
-def temporary_processes():
-    """Yields `Processes` in a new directory. Afterwards, stops them and removes the directory."""
-    with tempfile.TemporaryDirectory(prefix="synod-compare-") as directory:
-        processes = Processes(directory)
+    @staticmethod
+    def stop(process):
+        process.terminate()
         try:
-            yield processes
-        finally:
-            processes.stop()
+            process.wait(20)
+        except subprocess.TimeoutExpired:
+            process.kill()
+            process.wait()
 
 
 def program(name):
-    path = os.path.join(os.environ.get("SYNOD_BIN", os.path.join(ROOT, "build/release/bin")), name)
+    path = os.path.abspath(os.path.join(BIN, name))
     if not os.path.exists(path):
         sys.exit("%s is missing: cmake --preset release && cmake --build --preset release" % path)
     return path
@@ -117,27 +99,20 @@ def start_redis(processes, replicas=0):
 
 
 def start_synod(processes, roles=(EVERY_ROLE,) * 3, server="synod-node", state_machine=None, write=("DEL", "missing"), has_tls=True, tables=""):
-    """Starts a node for each list of roles. Returns their Redis ports, once each has performed `write`.
+    """Starts a node for each list of roles. Returns the Cluster, once each node has performed `write`.
 
     `has_tls` concerns the links between the nodes. `tables` is a part of the cluster file."""
-    ports = free_ports(2 * len(roles))
-    config = os.path.join(processes.directory, "cluster.conf")
-    with open(os.open(os.path.join(processes.directory, "secret"), os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:
-        file.write(secrets.token_hex())
-    with open(config, "w") as file:
-        file.write('cluster = "compare"\nmay-found = true\n' + 'secret-file = "secret"\n' * has_tls)
-        file.write(('state-machine = "%s"\n' % state_machine if state_machine else "") + tables)
-        for i, own in enumerate(roles):
-            file.write('[[node]]\nname = "n%d"\naddress = "127.0.0.1:%d"\nresp = "127.0.0.1:%d"\nroles = %s\n' % (i, ports.pop(), ports[i], json.dumps(own)))
-    for i in range(len(roles)):
-        processes.start("synod-%d" % i, program(server), "--config-file=" + config, "--node=n%d" % i,
-                        "--data-dir=" + os.path.join(processes.directory, "synod-%d" % i))
-    wait_until(lambda: all(redis_cli(port, *write) in ("0\n", "OK\n") for port in ports), "Synod accepts writes")
-    return ports
+    cluster = Cluster({"n%d" % i: own for i, own in enumerate(roles)}, tables, program(server), state_machine,
+                      secret=secrets.token_hex() if has_tls else None, cluster_name="compare")
+    cluster.base_environment = {}  # Measurements use the machine's openssl.cnf, as an installed node does.
+    processes.enter_context(cluster)
+    wait_until(lambda: all(redis_cli(port, *write) in ("0\n", "OK\n") for port in cluster.resp.values()), "Synod accepts writes")
+    return cluster
 
 
-def leading_port(ports):
+def leading_port(cluster):
     """Returns the Redis port of the node with the active leader."""
+    ports = cluster.resp.values()
     return wait_until(lambda: [port for port in ports if "synod_leader_state:active" in redis_cli(port, "INFO", "synod")], "a node leads")[0]
 
 
