@@ -1,16 +1,16 @@
 """Three servers and two client hosts in network namespaces, running Synod, etcd, or Redis with Sentinel. Needs root."""
 
-import fcntl
 import json
 import os
 import secrets
 import signal
-import struct
 import subprocess
 import sys
 
 import etcd
-from common import HERE, program, redis_cli, redis_server
+from common import EVERY_ROLE, HERE, program, redis_cli, redis_server  # also adds tests/rig to the import path
+from cluster import NetworkCluster
+from network import Network, add_tun_device, delay_packets, ip, limit_rate
 
 SERVERS = {"a": "10.0.0.1", "b": "10.0.0.2", "c": "10.0.0.3"}
 PORTS = {"a": 7201, "b": 7202, "c": 7203}  # of the sentinels, as on the page for applications
@@ -18,40 +18,20 @@ NEAR, FAR = "near", "far"  # The near client host still reaches a server that is
 ADDRESSES = {**SERVERS, NEAR: "10.0.0.11", FAR: "10.0.0.12"}
 
 
-def ip(*arguments):
-    subprocess.run(["ip", *arguments], check=True)
-
-
-class Network:
-    """Hosts on one switch. The switch has a namespace too, so the machine's own network stays unchanged."""
+class FailoverNetwork(Network):
+    """A network in which a server can be cut off."""
 
     def __init__(self, name, cleanup):
-        """`cleanup` is an ExitStack."""
-        self.prefix = "compare-%d-%s-" % (os.getpid(), name)
-        switch = self.prefix + "switch"
-        for host in "switch", *ADDRESSES:
-            ip("netns", "add", self.prefix + host)
-            cleanup.callback(ip, "netns", "delete", self.prefix + host)
-        ip("-n", switch, "link", "add", "name", "switch", "up", "type", "bridge")
-        for host, address in ADDRESSES.items():
-            ip("-n", switch, "link", "add", "name", "to-" + host, "up", "master", "switch", "type", "veth",
-               "peer", "name", "e0", "netns", self.prefix + host)
-            ip("-n", self.prefix + host, "address", "add", address + "/24", "dev", "e0")
-            for device in "e0", "lo":
-                ip("-n", self.prefix + host, "link", "set", device, "up")
-
-    def on(self, host):
-        """Returns the start of a command that runs on this host."""
-        return ["ip", "netns", "exec", self.prefix + host]
+        super().__init__(name, ADDRESSES, cleanup)
 
     def cut(self, server):
         """Silently drops the packets between this server and all hosts except the near one."""
         for host, other in self.links_of(server):
-            ip("-n", self.prefix + host, "neighbour", "replace", ADDRESSES[other], "lladdr", "02:00:00:00:00:01", "dev", "e0")
+            self.ip(host, "neighbour", "replace", ADDRESSES[other], "lladdr", "02:00:00:00:00:01", "dev", "e0")
 
     def heal(self, server):
         for host, other in self.links_of(server):
-            ip("-n", self.prefix + host, "neighbour", "delete", ADDRESSES[other], "dev", "e0")
+            self.ip(host, "neighbour", "delete", ADDRESSES[other], "dev", "e0")
 
     @staticmethod
     def links_of(server):
@@ -64,31 +44,20 @@ class SlowNetwork(Network):
     DEVICE = "slow"
 
     def __init__(self, name, cleanup, megabits_per_second, round_trip_seconds):
-        super().__init__(name, cleanup)
+        super().__init__(name, ADDRESSES, cleanup)
         self.cleanup = cleanup
-        devices = {address: self.add_tun_device(server) for server, address in SERVERS.items()}
+        devices = {}
         for server, address in SERVERS.items():
+            devices[address] = add_tun_device(self.DEVICE, cleanup, has_offload=True)  # Python could not forward 1 Gbit/s in single segments.
+            ip("link", "set", self.DEVICE, "netns", name + server)
+            self.ip(server, "link", "set", self.DEVICE, "txqueuelen", "20000", "up")
             for other in set(SERVERS.values()) - {address}:
-                ip("-n", self.prefix + server, "route", "add", other, "dev", self.DEVICE, "src", address)
-            self.tc(server, "qdisc", "add", "dev", self.DEVICE, "root", "tbf", "rate", f"{megabits_per_second}mbit", "burst", "128k", "latency", "20ms")
-        self.run_script(NEAR, "../../tests/rig/delay.py", str(round_trip_seconds / 2), *(f"{address}={device}" for address, device in devices.items()),
-                        pass_fds=devices.values())
-
-    def add_tun_device(self, server):
-        """Returns the descriptor that reads the server's outgoing packets and writes its incoming ones."""
-        set_interface, tun_with_virtio_header = 0x400454CA, 0x5001  # TUNSETIFF: IFF_TUN | IFF_NO_PI | IFF_VNET_HDR
-        set_offload, checksums_and_segmentation = 0x400454D0, 0x3  # TUNSETOFFLOAD: TUN_F_CSUM | TUN_F_TSO4
-        device, first_name = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK), f"compare{os.getpid()}"
-        self.cleanup.callback(os.close, device)
-        fcntl.ioctl(device, set_interface, struct.pack("16sH22x", first_name.encode(), tun_with_virtio_header))
-        # TCP segments then pass in groups of up to 64 KiB. Python could not forward 1 Gbit/s in single segments.
-        fcntl.ioctl(device, set_offload, checksums_and_segmentation)
-        ip("link", "set", first_name, "netns", self.prefix + server)
-        ip("-n", self.prefix + server, "link", "set", first_name, "name", self.DEVICE, "txqueuelen", "20000", "up")
-        return device
+                self.ip(server, "route", "add", other, "dev", self.DEVICE, "src", address)
+            limit_rate(self.DEVICE, megabits_per_second, burst="128k", latency="20ms", prefix=self.on(server))
+        delay_packets(devices, round_trip_seconds, cleanup)
 
     def tc(self, server, *arguments):
-        return subprocess.check_output(["tc", "-n", self.prefix + server, *arguments])
+        return subprocess.check_output(["tc", "-n", self.name + server, *arguments])
 
     def run_script(self, host, script, *arguments, **options):
         """Starts a script of this folder, and returns its process. The cleanup kills it. `options` are those of subprocess.Popen."""
@@ -161,18 +130,15 @@ class Synod(Store):
     """Three nodes with the default settings."""
 
     def configure(self):
-        (self.directory / "secret").touch(0o600)
-        (self.directory / "secret").write_text(secrets.token_hex(32))
-        self.config = self.directory / "cluster.conf"
-        self.config.write_text('cluster = "compare"\nmay-found = true\nsecret-file = "secret"\nallow-plain-traffic = true\n' + "".join(
-            f'[[node]]\nname = "{server}"\naddress = "{address}:7301"\nresp = "{address}:{PORTS[server]}"\n'
-            'roles = ["acceptor", "leader", "replica", "gateway"]\n' for server, address in SERVERS.items()))
+        ports = {server: f'resp = "HOST:{port}"' for server, port in PORTS.items()}
+        self.cluster = NetworkCluster(self.network, EVERY_ROLE, ports, program=program("synod-node"), top="allow-plain-traffic = true\n",
+                                      secret=secrets.token_hex(32), cluster_name="compare", directory=self.directory)
 
     def commands(self, server):
-        return [[program("synod-node"), f"--config-file={self.config}", f"--node={server}", f"--data-dir={self.directory / server}"]]
+        return [self.cluster.node_command(server)]
 
     def control(self, *arguments):
-        return subprocess.run([*self.network.on(NEAR), program("synod-ctl"), f"--config-file={self.config}", *arguments],
+        return subprocess.run([*self.network.on(NEAR), program("synod-ctl"), f"--config-file={self.cluster.config}", *arguments],
                               capture_output=True, timeout=120).returncode == 0
 
     def is_healthy(self):
