@@ -20,7 +20,7 @@ stage_three() { step three; }
 stage_hunt() { local name status=0; for name in ${parts:-a b c}; do part $name step $name || status=1; done; return $status; }
 """
 # Like pytest, this program handles the signal, and exits with an ordinary status.
-INTERRUPT = "bash -c 'trap \"exit 2\" TERM; kill -TERM 0'"
+INTERRUPT = "bash -c 'trap \"exit 2\" TERM; kill -TERM 0'; echo runs on"
 
 pytestmark = pytest.mark.main_use
 
@@ -64,8 +64,9 @@ def test_each_stage_has_commands_and_is_documented():
     assert stages == re.findall(r"^\|[^|]*\| `(\S+)` \|", (TESTS / "README.md").read_text(), re.M)
 
 
-def test_an_interrupted_group_resumes_and_prints_one_table(checkout):
-    assert checkout.run("release", two=INTERRUPT) == (130, "one two")
+@pytest.mark.parametrize("interrupt", [INTERRUPT, "kill -TERM $$; while :; do sleep 1; done"], ids=["all processes", "only the script"])
+def test_an_interrupted_group_resumes_and_prints_one_table(checkout, interrupt):
+    assert checkout.run("release", two=interrupt) == (130, "one two")
     assert checkout.table == [f"one passed {checkout.head}", "two interrupted", "three not run"]
     assert checkout.run("release", three="false") == (1, "two three")
     assert checkout.run("release") == (0, "three")

@@ -1,4 +1,4 @@
-# The examples, built in this tree for the tests. The test `installed` builds them as a user does.
+# The examples, built in this tree for the tests. The script `installed` builds them as a user does.
 set(scheduler ${PROJECT_SOURCE_DIR}/apps/examples/scheduler)
 add_library(example_jobs STATIC)
 synod_sources(example_jobs ${scheduler}/change_log.cpp ${scheduler}/scheduler_role.cpp ${scheduler}/workload.cpp)
