@@ -60,7 +60,8 @@ caf::error listener::open(const endpoint& where) {
 
 caf::error listener::reopen() {
   failures_ = 0; // The handshakes that `close` has dropped are no flood.
-  auto listening = listen_at(bound_, listener_backlog);
+  // After an outage, the network for clients may return later than that for nodes.
+  auto listening = listen_at(bound_, listener_backlog, local_address::may_appear_later);
   return listening ? accept_from(listening->socket) : listening.error();
 }
 

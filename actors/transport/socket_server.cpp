@@ -38,7 +38,7 @@ uv_buf_t buffer_of(char* bytes, size_t size) {
   return buffer;
 }
 
-std::string local_address(const uv_tcp_t& socket) {
+std::string own_address(const uv_tcp_t& socket) {
   sockaddr_storage address{};
   int size = sizeof address;
   uv_tcp_getsockname(&socket, reinterpret_cast<sockaddr*>(&address), &size);
@@ -194,7 +194,7 @@ void socket_server::adopt(peer_connection arrived, const listener::arrival& reco
   std::string refusal;
   auto* events = std::exchange(events_, nullptr); // The gateway must not learn that an unknown client was closed.
   auto is_trusted = !connection.verified_with || connection.verified_with == tls_() || verify(connection, tls_());
-  if (!is_trusted || !events->on_connect(connection.id, to_string(record.from), local_address(connection.socket), refusal)) {
+  if (!is_trusted || !events->on_connect(connection.id, to_string(record.from), own_address(connection.socket), refusal)) {
     send(connection.id, refusal);
     close(connection.id);
   }

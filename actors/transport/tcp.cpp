@@ -56,7 +56,7 @@ int try_connect(int socket, const addrinfo& address, std::chrono::milliseconds l
 }
 
 /// Returns a bound socket that is not listening, or the error.
-caf::expected<listening_socket> bind_to(const endpoint& where) {
+caf::expected<listening_socket> bind_to(const endpoint& where, local_address rule) {
   auto all = addresses_of(where, AI_PASSIVE);
   if (!all)
     return all.error();
@@ -64,6 +64,8 @@ caf::expected<listening_socket> bind_to(const endpoint& where) {
   for (auto* candidate = all->get(); candidate; candidate = candidate->ai_next) {
     auto socket = new_socket(*candidate);
     int on = 1;
+    if (socket >= 0 && rule == local_address::may_appear_later)
+      ::setsockopt(socket, IPPROTO_IP, IP_FREEBIND, &on, sizeof on); // Also applies to IPv6.
     if (socket >= 0 && ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0
         && ::bind(socket, candidate->ai_addr, candidate->ai_addrlen) == 0) {
       sockaddr_storage own{};
@@ -112,8 +114,8 @@ bool is_any_address(const std::string& host) {
   return plain == "0.0.0.0" || plain == "::";
 }
 
-caf::expected<listening_socket> listen_at(const endpoint& where, int backlog) {
-  auto bound = bind_to(where);
+caf::expected<listening_socket> listen_at(const endpoint& where, int backlog, local_address rule) {
+  auto bound = bind_to(where, rule);
   if (!bound || ::listen(bound->socket, backlog) == 0)
     return bound;
   auto failure = runtime_failure(std::strerror(errno));
@@ -122,7 +124,7 @@ caf::expected<listening_socket> listen_at(const endpoint& where, int backlog) {
 }
 
 caf::error try_bind(const endpoint& where) {
-  auto bound = bind_to(where); // Fails if another socket listens there, despite SO_REUSEADDR.
+  auto bound = bind_to(where, local_address::required); // Fails if another socket listens there, despite SO_REUSEADDR.
   if (!bound)
     return bound.error();
   ::close(bound->socket);

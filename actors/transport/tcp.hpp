@@ -27,7 +27,10 @@ struct listening_socket {
   endpoint bound; ///< with a numeric address, and a port other than 0
 };
 
-caf::expected<listening_socket> listen_at(const endpoint& where, int backlog);
+/// Whether the host must have an address at the time when a socket is bound to it.
+enum class local_address { required, may_appear_later };
+
+caf::expected<listening_socket> listen_at(const endpoint& where, int backlog, local_address rule = local_address::required);
 
 /// Returns an error if `where` cannot be bound now. Does not reserve the address, so `listen_at` may still fail.
 caf::error try_bind(const endpoint& where);
