@@ -260,7 +260,7 @@ private:
   decisions decisions_{options_.decision_limits()};
   log_clock log_clock_;
   batch_stamps stamps_{execution_->state(), log_clock_, comparison_schedule_, execution_->state().newest_version(), events_};
-  read_rounds read_rounds_{execution_->members(), options_.node, options_.waiting_limit_bytes};
+  read_rounds read_rounds_{execution_->members(), options_.waiting_limit_bytes};
   read_service reads_{*environment_, read_rounds_, *execution_, comparison_.digests(), outbox_};
   catch_up catch_up_{execution_->members(), options_.window, options_.node, events_};
   state_folder folder_{environment_->files(), options_.snapshots.directory, options_.snapshots.origin};

@@ -15,8 +15,7 @@ void append(std::vector<read_rounds::read>& all, std::vector<read_rounds::read> 
 
 } // namespace
 
-read_rounds::read_rounds(configurations members, node_id here, size_t limit_bytes)
-  : members_{std::move(members)}, here_{here}, limit_bytes_{limit_bytes} {}
+read_rounds::read_rounds(configurations members, size_t limit_bytes) : members_{std::move(members)}, limit_bytes_{limit_bytes} {}
 
 bool read_rounds::add(const message<schema::Query>& query, const client& from) {
   auto query_bytes = held_reads::bytes_of(query);
@@ -57,10 +56,13 @@ node_set read_rounds::to_ask(const node_set& connected, slot_number slot_out, ti
   if (!waiting_.empty() && may_start_round(now)) {
     if (rounds_.empty())
       restart_retry(now);
-    rounds_.push_back({++round_, std::exchange(waiting_, {}), now});
+    auto asks_all = should_ask_all(connected, slot_out, now);
+    if (asks_all)
+      asked_all_at_ = now;
+    rounds_.push_back({++round_, std::exchange(waiting_, {}), now, asks_all});
     last_start_ = now;
     if (!complete(rounds_.back(), slot_out))
-      return thrifty_quorum(connected, slot_out);
+      return asks_all ? connected : nearest_;
     while (!rounds_.empty()) // The round is complete without any reply.
       index_first(now);
     return {};
@@ -68,24 +70,13 @@ node_set read_rounds::to_ask(const node_set& connected, slot_number slot_out, ti
   if (rounds_.empty() || !retry_.due(now))
     return {};
   retry_.tried(now);
-  for (auto node : connected)
-    if (!rounds_.front().replied.contains(node))
-      slow_.insert(node);
+  rounds_.back().asks_all = true;
   return connected;
 }
 
-/// Returns a thrifty quorum. Starts at the local node and continues by node id, which spreads the load. Slow acceptors come last.
-node_set read_rounds::thrifty_quorum(const node_set& connected, slot_number slot_out) const {
-  std::vector<node_id> order{connected.begin(), connected.end()};
-  std::rotate(order.begin(), std::lower_bound(order.begin(), order.end(), here_), order.end());
-  std::stable_partition(order.begin(), order.end(), [this](auto acceptor) { return !slow_.contains(acceptor); });
-  auto members = members_.acceptors(slot_out, configurations::no_end);
-  node_set nodes;
-  for (auto acceptor = order.begin(); acceptor != order.end() && !members_.promised(slot_out, configurations::no_end, nodes);
-       ++acceptor)
-    if (members.contains(*acceptor))
-      nodes.insert(*acceptor);
-  return nodes;
+bool read_rounds::should_ask_all(const node_set& connected, slot_number slot_out, time_point now) const {
+  return now - asked_all_at_ >= timing::probe_interval || !members_.promised(slot_out, configurations::no_end, nearest_)
+         || !std::all_of(nearest_.begin(), nearest_.end(), [&](node_id node) { return connected.contains(node); });
 }
 
 // -- answers ----------------------------------------------------------------------
@@ -94,8 +85,6 @@ node_set read_rounds::thrifty_quorum(const node_set& connected, slot_number slot
 /// order.
 bool read_rounds::on_highest(node_id acceptor, uint64_t round, slot_number highest, slot_number slot_out, time_point now) {
   auto in_time = !rounds_.empty() && rounds_.front().number <= round;
-  if (in_time)
-    slow_.erase(acceptor);
   for (auto& waiting_round : rounds_)
     if (waiting_round.number <= round && round <= round_) {
       waiting_round.replied.insert(acceptor);
@@ -121,6 +110,8 @@ void read_rounds::use_lease(std::chrono::nanoseconds boot_clock, time_point now)
 void read_rounds::index_first(time_point now) {
   auto first = std::move(rounds_.front());
   rounds_.pop_front();
+  if (first.asks_all) // Other rounds in flight may still ask the previous quorum, and must not bring it back.
+    nearest_ = std::move(first.replied);
   round_times_.add(now - first.started);
   auto took = std::min<time_point::duration>(now - first.started, max_first_pause);
   round_time_ = (7 * round_time_.value_or(took) + took) / 8;

@@ -4,12 +4,12 @@
 #include "synod/actors/replica/reads/held_reads.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/timing.hpp"
 #include "synod/messages/roles.hpp"
 #include "synod/messages/status.hpp"
 
 #include <deque>
 #include <optional>
-#include <set>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -19,8 +19,8 @@ namespace synod {
 /// Holds queries until the replica's state is recent enough to answer them (PMMC section 4.5). A query passes these stages:
 ///
 /// 1. Waiting. One round serves all waiting queries. It starts when none is in flight, or `max_wait` after the last one.
-/// 2. In a round. A thrifty quorum of acceptors reports its highest accepted slot. After four times the usual duration
-///    of a round, all acceptors are asked.
+/// 2. In a round. A quorum of acceptors reports its highest accepted slot. One round in each `timing::probe_interval` asks all
+///    acceptors, as does a retry after four times the usual duration. The other rounds ask the quorum that answered first then.
 /// 3. Indexed. No earlier decision is above that slot (the read index), so the query is answered once that slot is performed.
 /// 4. Held, only if flow control or the end of a turn delays the reply. See held_reads.hpp for the order.
 ///
@@ -36,7 +36,7 @@ public:
 
   using read = pending_read;
 
-  read_rounds(configurations members, node_id here, size_t limit_bytes);
+  read_rounds(configurations members, size_t limit_bytes);
 
   /// Call when a new configuration was decided. Indexed queries repeat their round to include its acceptors (section 4.5).
   void reconfigure(const configurations& members) { members_ = members; }
@@ -103,6 +103,7 @@ private:
     uint64_t number;
     std::vector<read> reads;
     time_point started;
+    bool asks_all;
     node_set replied{};
     slot_number highest = 0; // among the replies
   };
@@ -122,7 +123,7 @@ private:
 
   bool complete(const asked_round& in_flight, slot_number slot_out) const;
   bool may_start_round(time_point now) const;
-  node_set thrifty_quorum(const node_set& connected, slot_number slot_out) const;
+  bool should_ask_all(const node_set& connected, slot_number slot_out, time_point now) const;
   std::chrono::milliseconds first_pause() const;
   void restart_retry(time_point now);
   void ask_again();
@@ -131,7 +132,6 @@ private:
   std::vector<read> take_asked();
 
   configurations members_;
-  node_id here_;
   size_t limit_bytes_;
   size_t bytes_ = 0;
   std::vector<read> waiting_;          // for the next round
@@ -143,8 +143,9 @@ private:
   message<schema::Leased> leased_; // null before the first report
   uint64_t round_ = 0;
   uint64_t leased_rounds_ = 0;
-  time_point last_start_{};                        // start of the last round
-  std::set<node_id> slow_;                         // acceptors that did not answer in time
+  time_point last_start_{}; // start of the last round
+  time_point asked_all_at_{};
+  node_set nearest_;                               // completed the latest round that asked all acceptors
   std::optional<time_point::duration> round_time_; // moving average
   latency_histogram round_times_;
   backoff retry_{max_first_pause, last_pause};

@@ -33,6 +33,7 @@ TEST_CASE_FIXTURE(replica_fixture,
 TEST_CASE_FIXTURE(replica_fixture, "a read that gets no majority asks all acceptors again") {
   start();
   query({"GET", "k"});
+  acceptors[2]->take<message<schema::AskHighest>>();
   CHECK_FALSE(acceptors[2]->has<message<schema::AskHighest>>());
   pass(std::chrono::milliseconds{200});
   CHECK(acceptors[2]->has<message<schema::AskHighest>>());

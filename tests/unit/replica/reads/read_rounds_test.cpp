@@ -34,18 +34,47 @@ struct fixture : actor_world {
     return found ? (*found).content->getNumber() : 0;
   }
 
+  /// Completes a round of 25 ms, in which the acceptors 1 and 2 answer first.
+  void find_nearest() {
+    add(99);
+    to_ask();
+    now += milliseconds{25};
+    send_highest(1, 0);
+    send_highest(2, 0);
+    next(1);
+  }
+
   probe client{*this};
-  read_rounds subject{three_members(), 1, 4000};
+  read_rounds subject{three_members(), 4000};
   node_set connected{0, 1, 2};
   read_rounds::time_point now{std::chrono::hours{1}};
 };
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a round asks a thrifty quorum with the local acceptor, and all acceptors after a timeout") {
+TEST_CASE_FIXTURE(fixture, "a round asks the quorum that answered first, and all acceptors once in each probe interval") {
+  auto ask_and_answer = [this](node_id remote) {
+    add(1);
+    auto asked = to_ask();
+    send_highest(1, 0);
+    send_highest(remote, 0);
+    next(1);
+    return asked;
+  };
+  CHECK(ask_and_answer(0) == connected);
+  now += timing::probe_interval - milliseconds{1};
+  CHECK(ask_and_answer(0) == node_set{0, 1});
+  now += milliseconds{1};
+  CHECK(ask_and_answer(2) == connected);
+  CHECK(ask_and_answer(2) == node_set{1, 2});
+  connected = {0, 1};
+  CHECK(ask_and_answer(0) == connected);
+}
+
+TEST_CASE_FIXTURE(fixture, "a round without replies is repeated after pauses that double") {
   CHECK(to_ask().empty());
   add(1);
-  CHECK(to_ask() == node_set{1, 2});
+  CHECK(to_ask() == connected);
   CHECK(to_ask().empty());
   now += milliseconds{100};
   CHECK(to_ask() == connected);
@@ -150,7 +179,7 @@ TEST_CASE_FIXTURE(fixture, "a lease is used until it expires or is released") {
   report_lease(7);
   add(1);
   subject.use_lease(noon + milliseconds{1000}, now);
-  CHECK(to_ask() == node_set{1, 2});
+  CHECK(to_ask() == connected);
   subject.use_lease(noon + milliseconds{1000} - std::chrono::nanoseconds{1}, now);
   CHECK(next(7) == 1);
   report_lease(0, 0, false);
@@ -162,7 +191,7 @@ TEST_CASE_FIXTURE(fixture, "a lease for another configuration is not used") {
   report_lease(7, 1);
   add(1);
   subject.use_lease(noon, now);
-  CHECK(to_ask() == node_set{1, 2});
+  CHECK(to_ask() == connected);
 }
 
 TEST_CASE_FIXTURE(fixture, "a lease also serves the queries of rounds in flight, in order, and those rounds still complete") {
@@ -197,6 +226,7 @@ TEST_CASE_FIXTURE(fixture, "a query that was indexed by a lease is indexed again
 }
 
 TEST_CASE_FIXTURE(fixture, "a query waits at most max_wait for its round while other rounds are in flight") {
+  find_nearest();
   add(1);
   CHECK(to_ask() == node_set{1, 2});
   CHECK_FALSE(subject.next_round_time());
@@ -215,6 +245,7 @@ TEST_CASE_FIXTURE(fixture, "a query waits at most max_wait for its round while o
 }
 
 TEST_CASE_FIXTURE(fixture, "a reply to an earlier round does not count for a later one") {
+  find_nearest();
   add(1);
   to_ask();
   auto first = subject.round();
@@ -231,6 +262,7 @@ TEST_CASE_FIXTURE(fixture, "a reply to an earlier round does not count for a lat
 }
 
 TEST_CASE_FIXTURE(fixture, "new rounds do not postpone the retry of the oldest round") {
+  find_nearest();
   for (int i = 0; i < 50; ++i) {
     add(1, 1);
     CHECK(to_ask() == node_set{1, 2});
@@ -281,7 +313,8 @@ TEST_CASE_FIXTURE(fixture, "the reads of a round in flight are also repeated aft
   CHECK(next(7) == 2);
 }
 
-TEST_CASE_FIXTURE(fixture, "an acceptor that was slow is asked last, until it answers") {
+TEST_CASE_FIXTURE(fixture, "a retry replaces an acceptor that was slow") {
+  find_nearest();
   add(1);
   CHECK(to_ask() == node_set{1, 2});
   send_highest(1, 0);
@@ -291,11 +324,6 @@ TEST_CASE_FIXTURE(fixture, "an acceptor that was slow is asked last, until it an
   CHECK(next(1) == 1);
   add(2);
   CHECK(to_ask() == node_set{0, 1});
-  send_highest(2, 0); // The slow acceptor replies in time.
-  send_highest(0, 0);
-  CHECK(next(1) == 2);
-  add(3);
-  CHECK(to_ask() == node_set{1, 2});
 }
 
 TEST_CASE_FIXTURE(fixture, "reads that a client no longer awaits are dropped in every stage") {

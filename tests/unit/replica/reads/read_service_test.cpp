@@ -21,7 +21,7 @@ struct fixture : actor_world {
   probe client{*this};
   clients flow{1 << 20};
   client_outbox outbox{system.clock(), flow};
-  read_rounds rounds{state.members(), 0, 1 << 20};
+  read_rounds rounds{state.members(), 1 << 20};
   read_service subject{host, rounds, state, comparison, outbox};
 };
 
@@ -29,7 +29,7 @@ struct fixture : actor_world {
 
 TEST_CASE_FIXTURE(fixture, "a query reaches the outbox only after a quorum has answered its round") {
   REQUIRE(subject.on_query(query_of(1, {{"DBSIZE"}}), client.ptr()));
-  auto [request, acceptors] = subject.next_round({0, 1, 2}, start);
+  auto [request, acceptors] = subject.next_round({0, 1}, start);
   for (auto acceptor : acceptors) {
     CHECK(outbox.entries().empty());
     builder<schema::Highest> highest;
