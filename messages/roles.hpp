@@ -155,6 +155,8 @@ CAF_ADD_ATOM(synod, synod, subscribe_atom, "subscribe") // to a client actor
 CAF_ADD_ATOM(synod, synod, propose_atom, "propose")     // replica to leader
 CAF_ADD_ATOM(synod, synod, p2a_atom, "p2a")             // commander to acceptor
 CAF_ADD_ATOM(synod, synod, decision_atom, "decision")   // commander to replica; replica to followers
+CAF_ADD_ATOM(synod, synod, keep_atom, "keep")           // replica to its local acceptor
+CAF_ADD_ATOM(synod, synod, not_kept_atom, "not_kept")   // the refusal of a keep
 CAF_ADD_ATOM(synod, synod, forward_atom, "forward")     // replica to replica
 CAF_ADD_ATOM(synod, synod, follow_atom, "follow")       // follower to replica
 CAF_ADD_ATOM(synod, synod, status_atom, "status")
@@ -196,6 +198,7 @@ using acceptor_actor =
                      caf::reacts_to<message<schema::AskPreVote>>,                 // from a passive leader
                      caf::reacts_to<message<schema::AskHighest>>,                 // from a replica, for reads; from a node
                      caf::reacts_to<message<schema::Learn>>,                      // from a lagging replica
+                     caf::reacts_to<keep_atom, message<schema::Pvalue>>,          // from the local replica, which has learned it
                      caf::reacts_to<message<schema::Durable>>,                    // from a replica, for log truncation
                      caf::replies_to<record_atom>::with<uint64_t>,                // from its node: the last durable record
                      caf::reacts_to<sync_atom>,                                   // from itself
@@ -255,6 +258,7 @@ using replica_actor =
                      caf::reacts_to<message<schema::SnapshotChunk>>,   // from the replica that it asked
                      caf::reacts_to<message<schema::Raise>>,           // from its node or another replica
                      caf::reacts_to<message<schema::Compare>>,         // from synod-ctl or another replica
+                     caf::reacts_to<not_kept_atom, uint64_t>,          // from the local acceptor, with the slot
                      caf::reacts_to<message<schema::RepairLog>>,       // from an acceptor
                      caf::reacts_to<message<schema::StateDigest>>,     // from another replica
                      caf::reacts_to<io_completed>,                     // from the disk, for snapshots

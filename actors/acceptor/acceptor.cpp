@@ -39,6 +39,7 @@ acceptor::behavior_type acceptor::make_behavior() {
     [this](const message<schema::AskLease>& request) { on_ask_lease(request); },
     [this](const message<schema::AskHighest>& request) { on_ask_highest(request); },
     [this](const message<schema::Learn>& request) { on_learn(request); },
+    [this](keep_atom, const message<schema::Pvalue>& pvalue) { on_keep(pvalue); },
     [this](const message<schema::Durable>& report) { on_durable(report); },
     [this](sync_atom) { on_sync(); },
     [this](wake_atom) { store_mark(); },
@@ -142,6 +143,11 @@ void acceptor::accept(const vote_request& p2a, const message<schema::Pvalue>& pv
       promise(requested);
     return replies_.accept(leader_, requested, slot, ack_offset, truncated_vote_record());
   }
+  replies_.accept(leader_, requested, slot, ack_offset, store(pvalue, requested));
+}
+
+/// Adds the pvalue to `accepted`, and raises the ballot to the pvalue's. Returns the log record.
+record_number acceptor::store(const message<schema::Pvalue>& pvalue, ballot requested) {
   auto logged = log_->append(record_kind::pvalue, pvalue.content());
   if (requested > ballot_) {
     mark_rare<"acceptor: accepts a p2a without its p1a">();
@@ -151,9 +157,9 @@ void acceptor::accept(const vote_request& p2a, const message<schema::Pvalue>& pv
   }
   ballot_ = requested;
   accepted_.accept(pvalue, logged.number, logged.where);
-  history_.accepted(slot, requested, environment_->wall_clock_ms());
-  replies_.accept(leader_, requested, slot, ack_offset, logged.number);
+  history_.accepted(pvalue->getSlot(), requested, environment_->wall_clock_ms());
   ++accepts_;
+  return logged.number;
 }
 
 /// Queues a p2b with the acceptor's ballot and no vote. This preempts a leader with a lower ballot.

@@ -112,6 +112,7 @@ private:
   void promise(ballot to);
   void queue_p1b(ballot requested, const pending_replies::request_key& key, const caf::strong_actor_ptr& to);
   void accept(const vote_request& p2a, const message<schema::Pvalue>& pvalue);
+  record_number store(const message<schema::Pvalue>& pvalue, ballot requested);
   void refuse(const vote_request& p2a, const char* reason);
 
   // -- retransmissions and obstacles (acceptor_obstacles.cpp)
@@ -160,6 +161,8 @@ private:
   void on_ask_highest(const message<schema::AskHighest>& request);
   void on_learn(const message<schema::Learn>& request);
   void on_learn_reminder(uint64_t number);
+  void on_keep(const message<schema::Pvalue>& pvalue);
+  const char* cannot_keep(const vote_request& p2a, size_t pvalue_bytes) const;
 
   // -- log truncation (acceptor_replicas.cpp)
 

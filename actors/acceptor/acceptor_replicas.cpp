@@ -46,6 +46,32 @@ void acceptor::on_learn_reminder(uint64_t number) {
   send(caf::actor_cast<replica_actor>(current_sender()), answer.finish());
 }
 
+// keep: the local replica has learned a pvalue. Without it, this node's directory would lack a write that the node has served.
+// A leader has issued the pvalue, so this is a delayed p2a whose vote nobody needs.
+void acceptor::on_keep(const message<schema::Pvalue>& pvalue) {
+  const vote_request p2a{ballot_of(pvalue->getBallot()), pvalue->getSlot(), 0};
+  if (auto* known = accepted_.find(p2a.slot); is_truncated(p2a.slot) || (known && known->under >= p2a.requested))
+    return events_.ignored("keep", "the slot is already stored or truncated", {{"slot", p2a.slot}});
+  if (auto* reason = cannot_keep(p2a, pvalue.size_bytes())) {
+    mark_rare<"acceptor: cannot keep a learned pvalue">();
+    events_.refused("keep", reason, {{"slot", p2a.slot}, {"ballot", p2a.requested}, {"promised", ballot_}});
+    return send(caf::actor_cast<replica_actor>(current_sender()), not_kept_atom_v, p2a.slot);
+  }
+  store(pvalue, p2a.requested);
+  sync_soon();
+}
+
+/// Returns the reason to refuse a learned pvalue, or null.
+const char* acceptor::cannot_keep(const vote_request& p2a, size_t pvalue_bytes) const {
+  if (p2a.requested.round > max_round)
+    return "the round exceeds the maximum";
+  if (p2a.requested < ballot_) // A2
+    return "a higher ballot was promised";
+  if (disk_space_.full() || cannot_vote_now(p2a, pvalue_bytes)) // The rest of a full disk is for the slots in flight.
+    return "the disk is full, or another leader holds a lease";
+  return accepted_.not_durable_bytes() >= options_.peer_limit_bytes ? "too many bytes wait for the disk" : nullptr;
+}
+
 // -- log truncation -----------------------------------------------------------
 
 // A replica reports its durable snapshot. Slots that f+1 snapshots cover are truncated (section 4.2).

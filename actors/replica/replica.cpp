@@ -54,6 +54,7 @@ replica::behavior_type replica::make_behavior() {
     [this](const message<schema::Highest>& highest) { on_highest(highest); },
     [this](const message<schema::Leased>& lease) { on_leased(lease); },
     [this](const message<schema::Learned>& learned) { on_learned(learned); },
+    [this](not_kept_atom, uint64_t slot) { on_not_kept(slot); },
     [this](const message<schema::AskSnapshot>& request) { on_ask_snapshot(request); },
     [this](const message<schema::SnapshotChunk>& chunk) { on_snapshot_chunk(chunk); },
     [this](const message<schema::Raise>& raise) { on_operator_request("Raise", raise); },

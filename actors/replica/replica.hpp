@@ -39,7 +39,7 @@ namespace synod {
 ///     decisions         `decisions` that are not performed
 ///     state/            `state`, `slot_out`; performs each command once and in order
 ///     reads/            linearizable reads without a slot (section 4.5): Query, Awaiting, Probe, AskHighest, Highest, Leased
-///     catch_up/         obtains missed decisions: Learn, Learned, DecideAgain
+///     catch_up/         obtains missed decisions: Learn, Learned, DecideAgain, keep
 ///     snapshots/        takes, serves, fetches and loads snapshots (section 4.2): AskSnapshot, SnapshotChunk, Durable;
 ///                       commits a state on disk
 ///     comparison/       quarantines a replica whose state differs: StateDigest
@@ -185,6 +185,9 @@ private:
   void ask(const catch_up::plan& plan);
   void on_learned(const message<schema::Learned>& learned);
   void perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before);
+  void keep_locally(const message<schema::Pvalue>& learned);
+  void on_not_kept(slot_number slot);
+  void cover_hole();
 
   // -- snapshots
 
@@ -291,6 +294,7 @@ private:
   time_point wakes_at_{};                 // when the next wake_atom arrives
   std::optional<time_point> resumes_at_;  // set by `yield`
   std::optional<slot_number> learned_at_; // slot_out when learned values arrived that wait for a turn
+  slot_number last_hole_ = 0;             // the highest learned slot that the local log lacks; 0 once a snapshot is requested
   bool is_install_due_ = false;           // a fetched snapshot waits for a paused task
 };
 

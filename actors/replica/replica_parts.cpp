@@ -218,6 +218,7 @@ void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_
     for (auto& pvalue : chosen) {
       if (decisions_.has(slot_out()) && !decisions_.can_store(pvalue, slot_out()))
         perform_decided();
+      keep_locally(pvalue);
       store_decision(pvalue);
     }
     perform_decided();
@@ -236,6 +237,27 @@ void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_
   if (!learned_at_)
     ask(slot_out() > before ? catch_up_.on_progress(slot_out(), gap().target, connected_acceptors_, clock().now())
                             : catch_up_.on_no_progress(slot_out(), gap().target, connected_acceptors_));
+}
+
+/// Passes a learned pvalue to the local acceptor, so that a restore from this node alone has all that the node has served.
+/// A joining node needs no log, because it writes a snapshot when it becomes a member.
+void replica::keep_locally(const message<schema::Pvalue>& learned) {
+  auto* local = acceptors_.find(options_.node);
+  auto slot = learned->getSlot();
+  if (local && slot >= slot_out() && execution_->members().for_slot(slot).acceptors().contains(options_.node))
+    send(local->handle, keep_atom_v, learned);
+}
+
+void replica::on_not_kept(slot_number slot) {
+  if (!is_peer_on(options_.node, acceptors_, current_sender()))
+    return events_.ignored("not_kept", "the sender is not the local acceptor");
+  last_hole_ = std::max(last_hole_, slot);
+}
+
+/// Requests one snapshot for all pvalues that the local acceptor has refused to keep, when the replica has caught up.
+void replica::cover_hole() {
+  if (last_hole_ != 0 && slot_out() > last_hole_ && slot_out() >= catch_up_.decided_below())
+    snapshot_service_.want_durable(std::exchange(last_hole_, 0) + 1);
 }
 
 // -- snapshots ----------------------------------------------------------------
@@ -640,6 +662,7 @@ void replica::on_tick() {
   progress_.note_leader(leader_.is_alive(now));
   report_performed(); // The leader needs the new slot_out before it can decide the next range again.
   continue_catching_up(now);
+  cover_hole();
   take_snapshot();
   fetch_snapshot();
   report_durable();

@@ -11,11 +11,13 @@ import sys
 
 import pytest
 
-from cluster import BIN, Cluster, Failure, free_ports, wait_until
+from cluster import BIN, EVERY_ROLE, Cluster, Failure, free_ports, wait_until
 
 GATEWAY = '[gateway]\nrequest-timeout = "8s"\n'  # No write may time out, even on a busy machine.
 # With these options snapshots are frequent. Without them, the test takes none.
 SNAPSHOTS = GATEWAY + '[replica]\nsnapshot-after = "64KiB"\n[acceptor]\nsegment-size = "64KiB"\n'
+# Node c keeps its gaps, because it has no replica that would fill them.
+WITH_GAPS = {"a": EVERY_ROLE, "b": EVERY_ROLE, "c": ["acceptor", "gateway"]}
 
 
 def ctl(cluster, *args):
@@ -37,6 +39,7 @@ def files_of(directory):
 def restore(cluster, node, old, *options):
     """Restores from the directories `old`, and replaces the node's directory by the result. The node will run alone. Returns synod-ctl's report."""
     new = os.path.join(cluster.dir, "new")
+    cluster.layout = {**cluster.layout, node: EVERY_ROLE}
     cluster.write_config(cluster.config, sorted(cluster.layout, key=lambda name: name != node))
     before = [files_of(each) for each in old]
     status, out, err = ctl(cluster, "--json", "restore", *old, new, *options)
@@ -59,7 +62,7 @@ def write(cluster, node, prefix, count):
 
 def wait_for_acceptor(cluster, node):
     """Waits until the acceptor has caught up. Acceptors outside the thrifty quorum receive pvalues later."""
-    last = max(each["roles"]["acceptor"]["highest slot"] for each in cluster.status().values() if "roles" in each)
+    last = max(each["roles"]["acceptor"]["highest slot"] for each in cluster.status().values() if "acceptor" in each.get("roles", {}))
     wait_until(lambda: cluster.status()[node]["roles"]["acceptor"]["highest slot"] >= last, "slot %d is accepted at %s" % (last, node))
 
 
@@ -75,7 +78,7 @@ class FirstTwo(Cluster):
     def __enter__(self):
         try:
             self.launch_for_founding("b", self.layout)
-            self.start("a", "c")
+            self.start(*(name for name in self.layout if name != "b"))
             self.kill("b")
             self.wait_for_service(["a", "c"])
             self.start("b")
@@ -126,14 +129,13 @@ def copy_with_gap(cluster, node, copy, gap="GAP"):
 
 def test_a_restore_passes_a_gap_only_on_request():
     """The survivor has missed slots. --past-gaps keeps the later commands, even of sessions that lost commands in the gap."""
-    with FirstTwo(extra=GATEWAY) as cluster:
+    with FirstTwo(WITH_GAPS, extra=GATEWAY) as cluster:
         cluster.wait_for_service()
         write(cluster, "a", "before", 50)
         wait_for_acceptor(cluster, "c")
         kept = os.path.join(cluster.dir, "kept")
         for _ in range(10):  # A new leader decides the last slots again, and may fill the gap.
             cluster.kill("c")
-            cluster.wait_for_service(["a"])  # Node c may have been the leader.
             write(cluster, "a", "lost", 50)
             cluster.start("c")
             cluster.wait_for_service(["c"])
@@ -166,25 +168,25 @@ def test_a_restore_passes_a_gap_only_on_request():
 
 def hide_openings(cluster):
     """Node c accepts values that are never chosen. Nodes a and b restart, and open their sessions in the same slots."""
-    def highest_slot():  # synod-ctl would wait for the frozen nodes, until node c refuses writes.
+    def highest_slot():  # synod-ctl would wait for the frozen nodes, until node d refuses writes.
         return int(re.search(rb"synod_acceptor_highest_slot:(\d+)", cluster.client("c")("INFO", "synod"))[1])
 
-    wait_until(lambda: ctl(cluster, "move-leader", "c")[0] == 0, "node c leads")
+    wait_until(lambda: ctl(cluster, "move-leader", "d")[0] == 0, "node d leads")
     cluster.wait_for_service()
     wait_for_acceptor(cluster, "c")
-    clients = [cluster.client("c") for _ in range(2)]
+    clients = [cluster.client("d") for _ in range(2)]
     for name in "ab":
         cluster.signal(name, signal.SIGSTOP)
     for client in clients:
-        with contextlib.suppress(Failure, OSError):  # On a busy machine, c may notice the outage first. The caller then finds no gap.
+        with contextlib.suppress(Failure, OSError):  # On a busy machine, d may notice the outage first. The caller then finds no gap.
             before = highest_slot()
             client.send(["SET", "in flight", "never chosen"])
             wait_until(lambda: highest_slot() > before, "only node c accepts a write", 3)
-    cluster.kill("a", "b", "c")
+    cluster.kill(*cluster.layout)
     cluster.start("a", "b")
     cluster.wait_for_service(["a", "b"])
-    cluster.start("c")
-    cluster.wait_for_service(["c"])
+    cluster.start("c", "d")
+    cluster.wait_for_service(["c", "d"])
     cluster.signal("b", signal.SIGSTOP)  # Forces c to accept a write, so that it misses none of the following ones.
     cluster.wait_for_service(["a"])
     cluster.signal("b", signal.SIGCONT)
@@ -194,15 +196,15 @@ def hide_openings(cluster):
 
 def test_a_restore_keeps_the_commands_of_sessions_with_hidden_openings():
     """A value that was never chosen hides the opening of a session. --past-gaps keeps the commands of that session."""
-    with FirstTwo(extra=GATEWAY) as cluster:
-        for _ in range(30):  # The leader decides the hidden slots again if c asks for them before it has reached both peers.
+    with FirstTwo({**WITH_GAPS, "d": ["replica", "leader", "gateway"]}, extra=GATEWAY) as cluster:
+        for _ in range(30):  # The leader decides the hidden slots again if d asks for them before it has reached both peers.
             hide_openings(cluster)
             if copy_with_gap(cluster, "c", os.path.join(cluster.dir, "copy"), "never chosen"):
                 break
         for name in "ab":
             write(cluster, name, "through " + name, 500)
         wait_for_acceptor(cluster, "c")
-        cluster.kill("a", "b", "c")
+        cluster.kill(*cluster.layout)
         status, out, err = ctl(cluster, "restore", cluster.data("c"), os.path.join(cluster.dir, "new"))
         assert status == 1 and "never chosen" in out and "will perform" in out, "restore must stop at the gap: %s%s" % (out, err)
         report = restore(cluster, "c", [cluster.data("c")], "--past-gaps")

@@ -270,7 +270,8 @@ void invariants::on_send(uint32_t from, const caf::message& content) {
 }
 
 void invariants::on_arrival(uint32_t to, const caf::message& content) {
-  if (auto* pvalue = as<schema::Pvalue>(content, 1); pvalue && content.match_element<p2a_atom>(0))
+  if (auto* pvalue = as<schema::Pvalue>(content, 1);
+      pvalue && (content.match_element<p2a_atom>(0) || content.match_element<keep_atom>(0)))
     acceptors_[to].pending_slots.push_back((*pvalue)->getSlot());
   else if (auto* p1b = as<schema::P1b>(content))
     on_p1b(to, *p1b);

@@ -54,6 +54,8 @@ run_result run_scenario(const run_options& options, const registry& given, traci
     known.add(machine());
     known.set_default_machine(machine().name);
   }
+  if (auto* role = options.story->cluster.role)
+    known.add(role());
   simulated_cluster world{plan_of_scenario(options, known), known, traced};
   scripted_cluster cluster{world};
   cluster.play(options.story->play);

@@ -22,6 +22,7 @@ struct scenario_cluster {
   bool needs_scripts = false;                      ///< a build without Lua skips the scenario
   bool is_running = true;                          ///< false: the script starts the nodes, whose disks are empty
   state_machine_definition (*machine)() = nullptr; ///< replaces the store; needs a command `set` with two arguments
+  role_definition (*role)() = nullptr;             ///< replaces the role of the same name
 
   static constexpr unsigned idle_hosts = 3;
   unsigned members() const { return full_nodes + witnesses + gateways; }

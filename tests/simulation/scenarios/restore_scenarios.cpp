@@ -1,5 +1,7 @@
 // Scenarios about restores from surviving data directories.
 #include "simulation/scenarios/scenarios.hpp"
+#include "synod/actors/acceptor/acceptor_role.hpp"
+#include "synod/actors/simulation/faults/rewriting.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {
@@ -25,6 +27,25 @@ void count(scripted_cluster& cluster, scripted_cluster::node at, int first, int 
 simulated_disk::image survivor(scripted_cluster& cluster, scripted_cluster::node node) {
   cluster.wait(1s);
   return cluster.host(node).disk().copy();
+}
+
+struct drops_keep {
+  std::optional<caf::message> operator()(acceptor&, const caf::message& content, const caf::strong_actor_ptr&) {
+    return content.match_elements<keep_atom, message<schema::Pvalue>>() ? std::nullopt : std::optional{content};
+  }
+};
+
+/// The log stays as it is when a disaster comes before the node has caught up.
+role_definition acceptor_with_holes() {
+  auto role = acceptor_role();
+  role.spawn = [](const role_context& context) -> caf::expected<caf::actor> {
+    auto before = acceptor_memory(context);
+    if (!before)
+      return before.error();
+    return caf::actor_cast<caf::actor>(context.environment->system().spawn<rewriting<acceptor, drops_keep>>(
+      std::move(*before), acceptor_options(context), context.environment));
+  };
+  return role;
 }
 
 void opening_is_hidden(scripted_cluster& cluster) {
@@ -220,7 +241,9 @@ void older_copies_form_a_majority(scripted_cluster& cluster) {
 
 constexpr scenario all[] = {
   {"restore-opening-is-hidden",
-   "a restore keeps 1,000 writes of sessions whose openings are hidden by values that were never chosen", opening_is_hidden},
+   "a restore keeps 1,000 writes of sessions whose openings are hidden by values that were never chosen",
+   opening_is_hidden,
+   {.role = acceptor_with_holes}},
   {"restore-two-clusters", "a restore refuses the directories of two clusters that have the same name",
    two_clusters_with_one_name},
   {"snapshot-is-foreign",

@@ -336,4 +336,22 @@ TEST_CASE_FIXTURE(fixture, "D1: an acceptor that has lost all records keeps its 
   CHECK(p2a(value_of(high, 5, 10))->getSlots().size() == 1);
 }
 
+TEST_CASE_FIXTURE(acceptor_fixture, "an acceptor keeps a learned pvalue without a vote, unless it has promised a higher ballot") {
+  auto keep = [this](slot_number slot) {
+    builder<schema::Pvalue> learned;
+    write(low, learned->initBallot());
+    learned->setSlot(slot);
+    replica.send(subject, keep_atom_v, learned.finish());
+    run();
+  };
+  keep(1);
+  CHECK_FALSE(replica->has<message<schema::P2b>>());
+  ask(replica, high);
+  keep(1);
+  keep(2);
+  CHECK(std::get<1>(replica->take<not_kept_atom, uint64_t>()) == 2);
+  crash_and_restart();
+  CHECK(ask_highest()->getSlot() == 1);
+}
+
 } // namespace synod::acceptor_test
