@@ -117,7 +117,7 @@ void interpreter::prepare(const script& what, machine& target) {
     found = compiled_.insert_or_assign(std::string{what.sha}, compile_script(what.code, budget)).first;
     compiled_bytes_ += found->second.bytes();
   } else if (found->second.paid_in != budget.transactions() && !budget.try_deduct(found->second.work)) {
-    refuse_at_limit(work_budget::transaction_error);
+    refuse_at_limit(budget.limit_error());
   }
   if (std::exchange(found->second.paid_in, budget.transactions()) != budget.transactions())
     target.transaction().count_bytes(found->second.constants->bytes());

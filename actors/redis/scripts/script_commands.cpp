@@ -79,17 +79,6 @@ std::string sha_of_source(const machine& m, std::string_view source) {
   return sha1_of(source);
 }
 
-/// A script that ends at the memory limit gets a penalty too. One that has done little work causes no long wait, or has only
-/// followed other commands that have used up the budget of their transaction.
-void run_within_limit(machine& m, const scripts::script_call& call, reply result) {
-  auto sha = call.what.sha;
-  auto limit = m.bounds().script_work;
-  auto used = m.budget().limit_script(sha, m.penalties().has(sha) ? limit / script_penalties::divisor : UINT64_MAX,
-                                      [&] { interpreter_of(m).run(call, m, result); });
-  if (m.transaction().is_aborted() && used > limit / 10)
-    m.penalize(sha);
-}
-
 template <bool HasSource, bool IsReadOnly>
 void evaluate(machine& m, arguments args, reply result) {
   auto keys = integer_in(args[2]);
@@ -115,7 +104,8 @@ void evaluate(machine& m, arguments args, reply result) {
   interpreter_of(m).prepare(call.what, m);
   if (HasSource)
     m.known_scripts().add(sha, *text, false); // The script runs even if there is no space to keep it.
-  run_within_limit(m, call, result);
+  m.budget().name_script(sha);
+  interpreter_of(m).run(call, m, result);
 }
 
 void script_load(machine& m, arguments args, reply result) {

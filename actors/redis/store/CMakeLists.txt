@@ -8,7 +8,6 @@ synod_sources(synod_store
   receipt_table.cpp
   restore.cpp
   script_cache.cpp
-  script_penalties.cpp
   snapshot.cpp
   store.cpp
   store_loader.cpp

@@ -31,6 +31,9 @@ public:
     if (now >= *ends_at_)
       clear();
   }
+  /// Notes the name of a call that has failed at a limit.
+  void note_failure(std::string call) { failed_call_ = std::move(call); }
+  const std::string& failed_call() const { return failed_call_; }
   void clear() { text_.clear(); }
 
   /// Returns the text of the problem, or an empty string if there is none.
@@ -38,6 +41,7 @@ public:
 
 private:
   std::string text_;
+  std::string failed_call_ = "a script or command"; // Snapshots lack the name.
   std::optional<int64_t> ends_at_;
 };
 

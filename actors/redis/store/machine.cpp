@@ -67,7 +67,8 @@ void machine::begin_batch(context& at) {
   decided_seed_ = slot() * 48271;
   changes_.begin_batch(slot(), at.sink);
   subscribers_.expire(now_);
-  penalties_.expire(now_);
+  if (busy_until_ && now_ >= *busy_until_)
+    busy_until_.reset();
   limit_warning_.begin_batch(now_);
   for_each_database([&](store& created) {
     created.set_time(now_);
@@ -106,12 +107,12 @@ void machine::end_session(uint64_t id, std::optional<uint64_t> successor, contex
 }
 
 std::optional<int64_t> machine::next_deadline() const {
-  auto first = subscribers_.next_deadline();
+  auto first = busy_until_;
   auto consider = [&](const auto& part) {
     if (auto deadline = part.next_deadline())
       first = std::min(first.value_or(INT64_MAX), *deadline);
   };
-  consider(penalties_);
+  consider(subscribers_);
   for_each_database(consider);
   return first;
 }
@@ -187,10 +188,13 @@ std::optional<std::string> machine::end_transaction() {
 
 std::optional<std::string> machine::finish_transaction() {
   auto error = transaction_->end(*this);
-  if (!error) {
+  auto used = transaction_->use_of_limits(*this);
+  if (error) {
+    restrict_after_failure(budget_.transaction_name(), used);
+  } else {
     for (auto& warning : transaction_->warnings())
       batch_.warn(warning);
-    if (auto used = transaction_->use_of_limits(*this); used.is_near_limit())
+    if (used.is_near_limit())
       limit_warning_.raise(budget_.transaction_name(), used);
   }
   transaction_.reset();
@@ -202,38 +206,58 @@ void machine::warn(std::string text) {
   transaction_ ? transaction_->add_warning(std::move(text)) : batch_.warn(text);
 }
 
-void machine::penalize(std::string_view sha) {
-  batch_.warn("a script has exceeded a limit after long work, and was undone; script=" + std::string{sha}
-              + " user=" + excerpt(caller_.user()));
-  penalties_.add(sha, now_ + script_penalties::length_ms(limits_.script_work));
+/// Clients retry a call that takes long, and each retry would waste the same time. The restriction makes them fail quickly,
+/// including those that are already decided. A restricted call does too little work to extend the restriction.
+void machine::restrict_after_failure(const std::string& call, const limit_use& used) {
+  constexpr uint64_t work_per_ms = 1'000'000, length_in_limits = 5;
+  if (used.work <= budget_.forfeited() + used.max_work / 10)
+    return;
+  mark_rare<"store: restricts expensive commands">();
+  batch_.warn(call + " has failed at a limit after long work, and has changed nothing; user=" + excerpt(caller_.user()));
+  busy_until_ = now_ + static_cast<int64_t>(length_in_limits * used.max_work / work_per_ms);
+  limit_warning_.note_failure(call);
 }
 
-/// Calls `perform`, and extends the budget meanwhile if `found` is a long command.
-void machine::with_budget_of(const command& found, auto perform) const {
+/// Calls `perform`. If `found` is a long command, extends the budget meanwhile, and sets `used`.
+void machine::with_budget_of(const command& found, limit_use& used, auto perform) const {
   if (!found.is_long)
     return perform();
-  if (auto used = budget_.allow_long_command(found.spec.name, limits_, perform); used.is_near_limit() && !transaction_)
+  budget_.allow_long_command(found.spec.name, limits_, used, perform);
+  if (used.is_near_limit() && !transaction_)
     limit_warning_.raise(std::string{"command "} + found.spec.name, used);
 }
 
 void machine::apply(arguments args, reply result, context& at) {
-  constexpr uint64_t cheap_work = 64u << 10, work_per_allocation = 128;
   session_ = at.session;
   random_ = ++decided_seed_ ^ slot() << 32;
   reply_or_refuse(result, budget_, [&] {
     auto& found = resolve(args);
     if (transaction_ || found.is_scripting)
       return perform_whole(found, args, result);
-    budget_.renew();
-    with_budget_of(found, [&] {
+    perform_alone(found, args, result);
+  });
+  selected_ = 0;
+}
+
+/// Performs a decided command outside of a transaction. A read runs on one replica only, so it must not cause a restriction.
+void machine::perform_alone(const command& found, arguments args, reply result) {
+  constexpr uint64_t cheap_work = 64u << 10, work_per_allocation = 128;
+  budget_.set_restricted(busy_until_ && found.apply);
+  budget_.renew();
+  limit_use used;
+  try {
+    with_budget_of(found, used, [&] {
       auto before = budget_.total();
       perform(found, args, result);
       // `background_step` keeps up with cheap commands. An expensive one may allocate more than a step frees.
       if (auto spent = budget_.total() - before; spent > cheap_work)
         free_garbage_in_steps(spent / work_per_allocation);
     });
-  });
-  selected_ = 0;
+  } catch (const refusal& error) {
+    if (error.is_at_limit && found.apply)
+      restrict_after_failure(std::string{"command "} + found.spec.name, used);
+    throw;
+  }
 }
 
 /// Performs a command of a transaction. A script outside of one gets a transaction of its own.
@@ -259,8 +283,9 @@ void machine::perform_whole(const command& found, arguments args, reply result) 
 
 void machine::perform_in_transaction(const command& found, arguments args, reply result) {
   auto perform_or_abort = [&] {
+    limit_use used;
     reply_or_refuse(
-      result, budget_, [&] { with_budget_of(found, [&] { perform(found, args, result); }); }, &*transaction_);
+      result, budget_, [&] { with_budget_of(found, used, [&] { perform(found, args, result); }); }, &*transaction_);
   };
   found.is_scripting&& found.apply ? perform_or_abort() : budget_.limit_command(!found.apply, perform_or_abort);
   if (found.apply)
@@ -286,10 +311,12 @@ void machine::perform(const command& found, arguments args, reply result) {
 }
 
 void machine::query(arguments args, reply result, const context&) const {
+  budget_.set_restricted(false);
   budget_.renew();
   reply_or_refuse(result, budget_, [&] {
     auto& found = resolve(args);
-    with_budget_of(found, [&] {
+    limit_use used;
+    with_budget_of(found, used, [&] {
       budget_.spend(args.size(), cost::argument);
       found.query ? read(found, args, result) : result.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
     });
@@ -428,9 +455,9 @@ void machine::describe(status_entries& to) const {
     .counter("keyspace hits", read_lookups_.hits, "Keys that the reads of this replica have found")
     .counter("keyspace misses", read_lookups_.misses, "Keys that the reads of this replica have not found")
     .problem("script-near-limit", !limit_warning_.text().empty(), limit_warning_.text())
-    .problem("script-at-limit", penalties_.next_deadline().has_value(),
-             "script " + penalties_.names()
-               + " has recently exceeded a limit, which has made all clients wait; correct the script, or stop its callers");
+    .problem("script-at-limit", busy_until_.has_value(),
+             limit_warning_.failed_call()
+               + " has recently failed at a limit, so expensive commands are refused; correct it, or stop its callers");
 }
 
 memory_demand machine::memory() const {

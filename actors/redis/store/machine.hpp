@@ -7,7 +7,6 @@
 #include "synod/actors/redis/store/limit_warning.hpp"
 #include "synod/actors/redis/store/receipt_table.hpp"
 #include "synod/actors/redis/store/script_cache.hpp"
-#include "synod/actors/redis/store/script_penalties.hpp"
 #include "synod/actors/redis/store/store.hpp"
 #include "synod/actors/redis/store/store_transaction.hpp"
 #include "synod/actors/redis/store/work_budget.hpp"
@@ -143,11 +142,14 @@ public:
   /// Returns the place of this replica's interpreter, which the first script fills.
   std::shared_ptr<scripts::interpreter>& interpreter() { return interpreter_; }
 
-  script_penalties& penalties() { return penalties_; }
-  const script_penalties& penalties() const { return penalties_; }
-  /// Logs that a script has reached the work limit, and starts its penalty.
-  void penalize(std::string_view sha);
-  void clear_limit_warning() { limit_warning_.clear(); }
+  /// Returns the log time until which the `work_budget` of writes is restricted, or `nullopt` if it is not.
+  std::optional<int64_t> busy_until() const { return busy_until_; }
+  void restore_busy_until(int64_t time) { busy_until_ = time; }
+  /// Ends the restriction and the warning that the previous limits have caused.
+  void on_new_limit() {
+    busy_until_.reset();
+    limit_warning_.clear();
+  }
 
   /// Returns the user that the gateway has put into the current command.
   const caller_view& caller() const { return caller_; }
@@ -159,7 +161,9 @@ private:
   size_t remove_expired(size_t max_keys);
   std::optional<std::string> finish_transaction();
   const command& resolve(arguments& args) const;
-  void with_budget_of(const command& found, auto perform) const;
+  void with_budget_of(const command& found, limit_use& used, auto perform) const;
+  void restrict_after_failure(const std::string& call, const limit_use& used);
+  void perform_alone(const command& found, arguments args, reply result);
   void perform_whole(const command& found, arguments args, reply result);
   void perform(const command& found, arguments args, reply result);
   void read(const command& found, arguments args, reply result) const;
@@ -175,7 +179,7 @@ private:
   subscriber_counts subscribers_;
   mutable receipt_table receipts_;
   script_cache known_scripts_;
-  script_penalties penalties_;
+  std::optional<int64_t> busy_until_;
   int64_t now_ = 0;
   uint16_t version_in_use_ = 1;
 

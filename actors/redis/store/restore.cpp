@@ -74,7 +74,7 @@ private:
 
   [[gnu::flatten]] void read_entry() {
     constexpr const char* unknown = "an entry of the snapshot has an unknown space or type";
-    auto space = number_below(snapshot_format::bulk_limit_space + 1, unknown);
+    auto space = number_below(snapshot_format::busy_space + 1, unknown);
     auto type = static_cast<value_type>(number_below(static_cast<uint64_t>(value_type::stream) + 1, unknown));
     auto key = text();
     auto expires = static_cast<int64_t>(number());
@@ -88,8 +88,10 @@ private:
       into_.known_scripts().restore(read_tree(size));
     else if (space == snapshot_format::receipts_space)
       into_.receipts().restore(read_tree(size));
-    else if (space == snapshot_format::penalties_space)
-      into_.penalties().restore(read_tree(size));
+    else if (space == snapshot_format::skipped_space)
+      read_tree(size);
+    else if (space == snapshot_format::busy_space)
+      into_.restore_busy_until(expires);
     else if (space == snapshot_format::bulk_limit_space)
       into_.bounds().bulk_bytes = std::min<size_t>(version, store_limits::max_bulk_bytes);
     else
@@ -159,7 +161,7 @@ void machine::restore(const chunk_reader& read, uint16_t version) {
     subscribers_ = {};
     receipts_ = {};
     known_scripts_ = {};
-    penalties_.clear();
+    busy_until_.reset();
     interpreter_.reset(); // The interpreter remembers which sources the cache has.
     limits_ = {limits_.value_bytes, limits_.store_bytes};
   };

@@ -176,11 +176,12 @@ public:
     add_tree(snapshot_format::change_feed_space, 0, of.changes().feed.items());
     add_tree(snapshot_format::scripts_space, 0, of.known_scripts().items());
     add_tree(snapshot_format::receipts_space, 0, of.receipts().items());
-    add_tree(snapshot_format::penalties_space, 0, of.penalties().items());
     for (auto& [node, gateway] : of.subscribers().all())
       add_tree(snapshot_format::subscribers_space, node, gateway.counts);
     if (auto bytes = of.bounds().bulk_bytes)
       add_entry(snapshot_format::bulk_limit_space, *bytes, entry::make("", size_t{0}, 0));
+    if (auto time = of.busy_until())
+      add_entry(snapshot_format::busy_space, 0, entry::make("", size_t{0}, *time));
   }
 
   output next() override {

@@ -27,8 +27,9 @@ constexpr uint64_t change_feed_space = 16;
 constexpr uint64_t subscribers_space = 17; ///< The entry's version is the gateway's node.
 constexpr uint64_t scripts_space = 18;
 constexpr uint64_t receipts_space = 19;
-constexpr uint64_t penalties_space = 20;
+constexpr uint64_t skipped_space = 20;    ///< in backups of release 0.10.0: a tree of scripts that had failed
 constexpr uint64_t bulk_limit_space = 21; ///< an empty string, whose version is proto-max-bulk-len
+constexpr uint64_t busy_space = 22;       ///< an empty string that expires at `machine::busy_until`
 
 /// A part ends as soon as it has this size. The digest depends on it.
 constexpr auto& part_bytes = shrinkable<"store: bytes of a part of a snapshot's entry", 32u << 10, 64, affects::results>();

@@ -26,9 +26,9 @@ struct store_limits {
 /// The work and the memory that one script, transaction or long command has used, with their limits.
 struct limit_use {
   uint64_t work = 0;
-  uint64_t max_work;
+  uint64_t max_work = 0;
   uint64_t bytes = 0;
-  uint64_t max_bytes;
+  uint64_t max_bytes = 0;
 
   bool is_near_limit() const { return work >= max_work / 2 || bytes >= max_bytes / 2; }
 };

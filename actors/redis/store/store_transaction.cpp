@@ -15,6 +15,7 @@ store_transaction::store_transaction(machine& target, std::optional<size_t> comm
     work_before_{target.budget().total()} {
   if (commands) // The replica writes the array of the replies.
     reply{}.measure(reply_bytes_, [&](reply all) { all.array(*commands); });
+  target.budget().set_restricted(target.busy_until().has_value());
   target.budget().begin_transaction(limits_.script_work);
   target.changes().begin_transaction();
   target.for_each_database([](store& data) { data.begin_transaction(); });
@@ -32,7 +33,8 @@ void store_transaction::check_memory(const machine& target) {
 }
 
 limit_use store_transaction::use_of_limits(const machine& target) const {
-  return {limits_.script_work - target.budget().left(), limits_.script_work, peak_bytes_, limits_.script_bytes};
+  return {target.budget().share_of(limits_.script_work) - target.budget().left(), limits_.script_work, peak_bytes_,
+          limits_.script_bytes};
 }
 
 std::optional<std::string> store_transaction::end(machine& target) {

@@ -43,19 +43,25 @@ public:
     "ERR the command exceeds the memory limit; combine fewer elements at once, or raise synod-script-memory";
   static constexpr const char* transaction_error =
     "ERR the script or transaction exceeds the work limit; split it, or raise synod-script-limit";
-  static constexpr const char* penalty_error = "ERR the script has recently exceeded a limit, and gets only a hundredth of the "
-                                               "work limit for a while; split it, or raise synod-script-limit";
+  static constexpr const char* restricted_error =
+    "TRYAGAIN a script, transaction or long command has recently failed at its limit, so all of them get only a hundredth of "
+    "synod-script-limit for some seconds";
+
+  /// While the budget is restricted, scripts, transactions and long commands start with a hundredth of their work limit.
+  void set_restricted(bool is_restricted) { is_restricted_ = is_restricted; }
+  uint64_t share_of(uint64_t units) const { return is_restricted_ ? units / 100 : units; }
 
   /// Starts the budget of the next command. Before the first call, the work is only counted.
   void renew() {
     left_ = limit;
     spare_left_ = limit / 8;
+    forfeited_ = 0;
   }
 
   /// Starts a budget of `units` for a script or transaction, which pauses from time to time.
   void begin_transaction(uint64_t units) {
     renew();
-    left_ = units;
+    left_ = share_of(units);
     pause_at_ = total_ + work_between_pauses;
     ++transactions_;
     script_.clear();
@@ -77,34 +83,31 @@ public:
     has_reply_discount_ = false;
     left_ += std::exchange(reserved_, 0);
   }
-  /// Calls `perform` as the long command `name`, and returns its use of the limits. Within a transaction, the command shares
-  /// that budget. Low settings never leave it less than other commands have.
-  limit_use allow_long_command(const char* name, const store_limits& limits, auto perform) {
-    limit_use used{.max_work = std::max(limits.script_work, limit), .max_bytes = std::max<uint64_t>(limits.script_bytes, limit)};
-    left_ = is_in_transaction_ ? left_ + std::exchange(reserved_, 0) : used.max_work;
+  /// Calls `perform` as the long command `name`, and sets `used`, even if `perform` throws. Within a transaction, the
+  /// command shares that budget. Low settings never leave it less than other commands have.
+  void allow_long_command(const char* name, const store_limits& limits, limit_use& used, auto perform) {
+    used = {.max_work = std::max(limits.script_work, limit), .max_bytes = std::max<uint64_t>(limits.script_bytes, limit)};
+    left_ = is_in_transaction_ ? left_ + std::exchange(reserved_, 0) : share_of(used.max_work);
     if (!is_in_transaction_)
       pause_at_ = total_ + work_between_pauses;
     long_ = long_command{name, used.max_bytes, 0};
-    KJ_DEFER(long_.reset());
     auto before = left_;
+    auto finish = kj::defer([&] {
+      used.work = before - left_;
+      used.bytes = used.max_bytes - long_->bytes_left;
+      long_.reset();
+    });
     perform();
-    used.work = before - left_;
-    used.bytes = used.max_bytes - long_->bytes_left;
-    return used;
   }
   bool is_long_command() const { return long_.has_value(); }
-  /// Calls `perform` with a budget of at most `units`. Returns the units that it has used.
-  uint64_t limit_script(std::string_view sha, uint64_t units, auto perform) {
-    script_ = sha;
-    withheld_ = left_ - std::min(left_, units);
-    left_ -= withheld_;
-    KJ_DEFER(left_ += std::exchange(withheld_, 0));
-    auto before = left_;
-    perform();
-    return before - left_;
+  /// Sets the SHA-1 for `transaction_name`.
+  void name_script(std::string_view sha) { script_ = sha; }
+  /// Returns the error for a script, transaction or long command that has used up its budget.
+  const char* limit_error() const {
+    if (is_restricted_)
+      return restricted_error;
+    return is_in_transaction_ ? transaction_error : long_command_error;
   }
-  /// Returns the error for a script or transaction that has used up its budget.
-  const char* limit_error() const { return withheld_ > 0 ? penalty_error : transaction_error; }
   bool is_pause_due() const { return total_ >= pause_at_; }
   /// Pauses only a transaction or a long command. A snapshot reads the store during the pause. A change of a collection may
   /// be incomplete, because the snapshot has saved that collection before.
@@ -125,8 +128,11 @@ public:
   /// Like `spend`, for work that follows in many steps. Report each step with `advance`.
   void prepay(uint64_t count, uint64_t price) {
     uint64_t units = 0;
-    if (!try_deduct(__builtin_mul_overflow(count, price, &units) ? UINT64_MAX : units))
-      refuse_at_limit(is_in_transaction_ && reserved_ == 0 ? limit_error() : long_ ? long_command_error : exceeded_error);
+    auto before = left_;
+    if (try_deduct(__builtin_mul_overflow(count, price, &units) ? UINT64_MAX : units))
+      return;
+    forfeited_ += before;
+    refuse_at_limit((is_in_transaction_ && reserved_ == 0) || long_ ? limit_error() : exceeded_error);
   }
   /// Like `count`, but a long command may pause here.
   void advance(uint64_t units) {
@@ -163,6 +169,9 @@ public:
     spend(units, 1);
   }
   uint64_t left() const { return left_; }
+  /// Returns the units that a refused `prepay` has taken without any work. Other failed payments do not count, because only
+  /// their end is equal for a compiled script and a cached one.
+  uint64_t forfeited() const { return forfeited_; }
 
   /// A second budget, for work that a command can leave out instead of failing. Requires `units <= spare_left()`.
   void spend_spare(uint64_t units) {
@@ -185,12 +194,13 @@ private:
   };
 
   uint64_t left_ = UINT64_MAX;
+  uint64_t forfeited_ = 0;
   uint64_t spare_left_ = 0;
   uint64_t total_ = 0;
   uint64_t pause_at_ = UINT64_MAX; // a value of `total_`
   uint64_t reserved_ = 0;          // for the later commands of the transaction
-  uint64_t withheld_ = 0;          // the part of the budget that a script with a penalty must not use
   std::string script_;             // the SHA-1 of the transaction's latest script, if any
+  bool is_restricted_ = false;
   bool has_reply_discount_ = false;
   bool is_in_transaction_ = false;
   uint64_t transactions_ = 0;

@@ -12,7 +12,10 @@ namespace {
 
 constexpr std::chrono::seconds call_limit{12}; // longer than a gateway's request-timeout and any finite wait together
 
+/// Returns whether the command was not decided. The store's own TRYAGAIN is a result like any other.
 bool is_refusal(const std::string& reply) {
+  if (reply.find("synod-script-limit") != reply.npos)
+    return false;
   return reply.starts_with("TRYAGAIN") || reply.starts_with("DISKFULL") || reply.starts_with("TIMEOUT");
 }
 

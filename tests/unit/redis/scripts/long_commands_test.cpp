@@ -55,8 +55,30 @@ uint64_t digest_of(snapshot_source& source) {
 TEST_CASE_FIXTURE(fixture, "a long command has the budget of a script") {
   CHECK(run(union_of(2100)).ends_with("raise synod-script-limit"));
   CHECK(run({"EXISTS", "united"}) == ":0");
+  CHECK(run(union_of(300)).starts_with("-TRYAGAIN"));
+  CHECK(problems().starts_with("command sunionstore has recently failed"));
+  at(11'000);
   CHECK(run(union_of(300)) == ":1");
   CHECK(eval("local t = {} for i = 1, 300 do t[i] = 'wide' end return redis.call('sunionstore', 'united', unpack(t))") == ":1");
+}
+
+TEST_CASE_FIXTURE(fixture, "a command that is refused before its work causes no restriction") {
+  run({"SADD", "one", "member"});
+  CHECK(eval("return redis.call('srandmember', 'one', -1e8)").find("exceeds the work limit") != std::string::npos);
+  CHECK_FALSE(subject.busy_until());
+}
+
+TEST_CASE_FIXTURE(fixture, "a read neither causes a restriction nor suffers from one") {
+  auto read_union = [this](size_t operands) {
+    auto words = union_of(operands);
+    words.front() = "SUNION";
+    return run(words);
+  };
+  CHECK(read_union(2100).ends_with("raise synod-script-limit"));
+  CHECK_FALSE(subject.busy_until());
+  run(union_of(2100));
+  CHECK(subject.busy_until() == 11'000);
+  CHECK(read_union(300).front() == '*');
 }
 
 TEST_CASE_FIXTURE(fixture, "low settings leave a long command the budget of other commands") {

@@ -39,7 +39,7 @@ TEST_CASE_FIXTURE(scripts_fixture, "the work limit stops every kind of long work
          "local s = ('a'):rep(1e6) while true do redis.pcall('publish', 'c', s) end",
          "redis.call('sadd', 's', 1) while true do pcall(redis.call, 'srandmember', 's', -1e10) end",
        })
-    CHECK_MESSAGE(eval(source).starts_with(work_error), source);
+    CHECK_MESSAGE(eval_alone(source).starts_with(work_error), source);
   CHECK(eval("return 1") == ":1");
 }
 
@@ -75,7 +75,7 @@ TEST_CASE_FIXTURE(scripts_fixture, "inputs that crash Lua 5.1 or Redis's librari
          {"error({})", "-ERR unknown error"},
          {"local t = {} t[1] = t return t", "-ERR reached lua stack limit"},
        }) {
-    auto reply = eval(source);
+    auto reply = eval_alone(source);
     auto outcome = source + (" returns " + reply);
     CHECK_MESSAGE(reply.find(part) != reply.npos, outcome);
   }
@@ -102,7 +102,7 @@ TEST_CASE_FIXTURE(scripts_fixture, "long strings that differ in a few bytes do n
 
 TEST_CASE_FIXTURE(scripts_fixture, "a step that cannot pause has the limit of a single command") {
   subject.bounds() = {};
-  CHECK(eval("loadstring('local a return a' .. (' or a'):rep(2e4))").starts_with("-ERR a single step"));
+  CHECK(eval_alone("loadstring('local a return a' .. (' or a'):rep(2e4))").starts_with("-ERR a single step"));
   CHECK(eval("redis.call('sadd', 's', 1) redis.call('srandmember', 's', -1e6)").starts_with("-ERR the command exceeds"));
 }
 
@@ -121,6 +121,7 @@ TEST_CASE_FIXTURE(scripts_fixture, "the scripts of a transaction share one limit
   CHECK(run({"EVALSHA", sha, "0", "800000"}) == ":1");
   run({"EVALSHA", sha, "0", "800000"});
   CHECK(subject.end_transaction().value().find("work limit") != std::string::npos);
+  at(subject.busy_until().value());
   CHECK(run({"EVALSHA", sha, "0", "800000"}) == ":1");
 }
 

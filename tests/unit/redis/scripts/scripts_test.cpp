@@ -181,18 +181,21 @@ TEST_CASE_FIXTURE(scripts_fixture, "neither a script nor a gateway's prefix reac
   CHECK(run({"gateway|select", "0", "INCR", "n"}).starts_with("-ERR unknown command"));
 }
 
-TEST_CASE_FIXTURE(scripts_fixture, "a script that has reached the limit gets a hundredth of it for a while") {
+TEST_CASE_FIXTURE(scripts_fixture,
+                  "after a script has failed at the limit, all scripts get a hundredth of it for five times its length") {
   auto count_to = [&](const char* end) { return run({"EVAL", "for i = 1, tonumber(ARGV[1]) do end return 1", "0", end}); };
   at(2000);
   CHECK(count_to("1e12").starts_with(work_error));
   REQUIRE(!restore(chunks_of(subject)));
-  at(61'999);
-  CHECK(count_to("1e6").starts_with("-ERR the script has recently exceeded a limit"));
+  auto end = 2000 + static_cast<int64_t>(5 * subject.bounds().script_work / 1'000'000);
+  at(end - 1);
+  CHECK(count_to("1e12").starts_with("-TRYAGAIN"));
   CHECK(count_to("10") == ":1");
-  CHECK(eval("for i = 1, 1e6 do end return 2") == ":2");
-  CHECK(subject.next_deadline() == 62'000);
+  CHECK(eval("redis.call('set', 'k', 1) for i = 1, 1e6 do end").starts_with("-TRYAGAIN"));
+  CHECK(run({"EXISTS", "k"}) == ":0");
+  CHECK(subject.next_deadline() == end);
   SUBCASE("the time passes") {
-    at(62'000);
+    at(end);
   }
   SUBCASE("the limit changes") {
     run({"config|set", "synod-script-limit", "160000000"});
@@ -200,10 +203,10 @@ TEST_CASE_FIXTURE(scripts_fixture, "a script that has reached the limit gets a h
   CHECK(count_to("1e6") == ":1");
 }
 
-TEST_CASE_FIXTURE(scripts_fixture, "a script that has reached the memory limit after long work gets a penalty too") {
+TEST_CASE_FIXTURE(scripts_fixture, "a script that has reached the memory limit after long work causes that restriction too") {
   at(2000);
   run({"config|set", "synod-script-memory", "16mb"});
   auto* script = "for i = 1, 5e6 do end local t = {} while true do t[#t + 1] = ('x'):rep(1e5) .. #t end";
   CHECK(eval(script).find("memory limit") != std::string::npos);
-  CHECK(eval(script).starts_with("-ERR the script has recently exceeded a limit"));
+  CHECK(eval(script).starts_with("-TRYAGAIN"));
 }

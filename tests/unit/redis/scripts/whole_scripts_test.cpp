@@ -85,8 +85,10 @@ TEST_CASE_FIXTURE(fixture, "a script changes nothing, at whichever charge its wo
   auto expected = finish(*subject.begin_snapshot());
   auto snapshot = subject.begin_snapshot();
   auto& limit = subject.bounds().script_work;
-  for (limit = 0; run({"EVALSHA", sha, "0"}).starts_with(work_error); limit += 50)
+  for (limit = 0; run({"EVALSHA", sha, "0"}).starts_with(work_error); limit += 50) {
+    subject.on_new_limit();
     REQUIRE(content() == before);
+  }
   CHECK(limit / 50 > 1000); // the number of stops
   CHECK((*this)("LLEN hash") == ":296");
   CHECK(finish(*snapshot) == expected);
@@ -110,7 +112,7 @@ TEST_CASE_FIXTURE(fixture, "each limit undoes a script or transaction, and names
        }) {
     auto source = all_changes + rest;
     CAPTURE(source);
-    CHECK(contains(eval(source), part));
+    CHECK(contains(eval_alone(source), part));
     CHECK(contains(exec({{"CONFIG|SET", "maxmemory", "9gb"},
                          {"CONFIG|SET", "synod-change-feed", "0"},
                          {"CONFIG|SET", "notify-keyspace-events", ""},
@@ -118,6 +120,7 @@ TEST_CASE_FIXTURE(fixture, "each limit undoes a script or transaction, and names
                          {"FLUSHALL"}})
                      .value(),
                    part));
+    subject.on_new_limit();
     CHECK(content() == before);
   }
 }
