@@ -16,7 +16,6 @@ constexpr std::chrono::milliseconds health_request_interval{400};
 constexpr std::chrono::milliseconds max_replica_timeout{5000};
 constexpr std::chrono::milliseconds timeout_resolution{2}; // Each expiry scans all operations.
 constexpr int64_t max_timeout_ms = std::chrono::milliseconds{std::chrono::years{100}}.count();
-constexpr std::chrono::seconds subscription_heartbeat{1};           // A replica answers a Subscribe within this time.
 constexpr size_t max_operations_bytes = request_limit_bytes - 1024; // Leaves space for the request's other fields.
 constexpr auto category = caf::atom("synod");
 
@@ -403,8 +402,9 @@ bool client::has_waited(time_point::duration length) const {
   };
   return (session_.waiting() > 0 && is_late(request_wait_.started(), performing_at_))
          || (session_.has_pending_reads() && is_late(query_wait_.started(), busy_at_))
-         || std::ranges::any_of(
-           subscriptions_, [&](auto& entry) { return is_late(entry.second.sent_at + subscription_heartbeat, performing_at_); });
+         || std::ranges::any_of(subscriptions_, [&](auto& entry) {
+              return is_late(entry.second.sent_at + timing::subscription_interval, performing_at_);
+            });
 }
 
 /// Asks a silent replica whether it is busy. After the timeout, tries the next replica with twice that time.
@@ -443,7 +443,7 @@ message<schema::RoleStatus> client::status() const {
 
 client::options client_options_of(const role_context& context) {
   return {context.self.node,
-          {.replica_timeout = context.self.config->times().node_silence(),
+          {.replica_timeout = context.self.config->times().client_patience(),
            .lifetime = context.self.config->options_of("replica").duration("session-lifetime")}};
 }
 

@@ -57,7 +57,7 @@ public:
 
   struct session_options {
     /// How long to wait for a replica before trying the next one. Doubles after each timeout, up to 5 s.
-    std::chrono::milliseconds replica_timeout = timing{}.node_silence();
+    std::chrono::milliseconds replica_timeout = timing{}.client_patience();
     std::chrono::milliseconds lifetime = std::chrono::hours{1}; ///< `session-lifetime` of [replica]
     size_t outstanding_limit_bytes = 16u << 20;                 ///< at most `waiting-limit` of [replica]
     size_t max_in_flight = 128;                                 ///< operations; a single request may exceed this

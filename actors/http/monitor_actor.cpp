@@ -4,6 +4,7 @@
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/timing.hpp"
 #include "synod/messages/facts.hpp"
 
 #include <openssl/evp.h>
@@ -17,7 +18,6 @@ namespace synod::http {
 namespace {
 
 constexpr std::chrono::milliseconds monitor_tick_interval{500};
-constexpr std::chrono::seconds node_timeout{3}; // A node waits for its roles for two seconds.
 
 /// Returns the user and the password of Basic authentication, or `nullopt` if the header has another form.
 std::optional<std::pair<std::string, std::string>> basic_credentials(std::string_view header) {
@@ -134,7 +134,7 @@ void monitor_actor::ask_nodes(const names& nodes, Request question,
     if (found == started_.end() || !found->second)
       continue;
     ++all->missing;
-    event_based_actor::request(found->second, node_timeout, question)
+    event_based_actor::request(found->second, timing::status_timeout + std::chrono::seconds{1}, question)
       .then(
         [all, finish_one, name](const message<Schema>& reply) {
           all->replies[name] = reply;

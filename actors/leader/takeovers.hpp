@@ -23,9 +23,6 @@ class takeovers {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  /// After a restart, the relay's node may connect at once, and the active leader's node only after its backoff of up to 1.5 s.
-  static constexpr std::chrono::milliseconds min_relay_contact{1700};
-
   explicit takeovers(timing times) : times_{times} {}
 
   /// `is_relay` means that the sender has contact with the leader that this leader watches.
@@ -40,7 +37,7 @@ public:
   std::optional<node_id> take_relay(time_point now) {
     std::vector<node_id> relays;
     for (auto& [node, other] : contacts_)
-      if (other.is_relay && is_recent(other, now) && now - other.since >= min_relay_contact)
+      if (other.is_relay && is_recent(other, now) && now - other.since >= timing::relay_contact)
         relays.push_back(node);
     if (relays.empty() || now < next_request_)
       return std::nullopt;

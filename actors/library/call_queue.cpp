@@ -176,7 +176,7 @@ private:
 caf::actor call_queue::attach(const environment_ptr& environment, const cluster& config, node_id local_node) {
   client::options options{
     local_node,
-    {.replica_timeout = config.times().node_silence(), .lifetime = config.options_of("replica").duration("session-lifetime")}};
+    {.replica_timeout = config.times().client_patience(), .lifetime = config.options_of("replica").duration("session-lifetime")}};
   auto of_elections = options;
   of_elections.session.replica_timeout = std::chrono::milliseconds{250};
   of_elections.session.max_busy_time = {}; // A faster replica may confirm a renewal in time.

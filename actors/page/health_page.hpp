@@ -19,8 +19,8 @@ namespace synod {
 class health_page : public static_page {
 public:
   static constexpr std::chrono::seconds sample_interval{1};
-  static constexpr std::chrono::seconds idle_time{10};             ///< without a request; then sampling stops
-  static constexpr std::chrono::milliseconds answer_timeout{2500}; ///< A node waits for its roles for two seconds.
+  static constexpr std::chrono::seconds idle_time{10}; ///< without a request; then sampling stops
+  static constexpr auto answer_timeout = timing::status_timeout + std::chrono::milliseconds{500};
   static constexpr size_t max_samples = 3600;
   static constexpr size_t max_histories = 4;
   static constexpr size_t max_response_bytes = 512u << 10; ///< and one further frame

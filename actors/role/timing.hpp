@@ -54,15 +54,29 @@ struct timing {
 
   /// The length of a round, in which a node probes its peers, and a gateway reports that its session is in use.
   static constexpr milliseconds probe_interval{200};
-  /// Returns the silence after which a node is lost. The replicas then close its gateway's session, and clients leave its
-  /// replica.
-  constexpr milliseconds node_silence() const { return std::max(2 * min_timeout, 5 * probe_interval); }
+  /// Returns the silence after which a node is lost. The replicas then close its gateway's session. TCP resends after 0.2,
+  /// 0.6, 1.4 and 3 s, so the default covers an outage of 1.2 s.
+  constexpr milliseconds node_silence() const { return std::max(2 * min_timeout, 10 * probe_interval); }
+  /// Returns the silence after which a library's client tries another replica. Such a switch loses nothing, so it can be early.
+  constexpr milliseconds client_patience() const { return std::max(2 * min_timeout, 5 * probe_interval); }
   constexpr unsigned silent_rounds() const { return static_cast<unsigned>(node_silence() / probe_interval); }
   /// Returns the silence after which a replica has no leader. This time covers an election.
   /// Leaders wait that long for a pong or for the answer to a heartbeat, but only while other bytes arrive.
-  constexpr milliseconds role_silence() const { return node_silence() + 5 * probe_interval; }
+  constexpr milliseconds role_silence() const { return node_silence() + 3 * probe_interval; }
   /// Returns for how long the answer to a probe keeps a node ready, from the moment when the probe was sent.
   constexpr milliseconds probe_lifetime() const { return role_silence() + 2 * probe_interval; }
+
+  /// A replica answers each Subscribe within this time, even without news.
+  static constexpr std::chrono::seconds subscription_interval{1};
+  /// A node waits that long for the status of its roles.
+  static constexpr std::chrono::seconds status_timeout{2};
+
+  // -- links
+
+  /// The longest pause between two attempts to connect. Up to half of it is added at random.
+  static constexpr milliseconds reconnect_pause{1000};
+  /// A leader asks for a takeover only after this time of contact with the relay, because links return one by one.
+  static constexpr milliseconds relay_contact = 3 * reconnect_pause / 2 + probe_interval;
 
   // A link is closed after these times. They are fixed, because the transport also serves programs without a cluster file.
   static constexpr milliseconds link_heartbeat{500};            ///< an idle link sends a byte after this time
@@ -75,7 +89,8 @@ struct timing {
            && support() < min_timeout // Acceptors have lost a dead leader when the first question arrives.
            && min_timeout <= max_timeout
            && min_timeout < silent_rounds() * probe_interval // A new leader can close the session of the old one's node in time.
-           && node_silence() < role_silence()                // A node notices that it is cut off before it blames a role.
+           && min_timeout < client_patience() && client_patience() <= node_silence()
+           && node_silence() < role_silence()                    // A node notices that it is cut off before it blames a role.
            && role_silence() + probe_interval < probe_lifetime() // A node stays ready during an election.
            && link_heartbeat < link_unacknowledged && link_unacknowledged < link_silence;
   }

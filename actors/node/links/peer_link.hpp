@@ -3,6 +3,7 @@
 
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/cluster.hpp"
+#include "synod/actors/role/timing.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/messages/roles.hpp"
 #include "synod/messages/versions.hpp"
@@ -63,7 +64,7 @@ public:
   uint64_t trusted_start = 0;          ///< a start of the peer whose address needs no check, because this node has reached it
   node_id found_instead = 0;           ///< another node that the latest attempt has reached
   bool uses_file_address = false;      ///< the latest attempt used the cluster file's address instead of the decided one
-  backoff retry{std::chrono::milliseconds{50}, std::chrono::milliseconds{1000}};
+  backoff retry{std::chrono::milliseconds{50}, timing::reconnect_pause};
   time_point absent_since{};
   bool is_absence_logged = false;
 

@@ -14,7 +14,6 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::seconds node_tick_interval{1};
-constexpr std::chrono::seconds role_status_timeout{2};
 
 void write_client_roles(const registry& definitions, schema::NodeStatus::Builder status) {
   std::vector<capnp::Text::Reader> names;
@@ -229,9 +228,9 @@ node_manager::status_promise node_manager::ask_roles(std::optional<slot_number> 
       finish_one();
     };
     if (explained)
-      request(role.handle, role_status_timeout, explain_atom_v, *explained).then(on_reply, on_error);
+      request(role.handle, timing::status_timeout, explain_atom_v, *explained).then(on_reply, on_error);
     else
-      request(role.handle, role_status_timeout, status_atom_v).then(on_reply, on_error);
+      request(role.handle, timing::status_timeout, status_atom_v).then(on_reply, on_error);
   }
   finish_one();
   return promise;

@@ -18,7 +18,7 @@ bool listeners::start_position_read(time_point now) {
 }
 
 void listeners::on_position(std::optional<position> present, time_point now) {
-  next_position_read_ = present && !feed_.is_running() ? now : now + notification_feed::max_silence / 2;
+  next_position_read_ = present && !feed_.is_running() ? now : now + timing::subscription_interval;
   if (present)
     start_feed(*present, now);
 }

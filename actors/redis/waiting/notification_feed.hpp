@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/protocol/notification.hpp"
+#include "synod/actors/role/timing.hpp"
 
 #include <chrono>
 #include <deque>
@@ -20,7 +21,7 @@ public:
   using time_point = std::chrono::steady_clock::time_point;
 
   /// A replica answers within a second. After this time, a reminder asks about the request, because a large page may be slow.
-  static constexpr std::chrono::seconds max_silence{2};
+  static constexpr auto max_silence = 2 * timing::subscription_interval;
   /// The feed keeps running for this time after its last use, because workers wait again and again.
   static constexpr std::chrono::seconds linger_time{30};
 

@@ -49,7 +49,7 @@ message<schema::Notifications> subscribers::add(const caf::strong_actor_ptr& cli
   if (waiting_.size() >= max_waiting)
     return reply_with(number, after, {subscribe_outcome::REFUSED, after},
                       fmt::format("the replica has {} subscribers already", max_waiting));
-  waiting_.push_back({client, number, after, from.now + max_wait, continues});
+  waiting_.push_back({client, number, after, from.now + timing::subscription_interval, continues});
   return {};
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/notifications/notification_log.hpp"
+#include "synod/actors/role/timing.hpp"
 
 #include <caf/all.hpp>
 
@@ -11,7 +12,7 @@
 namespace synod {
 
 /// Answers each Subscribe once. A subscriber asks again when it wants more, so it needs neither flow control nor a monitor, and a
-/// lost message causes no gap. A request without news waits for `max_wait`, and then gets an empty reply as a heartbeat.
+/// lost message causes no gap. A request without news gets an empty reply after `timing::subscription_interval`.
 ///
 /// Bounds: `max_waiting` requests; further ones are refused. Each reply has one page of the log.
 class subscribers {
@@ -19,7 +20,6 @@ public:
   using time_point = caf::actor_clock::time_point;
 
   static constexpr size_t max_waiting = 256;
-  static constexpr std::chrono::seconds max_wait{1};
 
   /// The state of the replica.
   struct source {

@@ -27,7 +27,7 @@ void minority_decides_nothing(scripted_cluster& cluster) {
   cluster.cut(leader, passive);
   cluster.cut(leader, other);
   cluster.expect(passive, "SET key new", "OK", 1s);
-  cluster.expect(leader, "GET key", "(connection closed)", 1210ms);
+  cluster.expect(leader, "GET key", "(connection closed)", 2210ms);
   cluster.expect(leader, "GET key", "(connection closed)", 610ms);
   cluster.expect(leader, "GET key", "TRYAGAIN", 10ms);
   cluster.wait(4s);

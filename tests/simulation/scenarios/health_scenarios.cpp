@@ -41,11 +41,11 @@ void expect_unready_when_alone(scripted_cluster& cluster, const std::function<vo
   expect_readiness(cluster, leader, "ok", true);
   expect_tolerated(cluster, leader, 1);
   lose(passive);
-  cluster.wait(1210ms);
+  cluster.wait(2210ms);
   expect_readiness(cluster, leader, "ok", true);
   expect_tolerated(cluster, leader, 0);
   lose(other);
-  cluster.wait(1210ms);
+  cluster.wait(2210ms);
   expect_readiness(cluster, leader, "no majority: 1 of 3");
   cluster.check(info_has(cluster, leader, "synod_majority:no"), "INFO shows the lost majority");
   cluster.wait(6s);
@@ -180,7 +180,7 @@ void nodes_without_replica(scripted_cluster& cluster) {
   expect_readiness(cluster, gateway, "ok", true);
   for (auto frozen : {a, b}) { // The gateway uses one of them.
     cluster.freeze(frozen);
-    cluster.wait(1250ms);
+    cluster.wait(2250ms);
     expect_readiness(cluster, gateway, "ok", true);
     cluster.expect(gateway, "SET key value", "OK", 30ms);
     cluster.host(frozen).pause(false);
@@ -188,7 +188,7 @@ void nodes_without_replica(scripted_cluster& cluster) {
   }
   cluster.freeze(a);
   cluster.freeze(b);
-  cluster.wait(1210ms);
+  cluster.wait(2210ms);
   expect_readiness(cluster, gateway, "no majority");
   expect_readiness(cluster, witness, "ok");
 }
@@ -269,10 +269,10 @@ void store_limit_is_replicated(scripted_cluster& cluster) {
 }
 
 constexpr scenario all_health_scenarios[] = {
-  {"peers-are-killed", "an idle node turns unready within 1.2 s after its last peer was killed", peers_are_killed},
-  {"peers-freeze", "an idle node turns unready within 1.2 s after its last peer has frozen", peers_freeze},
+  {"peers-are-killed", "an idle node turns unready within 2.2 s after its last peer was killed", peers_are_killed},
+  {"peers-freeze", "an idle node turns unready within 2.2 s after its last peer has frozen", peers_freeze},
   {"peers-of-lease-holder-freeze",
-   "a node turns unready within 1.2 s although its lease lasts longer",
+   "a node turns unready within 2.2 s although its lease lasts longer",
    peers_freeze,
    {.options = "[leader]\nlease = \"5s\""}},
   {"ready-during-election", "the other nodes stay ready, also for writes, when the leader loses power", ready_during_election},
@@ -290,7 +290,7 @@ constexpr scenario all_health_scenarios[] = {
    unready_until_caught_up,
    {.options = "[replica]\nsnapshot-after = \"64KiB\"\nsnapshot-rate = \"64KiB\"\nsnapshot-chunk = \"16KiB\""}},
   {"nodes-without-replica",
-   "a gateway-only node leaves a frozen replica within 1.25 s; a witness is ready without peers",
+   "a gateway-only node leaves a frozen replica within 2.25 s; a witness is ready without peers",
    nodes_without_replica,
    {.full_nodes = 2, .witnesses = 1, .gateways = 1}},
   {"rolling-restart",

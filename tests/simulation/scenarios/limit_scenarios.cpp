@@ -101,7 +101,7 @@ void majority_returns(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   cluster.kill(passive);
   cluster.kill(other);
-  cluster.expect(leader, "SET key value", "(connection closed)", 1210ms);
+  cluster.expect(leader, "SET key value", "(connection closed)", 2210ms);
   cluster.wait(4s);
   cluster.start(other);
   cluster.wait(2100ms); // Nodes retry a connection after 1.5 s at most, and probe every 200 ms.
@@ -245,7 +245,7 @@ void pipeline_of(scripted_cluster& cluster, const std::string& increment) {
       pipeline += "\r\n" + increment;
     cluster.send(passive, pipeline);
     for (std::string state; state != "ok";) {
-      cluster.wait(3s);
+      cluster.wait(timing{}.probe_lifetime() + 600ms);
       state = cluster.readiness(passive);
       cluster.check(!state.starts_with("no majority"), "the node knows that a majority answers");
       cluster.check(cluster.now() < deadline, "all commands are performed within a minute");

@@ -127,7 +127,7 @@ void unready_node_dismisses_clients(scripted_cluster& cluster) {
   cluster.wait(100ms);
   cut_off(cluster, victim);
   auto writer = cluster.send(victim, "INCR n");
-  cluster.check(cluster.all_replies_to(waiter, 1210ms).empty(), "the waiter gets no error");
+  cluster.check(cluster.all_replies_to(waiter, 2210ms).empty(), "the waiter gets no error");
   cluster.check(cluster.all_replies_to(writer, 10ms).empty(), "the writer gets no error");
   expect_named(cluster, {victim}, std::nullopt);
   cluster.check(!mentions(cluster.all_replies_to(subscriber, 10ms), "mymaster"), "the node has never named itself");
@@ -178,7 +178,7 @@ constexpr scenario all_sentinel_scenarios[] = {
    master_is_cut_off},
   {"master-stops", "the other nodes replace a master that is about to stop within 0.2 s", master_stops},
   {"master-follows-leader", "SENTINEL names the node of the leader", master_follows_leader},
-  {"unready-node-dismisses-clients", "a node that is cut off closes all connections within 1.2 s, without error replies",
+  {"unready-node-dismisses-clients", "a node that is cut off closes all connections within 2.2 s, without error replies",
    unready_node_dismisses_clients},
   {"sentinels-follow-members", "SENTINEL follows changes of members within a second", sentinels_follow_members},
   {"gateway-prefers-near-replica",

@@ -46,14 +46,14 @@ TEST_CASE_FIXTURE(fixture, "the first leader becomes a candidate at once, the ot
   CHECK(subject.timed_out(now));
 }
 
-TEST_CASE_FIXTURE(fixture, "bytes from the active leader's node replace its late pong for two seconds, but no unfit pong") {
+TEST_CASE_FIXTURE(fixture, "bytes from the active leader's node replace its late pong for 2.6 s, but no unfit pong") {
   pong(1, of_one, true);
   now += milliseconds{1000};
   subject.on_bytes(2, now);
   CHECK(subject.timed_out(now));
   subject.on_bytes(1, now);
   CHECK(time_left() == milliseconds{500});
-  now += milliseconds{900};
+  now += milliseconds{1500};
   subject.on_bytes(1, now);
   CHECK(time_left() == milliseconds{100});
   pong(1, of_one, true);

@@ -40,16 +40,16 @@ struct fixture : actor_world {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "other bytes replace a late answer to a heartbeat for two seconds") {
+TEST_CASE_FIXTURE(fixture, "other bytes replace a late answer to a heartbeat for 2.6 s") {
   work.since.reset();
   for (node_id node : {1, 2})
     subject.on_heartbeat_sent(node, start);
   subject.on_bytes(1, start + 400ms);
   CHECK(after(899ms) == Fitness::FIT);
   CHECK(after(900ms) == Fitness::ISOLATED);
-  subject.on_bytes(1, start + 1900ms);
-  CHECK(after(1999ms) == Fitness::FIT);
-  CHECK(after(2000ms) == Fitness::ISOLATED);
+  subject.on_bytes(1, start + 2500ms);
+  CHECK(after(2599ms) == Fitness::FIT);
+  CHECK(after(2600ms) == Fitness::ISOLATED);
 }
 
 TEST_CASE_FIXTURE(fixture, "neither sizes nor earlier stalls extend the time for contact") {

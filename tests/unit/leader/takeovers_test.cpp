@@ -54,7 +54,7 @@ TEST_CASE_FIXTURE(fixture, "the pause between takeovers doubles from one minute 
 }
 
 TEST_CASE_FIXTURE(fixture, "the relays that answer are asked in turn, once in each timeout, but not directly after a restart") {
-  for (auto end = now + takeovers::min_relay_contact; now < end; now += 100ms) {
+  for (auto end = now + timing::relay_contact; now < end; now += 100ms) {
     for (node_id node : {2, 3, 4})
       subject.on_pong(node, node != 2, now);
     CHECK_FALSE(subject.take_relay(now));

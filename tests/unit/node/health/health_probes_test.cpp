@@ -102,8 +102,8 @@ TEST_CASE_FIXTURE(fixture, "an answer counts from the time of its probe, so a la
 TEST_CASE_FIXTURE(fixture, "late answers make a node busy, and only silent links cut it off") {
   for (int i = 0; i < 50; ++i)
     CHECK(subject.end_round(members, {1, 2, 3}, now += timing::probe_interval)->getIsBusy());
-  for (int i = 1; i <= 5; ++i)
-    CHECK(subject.end_round(members, {1, 2}, now += 1h)->getIsCutOff() == (i == 5));
+  for (int i = 1; i <= 10; ++i)
+    CHECK(subject.end_round(members, {1, 2}, now += 1h)->getIsCutOff() == (i == 10));
   CHECK_FALSE(health()->getIsBusy());
 }
 

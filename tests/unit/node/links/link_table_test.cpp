@@ -1,7 +1,6 @@
 #include "synod/actors/node/links/link_table.hpp"
 
 #include "harness.hpp"
-#include "synod/actors/leader/takeovers.hpp"
 
 #include <doctest/doctest.h>
 #include <spdlog/logger.h>
@@ -49,7 +48,7 @@ TEST_CASE_FIXTURE(fixture, "of two initial members, the one whose name sorts fir
 
 TEST_CASE_FIXTURE(fixture, "a restarted peer is tried again before its leader may ask for a takeover") {
   for (int i = 0; i < 100; ++i)
-    REQUIRE(subject->back_off(c, start) < takeovers::min_relay_contact);
+    REQUIRE(subject->back_off(c, start) < timing::relay_contact);
 }
 
 TEST_CASE_FIXTURE(fixture, "an attempt stays in flight while the peer's own connection comes and goes") {

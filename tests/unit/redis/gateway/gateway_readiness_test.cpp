@@ -170,20 +170,20 @@ TEST_CASE_FIXTURE(serving_fixture, "a closed session resets all connections once
     CHECK(clients->renewals == 1);
   }
   SUBCASE("the process freezes again") {
-    environment_->frozen += 1s;
+    environment_->frozen += 2s;
     open(local_replica, 78, false);
     CHECK(clients->renewals == 2);
   }
   SUBCASE("a report of the node follows that freeze") {
-    environment_->frozen += 1s;
+    environment_->frozen += 2s;
     report("");
     open(local_replica, 78, false);
     CHECK(clients->renewals == 2);
   }
   SUBCASE("the process runs between short freezes") {
-    environment_->frozen += 600ms;
+    environment_->frozen += 1200ms;
     report("");
-    environment_->frozen += 600ms;
+    environment_->frozen += 1200ms;
     open(local_replica, 78, false);
     CHECK(clients->renewals == 1);
   }
