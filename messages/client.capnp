@@ -115,7 +115,7 @@ struct Opened {
     session @1 :UInt64;      # the session's id
     refused @2 :Void;        # see `reason`
     tooMany @3 :Void;        # the session limit is reached
-    lagging @5 :Void;        # the replica is lagging and fetches a snapshot; try another replica
+    lagging @5 :Void;        # the replica does not serve (ReplicaCondition); try another replica
   }
   reason @4 :Text;           # the error for the client, with its code; empty if the replica's queue is full
   continues @6 :Bool;        # the replaced session was open until this one was opened; false if the replica cannot know

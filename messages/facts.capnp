@@ -42,6 +42,16 @@ struct AcceptorFacts {
   syncUs @7 :UInt64;         # how long a write to the log takes at present; 0 until the first measurement
 }
 
+enum ReplicaCondition {
+  # The last one that applies counts. A replica *serves* while it is current or working.
+  current @0;
+  working @1;                # commands wait for a long command, a snapshot or large values in transit
+  behind @2;                 # it needs a snapshot, or has lagged too far and has not caught up since
+  stalled @3;                # a blocking call of the state machine does not return
+  loading @4;                # it loads a snapshot, so its slot_out says nothing about its progress
+  quarantined @5;            # its state differs from that of a majority
+}
+
 struct ReplicaFacts {
   slotOut @0 :UInt64;
   durableBelow @1 :UInt64;   # all lower slots are in two snapshots
@@ -61,7 +71,7 @@ struct ReplicaFacts {
   }
   memorySettings @14 :List(MemorySetting); # empty if the memory limit is unknown
   latestSnapshot @15 :UInt64; # its slot_out; 0 without a snapshot
-  isLoading @16 :Bool;       # the replica loads a snapshot, so `slotOut` says nothing about its progress
+  condition @16 :ReplicaCondition;
   struct MemorySetting {
     name @0 :Text;           # of a replicated setting of the state machine
     bytes @1 :UInt64;        # its present value

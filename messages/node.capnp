@@ -132,13 +132,13 @@ struct Health {
   noWrites @1 :Text;         # why the node cannot serve writes; empty if it can
   hasMajority @2 :Bool;      # a quorum of acceptors answers
   leader @3 :Text;           # name of the node whose leader is active; empty if no heartbeat arrives
-  missingSlots @4 :UInt64;   # the lag of the replica that serves this node
+  missingSlots @4 :UInt64;   # the decided slots that the replica of this node's clients has not performed
   failuresTolerated @5 :UInt32; # how many more nodes may fail before writes stop
   voters @6 :List(UInt32);   # the acceptors that answer, can vote and are not about to stop
   isStopping @7 :Bool;
   unusableReplicas @8 :List(UInt32); # quarantined, on a lost node, or alone without the leader; a gateway leaves them at once
   stoppingReplicas @9 :List(UInt32); # of other nodes; a gateway leaves them when its commands are answered
-  slowReplicas @10 :List(UInt32); # have served no probe for seconds, while another replica has
+  slowReplicas @10 :List(UInt32); # behind, or remote with late probes, while another replica serves
   localReplicaLags @11 :Bool; # a client that has left the local replica should not return now
   isCutOff @12 :Bool;        # the links to a majority of acceptors are lost; the gateway gives up its session and its clients
   isBusy @13 :Bool;          # the node is unready only because answers are late; overload must not move its clients
@@ -148,6 +148,10 @@ struct Health {
   roleObstacle @17 :Text;    # why a role keeps clients away from the node, or empty; Paxos is not affected
   lostNodes @18 :List(UInt32); # with an open but lost link; a replica that catches up does not wait for them
   crashes @19 :UInt32;       # the node's crashes in a row, while it is in a crash loop (crash_count.hpp); otherwise 0
+  slotOut @20 :UInt64;       # of this node's replica; 0 if the node has none, or the replica has no state
+  condition @21 :Facts.ReplicaCondition; # of that replica
+  lagMs @22 :UInt32;         # as in Performed
+  workingReplicas @23 :List(UInt32); # their late answers say nothing about their distance
 }
 
 struct ProbeRound {
@@ -156,10 +160,8 @@ struct ProbeRound {
   activeNodes @1 :List(UInt32); # this node, and the nodes from which bytes have arrived
   countsSilence @2 :Bool;    # they include a quorum of acceptors, so the silence of the others is not this node's fault
   maxSilentRounds @3 :UInt32; # a peer is lost after so many silent rounds
-  isReplicaPaused @4 :Bool;  # the replica of this node is within a long command, or waits for large values
-  pausedMs @5 :UInt32;       # how long the commands of this node's clients have waited for such a replica in this round
-  contacts @6 :List(UInt32); # the active nodes that have also received bytes from this node, according to their latest report
-  isReplicaBacklogged @7 :Bool; # as in Performed
+  front @4 :UInt64;          # the highest slot_out that more than half of the other serving replicas have reached, or 0
+  contacts @5 :List(UInt32); # the active nodes that have also received bytes from this node, according to their latest report
 }
 
 struct LastBackup {

@@ -3,6 +3,7 @@
 
 using Configurations = import "configuration.capnp".Configurations;
 using Cxx = import "/capnp/c++.capnp";
+using Facts = import "facts.capnp";
 using Leadership = import "leadership.capnp";
 using Paxos = import "paxos.capnp";
 $Cxx.namespace("synod::schema");
@@ -40,20 +41,12 @@ struct Performed {
   machineVersion @5 :UInt16;
   hasLeader @6 :Bool;        # the active leader's heartbeats arrive
   leader @7 :UInt32;         # the node of that leader
-  quarantined @8 :Bool;
+  condition @8 :Facts.ReplicaCondition;
   disksAreFull @9 :Bool;     # the replica refuses writes, because the leader reports full disks
   machineIsFull @10 :Bool;   # the state machine refuses commands that add data
-  isBehind @11 :Bool;        # the replica needs a snapshot, or has lagged for some seconds and lacks WINDOW slots
-  isCatchingUp @12 :Bool;    # the replica sends new sessions to other replicas
-  isPaused @13 :Bool;        # the replica is within a long command
-  awaitsTransfer @14 :Bool;  # commands wait for large values in transit
-  isStalled @15 :Bool;       # its proposals are undecided, and the allowance for these values has passed
-  isLoading @16 :Bool;       # the replica loads a snapshot, and has no state; `below` is then 0
-  loadedPercent @17 :UInt8;  # of that snapshot
-  isBacklogged @18 :Bool;    # long commands have followed each other for seconds, so they excuse no further wait
-  awaitsAcceptor @19 :Bool;  # the replica refuses writes, because the restored cluster has only one acceptor
-  isBlocked @20 :Bool;       # the replica waits for its own disk, query or blocking call, so other replicas may get ahead
-  isMachineStalled @21 :Bool; # a blocking call has lasted too long for the node to stay ready
+  lagMs @11 :UInt32;         # the time since the front has passed `below`; the highest value if that is unknown
+  loadedPercent @12 :UInt8;  # of the snapshot that the replica is loading; `below` is 0 meanwhile
+  awaitsAcceptor @13 :Bool;  # the replica refuses writes, because the restored cluster has only one acceptor
 }
 
 struct Raise {

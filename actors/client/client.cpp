@@ -370,6 +370,8 @@ void client::on_health(node_id from, const message<schema::Health>& health) {
     replicas_.on_health(health);
   else if (health->getIsStopping())
     replicas_.note_stopping(from);
+  else
+    replicas_.note_lag(from, health->getCondition() == schema::ReplicaCondition::BEHIND);
   if (replicas_.can_return_to_local() && health->getNoWrites().size() == 0 && session_.idle())
     use_chosen_replica(replicas_.choose());
   waits_to_leave_ = replicas_.reason_to_leave() != nullptr;

@@ -10,7 +10,7 @@ namespace synod {
 client_session::submission client_session::submission_of(ticket origin, const operation_buffer& in, time_point now) {
   if (origin.connection != 0) // Keep-alives do not count.
     ++submitted_;
-  return {origin, options_.timeout ? now - extension_ + *options_.timeout : time_point::max(), in.back().count};
+  return {origin, options_.timeout ? now + *options_.timeout : time_point::max(), in.back().count};
 }
 
 // -- operations to be decided -----------------------------------------------------
@@ -351,9 +351,9 @@ std::optional<message<schema::Request>> client_session::closing_request() {
 
 // -- time -------------------------------------------------------------------------
 
-void client_session::on_tick(time_point now, recipient& to) {
-  expire_operations(now - extension_, to);
-  expire_reads(now - extension_, to);
+void client_session::on_tick(time_point now, recipient& to, std::chrono::milliseconds grace) {
+  expire_operations(now - grace, to);
+  expire_reads(now - grace, to);
   if (session_ == 0 || now - last_used_ <= options_.lifetime / 4)
     return;
   unsent_.add([](auto& packed) { packed.keep_alive(); });

@@ -155,13 +155,15 @@ public:
   void end(recipient& to);
   /// Gives up the session, and fails all operations to be decided, also the unsent ones. Reads continue.
   void abandon(recipient& to);
-  /// Fails operations that have timed out, and keeps an idle session alive.
-  void on_tick(time_point now, recipient& to);
+  /// Fails operations that have timed out, and keeps an idle session alive. `grace` adds to the timeout in this call.
+  void on_tick(time_point now, recipient& to, std::chrono::milliseconds grace = {});
+  /// Returns the earliest deadline of a write without an outcome, or `time_point::max()`.
+  time_point first_deadline() const {
+    return expired_ < submissions_.size() ? submissions_[expired_].deadline : time_point::max();
+  }
   /// Removes the reads and the unsent operations of these ascending `ticket::connection`s. Returns the connections of the
   /// removed submissions in ascending order; these get no outcome. Requires that `options::timeout` is not set.
   std::vector<uint64_t> withdraw(const std::vector<uint64_t>& connections);
-  /// Gives all operations that wait now more time.
-  void extend_timeouts(std::chrono::milliseconds by) { extension_ += by; }
 
   // -- status
 
@@ -174,6 +176,8 @@ public:
   bool idle() const { return submissions_.empty() && !has_pending_reads(); }
   /// Returns the number of sent, unanswered operations, excluding reads.
   size_t in_flight() const { return next_cid_ - first_waiting_cid_; }
+  /// Returns whether some of these operations have not timed out.
+  bool awaits_replies() const { return expired_ < sent_submissions(); }
   size_t bytes_at_replica() const { return sent_bytes_; }
   size_t outstanding_bytes() const { return sent_bytes_ + unsent_.bytes(); }
   size_t read_bytes() const { return query_bytes_ + unsent_reads_.bytes(); }
@@ -228,7 +232,6 @@ private:
   bool has_replica_ = false;
   uint64_t submitted_ = 0;
   uint64_t timed_out_ = 0;
-  std::chrono::milliseconds extension_{0}; // Deadlines use a clock that lags by this time.
 
   // the session
   uint64_t session_ = 0;

@@ -52,7 +52,7 @@ const char* replica_selector::reason_to_leave() const {
   if (must_leave())
     return "the replica is quarantined, has lost the leader, or does not answer";
   if (has_healthier())
-    return "the node of the replica is about to stop";
+    return is_slow(node_) ? "the replica lags" : "the node of the replica is about to stop";
   return faster() ? "another replica answers faster" : nullptr;
 }
 
@@ -61,13 +61,16 @@ bool replica_selector::must_leave() const {
 }
 
 bool replica_selector::is_useless(node_id replica) const {
-  return health_
-         && (lists_node(health_->getUnusableReplicas(), replica)
-             || (replica != answering_ && lists_node(health_->getSlowReplicas(), replica)));
+  return health_ && lists_node(health_->getUnusableReplicas(), replica);
+}
+
+bool replica_selector::is_slow(node_id replica) const {
+  return behind_ == replica || (health_ && lists_node(health_->getSlowReplicas(), replica));
 }
 
 bool replica_selector::avoids(node_id replica) const {
-  return is_useless(replica) || stopping_.contains(replica) || (health_ && lists_node(health_->getStoppingReplicas(), replica));
+  return is_useless(replica) || is_slow(replica) || stopping_.contains(replica)
+         || (health_ && lists_node(health_->getStoppingReplicas(), replica));
 }
 
 /// Returns whether the current replica is avoided and another one is not.
@@ -91,7 +94,7 @@ message<schema::Query> replica_selector::make_probe(uint64_t number) {
 }
 
 std::vector<replica_actor> replica_selector::start_latency_probes(time_point now) {
-  if (health_ && health_->getRound().getPausedMs() > 0)
+  if (health_ && lists_node(health_->getWorkingReplicas(), node_))
     latencies_.forget_samples(node_); // A long command is no lasting difference.
   std::vector<replica_actor> due;
   for (auto& [id, replica] : connected_)

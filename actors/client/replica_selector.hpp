@@ -27,13 +27,11 @@ public:
 
   /// Applies a `peer` message about a replica. Returns whether it concerns the current replica, which is then released.
   bool renew(const peer& change);
-  /// If the current replica `answers` the owner, it does not count as slow, because the owner's load would slow the next one too.
-  void on_health(message<schema::Health> health, bool answers = false) {
-    health_ = std::move(health);
-    answering_ = answers ? node_ : 0;
-  }
+  void on_health(message<schema::Health> health) { health_ = std::move(health); }
   /// For an owner without a node, which has no `Health` of its own. Avoids a connected replica until it reconnects.
   void note_stopping(node_id replica) { stopping_.insert(replica); }
+  /// Likewise. Avoids a replica that is behind, until the next call.
+  void note_lag(node_id replica, bool is_behind) { behind_ = is_behind ? std::optional{replica} : std::nullopt; }
 
   /// Chooses the local replica if possible, otherwise like `choose_next`. Returns the reason, or null if no replica is connected.
   const char* choose();
@@ -45,6 +43,8 @@ public:
   const char* reason_to_leave() const;
   /// Returns whether there is a reason to leave, and waiting for the replies of the current replica is useless.
   bool must_leave() const;
+  /// Returns whether the replica lags or answers late, while another one serves.
+  bool is_slow(node_id replica) const;
   bool can_return_to_local() const {
     return current_ && !is_local() && has_local() && !avoids(local_node_) && !(health_ && health_->getLocalReplicaLags());
   }
@@ -107,7 +107,7 @@ private:
   replica_actor current_;
   node_id node_ = 0;
   message<schema::Health> health_; // null before the first report
-  node_id answering_ = 0;
+  std::optional<node_id> behind_;
   std::set<node_id> stopping_;
   replica_latencies latencies_;
   pending_acks acks_;

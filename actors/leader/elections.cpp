@@ -141,9 +141,9 @@ std::optional<node_id> elections::take_relay(const node_set& connected, time_poi
   return chosen(*relay, "the successor still has contact with the active leader");
 }
 
-std::optional<node_id> elections::successor(slot_number decided_below, const node_set& connected, time_point now) {
+std::optional<node_id> elections::successor(const node_set& connected, time_point now) {
   if (may_lead()) {
-    if (auto best = transfer_.successor(decided_below, connected, now))
+    if (auto best = transfer_.successor(connected, now))
       return chosen(*best,
                     transfer_.is_local_loading() ? "the local replica is loading" : "the local replica lags too far to propose");
     return std::nullopt;
@@ -152,8 +152,7 @@ std::optional<node_id> elections::successor(slot_number decided_below, const nod
   for (auto node : members_.latest().leaders())
     if (connected.contains(node))
       eligible.push_back(node);
-  std::stable_partition(eligible.begin(), eligible.end(),
-                        [&](auto node) { return transfer_.is_ready(node, decided_below, now); });
+  std::ranges::stable_sort(eligible, std::greater{}, [&](auto node) { return transfer_.progress_of(node, now); });
   if (eligible.empty())
     return std::nullopt;
   // Round robin, because some leaders may be unable to take over.

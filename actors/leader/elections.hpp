@@ -74,7 +74,7 @@ public:
   /// After a timeout, a leader that has contact with both this leader and the active one should lead.
   std::optional<node_id> take_relay(const node_set& connected, time_point now);
   /// An active leader needs a successor if it was removed, its node is stopping, or its replica lags.
-  std::optional<node_id> successor(slot_number decided_below, const node_set& connected, time_point now);
+  std::optional<node_id> successor(const node_set& connected, time_point now);
   /// The connected acceptors lack disk space, but another leader may be connected to acceptors that have some.
   std::optional<node_id> successor_for_full_disks(const node_set& connected, time_point now);
   /// Call when other acceptors block writes than before. Restarts the pauses of `successor_for_full_disks`.

@@ -3,6 +3,7 @@
 #include "synod/actors/leader/pvalues.hpp"
 #include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/internal/replica_lag.hpp"
 #include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/reminder.hpp"
@@ -33,13 +34,13 @@ leader::leader(caf::actor_config& config, environment_ptr environment, options s
     peers_{empty_peer_view(options_)},
     leaders_{options_.peer_limit_bytes},
     detector_{options_.node, options_.times, environment_->random()},
-    transfer_{options_.window, options_.times.ping_interval},
+    transfer_{options_.times},
     elections_{*environment_, detector_, transfer_, ballot_, options_.members, options_.times},
     clock_{options_.node, options_.members.latest(), options_.clock_limit} {
   // The next configuration is decided at `latest_from` at the earliest, and applies WINDOW slots later.
   configured_below_ = options_.members.latest_from() + options_.window;
   if (options_.members.latest().replicas().contains(options_.node))
-    transfer_.set_local_progress(0, leader_transfer::replica_state::behind); // A replica without any state never reports.
+    transfer_.set_local_progress({}); // A replica without any state never reports.
 }
 
 leader::behavior_type leader::make_behavior() {
@@ -147,7 +148,7 @@ void leader::on_adopted(adopted& result) {
   send_pings(); // An idle predecessor would otherwise learn of this ballot only after its next heartbeat.
   send_ask_lease(leading.lease.renew(peers_->members));
   if (elections_.is_retiring())
-    ask_to_lead(elections_.successor(leading.decided.below(), leaders_.nodes(), running_time()));
+    ask_to_lead(elections_.successor(leaders_.nodes(), running_time()));
 }
 
 // preempted: a higher ballot exists. Become passive. The next election starts when that ballot's leader times out (section 3).
@@ -371,10 +372,12 @@ void leader::on_recovered(active& leading, adopted& result) {
 void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
   auto was_loading = transfer_.is_local_loading();
+  auto is_loading = below == 0, is_ready = can_propose(*report, options_.window);
   if (report->getNode() == options_.node)
-    transfer_.set_local_progress(below, leader_transfer::state_of(*report));
-  judge_proposer(*report);
-  if (report->getIsLoading())
+    transfer_.set_local_progress({below, is_ready, is_loading});
+  if (peers_->replicas.find(report->getNode()))
+    proposer_.on_report(report->getNode(), is_ready, running_time());
+  if (is_loading)
     return;
   auto list = report->getConfigurations().getList();
   if (list.size() == 0)

@@ -244,7 +244,6 @@ private:
   void check_wall_clock(time_point now);
   void tick_while_active(active& leading, time_point now);
   void send_leading(const active& leading);
-  void judge_proposer(schema::Performed::Reader report);
   void on_peer(const peer& change);
   void on_leader_peer(const peer& change);
   /// Passes a new view to all scouts and commanders.

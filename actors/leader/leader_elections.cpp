@@ -166,9 +166,9 @@ caf::result<caf::ok_atom> leader::on_retire() {
     return caf::ok_atom::value;
   environment_->log().info("leader hands over, because this node is stopping; ballot={}", elections_.name_of(ballot_));
   handover_ = make_response_promise<caf::ok_atom>();
-  if (auto* leading = std::get_if<active>(&state_)) {
+  if (leads()) {
     next_pings_ = running_time() + options_.times.ping_interval; // Delays the next request to take over.
-    ask_to_lead(elections_.successor(leading->decided.below(), leaders_.nodes(), running_time()));
+    ask_to_lead(elections_.successor(leaders_.nodes(), running_time()));
   }
   return handover_;
 }

@@ -1,8 +1,6 @@
 // Part of class leader: connects the additions to the paper with the acceptors, the replicas and the timer.
 #include "synod/actors/leader/leader.hpp"
 
-#include "synod/actors/role/transfer_watch.hpp"
-
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
@@ -42,7 +40,7 @@ void leader::on_ping_interval(time_point now) {
   send_pings();
   if (auto* leading = std::get_if<active>(&state_)) {
     send_leading(*leading);
-    ask_to_lead(elections_.successor(leading->decided.below(), leaders_.nodes(), now));
+    ask_to_lead(elections_.successor(leaders_.nodes(), now));
   }
 }
 
@@ -84,21 +82,6 @@ void leader::send_leading(const active& leading) {
   auto report = built.finish();
   for (auto& to : peers_->replicas)
     send(to.handle, report);
-}
-
-/// An idle leader misses no deadline for progress, so it applies that deadline to the values to and from the replica instead.
-void leader::judge_proposer(schema::Performed::Reader report) {
-  auto* replica = peers_->replicas.find(report.getNode());
-  if (!replica)
-    return;
-  auto now = running_time();
-  auto has_full_window = report.getIsBlocked() && report.getMissing() >= options_.window;
-  proposer_.on_report(replica->node, !report.getIsCatchingUp() && !report.getQuarantined() && !has_full_window, now);
-  auto* leading = std::get_if<active>(&state_);
-  auto bytes = replica->flow->unacknowledged_bytes();
-  if (leading && leading->proposals.empty() && (report.getIsStalled() || transfer_watch::is_large(bytes))
-      && now - leading->decided_at > options_.times.min_timeout + timing::allowance(bytes))
-    proposer_.on_stalled(replica->node, now);
 }
 
 // Alive: replicas that reach this leader may have no link with each other, and no takeover would join them.

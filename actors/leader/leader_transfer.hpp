@@ -1,8 +1,8 @@
 // Leadership transfer away from a node whose replica lags.
 #pragma once
 
+#include "synod/actors/role/timing.hpp"
 #include "synod/messages/configuration.hpp"
-#include "synod/messages/replica.capnp.h"
 
 #include <caf/actor_clock.hpp>
 
@@ -12,47 +12,27 @@
 
 namespace synod {
 
-/// Chooses a successor for an active leader whose local replica lags. Unlike in the paper, the other replicas forward their
-/// requests to that replica. It proposes only within WINDOW slots of its `slot_out` (R5). If it lags further, all writes would
-/// wait until it has caught up. A replica that needs a snapshot lags too, however few slots it lacks: it may not know the version
-/// in use, and can free no proposal.
+/// Chooses a successor for an active leader whose local replica cannot propose (`can_propose`). Unlike in the paper, the other
+/// replicas forward their requests to that replica, so all writes would wait until it has caught up. The replica first gets a
+/// grace period of `min-timeout`.
 ///
-/// The progress of a replica is its `slot_out`, or 0 if the node has no replica or the replica is loading, is behind or has not
-/// reported.
+/// The *progress* of a node is the slot_out of its replica, or 0 if it has none that can propose.
 class leader_transfer {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  /// Time for a lagging replica to catch up before leadership is transferred.
-  static constexpr std::chrono::milliseconds grace_period{500};
-
-  leader_transfer(uint64_t window, std::chrono::milliseconds ping_interval)
-    : window_{window}, max_report_age_{5 * ping_interval} {}
-
-  /// The condition of the replica on this leader's node.
-  enum class replica_state {
-    performing, ///< lags if it lacks WINDOW slots
-    paused,     ///< in a long command; its own proposals may fill the window, which is no lag
-    behind,     ///< lags, by its own report or because it has sent none
-    loading,    ///< lags until it has loaded a snapshot
+  struct local_replica {
+    slot_number slot_out = 0;
+    bool can_propose = false;
+    bool is_loading = false;
   };
 
-  /// Returns the condition that a replica has reported.
-  static replica_state state_of(schema::Performed::Reader report) {
-    if (report.getIsLoading())
-      return replica_state::loading;
-    if (report.getIsPaused() && !report.getIsBlocked())
-      return replica_state::paused;
-    return report.getIsBehind() ? replica_state::behind : replica_state::performing;
-  }
+  explicit leader_transfer(timing times) : times_{times} {}
 
-  /// Records the local replica's `slot_out`, or 0 if that is unknown. Never call this on a node without a replica.
-  void set_local_progress(slot_number below, replica_state state = replica_state::performing) {
-    local_below_ = below;
-    local_ = state;
-  }
-  bool is_local_loading() const { return local_ == replica_state::loading; }
-  slot_number local_progress() const { return is_local_unable() ? 0 : local_below_; }
+  /// Never call this on a node without a replica.
+  void set_local_progress(local_replica reported) { local_ = reported; }
+  bool is_local_loading() const { return local_ && local_->is_loading; }
+  slot_number local_progress() const { return local_ && local_->can_propose ? local_->slot_out : 0; }
   /// Records the progress of the replica on the node of another leader.
   void set_remote_progress(node_id other, slot_number below, time_point now) { others_[other] = {below, now}; }
   void forget(node_id other) { others_.erase(other); }
@@ -60,26 +40,24 @@ public:
   /// Restarts the grace period. Call for each proposal, and when the leader becomes active.
   void on_proposal(time_point now) { last_healthy_ = now; }
   /// Returns the connected leader with the most advanced replica, or `nullopt` if a transfer is unnecessary or would not help.
-  std::optional<node_id> successor(slot_number decided_below, const node_set& connected, time_point now) {
-    auto is_paused = local_ == replica_state::paused;
-    if (!is_local_unable() && (local_below_ == 0 || is_within_window(local_below_ + is_paused, decided_below)))
+  std::optional<node_id> successor(const node_set& connected, time_point now) {
+    if (!local_ || local_->can_propose)
       last_healthy_ = now;
-    if (now - last_healthy_ < grace_period)
+    if (now - last_healthy_ < times_.min_timeout)
       return std::nullopt;
     std::optional<node_id> best;
-    slot_number performed_below = local_below_;
+    slot_number performed_below = local_->slot_out;
     for (auto& [node, progress] : others_)
-      if (connected.contains(node) && is_ready(node, decided_below, now) && progress.below > performed_below) {
+      if (connected.contains(node) && progress_of(node, now) > performed_below) {
         best = node;
         performed_below = progress.below;
       }
     return best;
   }
-  /// Returns whether the node has recently reported a replica that could propose now.
-  bool is_ready(node_id other, slot_number decided_below, time_point now) const {
+  /// Returns the progress that another node has recently reported, or 0.
+  slot_number progress_of(node_id other, time_point now) const {
     auto found = others_.find(other);
-    return found != others_.end() && now - found->second.when <= max_report_age_ && found->second.below > 0
-           && is_within_window(found->second.below, decided_below);
+    return found != others_.end() && now - found->second.when <= 5 * times_.ping_interval ? found->second.below : 0;
   }
 
 private:
@@ -88,15 +66,8 @@ private:
     time_point when;
   };
 
-  bool is_local_unable() const { return local_ == replica_state::behind || is_local_loading(); }
-  bool is_within_window(slot_number performed_below, slot_number decided_below) const {
-    return decided_below < performed_below + window_;
-  }
-
-  uint64_t window_;
-  std::chrono::milliseconds max_report_age_;
-  slot_number local_below_ = 0;
-  replica_state local_ = replica_state::performing;
+  timing times_;
+  std::optional<local_replica> local_;
   std::map<node_id, progress_report> others_;
   time_point last_healthy_{}; // start of the grace period
 };

@@ -1,7 +1,6 @@
 // The replica that proposes if the leader's node has none.
 #pragma once
 
-#include "synod/actors/role/timing.hpp"
 #include "synod/messages/configuration.hpp"
 
 #include <caf/actor_clock.hpp>
@@ -15,7 +14,6 @@ namespace synod {
 /// or a distant replica would then lose every slot to small writes, and send its value again each time.
 ///
 /// The choice stays while its replica reports within `timeout` that it is ready, because a change repeats all open requests.
-/// A replica whose link only trickles is replaced too. All links may be that slow, so these changes have the pauses of takeovers.
 ///
 /// Bound: one entry for each connected replica.
 class proposer_choice {
@@ -32,19 +30,6 @@ public:
   }
   void forget(node_id replica) { reported_at_.erase(replica); }
 
-  /// Call if the leader is idle, although values to or from `replica` are overdue.
-  void on_stalled(node_id replica, time_point now) {
-    if (now - replaced_at_ >= timing::takeover_memory)
-      replacements_ = 0;
-    auto must_wait = replacements_ > 0 && now - replaced_at_ < timing::takeover_pause(replacements_);
-    if (replica != chosen_ || must_wait || reported_at_.size() < 2)
-      return;
-    auto next = reported_at_.upper_bound(chosen_);
-    chosen_ = (next != reported_at_.end() ? next : reported_at_.begin())->first;
-    replaced_at_ = now;
-    ++replacements_;
-  }
-
   /// Returns one of `replicas`, or 0 if none is ready.
   node_id choose(const node_set& replicas, time_point now) {
     std::erase_if(reported_at_, [&](auto& entry) { return !replicas.contains(entry.first) || now - entry.second > timeout_; });
@@ -57,8 +42,6 @@ private:
   std::chrono::milliseconds timeout_;
   std::map<node_id, time_point> reported_at_;
   node_id chosen_ = 0;
-  unsigned replacements_ = 0; // of stalled replicas
-  time_point replaced_at_{};
 };
 
 } // namespace synod

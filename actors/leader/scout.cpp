@@ -147,7 +147,8 @@ void scout::gather(const message<schema::P1b>& p1b) {
   }
 }
 
-// Undecided slots are few, but a recovery may cover gigabytes of the log. The replica requests the rest later.
+// Undecided slots are few, but a recovery may cover gigabytes of the log. New writes queue after its values.
+// The replica requests the rest later.
 void scout::limit_recovery() {
   auto kept_end = result_.pvalues.begin();
   for (size_t bytes = 0; kept_end != result_.pvalues.end() && bytes < max_recovery_bytes; ++kept_end)

@@ -22,7 +22,7 @@ namespace synod {
 /// shortens its range to `max_recovery_bytes` and one further pvalue.
 class scout : public observed<scout_actor::base> {
 public:
-  static constexpr auto& max_recovery_bytes = shrinkable<"scout: bytes of a recovery", 32u << 20, 4096>();
+  static constexpr auto& max_recovery_bytes = shrinkable<"scout: bytes of a recovery", 4u << 20, 4096>();
 
   struct task {
     uint64_t number = 0; ///< identifies the scout in p1a and p1b

@@ -5,6 +5,7 @@ synod_sources(synod
   progress_reports.cpp
   proposer.cpp
   replica.cpp
+  replica_condition.cpp
   replica_parts.cpp
   replica_role.cpp
   replica_status.cpp

@@ -33,6 +33,11 @@ public:
     if (std::exchange(reported_leader_, is_alive) != is_alive)
       repeat(news::progress);
   }
+  /// Makes a report due if either value has changed.
+  void note_condition(schema::ReplicaCondition condition, uint32_t lag_ms) {
+    if (std::pair present{condition, lag_ms}; std::exchange(reported_condition_, present) != present)
+      repeat(news::progress);
+  }
   /// Returns true once for each newly decided configuration.
   bool take_configuration();
   /// Returns the number of that configuration.
@@ -61,6 +66,7 @@ private:
   news due_ = news::configuration;
   time_point next_repetition_{};
   slot_number reported_slot_out_ = 0;
+  std::pair<schema::ReplicaCondition, uint32_t> reported_condition_{};
   bool reported_lagging_ = false;
   bool reported_leader_ = false;
 };

@@ -97,7 +97,8 @@ void replica::on_request(const request& request) {
   if (request->isConfiguration())
     return on_configuration(request);
   auto now = clock().now();
-  auto added = request_service_.add(request, current_sender(), {is_catching_up(now), next_cids_known()}, now);
+  auto added =
+    request_service_.add(request, current_sender(), {request->isOpen() && redirects_clients(now), next_cids_known()}, now);
   if (added == admission::finished) // refused, or a repetition
     return send_replies();
   send_requests(); // Calls propose(), or forwards to the replica that proposes.

@@ -4,12 +4,12 @@
 #include "synod/actors/replica/batch_stamps.hpp"
 #include "synod/actors/replica/comparison/comparison_service.hpp"
 #include "synod/actors/replica/decisions.hpp"
-#include "synod/actors/replica/long_commands.hpp"
 #include "synod/actors/replica/notifications/subscribers.hpp"
 #include "synod/actors/replica/performed_history.hpp"
 #include "synod/actors/replica/progress_reports.hpp"
 #include "synod/actors/replica/proposer.hpp"
 #include "synod/actors/replica/reads/read_service.hpp"
+#include "synod/actors/replica/replica_condition.hpp"
 #include "synod/actors/replica/request_service.hpp"
 #include "synod/actors/replica/snapshots/snapshot_service.hpp"
 #include "synod/actors/replica/snapshots/state_loader.hpp"
@@ -44,6 +44,7 @@ namespace synod {
 ///                       commits a state on disk
 ///     comparison/       quarantines a replica whose state differs: StateDigest
 ///     notifications/    Subscribe, Notifications
+///     replica_condition measures the lag, and judges whether this replica serves: Health, Performed
 ///     clients/          flow control for clients and followers
 ///
 /// replica.cpp is figure 1. replica_parts.cpp connects the other parts with peers, the disk and timers.
@@ -180,7 +181,6 @@ private:
   // -- catching up
 
   slot_gap gap() const { return {slot_out(), catch_up_.target(decisions_.all(), read_rounds_.waits_for())}; }
-  bool is_catching_up(time_point now) const;
   void continue_catching_up(time_point now);
   void ask(const catch_up::plan& plan);
   void on_learned(const message<schema::Learned>& learned);
@@ -215,6 +215,16 @@ private:
   void judge_state();
   void report_digest();
 
+  // -- the condition
+
+  replica_condition::facts condition_facts(time_point now) const;
+  schema::ReplicaCondition condition(time_point now) const { return condition_.judge(condition_facts(now)); }
+  /// Returns whether clients should use another replica.
+  bool redirects_clients(time_point now) const { return !replicas_.empty() && !is_serving(condition(now)); }
+  void update_condition(slot_number front, time_point now);
+  std::string stall_text() const;
+  std::string busy_text() const;
+
   // -- peers
 
   void on_peer(const peer& change);
@@ -226,11 +236,7 @@ private:
   // -- timers and turns
 
   void use_worker();
-  bool is_machine_stalled() const { return stall_watch_.is_stalled(); }
-  std::string stall_text() const;
   void on_tick();
-  void watch_long_commands(time_point now);
-  std::string busy_text() const;
   void on_wake();
   void wake_at(time_point when);
   void schedule_expiry();
@@ -285,8 +291,7 @@ private:
 
   performed_history history_;
   latency_histogram perform_times_;
-  long_commands long_commands_;
-  stall_watch stall_watch_;
+  replica_condition condition_{options_.times.max_lag()};
   std::vector<std::string> start_problems_;           // of the snapshot files, until `make_behavior`
   caf::typed_response_promise<caf::ok_atom> started_; // the node waits for the first load
   log_throttle warning_log_{[this](const std::string& line) { environment_->log().warn("replica: {}", line); }};

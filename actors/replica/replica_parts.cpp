@@ -67,8 +67,7 @@ void replica::on_health(const message<schema::Health>& health) {
   catch_up_.set_silent(std::move(silent));
   follow_proposer();
   transfers_.update(transit_bytes(0, now), slot_out(), now);
-  if (transfers_.excuses_delay(now))
-    progress_.repeat(progress_reports::news::progress); // The node sends no further probe while its read waits.
+  update_condition(health->getRound().getFront(), now);
   request_service_.close_silent_sessions(health->getRound(), proposes(), now);
   propose();
 }
@@ -89,14 +88,14 @@ void replica::on_awaiting(const message<schema::Awaiting>& awaiting) {
     return events_.ignored("Awaiting", "it has no sender");
   auto is_working = waits_for_turn() || snapshot_service_.holds_writes() || is_blocked()
                     || transfer_watch::is_large(transit_bytes(awaiting->getBytes(), clock().now()));
-  reads_.on_awaiting(*awaiting, client, is_working && !is_catching_up(clock().now()), is_machine_stalled());
+  reads_.on_awaiting(*awaiting, client, is_working && !redirects_clients(clock().now()), condition_.is_stalled());
   send_replies();
 }
 
 /// Returns the size of the values for which commands may wait here. Returns 0 if waiting is useless.
 uint64_t replica::transit_bytes(uint64_t from_client, time_point now) const {
   auto at_leader = leader_.transit_bytes(now);
-  if (!at_leader || is_catching_up(now))
+  if (!at_leader || redirects_clients(now))
     return 0;
   return std::max<uint64_t>({from_client, requests_.bytes(), *at_leader, clients_.max_unacknowledged_bytes()});
 }
@@ -175,11 +174,6 @@ subscribers::source replica::notification_source() const {
 }
 
 // -- catching up --------------------------------------------------------------
-
-/// Returns whether new sessions should use another replica.
-bool replica::is_catching_up(time_point now) const {
-  return !replicas_.empty() && (loader_.is_loading() || fetcher_.is_catching_up() || catch_up_.is_lagging(now));
-}
 
 void replica::continue_catching_up(time_point now) {
   if (loader_.is_loading())
@@ -488,6 +482,61 @@ void replica::report_digest() {
     });
 }
 
+// -- the condition ------------------------------------------------------------
+
+replica_condition::facts replica::condition_facts(time_point now) const {
+  auto& tasks = execution_->tasks();
+  auto is_saving = snapshots_.delays_writes() || tasks.paused() == execution::task::chore;
+  auto is_in_task = execution_->is_paused() && !is_saving;
+  return {.slot_out = slot_out(),
+          .received_below =
+            decisions_.has(slot_out()) && !is_saving && execution_->has_state() ? decisions_.all().rbegin()->first + 1 : 0,
+          .task = is_in_task ? std::optional{execution_->commands_performed() + tasks.started()} : std::nullopt,
+          .waits_for_snapshot = is_saving,
+          .is_working =
+            is_saving || is_in_task || (execution_->is_timed() && execution_->is_in_batch()) || transfers_.excuses_delay(now),
+          .is_blocked = tasks.is_blocked(),
+          .needs_snapshot = execution_->has_state() ? fetcher_.is_wanted() && gap().missing() > 0 : !loader_.is_loading(),
+          .is_loading = loader_.awaits_state(),
+          .is_quarantined = comparison_.is_quarantined()};
+}
+
+void replica::update_condition(slot_number front, time_point now) {
+  if (front == 0 && execution_->has_state() && !execution_->members().latest().find(options_.node))
+    front = catch_up_.decided_below(); // A joiner must not count as caught up before the members have reported.
+  auto before = condition(now);
+  auto was_busy = condition_.busy_time(slot_out()).has_value();
+  condition_.end_round(front, condition_facts(now));
+  auto after = condition(now);
+  if (condition_.busy_time(slot_out()) && !was_busy)
+    warning_log_.log("busy", fmt::format("{}; slot={}", busy_text(), slot_out()), now);
+  if (after != before && after == schema::ReplicaCondition::STALLED)
+    environment_->log().warn("replica: the state machine {}; this node is unready until it returns; slot={}", stall_text(),
+                             slot_out());
+  if (after != before && after == schema::ReplicaCondition::BEHIND)
+    warning_log_.log(
+      "behind",
+      fmt::format("lags behind the others, so this node is unready until it has caught up; slot={} front={}", slot_out(), front),
+      now);
+  report_performed();
+}
+
+std::string replica::stall_text() const {
+  auto task = execution_->tasks().paused();
+  return fmt::format("has not returned from {} for more than {} s",
+                     task == execution::task::batch   ? "a command"
+                     : task == execution::task::query ? "a query"
+                                                      : "a commit, a snapshot or its description",
+                     replica_condition::max_blocked_time.count());
+}
+
+std::string replica::busy_text() const {
+  auto& activity = execution_->tasks().activity();
+  auto time = condition_.busy_time(slot_out()).value_or(timing::milliseconds{0});
+  return fmt::format("long commands have made all others wait for {} s{}", time / std::chrono::seconds{1},
+                     activity.empty() ? "" : ", most recently " + activity);
+}
+
 // -- peers --------------------------------------------------------------------
 
 void replica::on_peer(const peer& change) {
@@ -561,7 +610,9 @@ void replica::note_ack_offset(uint64_t ack_offset) {
 /// Reports slot_out and the configurations to leaders and the node actor. A leader needs the configurations to count votes. It
 /// should also not stay active for long while its local replica lags too far to propose.
 void replica::report_performed() {
-  auto news = progress_.take_news(gap(), loader_.awaits_state(), clock().now());
+  auto now = clock().now();
+  progress_.note_condition(condition(now), condition_.lag_ms(condition_facts(now)));
+  auto news = progress_.take_news(gap(), loader_.awaits_state(), now);
   if (news == progress_reports::news::none)
     return;
   auto report = progress_report();
@@ -579,29 +630,18 @@ message<schema::Performed> replica::progress_report() const {
   auto now = clock().now();
   builder<schema::Performed> performed;
   performed->setNode(options_.node);
-  performed->setIsCatchingUp(is_catching_up(now) || loader_.awaits_state());
+  performed->setCondition(condition(now));
+  performed->setLagMs(condition_.lag_ms(condition_facts(now)));
   performed->setHasLeader(leader_.is_alive(now));
   performed->setLeader(leader_.node().value_or(0));
-  performed->setQuarantined(comparison_.is_quarantined());
   if (loader_.awaits_state()) {
-    performed->setIsLoading(true);
     performed->setLoadedPercent(static_cast<uint8_t>(loader_.percent()));
     return performed.finish();
   }
   performed->setBelow(slot_out());
   performed->setMissing(gap().missing());
-  auto is_working = execution_->is_paused() || (execution_->is_timed() && execution_->is_in_batch());
-  performed->setIsPaused((is_working || snapshots_.delays_writes()) && !is_machine_stalled());
-  performed->setIsBlocked(is_blocked());
-  performed->setIsMachineStalled(is_machine_stalled());
-  performed->setAwaitsTransfer(transfers_.excuses_delay(now));
-  performed->setIsStalled(proposer_.in_flight() > 0 && !decisions_.has(slot_out())
-                          && transfers_.is_stalled(now, options_.times.min_timeout));
-  auto awaits_snapshot = gap().missing() > 0 && catch_up_.needs_snapshot(slot_out());
-  performed->setIsBehind(catch_up_.is_behind(gap(), now) || awaits_snapshot);
   execution_->state().version.write(*performed);
   write(execution_->members(), performed->initConfigurations());
-  performed->setIsBacklogged(long_commands_.is_backlogged());
   performed->setDisksAreFull(leader_.refuses_writes(now));
   performed->setAwaitsAcceptor(request_service_.awaits_acceptor());
   performed->setMachineIsFull(execution_->state().machine.is_full());
@@ -613,24 +653,13 @@ message<schema::Performed> replica::progress_report() const {
 void replica::use_worker() {
   auto on_entered = [this](const caf::error&) {
     execution_->on_worker_entered();
-    if (is_machine_stalled()) {
+    if (condition_.is_stalled())
       environment_->log().info("replica: the state machine has returned; this node serves clients again");
-      progress_.repeat(progress_reports::news::progress);
-    }
-    stall_watch_ = {};
+    condition_.on_call_returned();
     yield();
   };
   auto notify = [self = address(), on_entered] { disk::completion{caf::actor_cast<caf::actor>(self), on_entered}.notify({}); };
   execution_->use_worker(environment_->make_worker(notify), [this](auto& text) { folder_.record_damage(text); });
-}
-
-std::string replica::stall_text() const {
-  auto task = execution_->tasks().paused();
-  return fmt::format("has not returned from {} for more than {} s",
-                     task == execution::task::batch   ? "a command"
-                     : task == execution::task::query ? "a query"
-                                                      : "a commit, a snapshot or its description",
-                     stall_watch::max_time.count());
 }
 
 void replica::on_tick() {
@@ -639,7 +668,6 @@ void replica::on_tick() {
   failure_log_.flush(now);
   warning_log_.flush(now);
   loader_.on_tick();
-  watch_long_commands(now);
   comparison_schedule_.set_snapshot_bytes(snapshot_service_.state_bytes());
   send_acks(*this, acks_, options_.node);
   if (!resumes_at_)
@@ -657,8 +685,6 @@ void replica::on_tick() {
   requests_.forget_unknown();
   for (auto& idle : outbox_.forget_idle())
     demonitor(idle->address());
-  if (execution_->is_in_batch() || execution_->is_paused())
-    progress_.repeat(progress_reports::news::progress); // A pause may have started or ended.
   progress_.note_leader(leader_.is_alive(now));
   report_performed(); // The leader needs the new slot_out before it can decide the next range again.
   continue_catching_up(now);
@@ -668,24 +694,6 @@ void replica::on_tick() {
   report_durable();
   report_digest();
   leader_.report_full_disks(now);
-}
-
-void replica::watch_long_commands(time_point now) {
-  auto was_busy = long_commands_.is_busy();
-  auto& tasks = execution_->tasks();
-  auto is_in_command = execution_->is_paused() && tasks.paused() != execution::task::chore && !snapshots_.delays_writes();
-  long_commands_.on_tick(is_in_command ? std::optional{execution_->commands_performed() + tasks.started()} : std::nullopt, now);
-  if (long_commands_.is_busy() && !was_busy)
-    warning_log_.log("busy", fmt::format("{}; slot={}", busy_text(), slot_out()), now);
-  if (auto was_stalled = stall_watch_.is_stalled(); stall_watch_.on_tick(tasks.is_blocked(), now) && !was_stalled)
-    environment_->log().warn("replica: the state machine {}; this node is unready until it returns; slot={}", stall_text(),
-                             slot_out());
-}
-
-std::string replica::busy_text() const {
-  auto& activity = execution_->tasks().activity();
-  return fmt::format("long commands have made all others wait for {} s{}", long_commands_.busy_time().count(),
-                     activity.empty() ? "" : ", most recently " + activity);
 }
 
 void replica::on_wake() {

@@ -11,10 +11,11 @@ message<schema::RoleStatus> replica::status() const {
   auto& state = execution_->state();
   auto in_use = state.version, newest = state.newest_version();
   auto performed = execution_->commands_performed(), collisions = proposer_.collisions();
-  auto lags = catch_up_.is_behind(gap(), clock().now()) || (fetcher_.is_downloading() && gap().missing() > 0);
+  auto judged = condition(clock().now());
   all.gauge("slot_in", proposer_.slot_in(), "The next slot for a proposal")
     .gauge("slot_out", slot_out(), "All lower slots are performed")
     .gauge("missing slots", is_loading() ? 0 : gap().missing(), "Slots that are known to be decided and are not performed")
+    .gauge("lag", condition_.observed_lag(slot_out()), "Time since most other replicas have passed this one; at most a minute")
     .gauge("proposals", proposer_.in_flight(), "Proposals without a decision")
     .gauge("proposals limit", options_.window, "Limit for proposals without a decision (WINDOW)")
     .gauge("waiting decision bytes", in_bytes(decisions_.bytes()), "Decisions that wait for earlier slots")
@@ -37,13 +38,13 @@ message<schema::RoleStatus> replica::status() const {
     .histogram("decision duration", proposer_.decision_times(), "Time from a proposal of this replica to its decision")
     .histogram("perform duration", perform_times_, "Time to perform a batch and to send its replies")
     .gauge("log time", std::chrono::milliseconds{state.log_time}, "Time of the latest batch, since 1970")
-    .problem("replica-behind", !is_loading() && lags,
-             fmt::format("the replica of this node lags by {} slots; wait for it to catch up, and check its log if the lag does "
-                         "not shrink",
-                         gap().missing()))
-    .problem("replica-busy", long_commands_.is_busy(),
+    .problem("replica-behind", judged == schema::ReplicaCondition::BEHIND,
+             fmt::format("the replica of this node lags by at least {} s and {} slots; wait for it to catch up, and check its "
+                         "network, disk and CPU if the lag does not shrink",
+                         condition_.observed_lag(slot_out()) / std::chrono::seconds{1}, gap().missing()))
+    .problem("replica-busy", condition_.busy_time(slot_out()).has_value(),
              "at the replica of this node, " + busy_text() + "; stop the clients that send them")
-    .problem("machine-stalled", is_machine_stalled(),
+    .problem("machine-stalled", condition_.is_stalled(),
              "the state machine of this node " + stall_text() + "; check its disk, and restart the node if this lasts");
   all.flag("refuses writes", leader_.refuses_writes(clock().now()), "Whether too many acceptors have full disks")
     .gauge("sessions", execution_->sessions().size(), "Open sessions in the whole cluster")
@@ -70,7 +71,7 @@ message<schema::RoleStatus> replica::status() const {
   facts.setSlotOut(slot_out());
   facts.setDurableBelow(snapshot_service_.points().older);
   facts.setLatestSnapshot(snapshot_service_.restart_slot());
-  facts.setIsLoading(is_loading());
+  facts.setCondition(judged);
   facts.setSnapshotBytes(snapshots_.bytes());
   facts.setCommandsPerformed(performed);
   facts.setSessions(execution_->sessions().size());

@@ -65,6 +65,10 @@ struct timing {
   constexpr milliseconds role_silence() const { return node_silence() + 3 * probe_interval; }
   /// Returns for how long the answer to a probe keeps a node ready, from the moment when the probe was sent.
   constexpr milliseconds probe_lifetime() const { return role_silence() + 2 * probe_interval; }
+  /// Returns the lag from which a replica is behind. Its clients would then wait longer than those of any ready node.
+  constexpr milliseconds max_lag() const { return probe_lifetime(); }
+  /// A replica with less lag has caught up, and can replace another one.
+  static constexpr milliseconds small_lag{1000};
 
   /// A replica answers each Subscribe within this time, even without news.
   static constexpr std::chrono::seconds subscription_interval{1};
@@ -92,6 +96,7 @@ struct timing {
            && min_timeout < client_patience() && client_patience() <= node_silence()
            && node_silence() < role_silence()                    // A node notices that it is cut off before it blames a role.
            && role_silence() + probe_interval < probe_lifetime() // A node stays ready during an election.
+           && small_lag < max_lag()                              // A steady lag does not switch a node between ready and unready.
            && link_heartbeat < link_unacknowledged && link_unacknowledged < link_silence;
   }
 };

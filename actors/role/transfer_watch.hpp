@@ -5,7 +5,7 @@
 
 namespace synod {
 
-/// Large values delay all commands that follow them. A timeout would make clients send them again, so this delay does not count.
+/// Large values delay all commands that follow them. A timeout would make clients send them again, so the node stays ready.
 /// The excuse lasts for the `timing::allowance` of the bytes in transit, from the latest progress. Commands therefore still time
 /// out if a link or a disk hangs.
 class transfer_watch {
@@ -24,10 +24,6 @@ public:
   }
 
   bool excuses_delay(time_point now) const { return is_large(bytes_) && now - progress_at_ < timing::allowance(bytes_); }
-  /// Returns whether large values have needed `timeout` beyond their allowance.
-  bool is_stalled(time_point now, timing::milliseconds timeout) const {
-    return is_large(bytes_) && !excuses_delay(now - timeout);
-  }
 
 private:
   uint64_t bytes_ = 0;

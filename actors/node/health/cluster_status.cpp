@@ -200,12 +200,6 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
       report("not-performed",
              fmt::format("slots below {} are decided, but no replica has performed slot {}; check the logs of the replicas",
                          decided, slot_out));
-    if (auto lag = slot_out - node_status.replica().getSlotOut();
-        node_status.answers("replica") && !node_status.is_loading() && lag >= window)
-      report("replica-behind",
-             fmt::format(
-               "the replica of node {} lags by {} slots; wait for it to catch up, and check its log if the lag does not shrink",
-               name, lag));
     if (auto newest = cluster_version::of(node_status.replica().getNewestVersion());
         newest.is_set() && !newest.includes(version_in_use(reports)))
       report("release-too-old", fmt::format("node {} supports up to version {}, but version {} is in use; upgrade that node",

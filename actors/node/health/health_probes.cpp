@@ -15,8 +15,6 @@ constexpr auto min_probe_pause = timing::probe_interval / 2;
 
 /// After so many rounds without service from the local replica, the other replicas get probes too.
 constexpr unsigned max_failed_rounds = 3;
-/// Leaving a slow replica costs the commands in flight. With a probe's lifetime, these rounds exceed the default request-timeout.
-constexpr unsigned max_slow_rounds = 15;
 
 /// The round of a probe is the time when it was sent, so a late reply needs no stored state.
 message<schema::AskHighest> acceptor_probe(health_probes::time_point now) {
@@ -106,34 +104,32 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
   write_nodes(contacts, round.initContacts(static_cast<unsigned>(contacts.size())));
   round.setCountsSilence(members.quorum().satisfied_by(active));
   round.setMaxSilentRounds(links_.max_silent_rounds());
-  count_pauses(active, *health, now);
+  round.setFront(front(members));
+  for (auto& [node, replica] : replicas_)
+    if (replica.condition == schema::ReplicaCondition::WORKING && active.contains(node) && replica.confirmed)
+      replica.confirmed = std::min(now, *replica.confirmed + timing::probe_interval);
   return health.finish();
 }
 
-/// Commands wait for the replica that their client uses, and for the one that proposes. A backlog of long commands excuses no
-/// wait, or clients would never time out.
-void health_probes::count_pauses(const node_set& active, schema::Health::Builder health, time_point now) {
-  auto leader = health.getLastLeader();
-  auto any_may_propose = active.contains(leader) && !replicas_.contains(leader);
-  for (auto& [node, replica] : replicas_) {
-    if (!replica.is_paused || !active.contains(node))
-      continue;
-    if (replica.confirmed)
-      replica.confirmed = std::min(now, *replica.confirmed + timing::probe_interval);
-    if (node == self_.id) {
-      health.getRound().setIsReplicaPaused(true);
-      health.getRound().setIsReplicaBacklogged(replica.is_backlogged);
-    }
-    if (!replica.is_backlogged && (node == self_.id || node == leader || !self_.has("replica") || any_may_propose))
-      health.getRound().setPausedMs(timing::probe_interval.count());
-  }
+/// Compared with the fastest replica, all others could lag at the same time. A replica that has just restarted does not
+/// count, because it would hide the lag of this one.
+slot_number health_probes::front(const configuration& members) const {
+  std::vector<slot_number> reached;
+  for (auto& [node, replica] : replicas_)
+    if (node != self_.id && members.replicas().contains(node) && !links_.is_lost(node) && replica.slot_out != 0
+        && replica.lag_ms != unknown_lag_ms && is_serving(replica.condition))
+      reached.push_back(replica.slot_out);
+  std::ranges::sort(reached, std::greater{});
+  return reached.empty() ? 0 : reached[reached.size() / 2];
 }
 
-void health_probes::on_round_of_peer(schema::ProbeRound::Reader round) {
+void health_probes::on_health_of_peer(schema::Health::Reader health) {
+  auto round = health.getRound();
   links_.on_report(round.getNode(), lists_node(round.getActiveNodes(), self_.id));
   if (auto found = replicas_.find(round.getNode()); found != replicas_.end()) {
-    found->second.is_paused = round.getIsReplicaPaused();
-    found->second.is_backlogged = round.getIsReplicaBacklogged();
+    found->second.slot_out = health.getSlotOut();
+    found->second.lag_ms = health.getLagMs();
+    found->second.condition = health.getCondition();
   }
 }
 
@@ -163,8 +159,9 @@ bool health_probes::on_read(schema::QueryReplies::Reader replies) {
 void health_probes::on_report(const message<schema::Performed>& report) {
   if (auto found = replicas_.find(report->getNode()); found != replicas_.end()) {
     found->second.report = report;
-    found->second.is_paused = report->getIsPaused() || report->getAwaitsTransfer();
-    found->second.is_backlogged = report->getIsBacklogged();
+    found->second.slot_out = report->getBelow();
+    found->second.lag_ms = report->getLagMs();
+    found->second.condition = report->getCondition();
   }
 }
 
@@ -194,14 +191,14 @@ node_set health_probes::voters(const configuration& members, time_point now) con
 }
 
 bool health_probes::is_usable(const replica_state& replica, const configuration& members, time_point now) const {
-  if (!replica.confirmed || is_out_of_service(replica) || now - *replica.confirmed >= read_lifetime_)
+  if (!replica.confirmed || !is_serving(replica.condition) || now - *replica.confirmed >= read_lifetime_)
     return false;
   return is_recent(replica.confirmed, now) || members.quorum().satisfied_by(answering(members, now));
 }
 
 /// Returns whether the replica answers reads and can pass writes on.
 bool health_probes::serves(const replica_state& replica, time_point now) const {
-  return is_recent(replica.confirmed, now) && replica.report && replica.report->getHasLeader() && !is_out_of_service(replica);
+  return is_recent(replica.confirmed, now) && replica.report && replica.report->getHasLeader() && is_serving(replica.condition);
 }
 
 /// A node without a replica needs no link to acceptors while another node's replica serves it.
@@ -239,7 +236,8 @@ std::string health_probes::why_no_reads(const configuration& members, time_point
     return members.has_removed(self_.id) ? "removed: the node is no longer a member"
            : members.find(self_.name)    ? "joining: the node waits to replace the member of its name"
                                          : "joining: the node becomes a member with synod-ctl apply";
-  if (auto local = replicas_.find(self_.id); local != replicas_.end() && is_loading(local->second))
+  if (auto local = replicas_.find(self_.id);
+      local != replicas_.end() && local->second.condition == schema::ReplicaCondition::LOADING)
     return fmt::format("loading: the replica has read {} % of its snapshot", local->second.report->getLoadedPercent());
   if (known.awaits_snapshots)
     return "joining: the node is a new member, and waits for the snapshots of that change";
@@ -253,11 +251,13 @@ std::string health_probes::why_no_reads(const configuration& members, time_point
   if (!replica)
     return "no replica: no replica has answered a recent read";
   auto report = replica->report ? *replica->report : schema::Performed::Reader{};
-  if (report.getQuarantined())
+  if (replica->condition == schema::ReplicaCondition::QUARANTINED)
     return "quarantined: the state of the replica differs from that of a majority";
-  if (report.getIsMachineStalled())
+  if (replica->condition == schema::ReplicaCondition::STALLED)
     return "stalled: a call of the state machine does not return";
-  if (report.getIsBehind() || (!is_usable(*replica, members, now) && report.getMissing() > 0))
+  if (is_behind(*replica))
+    return "lagging: the replica " + why_not_caught_up(report).value_or("");
+  if (!is_usable(*replica, members, now) && report.getMissing() > 0)
     return fmt::format("lagging: the replica lacks {} slots", report.getMissing());
   return is_usable(*replica, members, now) ? "" : "no recent read: the replica has not completed a read round";
 }
@@ -279,8 +279,7 @@ std::string health_probes::why_no_writes(const configuration& members, time_poin
   return report.getMachineIsFull() ? "store full: the state machine refuses commands that add data" : "";
 }
 
-/// Writes need a quorum of acceptors, one leader and one replica. A node with a replica knows the state of no other replica, so
-/// the lowest result of all nodes is the true one.
+/// Writes need a quorum of acceptors, one leader and one replica.
 size_t health_probes::failures_tolerated(const configuration& members, const node_set& linked, time_point now,
                                          const node_weaknesses& known) const {
   auto answered = answering(members, now);
@@ -294,15 +293,14 @@ size_t health_probes::failures_tolerated(const configuration& members, const nod
     if (known.without_snapshot.contains(node))
       return false;
     auto found = replicas_.find(node);
-    return found == replicas_.end() || !found->second.report
-           || !(is_out_of_service(found->second) || found->second.report->getIsBehind());
+    return found == replicas_.end() || is_serving(found->second.condition);
   });
   return std::min({spare(voters(members, now), quorum_size), spare(members.leaders(), 1), spare(replicas, 1)});
 }
 
 /// Writes the advice for the choice of a replica, and of a source for catching up.
 void health_probes::write_replicas(schema::Health::Builder health, time_point now) const {
-  node_set unusable, slow, leaving;
+  node_set unusable, slow, leaving, working;
   auto reaches_leader = std::ranges::any_of(replicas_, [this](auto& entry) {
     auto& report = entry.second.report;
     return report && report->getHasLeader() && (report->getLeader() == self_.id || !links_.is_lost(report->getLeader()));
@@ -314,10 +312,13 @@ void health_probes::write_replicas(schema::Health::Builder health, time_point no
                         && !(is_local && reaches_leader);
     if (links_.is_lost(node) || lacks_leader || (is_out_of_service(replica) && (is_local || needs_other_replicas())))
       unusable.insert(node);
-    if (replica.slow_rounds >= max_slow_rounds)
+    // Without lag, the local replica waits for the same slots as all others, even if one of them still answers reads.
+    if (replica.slow_rounds >= max_failed_rounds && (!is_local || is_behind(replica)))
       slow.insert(node);
+    if (replica.condition == schema::ReplicaCondition::WORKING)
+      working.insert(node);
     if (is_local)
-      health.setLocalReplicaLags(!serves(replica, now) || replica.report->getIsCatchingUp() || replica.report->getDisksAreFull());
+      health.setLocalReplicaLags(!serves(replica, now) || replica.report->getDisksAreFull());
     else if (stopping_.contains(node))
       leaving.insert(node);
   }
@@ -332,6 +333,7 @@ void health_probes::write_replicas(schema::Health::Builder health, time_point no
   write_nodes(lost, health.initLostNodes(static_cast<unsigned>(lost.size())));
   write_nodes(unusable, health.initUnusableReplicas(static_cast<unsigned>(unusable.size())));
   write_nodes(slow, health.initSlowReplicas(static_cast<unsigned>(slow.size())));
+  write_nodes(working, health.initWorkingReplicas(static_cast<unsigned>(working.size())));
   write_nodes(leaving, health.initStoppingReplicas(static_cast<unsigned>(leaving.size())));
 }
 
@@ -365,6 +367,11 @@ void health_probes::write_health(schema::Health::Builder health, const configura
   health.setIsStopping(is_stopping());
   auto staying = select_nodes(voters(members, now), [this](node_id node) { return !stopping_.contains(node); });
   write_nodes(staying, health.initVoters(static_cast<unsigned>(staying.size())));
+  if (auto local = replicas_.find(self_.id); local != replicas_.end() && local->second.report) {
+    health.setSlotOut(local->second.slot_out);
+    health.setCondition(local->second.condition);
+    health.setLagMs(local->second.lag_ms);
+  }
   write_replicas(health, now);
 }
 

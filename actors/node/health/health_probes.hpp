@@ -3,6 +3,7 @@
 
 #include "synod/actors/node/health/link_watch.hpp"
 #include "synod/actors/role/cluster.hpp"
+#include "synod/actors/role/internal/replica_lag.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <chrono>
@@ -30,8 +31,8 @@ struct node_weaknesses {
 ///
 /// An answer counts for `timing::probe_lifetime` from the moment when its probe was sent. A node therefore turns unready within
 /// that time, and stays ready during shorter pauses, such as an election. A lease makes elections longer, so a read counts for
-/// that much longer, but only while a majority answers. A read does not age during a long command or the transfer of large
-/// values, or one command would make all nodes unready.
+/// that much longer, but only while a majority answers. A read does not age while its replica is `working`,
+/// or one long command would make all nodes unready.
 ///
 /// Late answers only make the node *busy*. The node is *cut off* if its links to a majority are lost (`link_watch`).
 ///
@@ -64,7 +65,7 @@ public:
   /// Returns the result of `judge`, with the round.
   message<schema::Health> end_round(const configuration& members, const node_set& active, time_point now,
                                     const node_weaknesses& known = {});
-  void on_round_of_peer(schema::ProbeRound::Reader round);
+  void on_health_of_peer(schema::Health::Reader health);
 
   void on_highest(schema::Highest::Reader highest, time_point now);
   /// Returns false if the replies belong to no probe in flight.
@@ -105,26 +106,24 @@ private:
     uint64_t in_flight = 0; // number of the unanswered read, or 0
     std::optional<time_point> asked{};
     std::optional<time_point> answered{};  // when the latest answered read was sent
-    std::optional<time_point> confirmed{}; // the same, plus the pauses since
-    bool is_paused = false;
-    bool is_backlogged = false;
-    message<schema::Performed> report{}; // may be null
-    unsigned failed_rounds = 0;          // consecutive rounds in which it did not serve
-    unsigned slow_rounds = 0;            // the same, while another replica did
+    std::optional<time_point> confirmed{}; // the same, plus the rounds of work since
+    slot_number slot_out = 0;              // from its latest report, or from its node's Health
+    uint32_t lag_ms = unknown_lag_ms;      // likewise
+    schema::ReplicaCondition condition{};  // likewise
+    message<schema::Performed> report{};   // may be null
+    unsigned failed_rounds = 0;            // consecutive rounds in which it did not serve
+    unsigned slow_rounds = 0;              // the same, while another replica did
   };
 
   bool is_recent(const std::optional<time_point>& sent, time_point now) const { return sent && now - *sent < lifetime_; }
-  static bool is_quarantined(const replica_state& replica) { return replica.report && replica.report->getQuarantined(); }
-  static bool is_loading(const replica_state& replica) { return replica.report && replica.report->getIsLoading(); }
-  static bool is_stalled(const replica_state& replica) { return replica.report && replica.report->getIsMachineStalled(); }
-  static bool is_out_of_service(const replica_state& replica) {
-    return is_quarantined(replica) || is_loading(replica) || is_stalled(replica);
-  }
+  /// A replica that is only behind still answers.
+  static bool is_out_of_service(const replica_state& replica) { return !is_serving(replica.condition) && !is_behind(replica); }
+  static bool is_behind(const replica_state& replica) { return replica.condition == schema::ReplicaCondition::BEHIND; }
   bool is_usable(const replica_state& replica, const configuration& members, time_point now) const;
   bool serves(const replica_state& replica, time_point now) const;
   bool is_cut_off(const configuration& members, time_point now) const;
   bool needs_other_replicas() const;
-  void count_pauses(const node_set& active, schema::Health::Builder health, time_point now);
+  slot_number front(const configuration& members) const;
   const replica_state* serving_replica(const configuration& members, time_point now) const;
   node_set voters(const configuration& members, time_point now) const;
   std::string why_no_reads(const configuration& members, time_point now, const node_weaknesses& known) const;

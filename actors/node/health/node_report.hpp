@@ -27,7 +27,7 @@ struct node_report {
   schema::GatewayFacts::Reader gateway() const { return status_of("gateway").getGateway(); }
 
   bool leads() const { return leader().getState() == schema::LeaderFacts::State::ACTIVE; }
-  bool is_loading() const { return replica().getIsLoading(); }
+  bool is_loading() const { return replica().getCondition() == schema::ReplicaCondition::LOADING; }
   bool is_quarantined() const { return replica().getComparison().getIsQuarantined(); }
 };
 

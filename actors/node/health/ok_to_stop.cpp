@@ -1,6 +1,7 @@
 #include "synod/actors/node/health/ok_to_stop.hpp"
 
 #include "synod/actors/acceptor/disk_latency.hpp"
+#include "synod/actors/role/internal/replica_lag.hpp"
 #include "synod/messages/configuration.hpp"
 #include "synod/messages/facts.hpp"
 
@@ -34,6 +35,8 @@ std::optional<std::string> weakness_of(const node_status* status, bool excuses_c
     return "does not answer";
   if (auto reason = (*status)->getHealth().getNoReads(); reason.size() > 0)
     return fmt::format("is not ready ({})", reason.cStr());
+  if (auto reason = why_not_caught_up((*status)->getHealth()))
+    return reason;
   if (auto crashes = (*status)->getHealth().getCrashes(); crashes > 0 && !excuses_crashes)
     return fmt::format("has crashed {} times in a row, and has run for less than a minute", crashes);
   if (runs_role(*status, "acceptor") && !voters_of(*status).contains((*status)->getId()))

@@ -87,7 +87,7 @@ public:
   /// Marks the link as down, and returns the connection that has ended.
   peer_link::up set_down(node_id other, time_point now) { return links_.at(other).set_down(now); }
   /// Notes how far the peer's replica has performed.
-  void note_progress(node_id other, slot_number slot_out) { links_.at(other).slot_out = slot_out; }
+  void note_progress(node_id other, bool has_caught_up) { links_.at(other).has_caught_up = has_caught_up; }
 
   /// Keeps the reason for the status, and logs it unless it repeats the previous one.
   void note_refusal(node_id other, const std::string& why, time_point now);

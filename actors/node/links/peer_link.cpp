@@ -41,7 +41,7 @@ peer_link::up peer_link::set_down(time_point now) {
     state_ = connecting{};
   else
     state_ = down{};
-  slot_out.reset();
+  has_caught_up = false;
   absent_since = now;
   return ended;
 }

@@ -57,13 +57,13 @@ public:
 
   std::string name;
   endpoint address;
-  connector_actor connector;           ///< null if the peer connects to this node
-  std::string failure;                 ///< why the latest attempt has reached no process; empty otherwise
-  std::optional<refusal> refused;      ///< the latest refusal by either node
-  std::optional<slot_number> slot_out; ///< as the peer's replica has last reported it
-  uint64_t trusted_start = 0;          ///< a start of the peer whose address needs no check, because this node has reached it
-  node_id found_instead = 0;           ///< another node that the latest attempt has reached
-  bool uses_file_address = false;      ///< the latest attempt used the cluster file's address instead of the decided one
+  connector_actor connector;      ///< null if the peer connects to this node
+  std::string failure;            ///< why the latest attempt has reached no process; empty otherwise
+  std::optional<refusal> refused; ///< the latest refusal by either node
+  bool has_caught_up = false;     ///< as the peer's replica has last reported it
+  uint64_t trusted_start = 0;     ///< a start of the peer whose address needs no check, because this node has reached it
+  node_id found_instead = 0;      ///< another node that the latest attempt has reached
+  bool uses_file_address = false; ///< the latest attempt used the cluster file's address instead of the decided one
   backoff retry{std::chrono::milliseconds{50}, timing::reconnect_pause};
   time_point absent_since{};
   bool is_absence_logged = false;

@@ -1,6 +1,7 @@
 #include "synod/actors/node/members/change_requests.hpp"
 
 #include "synod/actors/node/members/change.hpp"
+#include "synod/actors/role/internal/replica_lag.hpp"
 #include "synod/actors/transport/tcp.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -48,17 +49,14 @@ std::optional<std::string> outdated_replica(const change_context& node, const co
   return std::nullopt;
 }
 
-/// Returns a text that names a new replica that lags by more than WINDOW slots, or `nullopt`.
+/// Returns a text that names a new replica that has not caught up, or `nullopt`.
 std::optional<std::string> lagging_replica(const change_context& node, const configuration& next) {
-  auto own = node.slot_out();
-  if (own == 1) // A new replica cannot fetch a snapshot before the first slot is decided.
+  if (node.slot_out() == 1) // A new replica cannot fetch a snapshot before the first slot is decided.
     return std::nullopt;
   for (auto replica : next.replicas()) {
     auto link = node.links.all().find(replica);
-    auto below = link == node.links.all().end() ? 0 : link->second.slot_out.value_or(0); // 0: no report has arrived
-    if (!node.members.is_member(replica) && (below == 0 || below + node.window() < own))
-      return fmt::format("node {} is catching up: it has performed slots below {} of {}", next.find(replica)->name,
-                         std::max<slot_number>(below, 1), own);
+    if (!node.members.is_member(replica) && (link == node.links.all().end() || !link->second.has_caught_up))
+      return fmt::format("node {} is catching up: synod-ctl status shows its progress", next.find(replica)->name);
   }
   return std::nullopt;
 }
@@ -261,13 +259,14 @@ void change_answer::await_snapshots(const node_set& excused, const std::string& 
 
 // -- leader and version -------------------------------------------------------
 
-/// Asks the local leader to start an election; synod-ctl checks whether it wins. Waits while the local replica lags, because the
-/// leader would then transfer the leadership away again.
+/// Asks the local leader to start an election; synod-ctl checks whether it wins. The local replica must have caught up, because
+/// the leader would otherwise transfer the leadership away again.
 void change_answer::move_leader() {
   if (!node_.self.has("leader"))
     return finish(outcome::REFUSED, "node " + node_.self.name + " does not have the role leader");
-  if (auto missing = node_.report ? node_.report->getMissing() : 0; missing >= node_.window())
-    return wait(fmt::format("the replica of this node is {} slots behind: it has to catch up first", missing));
+  if (auto reason = node_.report ? why_not_caught_up(*node_.report) : std::nullopt)
+    return finish(is_serving(node_.report->getCondition()) ? outcome::WAITS : outcome::REFUSED,
+                  fmt::format("the replica of node {} {}, so it could not pass writes on", node_.self.name, *reason));
   to_send_ = caf::make_message(lead_atom_v);
   finish(outcome::DONE, "the leader of this node is starting an election");
 }

@@ -30,7 +30,6 @@ struct change_context {
   slot_number slot_out() const { return report ? report->getBelow() : 1; }
   bool latest_applies() const { return report && slot_out() >= members.all().latest_from(); }
   cluster_version version_in_use() const { return report ? cluster_version::of(*report) : cluster_version{}; }
-  uint64_t window() const { return static_cast<uint64_t>(config.options_of("replica").number("window")); }
   /// Returns whether the latest configuration is not self-sufficient, and a replica other than the `lost` ones can change that.
   bool awaits_snapshots(const node_set& lost) const;
 };

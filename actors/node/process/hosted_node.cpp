@@ -466,6 +466,7 @@ caf::error hosted_node::check_identity_of(const hosted_node& other) {
 void hosted_node::update_peer(const hosted_node& other) {
   if (options_.observer)
     options_.observer->on_link(self().name, other.self().name, other.actor_ != nullptr);
+  caf::anon_send(actor_, peer{other.self().id, "node", caf::actor_cast<caf::strong_actor_ptr>(other.actor_)});
   auto names = other.self().roles;
   names.insert(names.begin(), actor_directory_name);
   for (auto& name : names)

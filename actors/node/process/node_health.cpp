@@ -29,7 +29,7 @@ message<schema::Health> node_health::judge() const {
   auto now = actor_.clock().now();
   auto& members = members_.known().all().latest();
   auto linked = links_.table().active_since({}, now);
-  for (auto other : in_process_)
+  for (auto& [other, actor] : in_process_)
     linked.insert(other);
   return probes_.judge(members, watch().reachable(linked), now, weaknesses());
 }
@@ -60,17 +60,18 @@ void node_health::on_peer(const peer& change) {
   send_probes();
 }
 
-void node_health::note_node_in_process(node_id other, bool runs) {
-  if (runs)
-    in_process_.insert(other);
+void node_health::note_node_in_process(node_id other, const caf::strong_actor_ptr& actor) {
+  if (actor)
+    in_process_[other] = actor;
   else
     in_process_.erase(other);
 }
 
-void node_health::on_round_of_peer(schema::ProbeRound::Reader round) {
-  if (!links_.table().leads_to(round.getNode(), actor_.current_sender()))
+void node_health::on_health_of_peer(schema::Health::Reader health) {
+  if (auto other = health.getRound().getNode();
+      !in_process_.contains(other) && !links_.table().leads_to(other, actor_.current_sender()))
     return events_.ignored("Health", "the sender is not a connected peer");
-  probes_.on_round_of_peer(round);
+  probes_.on_health_of_peer(health);
 }
 
 void node_health::start() {
@@ -83,6 +84,7 @@ void node_health::start() {
 
 void node_health::stop(bool is_clean) {
   probes_.clear();
+  in_process_.clear();
   if (is_clean)
     store_crashes(crashes_.after_clean_stop());
 }
@@ -104,12 +106,14 @@ void node_health::on_probe_timer() {
     links_.send_to_peers(stopping_atom_v, options_.self);
   // Links round their silence up, and the answers to probes may arrive in the first millisecond.
   auto active = links_.table().active_since(std::exchange(round_start_, now) - std::chrono::milliseconds{1}, now);
-  for (auto other : in_process_)
+  for (auto& [other, actor] : in_process_)
     active.insert(other);
   if (crashes_.on_uptime(uptime()))
     store_crashes(crashes_.after_crash());
   auto judged = probes_.end_round(members_.known().all().latest(), active, now, weaknesses());
   links_.send_to_peers(judged);
+  for (auto& [other, actor] : in_process_)
+    actor_.send(caf::actor_cast<node_actor>(actor), judged);
   for (auto* name : {"replica", "leader"})
     if (auto local = role(name))
       caf::anon_send(local, judged);

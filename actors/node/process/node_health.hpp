@@ -31,13 +31,13 @@ public:
   void report_now() { report(judge()); }
 
   void on_peer(const peer& change);
-  /// Notes that another node of this process has started or stopped. Such a node has no link.
-  void note_node_in_process(node_id other, bool runs);
+  /// Notes that another node of this process has started, or has stopped if `actor` is null. Such a node has no link.
+  void note_node_in_process(node_id other, const caf::strong_actor_ptr& actor);
   void on_probe_timer();
   void on_highest(schema::Highest::Reader highest) { probes_.on_highest(highest, actor_.clock().now()); }
   void on_probe_read(const message<schema::QueryReplies>& replies);
   void on_performed(const message<schema::Performed>& reported) { probes_.on_report(reported); }
-  void on_round_of_peer(schema::ProbeRound::Reader round);
+  void on_health_of_peer(schema::Health::Reader health);
   void on_readiness(const role_readiness& reported);
   void on_stopping(node_id stopping);
 
@@ -53,7 +53,7 @@ private:
 
   const node_members& members_;
   const node_links& links_;
-  std::set<node_id> in_process_; // the other nodes that run in this process
+  std::map<node_id, caf::strong_actor_ptr> in_process_; // the other nodes that run in this process
   health_probes probes_;
   health_probes::time_point round_start_{};
   health_probes::time_point started_ = actor_.clock().now();

@@ -1,6 +1,7 @@
 #include "synod/actors/node/process/node_links.hpp"
 
 #include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/internal/replica_lag.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -75,7 +76,7 @@ bool node_links::on_down(const caf::down_msg& down) {
 void node_links::on_progress_of_peer(schema::Performed::Reader reported) {
   auto from = reported.getNode();
   if (links_.find(from))
-    links_.note_progress(from, reported.getBelow());
+    links_.note_progress(from, !why_not_caught_up(reported));
   else if (options_.connects)
     events_.ignored("performed", "the sender is neither the local replica nor a known peer", {{"peer", node_ref{from}}});
 }

@@ -71,7 +71,7 @@ node_manager::behavior_type node_manager::make_behavior() {
     [this](wake_atom) { health_.on_probe_timer(); },
     [this](const message<schema::Highest>& highest) { health_.on_highest(*highest); },
     [this](const message<schema::QueryReplies>& replies) { health_.on_probe_read(replies); },
-    [this](const message<schema::Health>& of_peer) { health_.on_round_of_peer(of_peer->getRound()); },
+    [this](const message<schema::Health>& of_peer) { health_.on_health_of_peer(*of_peer); },
     [this](const role_readiness& reported) { health_.on_readiness(reported); },
     [this](stopping_atom, node_id stopping) { health_.on_stopping(stopping); },
     [this](backup_atom) { return on_backup(); },
@@ -121,7 +121,8 @@ void node_manager::forward_to_replica(caf::message content) {
 void node_manager::on_peer_in_process(const peer& change) {
   if (options_.connects)
     return;
-  health_.note_node_in_process(change.node, change.handle != nullptr);
+  if (change.role == "node")
+    return health_.note_node_in_process(change.node, change.handle);
   notify_roles(change);
 }
 
@@ -167,7 +168,7 @@ change_context node_manager::knowledge() const {
 // or from another replica in reply to a probe.
 void node_manager::on_performed(const message<schema::Performed>& reported) {
   health_.on_performed(reported);
-  if (reported->getIsLoading()) // The report has neither progress nor members.
+  if (reported->getBelow() == 0) // A loading replica has neither progress nor members.
     return;
   if (reported->getNode() != options_.self)
     return links_.on_progress_of_peer(*reported);

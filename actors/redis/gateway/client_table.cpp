@@ -290,21 +290,15 @@ void client_table::limit_unread() {
 }
 
 /// `give_up_waiting` marks all waiters in any order. They are served apart from woken waiters, which must keep their order.
-void client_table::on_tick(const std::string& refusal) {
+void client_table::on_tick(const std::string& refusal, std::chrono::milliseconds grace) {
   serve_all();
-  give_up_waiting(shared_.now, refusal.empty() ? not_performed : refusal.c_str());
+  give_up_waiting(shared_.now, limits_.request_timeout + grace, refusal.empty() ? not_performed : refusal.c_str());
   serve_all();
   close_inactive(shared_.now);
 }
 
-void client_table::extend_timeouts(std::chrono::milliseconds by) {
-  for (auto& [id, client] : clients_)
-    if (client.waits_since)
-      *client.waits_since += by;
-}
-
-/// Resumes stalled connections, and fails commands that have waited for a full session for longer than `request_timeout`.
-void client_table::give_up_waiting(time_point now, const char* error) {
+/// Resumes stalled connections, and fails commands that have waited for a full session for longer than `timeout`.
+void client_table::give_up_waiting(time_point now, std::chrono::milliseconds timeout, const char* error) {
   for (auto& [id, client] : clients_) {
     if (client.state.is_stalled() || client.state.is_changing_subscriptions())
       mark_dirty(client, id);
@@ -312,7 +306,7 @@ void client_table::give_up_waiting(time_point now, const char* error) {
       client.waits_since.reset();
     else if (!client.waits_since)
       client.waits_since = now;
-    else if (now - *client.waits_since > limits_.request_timeout)
+    else if (now - *client.waits_since > timeout)
       while (client.state.waits_for_session()) // The following commands have waited just as long.
         client.state.give_up(error);
   }

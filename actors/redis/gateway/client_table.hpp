@@ -70,7 +70,8 @@ public:
   void serve_all();
   /// Applies the timeouts. Call it ten times a second.
   /// `refusal` is the error for commands that have waited too long for the session, if the cause is known.
-  void on_tick(const std::string& refusal = {});
+  /// `grace` adds to `request_timeout` in this call.
+  void on_tick(const std::string& refusal = {}, std::chrono::milliseconds grace = {});
   /// Applies changed users to all logins.
   void renew_logins();
 
@@ -83,8 +84,6 @@ public:
 
   /// Stops reading. Each connection closes after the reply to its last complete command.
   void dismiss_all();
-  /// Gives the commands that wait for a full session more time.
-  void extend_timeouts(std::chrono::milliseconds by);
   enum class selection { all, writers, refused };
   /// Closes connections at once, after the replies that are complete. *Writers* have a command for the log in flight, or input
   /// that waits and may contain one. *Refused* clients have had no majority for `readiness::max_refusal_time`. Returns the number
@@ -122,7 +121,7 @@ private:
   bool send_output(uint64_t id, connection& state);
   void count_unread(uint64_t id, client_entry& entry);
   void limit_unread();
-  void give_up_waiting(time_point now, const char* error);
+  void give_up_waiting(time_point now, std::chrono::milliseconds timeout, const char* error);
   void close_inactive(time_point now);
   bool has_received_element(uint64_t id, const client_entry& entry) const;
   bool has_vanished(uint64_t id, client_entry& entry);

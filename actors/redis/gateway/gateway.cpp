@@ -10,6 +10,7 @@ namespace synod {
 namespace {
 
 constexpr std::chrono::milliseconds gateway_tick_interval{100};
+constexpr int max_timeouts = 4;                     // No command waits longer than so many times `request-timeout`.
 constexpr std::chrono::seconds max_health_delay{1}; // After this time, `Health` shows that the local replica lags.
 
 // The tickets of the gateway's own operations.
@@ -54,7 +55,8 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
              .has_replica = options_.has_replica,
              .can_watch = options_.machine->traits().transactions != nullptr},
     warnings_{[host = environment_](const std::string& line) { host->log().warn("gateway {}", line); }},
-    receipts_{hash_for_digest(options_.node_name, static_cast<uint64_t>(environment_->wall_clock_us()))},
+    receipts_{hash_for_digest(options_.node_name, static_cast<uint64_t>(environment_->wall_clock_us())),
+              max_timeouts * options_.request_timeout + 5 * receipt_tracker::time_to_store},
     subscribed_{static_cast<uint64_t>(environment_->wall_clock_us())},
     clients_{*sockets_,
              shared_,
@@ -110,11 +112,11 @@ void gateway::check_denied_commands() {
 void gateway::on_tick() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   auto now = now_ = clock().now();
-  session_.on_tick(now, *this);
+  session_.on_tick(now, *this, timeout_grace());
   rate_.measure(session_.submitted(), now);
   access_.on_tick();
   listening_.on_tick(now);
-  clients_.on_tick(session_.refusal());
+  clients_.on_tick(session_.refusal(), timeout_grace());
   if (sentinel_)
     sentinel_->on_tick();
   if (access_.replace_users(environment_->users())) {
@@ -201,9 +203,10 @@ void gateway::submit_transaction(ticket origin, const transaction& whole) {
     flush();
 }
 
-/// Sends everything that waits for the replica.
+/// Sends everything that waits for the replica. Leaves that replica only when each write has its reply or its timeout, because
+/// the writers would otherwise be disconnected.
 void gateway::flush() {
-  if (waits_to_leave_ && session_.in_flight() > 0)
+  if (waits_to_leave_ && session_.awaits_replies())
     return;
   if (std::exchange(waits_to_leave_, false))
     if (auto* why = reason_to_leave())
@@ -259,7 +262,7 @@ void gateway::on_command_replies(const message<schema::CommandReplies>& replies)
   replicas_.note_ack_offset(*this, replies->getAckOffset());
   replicas_.note_transfer(replies.size_bytes());
   if (replies->getReplyCount() > 0)
-    answered_ = now_ = clock().now();
+    now_ = clock().now();
   if (replies->getSessionEnded() && replies->getSession() == session_.session()) {
     reset_connections();
     return flush();
@@ -279,7 +282,7 @@ void gateway::on_query_replies(const message<schema::QueryReplies>& replies) {
   if (replies->getNumber() == replica_selector::latency_probe_number)
     return replicas_.on_latency_probe(current_sender(), *replies, clock().now());
   if (replies->getReplyCount() > 0)
-    answered_ = now_ = clock().now();
+    now_ = clock().now();
   session_.on_query_replies(replies, clock().now(), *this);
 }
 
@@ -392,7 +395,7 @@ void gateway::choose_replica(bool skips_local) {
     environment_->log().info("gateway now uses the replica of {}",
                              replicas_.is_local() ? "this node" : "node " + name_or_id(replicas_.node(), options_.config.get()));
   events_.changed("using a replica", why, {{"replica", node_ref{replicas_.node()}}});
-  chosen_ = answered_ = clock().now();
+  chosen_ = clock().now();
   session_.begin();
   feed_.repeat_request();
 }
@@ -402,7 +405,7 @@ void gateway::lose_replica(const char* why) {
   environment_->log().warn("gateway stopped using a replica: {}; opening a new session; replica={}", why,
                            name_or_id(replicas_.node(), options_.config.get()));
   waits_to_leave_ = false;
-  if (session_.in_flight() > 0)
+  if (session_.awaits_replies())
     abandon_session(client_table::selection::writers);
   session_.lose_replica(*this);
 }
@@ -449,16 +452,14 @@ void gateway::on_health(const message<schema::Health>& health) {
   auto now = now_ = clock().now();
   if (frozen_at_report_ && !was_silent())
     frozen_at_report_ = environment_->frozen_time(now); // Short freezes do not add up, because each report causes an Alive.
-  auto previous_leader = masters_.leader();
   masters_.on_health(*health);
   follow_readiness(readiness_.on_health(*health));
   for (auto& [node, other] : gateways_)
     send(other, status_atom_v);
   announce_master();
-  extend_timeouts(*health);
-  if (masters_.leader() != previous_leader)
-    answered_ = now; // The replica has waited for the previous leader, and only now repeats its requests.
-  replicas_.on_health(health, now - answered_ < options_.request_timeout); // Leaving would fail the commands in flight.
+  replicas_.on_health(health);
+  if (health->getNoWrites().size() == 0 && !replicas_.is_slow(replicas_.node()))
+    writable_at_ = now;
   replicas_.note_transfer(session_.bytes_at_replica());
   for (auto& replica : replicas_.start_latency_probes(now))
     send(replica, replica_selector::make_probe(replica_selector::latency_probe_number));
@@ -470,17 +471,11 @@ void gateway::on_health(const message<schema::Health>& health) {
     send(replicas_.current(), session_.alive(options_.node));
 }
 
-/// The wait for long commands and large values does not count. After an error, clients would send them again, and Celery exits.
-void gateway::extend_timeouts(schema::Health::Reader health) {
-  if (!health.hasRound())
-    return;
-  auto is_uploading = !replicas_.is_local() && health.getHasMajority();
-  uploads_.update(is_uploading ? session_.bytes_at_replica() : 0, session_.session(), now_);
-  auto excused = uploads_.excuses_delay(now_) ? timing::probe_interval : timing::milliseconds{health.getRound().getPausedMs()};
-  if (excused.count() == 0)
-    return;
-  session_.extend_timeouts(excused);
-  clients_.extend_timeouts(excused);
+/// On a node that is ready for writes, commands wait only for long commands or large values. They get four times the timeout,
+/// because clients would send them again after an error, and Celery exits.
+std::chrono::milliseconds gateway::timeout_grace() const {
+  return now_ < writable_at_ + options_.request_timeout ? (max_timeouts - 1) * options_.request_timeout
+                                                        : std::chrono::milliseconds{0};
 }
 
 void gateway::follow_readiness(readiness::action next) {

@@ -6,7 +6,6 @@
 #include "synod/actors/redis/gateway/sentinel_port.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/step_observer.hpp"
-#include "synod/actors/role/transfer_watch.hpp"
 
 #include <memory>
 #include <optional>
@@ -80,6 +79,7 @@ public:
 
   // For the simulator's checks of bounds.
   const options& limits() const { return options_; }
+  client_session::time_point first_deadline() const { return session_.first_deadline(); }
   size_t outstanding_bytes() const { return session_.outstanding_bytes(); }
   size_t read_bytes() const { return session_.read_bytes(); }
   size_t unread_bytes() const { return clients_.unread_bytes(); }
@@ -148,7 +148,7 @@ private:
   void abandon_session(client_table::selection closed);
 
   void on_health(const message<schema::Health>& health);
-  void extend_timeouts(schema::Health::Reader health);
+  std::chrono::milliseconds timeout_grace() const;
   void on_other_gateway(const peer& change);
   /// Returns the node of the gateway that sent the current message, or `nullopt` if no connected gateway did.
   std::optional<node_id> sending_gateway();
@@ -206,10 +206,9 @@ private:
 
   replica_selector replicas_{options_.node};
   time_point chosen_{};         // when the current replica was chosen
-  time_point answered_{};       // its last reply, except to probes
+  time_point writable_at_{};    // when the node was last ready for writes, with a replica that was not slow
   bool waits_to_leave_ = false; // another one is better, so it gets no further commands
   backoff lagging_backoff_;     // limits how often the gateway leaves a lagging replica
-  transfer_watch uploads_;      // a remote replica does not know the requests that are in transit to it
 
   node_actor node_;
   std::map<node_id, role_actor> gateways_; // the connected ones of other nodes

@@ -120,7 +120,8 @@ role_definition gateway_role() {
      {"idle-timeout", kind::duration, "0s", "a client that is idle for this time is disconnected; 0 means never"},
      {"slowlog-threshold", kind::duration, "10ms", "a command that takes at least this time gets an entry in SLOWLOG"},
      {"master-names", kind::text, "mymaster", "the master names in the Sentinel settings of clients, separated by spaces"},
-     {"request-timeout", kind::duration, "5s", "a command fails if no majority answers within this time", 10}},
+     {"request-timeout", kind::duration, "5s",
+      "a command fails after this time on a node that is unready for writes, and after four times this time on any node", 10}},
     spawn_gateway<gateway>,
     check_gateway_limits};
   role.drains = true;

@@ -46,8 +46,6 @@ public:
   void add(const candidate& other, bool names_itself = false);
   void remove(node_id other) { others_.erase(other); }
 
-  /// Returns the last known leader, or 0.
-  node_id leader() const { return leader_; }
   const candidate& self() const { return self_; }
   /// Returns the master, or null if this gateway is no candidate.
   const candidate* master() const;

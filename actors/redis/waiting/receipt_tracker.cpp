@@ -47,7 +47,7 @@ void receipt_tracker::on_orderly_close(uint64_t client, time_point now) {
 void receipt_tracker::on_fault(time_point now) {
   if (std::exchange(has_popped_since_fault_, false)) // Thousands of commands may fail together.
     for (auto& [client, held] : held_)
-      held.saw_fault |= now - held.popped_at < time_to_fail;
+      held.saw_fault |= now - held.popped_at < time_to_fail_;
 }
 
 void receipt_tracker::remove(uint64_t client) {

@@ -23,12 +23,13 @@ public:
   static constexpr size_t max_per_command = 1024;
   static constexpr std::chrono::milliseconds max_confirmation_delay{100};
   static constexpr std::chrono::milliseconds retry_pause{500};
-  /// Celery stores each task through another connection, and drops the task if that fails. These are the times that it gets for
-  /// that write without a fault, and with one.
-  static constexpr std::chrono::seconds time_to_store{1}, time_to_fail{10};
+  /// Celery stores each task through another connection, and drops the task if that fails. It gets this time for that write.
+  static constexpr std::chrono::seconds time_to_store{1};
 
   /// A log that is restored from survivors has only one session, so the numbers should differ between all runs of all gateways.
-  explicit receipt_tracker(uint64_t random) : next_number_{random / 4} {}
+  /// `time_to_fail` must exceed the longest wait of a command.
+  receipt_tracker(uint64_t random, std::chrono::milliseconds time_to_fail)
+    : time_to_fail_{time_to_fail}, next_number_{random / 4} {}
 
   bool allows_attempt() const { return !is_draining_ && unsent_.size() < max_unsent; }
   /// Returns the number for the client's next attempt. It stays the same until an attempt has a result.
@@ -77,6 +78,7 @@ private:
 
   void settle(settlement added, time_point due);
 
+  std::chrono::milliseconds time_to_fail_;
   uint64_t next_number_;
   std::map<uint64_t, uint64_t> attempts_; // the numbers without a result, by client
   std::map<uint64_t, holder> held_;       // by client

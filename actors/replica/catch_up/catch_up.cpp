@@ -9,7 +9,7 @@ namespace {
 constexpr std::chrono::milliseconds first_learn_pause{100};
 constexpr std::chrono::milliseconds last_learn_pause{1000};
 constexpr uint32_t max_failed_attempts = 8;
-constexpr slot_number max_normal_gap = 256;  // slots; a larger gap counts as lagging, even with a larger WINDOW
+constexpr slot_number max_normal_gap = 256;  // slots; more are not just in flight, even with a larger WINDOW
 constexpr slot_number min_leader_range = 64; // slots; a replica can store this many decisions, even with a smaller WINDOW
 
 node_set without(const node_set& nodes, const node_set& removed) {
@@ -25,7 +25,6 @@ node_set without(const node_set& nodes, const node_set& removed) {
 catch_up::catch_up(configurations members, uint64_t window, node_id here, event_reporter events)
   : members_{std::move(members)},
     here_{here},
-    window_{window},
     events_{events},
     learner_{members_, window},
     in_flight_{std::min(window, max_normal_gap)},
@@ -71,10 +70,6 @@ bool catch_up::is_coming(slot_number slot) const {
 }
 
 catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const node_set& connected, time_point now) {
-  if (slot_out + in_flight_ >= target)
-    lagging_since_.reset();
-  else if (!lagging_since_)
-    lagging_since_ = now;
   if (slot_out != slot_out_) { // The replica has made progress since the last tick.
     slot_out_ = slot_out;
     learner_.begin(slot_out);

@@ -59,10 +59,6 @@ public:
   }
   /// Returns true if repeated attempts found no connected quorum or made no progress.
   bool is_stranded() const { return stranded_ >= max_stranded; }
-  /// Returns true if, for `min_lag_duration`, more slots have been missing than are normally in flight.
-  bool is_lagging(time_point now) const { return lagging_since_ && now - *lagging_since_ >= min_lag_duration; }
-  /// Returns true if the replica is lagging, and lacks so many slots that it cannot propose.
-  bool is_behind(slot_gap gap, time_point now) const { return gap.missing() >= window_ && is_lagging(now); }
   /// Returns the slot_out to reach: all lower slots are decided, precede a decided slot, or are awaited by a read.
   slot_number target(const pvalue_map& decisions, slot_number waited_for) const;
 
@@ -124,7 +120,6 @@ public:
 
 private:
   static constexpr uint32_t max_stranded = 5; // attempts
-  static constexpr std::chrono::seconds min_lag_duration{2};
   static constexpr auto& min_reply_bytes = shrinkable<"replica: bytes of the first Learned", 256u << 10, 256>();
   static constexpr size_t max_reply_bytes = 8u << 20;
 
@@ -137,7 +132,6 @@ private:
 
   configurations members_;
   node_id here_;
-  uint64_t window_;
   event_reporter events_;
   learner learner_;
   learn_requests requests_;
@@ -147,7 +141,6 @@ private:
   slot_number first_kept_ = 1; // the highest truncation point that an acceptor has reported
   bool has_reply_ = false;     // an acceptor has replied since the start
   slot_number slot_out_ = 0;   // at the last tick or Learn
-  std::optional<time_point> lagging_since_;
   backoff retry_;
   uint32_t stranded_ = 0;        // consecutive attempts without a quorum; jumps to `max_stranded` after many failed attempts
   uint32_t failed_attempts_ = 0; // since the last progress

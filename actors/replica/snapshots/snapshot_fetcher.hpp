@@ -49,8 +49,8 @@ public:
   needed_log on_progress(slot_gap gap);
   /// Returns true from the first chunk until the download is installed or cancelled.
   bool is_downloading() const { return copy_.in_progress(); }
-  /// Returns whether the replica needs a snapshot, or has installed one and has not caught up since.
-  bool is_catching_up() const { return copy_.wanted() || copy_.catching_up(); }
+  /// Returns whether the replica needs a snapshot.
+  bool is_wanted() const { return copy_.wanted(); }
 
   void describe(status_entries& to) const;
 

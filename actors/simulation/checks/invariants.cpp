@@ -255,6 +255,10 @@ void invariants::on_send(uint32_t from, const caf::message& content) {
     on_highest(from, (*highest)->getSlot());
   } else if (auto* notifications = as<schema::Notifications>(content)) {
     on_notifications(from, **notifications);
+  } else if (auto* report = as<schema::Performed>(content)) {
+    on_performed(from, **report);
+  } else if (as<schema::Alive>(content) && gateways_[from]) {
+    check_timeouts(from);
   } else if (auto* leased = as<schema::Leased>(content)) {
     on_leased(from, *leased);
   } else if (auto* pvalue = as<schema::Pvalue>(content, 1)) {

@@ -43,6 +43,8 @@ struct violation {
 /// - S1 to S4: the rules for a state on disk (state_folder.hpp).
 /// - "notifications": a replica sends exactly the notifications between two positions, and keeps as many as it should.
 /// - "singleton": at most one node holds a singleton (user_roles.hpp).
+/// - "lag": a replica that has performed all chosen slots is not behind.
+/// - "timeout": no write waits at a running gateway for more than four times `request-timeout`.
 /// - "bounds": queues stay within their limits.
 class invariants {
 public:
@@ -161,6 +163,12 @@ private:
     snapshot_check snapshot;
   };
 
+  struct overdue_write {
+    caf::actor_clock::time_point deadline{};
+    caf::actor_clock::time_point seen_at{};
+    unsigned rounds = 0;
+  };
+
   /// The value proposed for a slot under one ballot.
   struct proposed {
     ballot under;
@@ -197,6 +205,8 @@ private:
   void compare_state(uint32_t node, slot_number slot_out, uint64_t expected);
   void on_notifications(uint32_t from, schema::Notifications::Reader sent);
   void check_gateway(uint32_t node);
+  void check_timeouts(uint32_t node);
+  void on_performed(uint32_t from, schema::Performed::Reader report);
   void switch_to_restored(uint32_t node, slot_number slot);
   void check_truncation(uint32_t node, slot_number first_kept);
   void check_performed_slot(uint32_t node);
@@ -224,6 +234,7 @@ private:
   std::map<ballot, candidacy> candidates_;
   std::vector<leader_view> leaders_;
   std::vector<const gateway*> gateways_;
+  std::map<uint32_t, overdue_write> overdue_; // by node
   std::vector<replica_view> replicas_;
   slot_number truncated_below_ = 1;    // truncation below this slot has been verified as safe
   std::vector<slot_number> durable_;   // by node: slot_out of the replica's latest durable snapshot

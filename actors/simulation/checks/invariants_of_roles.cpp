@@ -212,6 +212,26 @@ void invariants::check_gateway(uint32_t node) {
               limits.outstanding_limit_bytes + 2 * limits.command_limit_bytes);
 }
 
+/// Counts rounds, because a paused process cannot fail its commands in time.
+void invariants::check_timeouts(uint32_t node) {
+  auto& role = *gateways_[node];
+  auto now = role.clock().now();
+  auto& oldest = overdue_[node];
+  if (oldest.deadline != role.first_deadline())
+    oldest = {role.first_deadline()};
+  if (now - 3 * role.limits().request_timeout <= oldest.deadline || now < oldest.seen_at + timing::probe_interval)
+    return;
+  oldest.seen_at = now;
+  if (++oldest.rounds > timing{}.silent_rounds())
+    fail("timeout", fmt::format("a write waits at gateway {} for more than four times request-timeout", name(node)));
+}
+
+void invariants::on_performed(uint32_t from, schema::Performed::Reader report) {
+  if (report.getCondition() == schema::ReplicaCondition::BEHIND && report.getNode() == ids_[from] && report.getMissing() == 0
+      && report.getBelow() >= reference_.slot_out())
+    fail("lag", fmt::format("replica {} is behind, although it has performed all chosen slots", name(from)));
+}
+
 /// Compares the slot that a replica has just performed with the reference.
 void invariants::check_performed_slot(uint32_t node) {
   auto current_slot = std::exchange(replicas_[node].current_slot, std::nullopt);

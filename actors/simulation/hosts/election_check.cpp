@@ -42,14 +42,15 @@ void election_check::on_leading(uint32_t from, ballot under) {
 }
 
 bool election_check::is_calm() const {
-  constexpr std::chrono::seconds min_length{2}; // Restarted nodes have connected, and earlier questions have expired.
+  auto min_length =
+    context_.drawn.config->times().node_silence(); // Restarted nodes have connected, and earlier questions have expired.
   return calm_ && calm_->under == highest_ && context_.time.now() - calm_->since >= min_length && calm_->starts == spared_starts()
          && context_.hosts[calm_->leader]->inspect().leads();
 }
 
 /// A leader that reaches only the spared nodes is then stalled, and a successor with a further acceptor would be faster.
 bool election_check::has_slow_disk() const {
-  return slow_disk_at_ && context_.time.now() - *slow_disk_at_ < timing{}.support();
+  return slow_disk_at_ && context_.time.now() - *slow_disk_at_ < context_.drawn.config->times().support();
 }
 
 void election_check::on_election(uint32_t at, ballot under) {

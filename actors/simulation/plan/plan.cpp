@@ -191,7 +191,8 @@ std::string write_cluster(random_stream& random, const plan& plan, const registr
   add_option("compare-interval", snapshots.of<int>({0, 200, 2000, 600'000}), "ms");
   text += "\n[leader]\n";
   add_option("ping-interval", duel ? 20 : 100, "ms");
-  add_option("min-timeout", duel ? random.between(40, 100) : 500, "ms");
+  add_option("min-timeout",
+             duel ? random.between(40, 100) : random_stream{plan.options.seed, "timeouts"}.of<int>({500, 500, 500, 2000}), "ms");
   add_option("max-timeout", duel ? 1000 : 5000, "ms");
   random_stream leases{plan.options.seed, "leases"};
   if (auto lease = leases.of<int>({0, 0, 0, 200, 1000, 5000}); lease > 0) {

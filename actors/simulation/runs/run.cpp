@@ -134,11 +134,13 @@ private:
     run_until(time.now() + length, [] { return false; });
   }
 
-  /// Returns whether some replica serves a write and a read within `limit`, in addition to the time that leases may need.
+  /// Returns whether some replica serves a write and a read within `limit`, in addition to the time that leases and a raised
+  /// `min-timeout` may need.
   bool is_served_within(duration limit) {
     steady_->probe_service();
     auto lease = drawn.config->options_of("leader").duration("lease");
-    return run_until(time.now() + limit + 2 * lease, [this] { return steady_->is_served(); });
+    auto raise = std::max(drawn.config->times().min_timeout - timing{}.min_timeout, timing::milliseconds{0});
+    return run_until(time.now() + limit + 2 * (lease + raise), [this] { return steady_->is_served(); });
   }
 
   /// The clients continue meanwhile, and the limit is the same after faults of any length.

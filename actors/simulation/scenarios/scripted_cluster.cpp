@@ -156,6 +156,12 @@ void scripted_cluster::start(node stopped) {
   host(stopped).start();
 }
 
+void scripted_cluster::start_election(node candidate) {
+  for (auto& role : host(candidate).roles())
+    if (role.name == "leader")
+      context.time.as(*role.on, [&] { caf::anon_send(role.handle, lead_atom_v); });
+}
+
 void scripted_cluster::freeze(node victim) {
   end_if_taken_over();
   world_.tracer.record(now(), "{} IS PAUSED", host(victim).name());

@@ -95,6 +95,8 @@ public:
   void terminate(node victim);
   void start(node stopped);
   void freeze(node victim);
+  /// Lets a leader start an election, even if move-leader would refuse its node.
+  void start_election(node candidate);
   /// These three functions affect both directions. With `holds`, the messages are not lost, and arrive after the repair.
   void cut(node a, node b, bool holds = false);
   void repair(node a, node b);

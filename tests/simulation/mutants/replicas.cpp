@@ -311,6 +311,24 @@ struct drops_acks {
 };
 
 /// Drops forwarded requests.
+struct ignores_front {
+  std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* health = part<message<schema::Health>>(content);
+    if (!health)
+      return content;
+    builder<schema::Health> altered;
+    altered.setRoot(**health);
+    altered.getRoot<schema::Health>().getRound().setFront(0);
+    return caf::make_message(altered.finish());
+  }
+};
+
+struct ignores_holes {
+  std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
+    return content.match_elements<not_kept_atom, uint64_t>() ? std::nullopt : std::optional{content};
+  }
+};
+
 struct drops_forwards {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
     return content.match_element<forward_atom>(0) ? std::nullopt : std::optional{content};
@@ -437,6 +455,10 @@ std::vector<mutant> wrong_replicas() {
      "linearizability, scenario", filtered<ignores_leased_slots>, nullptr, nullptr, "lease-holder-lags"},
     {"reads-earlier-round", "a replica counts answers to an earlier round of reads", "linearizability",
      filtered<of_highest_slots<takes_any_round>>, "delay,duplicate,reorder"},
+    {"sees-no-front", "a replica never learns that the others are ahead", "scenario", filtered<ignores_front>, nullptr, nullptr,
+     "replica-falls-behind"},
+    {"leaves-hole", "a replica writes no snapshot for the pvalues that its acceptor has refused to keep", "scenario",
+     filtered<ignores_holes>, nullptr, nullptr, "returned-node-missed-election"},
     {"believes-one-clock", "a replica trusts a clock that is an hour ahead", "log time", filtered<an_hour_ahead>},
     {"ignores-acks", "a replica ignores acknowledgements", "scenario", filtered<drops_acks>, nullptr, nullptr,
      "clients-read-nothing"},

@@ -5,6 +5,7 @@ synod_sources(scenarios
   failover_scenarios.cpp
   founding_scenarios.cpp
   health_scenarios.cpp
+  lag_scenarios.cpp
   library_client.cpp
   limit_scenarios.cpp
   member_scenarios.cpp

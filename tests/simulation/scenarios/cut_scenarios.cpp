@@ -75,26 +75,26 @@ void cut_with_commands(scripted_cluster& cluster, node victim, duration length, 
 }
 
 void late_commands_of_passive_node(scripted_cluster& cluster) {
-  for (auto length : {1500ms, 3000ms, 5000ms})
+  for (auto length : {2500ms, 3000ms, 5000ms})
     cut_with_commands(cluster, cluster.nodes().passive, length);
 }
 
 void late_commands_of_leader(scripted_cluster& cluster) {
-  for (auto length : {1500ms, 3000ms, 5000ms})
+  for (auto length : {2500ms, 3000ms, 5000ms})
     cut_with_commands(cluster, cluster.nodes().leader, length);
 }
 
 void late_commands_of_gateway(scripted_cluster& cluster) {
-  cut_with_commands(cluster, d, 2s);
+  cut_with_commands(cluster, d, 3s);
 }
 
 void late_commands_one_way(scripted_cluster& cluster) {
-  cut_with_commands(cluster, cluster.nodes().passive, 2500ms, direction::outgoing);
-  cut_with_commands(cluster, cluster.nodes().leader, 2500ms, direction::outgoing);
+  cut_with_commands(cluster, cluster.nodes().passive, 3500ms, direction::outgoing);
+  cut_with_commands(cluster, cluster.nodes().leader, 3500ms, direction::outgoing);
   for (auto blocked : {direction::outgoing, direction::incoming}) {
     auto victim = cluster.nodes().passive;
     cut_off(cluster, victim, blocked);
-    cluster.expect(victim, "GET key", closed, 1410ms);
+    cluster.expect(victim, "GET key", closed, 2410ms);
     cluster.wait(610ms);
     cluster.expect(victim, "SET key late", "TRYAGAIN", 10ms);
     heal(cluster, victim);
@@ -109,7 +109,7 @@ void late_pvalues_are_adopted(scripted_cluster& cluster) {
     cluster.send(old, "INCR n");
     cluster.wait(10ms);
   }
-  cluster.wait(2s);
+  cluster.wait(3s);
   auto next = cluster.host(other).inspect().leads() ? std::exchange(other, (old + 2) % 3) : (old + 2) % 3;
   cluster.kill(next); // The third leader needs the acceptor of the first one.
   heal(cluster, old);
@@ -130,7 +130,7 @@ void suspend_with_commands(scripted_cluster& cluster, node victim, duration leng
   host.clocks.set_wall_clock(0, -1'000'000);
   for (auto client : clients) {
     cluster.send_next(client, "SET key old");
-    cluster.wait(400ms);
+    cluster.wait(625ms);
     cluster.give_up(client);
   }
   cluster.expect(other, "SET key new", "OK", 30ms);
@@ -142,7 +142,7 @@ void suspend_with_commands(scripted_cluster& cluster, node victim, duration leng
 }
 
 void host_is_suspended(scripted_cluster& cluster) {
-  for (auto length : {2s, 4s}) { // Only the longer pause breaks the links.
+  for (auto length : {2600ms, 4000ms}) { // Only the longer pause breaks the links.
     suspend_with_commands(cluster, cluster.nodes().passive, length);
     suspend_with_commands(cluster, cluster.nodes().leader, length);
     suspend_with_commands(cluster, d, length);
@@ -179,10 +179,10 @@ void follower_stalls(scripted_cluster& cluster) {
     cluster.wait(100ms);
     cluster.give_up(visitor);
   };
-  for (int i = 0; i < 15; ++i)
+  for (int i = 0; i < 25; ++i)
     connect_briefly("INCR late");
   cluster.host(victim).pause(false);
-  cluster.check(cluster.reply_to(writer, 1520ms) == closed, "the writer is disconnected");
+  cluster.check(cluster.reply_to(writer, 2520ms) == closed, "the writer is disconnected");
   writer = cluster.send(victim, "SET key second");
   for (int i = 0; i < 15; ++i) {
     cluster.check(cluster.await_reply(writer, 30ms) == "OK", "one reconnect suffices");
@@ -194,7 +194,7 @@ void follower_stalls(scripted_cluster& cluster) {
 
 void sessions_of_killed_gateways(scripted_cluster& cluster) {
   auto expect_sessions = [&](node at, size_t count) {
-    cluster.wait(1500ms);
+    cluster.wait(2500ms);
     cluster.check(sessions_at(cluster, at).size() == count, "only running gateways have sessions");
   };
   auto [leader, passive, other] = cluster.nodes();
@@ -223,12 +223,12 @@ void old_opening_is_repeated(scripted_cluster& cluster) {
   cluster.send(passive, "INCR n");
   cluster.wait(500ms);
   cluster.kill(passive);
-  cluster.wait(1s);
+  cluster.wait(2s);
   for (auto& again : sent)
     cluster.host(leader).ask(again, [](auto&) {});
   cluster.wait(100ms);
   cluster.check(sessions_at(cluster, leader).size() == 3, "the repetition opens another session");
-  cluster.wait(1400ms);
+  cluster.wait(2400ms);
   cluster.check(sessions_at(cluster, leader).size() == 2, "that session is closed too");
   cluster.expect(other, "GET n", "1");
 }
@@ -241,7 +241,7 @@ void expect_failover(scripted_cluster& cluster, duration limit) {
   auto sentinel = old == a ? b : a;
   auto end = cluster.now() + limit;
   cut_off(cluster, old);
-  cluster.expect(old, "SET key old", closed, 1210ms);
+  cluster.expect(old, "SET key old", closed, 2210ms);
   while (master_at(cluster, sentinel) == old) {
     cluster.check(cluster.now() < end, "another master is named in time");
     cluster.expect(old, "SET key old", closed, 210ms);
@@ -252,11 +252,11 @@ void expect_failover(scripted_cluster& cluster, duration limit) {
 }
 
 void clients_leave_master(scripted_cluster& cluster) {
-  expect_failover(cluster, 1250ms);
+  expect_failover(cluster, 2250ms);
 }
 
 void clients_leave_master_without_leader(scripted_cluster& cluster) {
-  expect_failover(cluster, 1450ms);
+  expect_failover(cluster, 2450ms);
 }
 
 void clients_leave_lease_holder(scripted_cluster& cluster) {
@@ -316,7 +316,7 @@ void gateway_leaves_replica_without_leader(scripted_cluster& cluster) {
   cluster.wait(5s);
   cluster.check(cluster.nodes().leader == second, "the third node has taken over");
   cluster.cut(second, victim);
-  for (int i = 0; i < 36; ++i) { // Answered reads must not keep the gateway at its replica.
+  for (int i = 0; i < 42; ++i) { // Answered reads must not keep the gateway at its replica.
     cluster.send(victim, "GET key");
     cluster.wait(100ms);
   }
@@ -365,7 +365,7 @@ void calm_with_short_cuts(scripted_cluster& cluster) {
   expect_calm(
     cluster,
     [&] {
-      for (auto length : {500ms, 800ms}) {
+      for (auto length : {500ms, 800ms, 1600ms}) {
         cut_off(cluster, victim);
         auto write = cluster.send(victim, "SET key value");
         cluster.wait(length);
@@ -373,6 +373,26 @@ void calm_with_short_cuts(scripted_cluster& cluster) {
         cluster.check(cluster.reply_to(write) == "OK", "the write only waits");
         cluster.wait(730ms);
       }
+    },
+    2);
+}
+
+// After a loss of packets for 1.2 s, TCP stays silent for up to 1.6 s.
+void calm_with_short_outages(scripted_cluster& cluster) {
+  expect_calm(
+    cluster,
+    [&] {
+      std::vector<request> writes;
+      for (auto at : {a, b, c, d}) {
+        cut_off(cluster, at);
+        writes.push_back(cluster.send(at, "SET key value"));
+      }
+      cluster.wait(1600ms);
+      for (auto at : {a, b, c, d})
+        heal(cluster, at);
+      for (auto write : writes)
+        cluster.check(cluster.reply_to(write, 2600ms) == "OK", "the write only waits");
+      cluster.wait(2730ms);
     },
     2);
 }
@@ -436,14 +456,13 @@ void calm_with_slow_disks(scripted_cluster& cluster) {
   });
 }
 
-// No stall ends together with a write, so all acceptors store the same slots. Otherwise only the leader's replica may answer
-// reads, and the other gateways rightly move to it.
+// Only some acceptors store a write that arrives as a stall ends, so only some replicas may answer reads.
 void calm_with_stalled_disks(scripted_cluster& cluster) {
   expect_calm(
     cluster,
     [&] {
       for (auto at : {a, b, c})
-        cluster.host(at).slow_down_disk(7250ms);
+        cluster.host(at).slow_down_disk(7s);
       write_everywhere(cluster);
     },
     1);
@@ -479,25 +498,25 @@ void calm_with_slow_master(scripted_cluster& cluster) {
 constexpr scenario_cluster with_gateway{.gateways = 1};
 
 constexpr scenario all_cut_scenarios[] = {
-  {"late-commands-of-passive-node", "the commands of a node that is cut off for 1.5 s or more never take effect",
+  {"late-commands-of-passive-node", "the commands of a node that is cut off for 2.5 s or more never take effect",
    late_commands_of_passive_node},
-  {"late-commands-of-leader", "the commands of a leader that is cut off for 1.5 s or more never take effect",
+  {"late-commands-of-leader", "the commands of a leader that is cut off for 2.5 s or more never take effect",
    late_commands_of_leader},
   {"late-commands-of-gateway", "the commands of a gateway-only node that is cut off never take effect", late_commands_of_gateway,
    with_gateway},
-  {"late-commands-one-way", "a node whose links work in one direction counts as cut off within 1.4 s", late_commands_one_way},
+  {"late-commands-one-way", "a node whose links work in one direction counts as cut off within 2.4 s", late_commands_one_way},
   {"late-pvalues-are-adopted", "replicas skip the late commands that a later leader adopts", late_pvalues_are_adopted},
   {"host-is-suspended", "commands that TCP retransmits after a pause of the host never take effect", host_is_suspended,
    with_gateway},
   {"node-starts-cut-off", "a node that starts without a majority closes its connections on its return", node_starts_cut_off},
-  {"follower-stalls", "after a stall of 1.5 s, writers wait only for one reconnect, although short connections arrive",
+  {"follower-stalls", "after a stall of 2.5 s, writers wait only for one reconnect, although short connections arrive",
    follower_stalls},
-  {"sessions-of-killed-gateways", "the session of a killed gateway ends within 1.5 s, also after a restart of all nodes",
+  {"sessions-of-killed-gateways", "the session of a killed gateway ends within 2.5 s, also after a restart of all nodes",
    sessions_of_killed_gateways},
   {"old-opening-is-repeated", "a repeated opening does not revive a closed session", old_opening_is_repeated},
-  {"clients-leave-master", "the clients of a master that is cut off are served again within 1.25 s", clients_leave_master},
+  {"clients-leave-master", "the clients of a master that is cut off are served again within 2.25 s", clients_leave_master},
   {"clients-leave-master-without-leader",
-   "clients leave a master that is cut off within 1.45 s if a witness leads",
+   "clients leave a master that is cut off within 2.45 s if a witness leads",
    clients_leave_master_without_leader,
    {.full_nodes = 2, .witnesses = 3, .full_nodes_lead = false}},
   {"clients-leave-lease-holder",
@@ -512,14 +531,15 @@ constexpr scenario all_cut_scenarios[] = {
    {.options = "[replica]\nsnapshot-after = \"64KiB\""}},
   {"client-leaves-stopping-replica", "a client actor leaves the replica of a stopping node within 460 ms",
    client_leaves_stopping_replica},
-  {"gateway-leaves-replica-without-leader", "a gateway uses another replica within 3.6 s if only its own has lost the leader",
+  {"gateway-leaves-replica-without-leader", "a gateway uses another replica within 4.2 s if only its own has lost the leader",
    gateway_leaves_replica_without_leader},
   {"client-waits-for-large-values", "a client actor stays with its replica while a request or a reply needs seconds",
    client_waits_for_large_values},
   {"gateways-wait-for-large-values", "no command fails while large values queue for longer than request-timeout",
    gateways_wait_for_large_values, with_gateway},
-  {"calm-with-short-cuts", "repeated cuts of up to 0.8 s close nothing, and move the master at most twice", calm_with_short_cuts,
+  {"calm-with-short-cuts", "repeated cuts of up to 1.6 s close nothing, and move the master at most twice", calm_with_short_cuts,
    with_gateway},
+  {"calm-with-short-outages", "repeated silences of 1.6 s on all links close nothing", calm_with_short_outages, with_gateway},
   {"calm-with-slow-network", "a latency of 100 ms closes nothing, and keeps the master", calm_with_slow_network, with_gateway},
   {"calm-with-congested-link", "values that block a link for 3 s close nothing, and keep the master", calm_with_congested_link,
    with_gateway},

@@ -146,7 +146,7 @@ void decided_slot_is_blocked(scripted_cluster& cluster) {
   expect_to_wait(cluster, slot);
   for (int i = 0; i < 4; ++i) {
     auto earlier = cluster.elections();
-    auto command = cluster.start_ctl("move-leader", cluster.host(b).inspect().leads() ? c : b);
+    cluster.start_election(cluster.host(b).inspect().leads() ? c : b);
     for (int j = 0; j < 20; ++j, cluster.wait(100ms))
       cluster.check(blocked(cluster) == slot, "a leader still names the slot");
     cluster.check(cluster.elections() > earlier, "there is an election");

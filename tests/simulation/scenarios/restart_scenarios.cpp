@@ -113,7 +113,7 @@ void start_fetching(scripted_cluster& cluster, scripted_cluster::node stopped, s
 }
 
 void make_leader(scripted_cluster& cluster, scripted_cluster::node next) {
-  auto move = cluster.start_ctl("move-leader", next);
+  cluster.start_election(next);
   cluster.wait_until("the leader moves", 2s, [&] { return cluster.host(next).inspect().leads(); });
 }
 

@@ -112,38 +112,59 @@ void expect_problem(scripted_cluster& cluster, node at, const std::string& code,
                 fmt::format("{} names the script (status has '{}')", code, problems));
 }
 
-void clients_retry_endless_script(scripted_cluster& cluster) {
+/// `command_of` gets the number of the call. `name` is how the status names the first call.
+void retry_and_leave(scripted_cluster& cluster, const std::function<std::string(int)>& command_of, const std::string& name) {
   auto [leader, passive, other] = with_speeds(cluster, 1ns, 1ns, 1ns);
   for (int attempt = 0; attempt < 5; ++attempt) {
     std::vector<scripted_cluster::request> sent;
     for (node client = 0; client < 10; ++client)
-      sent.push_back(cluster.send(client % 3, eval_of(endless)));
+      sent.push_back(cluster.send(client % 3, command_of(10 * attempt + static_cast<int>(client))));
     cluster.wait(1s);
     for (auto request : sent)
       cluster.give_up(request);
   }
   cluster.expect(passive, "INCR n", "1", 500ms);
-  expect_problem(cluster, leader, "script-at-limit", endless);
+  cluster.check(cluster.problems(leader).find("script-at-limit: " + name) != std::string::npos, "the status names the cause");
   for (auto at : {leader, passive, other}) {
     cluster.kill(at);
     cluster.start(at);
   }
   cluster.expect(other, "GET n", "1", 5s);
   cluster.wait(60s);
-  cluster.check(cluster.problems(leader).empty(), "the penalty ends in an idle cluster");
+  cluster.check(cluster.problems(leader).empty(), "the restriction ends in an idle cluster");
+}
+
+void clients_retry_endless_script(scripted_cluster& cluster) {
+  retry_and_leave(
+    cluster, [](int) { return eval_of(endless); }, "script " + redis::sha1_of(source_of(endless)));
+}
+
+void clients_retry_varying_script(scripted_cluster& cluster) {
+  retry_and_leave(
+    cluster, [](int call) { return eval_of(endless - call); }, "script ");
+}
+
+// Each operand counts a million units, but needs little real time.
+void clients_retry_long_command(scripted_cluster& cluster) {
+  cluster.expect(0, "EVAL \"return redis.call('zadd', 'z', 1, ('x'):rep(1e6))\" 0", "1");
+  std::string command = "ZUNIONSTORE united 2500";
+  for (int i = 0; i < 2500; ++i)
+    command += " z";
+  retry_and_leave(
+    cluster, [&](int) { return command; }, "command zunionstore");
 }
 
 void slow_scripts_queue_up(scripted_cluster& cluster) {
   auto [leader, passive, other] = with_speeds(cluster, 1ns, 1ns, 1ns);
-  for (int i = 0; i < 8; ++i)
+  for (int i = 0; i < 13; ++i)
     cluster.send(passive, eval_of(near_limit));
   cluster.wait(1s);
   auto waiting = cluster.send(other, "SET key value");
-  cluster.wait(3s);
+  cluster.wait(4200ms); // The second slot is decided after the first script, and has then waited for 3 s.
   expect_problem(cluster, other, "replica-busy", near_limit);
-  cluster.check(cluster.reply_to(waiting, 12s).starts_with("UNKNOWN"), "other clients do not wait for the whole queue");
+  cluster.check(cluster.reply_to(waiting, 20'200ms).starts_with("UNKNOWN"), "other clients do not wait for the whole queue");
   cluster.wait(8s);
-  cluster.expect(leader, "GET n", "16");
+  cluster.expect(leader, "GET n", "26");
   expect_problem(cluster, other, "script-near-limit", near_limit);
   cluster.expect(leader, "CONFIG SET synod-script-limit 8000000000", "OK");
   cluster.wait(2s);
@@ -236,7 +257,11 @@ constexpr scenario all_script_scenarios[] = {
   {"endless-script", "an endless script ends within 2.2 s and changes nothing, also in a replay", endless_script, with_scripts},
   {"clients-retry-endless-script", "after ten clients have retried an endless script for 5 s, a write takes at most 0.5 s",
    clients_retry_endless_script, with_scripts},
-  {"slow-scripts-queue-up", "a queue of slow scripts is a problem that names the script, and other clients time out",
+  {"clients-retry-varying-script", "the same holds if each endless script has another text", clients_retry_varying_script,
+   with_scripts},
+  {"clients-retry-long-command", "the same holds for a ZUNIONSTORE that fails at its limit", clients_retry_long_command,
+   with_scripts},
+  {"slow-scripts-queue-up", "a queue of slow scripts is a problem that names the script, and other clients time out after 20 s",
    slow_scripts_queue_up, with_scripts},
   {"script-publishes-much", "a script that publishes 50 MB disconnects no subscriber of another channel", script_publishes_much,
    with_scripts},

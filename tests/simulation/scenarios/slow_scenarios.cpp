@@ -226,20 +226,6 @@ void leader_trickles(scripted_cluster& cluster) {
   expect_elections(cluster, 2);
 }
 
-// The first replica that reports to the leader proposes, so each replica gets the fault.
-void proposing_replica_trickles(scripted_cluster& cluster) {
-  for (node slow : {0, 1}) {
-    cluster.context.net->uplink_of(slow).bytes_per_second = 400'000;
-    auto large = cluster.send(1 - slow, set_command("large", 6 * megabyte));
-    cluster.wait(100ms);
-    cluster.expect(1 - slow, "SET small value", "OK", 7700ms);
-    cluster.check(cluster.reply_to(large, 100ms) == "OK", "the large command succeeds");
-    cluster.context.net->uplink_of(slow).bytes_per_second = gbit_1;
-    cluster.wait(61s);
-  }
-  expect_elections(cluster, 0);
-}
-
 // The message travels in pages of 1 MiB. They delay the probes, so that the other replicas seem to answer faster.
 void large_message_reaches_gateway(scripted_cluster& cluster) {
   constexpr node gateway = 3;
@@ -306,10 +292,6 @@ constexpr scenario all_slow_scenarios[] = {
   {"follower-loses-packets", "a follower with a bad link delays the others by at most 300 ms, and causes at most one election",
    follower_loses_packets},
   {"leader-trickles", "a leader that needs 20 s for 8 MB is replaced within 9.5 s", leader_trickles},
-  {"proposing-replica-trickles",
-   "a proposing replica that needs 15 s for 6 MB is replaced within 7.7 s",
-   proposing_replica_trickles,
-   {.full_nodes = 2, .witnesses = 3, .full_nodes_vote = false, .full_nodes_lead = false}},
   {"large-message-reaches-gateway",
    "a published message crosses the slow link to a gateway once",
    large_message_reaches_gateway,

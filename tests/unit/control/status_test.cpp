@@ -114,7 +114,8 @@ TEST_CASE("a cluster that cannot serve always has a problem") {
 TEST_CASE("status states each cause and what to do, and omits the consequences") {
   auto a = reached("a", 1, {leader(leader_state::PASSIVE, 1000), replica(1000)}, {{"b", "down"}, {"c", "down"}});
   a.node.roles.push_back("gateway");
-  std::vector reports{a, reached("b", 2, {replica(744)}, {{"a", "no, thanks"}}), not_reached("c", 3, "connection refused")};
+  std::vector reports{a, reached("b", 2, {replica(744)}, {{"a", "no, thanks"}}, {{"replica-behind", "lags"}}),
+                      not_reached("c", 3, "connection refused")};
   CHECK(
     ctl::status_text(reports, 256)
       .ends_with("unreachable\n\n"
@@ -141,8 +142,8 @@ TEST_CASE("status adds the problems that a node knows, unless the reports of all
                    {{"disk-full", "full"}, {"replica-behind", "lags"}, {"no-leader", "none"}, {"not-connected", "cut"}});
   auto found = problems_of({reached("a", 1, {leader(leader_state::ACTIVE, 1000), replica(1000)}), b}, 256);
   REQUIRE(found.size() == 2);
-  CHECK(found[0].text.starts_with("the replica of node b lags by 999 slots"));
-  CHECK(found[1].code + " " + found[1].node + " " + found[1].text == "disk-full b full");
+  CHECK(found[0].code + " " + found[0].node + " " + found[0].text == "disk-full b full");
+  CHECK(found[1].code == "replica-behind");
   CHECK(problems_of({b}, 256, false).size() == 3);
 }
 

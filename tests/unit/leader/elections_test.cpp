@@ -16,7 +16,7 @@ struct fixture : actor_world {
   caf::actor_clock::time_point start{1h};
   test_environment host{system};
   failure_detector detector{0, {100ms, 500ms, 5s}, host.random()};
-  leader_transfer transfer{256, 100ms};
+  leader_transfer transfer{timing{}};
   elections subject{host, detector, transfer, {0, 0, 1}, three_members(), timing{}};
 };
 
@@ -62,8 +62,8 @@ TEST_CASE_FIXTURE(fixture, "a retiring leader starts no election, and asks the o
   CHECK(subject.may_lead());
   subject.retire();
   CHECK_FALSE(subject.may_lead());
-  CHECK(subject.successor(1, {1, 2}, start) == 1u);
-  CHECK(subject.successor(1, {1, 2}, start) == 2u);
+  CHECK(subject.successor({1, 2}, start) == 1u);
+  CHECK(subject.successor({1, 2}, start) == 2u);
 }
 
 } // namespace synod::elections_test

@@ -212,6 +212,8 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader whose replica lags asks a leader wit
   auto report_progress = [&](slot_number below) {
     builder<schema::Performed> performed;
     performed->setBelow(below);
+    performed->setMissing(10'000 - below);
+    performed->setLagMs(200);
     replicas[0].send(subject, performed.finish());
     run();
   };

@@ -46,24 +46,4 @@ TEST_CASE_FIXTURE(fixture, "a replica that is not ready, disconnected or no memb
   CHECK(choose() == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "stalled replicas are replaced after pauses that double up to ten minutes, until twenty are calm") {
-  auto is_replaced_after = [this](std::chrono::seconds pause) {
-    auto before = choose();
-    now += pause;
-    for (node_id replica : {1u, 2u})
-      subject.on_report(replica, true, now);
-    subject.on_stalled(before, now);
-    return choose() != before;
-  };
-  subject.on_stalled(1, now);
-  CHECK(choose() == 2);
-  CHECK(is_replaced_after(std::chrono::seconds{0}));
-  for (int minutes : {1, 2, 4, 8, 10, 10}) {
-    CHECK_FALSE(is_replaced_after(std::chrono::seconds{60 * minutes - 1}));
-    CHECK(is_replaced_after(std::chrono::seconds{1}));
-  }
-  CHECK(is_replaced_after(std::chrono::minutes{20}));
-  CHECK(is_replaced_after(std::chrono::minutes{1}));
-}
-
 } // namespace synod::proposer_choice_test

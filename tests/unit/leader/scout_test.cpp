@@ -192,7 +192,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a recovery of large values shortens its range
     builder<schema::Pvalue> pvalue;
     pvalue->setSlot(slot);
     operation_writer one;
-    one.command(std::vector<std::string>{std::string(20 << 20, 'x')});
+    one.command(std::vector<std::string>{std::string(3 << 20, 'x')});
     auto commands = pvalue->initValue().initRequests(1)[0].initCommands();
     commands.setSession(1);
     commands.setFirstCid(1);

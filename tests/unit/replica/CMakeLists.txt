@@ -3,10 +3,10 @@ synod_sources(unit-tests
   batch_stamps_test.cpp
   decisions_test.cpp
   log_clock_test.cpp
-  long_commands_test.cpp
   memory_watch_test.cpp
   progress_reports_test.cpp
   proposer_test.cpp
+  replica_condition_test.cpp
   replica_lease_test.cpp
   replica_members_test.cpp
   replica_reading_test.cpp

@@ -226,11 +226,14 @@ TEST_CASE_FIXTURE(replica_fixture, "a duplicate of a request in flight takes no 
 
 TEST_CASE_FIXTURE(replica_fixture, "a replica that keeps lagging redirects new sessions to another replica") {
   start();
-  leads(first_ballot, limits.window + 1);
-  pass(std::chrono::seconds{3});
-  leads(first_ballot, limits.window + 2);
-  client.send(subject, open_request(1));
-  pass(std::chrono::seconds{3});
+  leads(first_ballot, 2);
+  for (int round = 1; round <= 15; ++round) {
+    builder<schema::Health> health;
+    health->initRound().setFront(2);
+    client.send(subject, health.finish());
+    if (round == 14)
+      client.send(subject, open_request(1));
+  }
   client.send(subject, open_request(2));
   run();
   CHECK(client->count<message<schema::Opened>>() == 1);

@@ -99,6 +99,25 @@ TEST_CASE_FIXTURE(fixture, "an answer counts from the time of its probe, so a la
   CHECK(no_reads().starts_with("no majority"));
 }
 
+TEST_CASE_FIXTURE(fixture, "the front is the slot that more than half of the other serving replicas have reached") {
+  auto front_after = [this](node_id node, slot_number slot_out, schema::ReplicaCondition condition = {}, uint32_t lag_ms = 0) {
+    builder<schema::Health> of_peer;
+    of_peer->initRound().setNode(node);
+    of_peer->setSlotOut(slot_out);
+    of_peer->setCondition(condition);
+    of_peer->setLagMs(lag_ms);
+    subject.on_health_of_peer(of_peer->asReader());
+    return subject.end_round(members, {1, 2, 3, 4, 5}, now)->getRound().getFront();
+  };
+  CHECK(front_after(1, 90) == 0);
+  CHECK(front_after(2, 50) == 50);
+  CHECK(front_after(3, 40) == 40);
+  CHECK(front_after(4, 30) == 40);
+  CHECK(front_after(5, 20) == 30);
+  CHECK(front_after(5, 20, schema::ReplicaCondition::BEHIND) == 40);
+  CHECK(front_after(5, 20, schema::ReplicaCondition::CURRENT, unknown_lag_ms) == 40);
+}
+
 TEST_CASE_FIXTURE(fixture, "late answers make a node busy, and only silent links cut it off") {
   for (int i = 0; i < 50; ++i)
     CHECK(subject.end_round(members, {1, 2, 3}, now += timing::probe_interval)->getIsBusy());

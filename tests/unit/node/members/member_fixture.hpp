@@ -39,7 +39,7 @@ struct member_fixture {
 
   void connect(const member& other, cluster_version newest = {}) {
     connect_without_progress(other, newest);
-    links.note_progress(other.id, 10);
+    links.note_progress(other.id, true);
   }
 
   void decide(const configuration& next) {

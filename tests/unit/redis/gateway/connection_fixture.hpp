@@ -72,7 +72,7 @@ struct test_services : gateway_services {
   waiters waiting;
   subscriptions subscribed{1};
   listeners listening{feed, waiting, subscribed};
-  receipt_tracker receipts{0};
+  receipt_tracker receipts{0, std::chrono::seconds{10}};
   status_requests node_status;
   log_throttle warnings{[this](const std::string& line) { warned += line + "\n"; }};
   access_control access{nullptr, warnings};

@@ -66,14 +66,14 @@ TEST_CASE_FIXTURE(fixture, "the gateway switches to another replica when its rep
   CHECK(local_replica->has<message<schema::Request>>());
 }
 
-TEST_CASE_FIXTURE(fixture, "the gateway leaves a silent replica only if its node reports a better one") {
+TEST_CASE_FIXTURE(fixture,
+                  "the gateway leaves a slow replica when its writes have replies or have timed out, and closes nothing") {
   auto report_slow = [&] { report_health([](auto health) { health.initSlowReplicas(1).set(0, 1); }); };
   reach(local_replica, 1);
   reach(remote_replica, 2);
   open(local_replica, 77);
   clients->connect(5);
   receive(5, "SET a 1\r\nSET a 2\r\n");
-  in.pass(std::chrono::seconds{20});
   report_health();
   respond(local_replica, 77, 1, "OK");
   in.pass(std::chrono::seconds{4});
@@ -82,6 +82,7 @@ TEST_CASE_FIXTURE(fixture, "the gateway leaves a silent replica only if its node
   in.pass(std::chrono::seconds{1}); // request-timeout
   report_slow();
   open(remote_replica, 70);
+  CHECK(clients->closed.empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "the gateway leaves a lagging replica and sends the waiting commands to the next one") {

@@ -25,7 +25,8 @@ struct fixture {
     return text;
   }
 
-  receipt_tracker subject{0};
+  static constexpr std::chrono::seconds time_to_fail{10};
+  receipt_tracker subject{0, time_to_fail};
   receipt_tracker::time_point now{1h};
 };
 
@@ -54,7 +55,7 @@ TEST_CASE_FIXTURE(fixture, "a disconnect returns the client's elements at once, 
 
 TEST_CASE_FIXTURE(fixture, "an orderly close confirms a receipt, unless a fault has closely followed the pop") {
   pop(1);
-  now += receipt_tracker::time_to_fail;
+  now += time_to_fail;
   pop(2);
   subject.on_fault(now);
   pop(3);

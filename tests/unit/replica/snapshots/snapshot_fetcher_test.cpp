@@ -30,7 +30,7 @@ TEST_CASE_FIXTURE(fixture, "a replica wants a snapshot when its missing slots ar
   catch_up learning{state.members(), 256, 0};
   auto wants_snapshot = [&] {
     subject.next_request(learning, {1, 2}, std::nullopt, start);
-    return subject.is_catching_up();
+    return subject.is_wanted();
   };
   CHECK_FALSE(wants_snapshot());
   builder<schema::Learned> truncated;

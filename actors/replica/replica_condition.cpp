@@ -1,0 +1,60 @@
+#include "synod/actors/replica/replica_condition.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace synod {
+
+replica_condition::replica_condition(milliseconds max_lag)
+  : max_lag_{std::min<milliseconds>(max_lag, max_rounds * timing::probe_interval)} {}
+
+void replica_condition::end_round(slot_number front, const facts& now) {
+  if (!fronts_.empty() && fronts_.front() == 0) // The others may have advanced while this node was cut off.
+    fronts_.clear();
+  remember(fronts_, front);
+  remember(received_, now.received_below);
+  auto is_in_one_task = std::exchange(task_, now.task) == now.task && now.task;
+  task_time_ = is_in_one_task ? task_time_ + timing::probe_interval : milliseconds{0};
+  blocked_time_ = now.is_blocked ? blocked_time_ + timing::probe_interval : milliseconds{0};
+  // If clients left during one slow query, they would carry it to the next replica.
+  auto falls_behind = observed_lag(now.slot_out) >= max_lag_ && !is_in_one_task && !now.waits_for_snapshot;
+  mark_rare<"replica: falls behind">(falls_behind && !was_behind_);
+  was_behind_ = now.needs_snapshot || falls_behind || is_still_behind(now);
+}
+
+schema::ReplicaCondition replica_condition::judge(const facts& now) const {
+  using condition = schema::ReplicaCondition;
+  if (now.is_quarantined)
+    return condition::QUARANTINED;
+  if (now.is_loading)
+    return condition::LOADING;
+  if (is_stalled())
+    return condition::STALLED;
+  if (now.needs_snapshot || is_still_behind(now))
+    return condition::BEHIND;
+  return now.is_working ? condition::WORKING : condition::CURRENT;
+}
+
+uint32_t replica_condition::lag_ms(const facts& now) const {
+  auto lag = observed_lag(now.slot_out);
+  auto is_unknown = now.needs_snapshot || lag == std::ssize(fronts_) * timing::probe_interval;
+  return is_unknown ? unknown_lag_ms : static_cast<uint32_t>(lag.count());
+}
+
+std::optional<timing::milliseconds> replica_condition::busy_time(slot_number slot_out) const {
+  auto time = std::max(task_time_, time_ahead(received_, slot_out));
+  return time >= max_lag_ ? std::optional{time} : std::nullopt;
+}
+
+void replica_condition::remember(slot_history& history, slot_number slot) {
+  history.push_front(slot);
+  if (history.size() > max_rounds)
+    history.pop_back();
+}
+
+timing::milliseconds replica_condition::time_ahead(const slot_history& history, slot_number slot_out) {
+  auto reached = std::ranges::find_if(history, [slot_out](auto slot) { return slot <= slot_out; });
+  return (reached - history.begin()) * timing::probe_interval;
+}
+
+} // namespace synod

@@ -1,0 +1,72 @@
+// The one measure of a replica's lag, and the condition that follows from it.
+#pragma once
+
+#include "synod/actors/role/internal/replica_lag.hpp"
+#include "synod/messages/ballot.hpp"
+
+#include <deque>
+#include <optional>
+
+namespace synod {
+
+/// The *front* is the highest slot_out that more than half of the other serving replicas have reached. The *lag* is the time
+/// since the front has passed this replica's present slot_out. Lag therefore means that other replicas are better: an idle
+/// cluster, or a long command on all replicas, causes none. With the age of the oldest unperformed decision as the lag, one long
+/// command would make all nodes unready.
+///
+/// Time is counted in the node's rounds of probes, so no clocks are compared, and a paused process counts none.
+///
+/// Bound: remembers `max_rounds`. A longer lag is unknown.
+class replica_condition {
+public:
+  using milliseconds = timing::milliseconds;
+
+  static constexpr size_t max_rounds = 300;
+  /// A replica is stalled after one blocking call of this length.
+  static constexpr std::chrono::seconds max_blocked_time{10};
+
+  /// The replica at one moment.
+  struct facts {
+    slot_number slot_out = 1;
+    slot_number received_below = 0;  ///< the end of the decisions that wait for commands or queries; 0 if none waits
+    std::optional<uint64_t> task{};  ///< identifies the command or query that is paused
+    bool waits_for_snapshot = false; ///< a snapshot or a commit of this replica delays its commands
+    bool is_working = false;
+    bool is_blocked = false; ///< within a blocking call
+    bool needs_snapshot = false;
+    bool is_loading = false;
+    bool is_quarantined = false;
+  };
+
+  explicit replica_condition(milliseconds max_lag);
+
+  /// Call it after each round. `front` is 0 if no other replica serves.
+  void end_round(slot_number front, const facts& now);
+  void on_call_returned() { blocked_time_ = {}; }
+
+  schema::ReplicaCondition judge(const facts& now) const;
+  /// Returns the lag, or `unknown_lag_ms` if the front has been ahead in all remembered rounds, or a snapshot is needed.
+  uint32_t lag_ms(const facts& now) const;
+  /// Returns the lag, or a lower bound if it is unknown.
+  milliseconds observed_lag(slot_number slot_out) const { return time_ahead(fronts_, slot_out); }
+  /// Returns for how long one task has run or a received decision has waited, or `nullopt` if that is less than `max_lag`.
+  std::optional<milliseconds> busy_time(slot_number slot_out) const;
+  bool is_stalled() const { return blocked_time_ >= max_blocked_time; }
+
+private:
+  using slot_history = std::deque<slot_number>; // one slot for each round, the latest first
+
+  static void remember(slot_history& history, slot_number slot);
+  static milliseconds time_ahead(const slot_history& history, slot_number slot_out);
+  bool is_still_behind(const facts& now) const { return was_behind_ && milliseconds{lag_ms(now)} >= timing::small_lag; }
+
+  milliseconds max_lag_;
+  slot_history fronts_;
+  slot_history received_;
+  bool was_behind_ = false; // after the latest round
+  std::optional<uint64_t> task_;
+  milliseconds task_time_{0};
+  milliseconds blocked_time_{0};
+};
+
+} // namespace synod
