@@ -1,5 +1,5 @@
 synod_library(sqlite)
-target_link_libraries(synod_sqlite PRIVATE SQLite::SQLite3 synod::xxhash)
+target_link_libraries(synod_sqlite PRIVATE synod::sqlite3 synod::xxhash)
 
 synod_sources(synod_sqlite
   connection.cpp

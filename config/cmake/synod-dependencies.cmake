@@ -36,6 +36,11 @@ find_dependency(Threads)
 find_dependency(spdlog)
 find_dependency(absl)
 find_package(SQLite3 3.40 QUIET) # Only programs that link synod::sqlite need it.
+if(SQLite3_FOUND AND NOT TARGET synod::sqlite3) # The name of CMake's own target depends on its version.
+  add_library(synod::sqlite3 INTERFACE IMPORTED GLOBAL)
+  target_include_directories(synod::sqlite3 INTERFACE ${SQLite3_INCLUDE_DIRS})
+  target_link_libraries(synod::sqlite3 INTERFACE ${SQLite3_LIBRARIES})
+endif()
 synod_import(synod::boost_context boost_context boost/context/fiber.hpp)
 synod_import(synod::caf_core caf_core caf/all.hpp)
 synod_import(synod::caf_io caf_io caf/io/all.hpp)
