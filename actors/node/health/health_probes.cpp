@@ -43,6 +43,15 @@ void write_nodes(const node_set& nodes, capnp::List<uint32_t>::Builder to) {
     to.set(i++, node);
 }
 
+/// A replica counts for the front from the moment when it has no lag, and for as long as it serves. One that still catches up
+/// would lower the front, and thus hide the lag of others. `report` is a Performed or a Health.
+void record_progress(auto& replica, const auto& report, slot_number slot_out) {
+  replica.lag_ms = report.getLagMs();
+  replica.condition = report.getCondition();
+  auto has_caught_up = replica.lag_ms == 0 || (replica.slot_out != 0 && replica.lag_ms != unknown_lag_ms);
+  replica.slot_out = is_serving(replica.condition) && has_caught_up ? slot_out : 0;
+}
+
 } // namespace
 
 // -- probing --------------------------------------------------------------------
@@ -111,13 +120,11 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
   return health.finish();
 }
 
-/// Compared with the fastest replica, all others could lag at the same time. A replica that has just restarted does not
-/// count, because it would hide the lag of this one.
+/// Compared with the fastest replica, all others could lag at the same time.
 slot_number health_probes::front(const configuration& members) const {
   std::vector<slot_number> reached;
   for (auto& [node, replica] : replicas_)
-    if (node != self_.id && members.replicas().contains(node) && !links_.is_lost(node) && replica.slot_out != 0
-        && replica.lag_ms != unknown_lag_ms && is_serving(replica.condition))
+    if (node != self_.id && members.replicas().contains(node) && !links_.is_lost(node) && replica.slot_out != 0)
       reached.push_back(replica.slot_out);
   std::ranges::sort(reached, std::greater{});
   return reached.empty() ? 0 : reached[reached.size() / 2];
@@ -126,11 +133,8 @@ slot_number health_probes::front(const configuration& members) const {
 void health_probes::on_health_of_peer(schema::Health::Reader health) {
   auto round = health.getRound();
   links_.on_report(round.getNode(), lists_node(round.getActiveNodes(), self_.id));
-  if (auto found = replicas_.find(round.getNode()); found != replicas_.end()) {
-    found->second.slot_out = health.getSlotOut();
-    found->second.lag_ms = health.getLagMs();
-    found->second.condition = health.getCondition();
-  }
+  if (auto found = replicas_.find(round.getNode()); found != replicas_.end())
+    record_progress(found->second, health, health.getSlotOut());
 }
 
 void health_probes::on_highest(schema::Highest::Reader highest, time_point now) {
@@ -159,9 +163,7 @@ bool health_probes::on_read(schema::QueryReplies::Reader replies) {
 void health_probes::on_report(const message<schema::Performed>& report) {
   if (auto found = replicas_.find(report->getNode()); found != replicas_.end()) {
     found->second.report = report;
-    found->second.slot_out = report->getBelow();
-    found->second.lag_ms = report->getLagMs();
-    found->second.condition = report->getCondition();
+    record_progress(found->second, *report, report->getBelow());
   }
 }
 
@@ -368,7 +370,7 @@ void health_probes::write_health(schema::Health::Builder health, const configura
   auto staying = select_nodes(voters(members, now), [this](node_id node) { return !stopping_.contains(node); });
   write_nodes(staying, health.initVoters(static_cast<unsigned>(staying.size())));
   if (auto local = replicas_.find(self_.id); local != replicas_.end() && local->second.report) {
-    health.setSlotOut(local->second.slot_out);
+    health.setSlotOut(local->second.report->getBelow());
     health.setCondition(local->second.condition);
     health.setLagMs(local->second.lag_ms);
   }

@@ -107,8 +107,8 @@ private:
     std::optional<time_point> asked{};
     std::optional<time_point> answered{};  // when the latest answered read was sent
     std::optional<time_point> confirmed{}; // the same, plus the rounds of work since
-    slot_number slot_out = 0;              // from its latest report, or from its node's Health
-    uint32_t lag_ms = unknown_lag_ms;      // likewise
+    slot_number slot_out = 0;              // 0 unless the replica counts for the front
+    uint32_t lag_ms = unknown_lag_ms;      // from its latest report, or from its node's Health
     schema::ReplicaCondition condition{};  // likewise
     message<schema::Performed> report{};   // may be null
     unsigned failed_rounds = 0;            // consecutive rounds in which it did not serve
