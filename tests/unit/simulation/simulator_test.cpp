@@ -293,7 +293,7 @@ TEST_CASE("a workload places its roles, sets their options and inspects them") {
   CHECK(run(options, known).broken.value_or(violation{}).text == "7");
 }
 
-TEST_CASE("a failing seed is reproducible and can be minimized") {
+TEST_CASE("a failing seed is reproducible and can be minimized" * long_runs) {
   auto known = with_acceptor(mutant_roles().front().role().spawn);
   auto first = run(seed(1), known, {true, nullptr});
   REQUIRE(first.broken);
