@@ -47,7 +47,7 @@ void acceptor::on_learn_reminder(uint64_t number) {
 }
 
 // keep: the local replica has learned a pvalue. Without it, this node's directory would lack a write that the node has served.
-// A leader has issued the pvalue, so this is a delayed p2a whose vote nobody needs.
+// A leader has issued the pvalue, so this is a delayed p2a that needs no p2b.
 void acceptor::on_keep(const message<schema::Pvalue>& pvalue) {
   const vote_request p2a{ballot_of(pvalue->getBallot()), pvalue->getSlot(), 0};
   if (auto* known = accepted_.find(p2a.slot); is_truncated(p2a.slot) || (known && known->under >= p2a.requested))

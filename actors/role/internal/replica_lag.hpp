@@ -1,4 +1,4 @@
-// What other roles conclude from a replica's condition and lag. replica_condition.hpp measures both.
+// Rules that depend on a replica's condition and lag. replica_condition.hpp measures both.
 #pragma once
 
 #include "synod/actors/role/timing.hpp"
@@ -20,7 +20,7 @@ constexpr bool is_serving(schema::ReplicaCondition condition) {
 
 /// Returns whether the other replicas should forward their requests to this one. It proposes only within `window` slots of its
 /// slot_out (R5). A full window without lag is no fault, because no other replica could propose either.
-/// Lag within the window is none either: an election would send the missing values again.
+/// A replica that lags within the window also stays, because an election would send the missing values again.
 inline bool can_propose(schema::Performed::Reader report, uint64_t window) {
   auto only_lags = report.getCondition() == schema::ReplicaCondition::BEHIND && report.getLagMs() != unknown_lag_ms;
   return (is_serving(report.getCondition()) || only_lags) && (report.getLagMs() == 0 || report.getMissing() < window);

@@ -116,7 +116,7 @@ TEST_CASE_FIXTURE(fixture, "the front is the slot that more than half of the oth
   CHECK(front_after(5, 20) == 30);
   CHECK(front_after(5, 20, schema::ReplicaCondition::BEHIND) == 40);
   CHECK(front_after(5, 20, schema::ReplicaCondition::CURRENT, unknown_lag_ms) == 40);
-  CHECK(front_after(5, 25, schema::ReplicaCondition::CURRENT, 800) == 40); // It serves, but has not caught up yet.
+  CHECK(front_after(5, 25, schema::ReplicaCondition::CURRENT, 800) == 40); // Node 5 serves, but has not caught up yet.
 }
 
 TEST_CASE_FIXTURE(fixture, "late answers make a node busy, and only silent links cut it off") {
