@@ -48,8 +48,8 @@ void write_nodes(const node_set& nodes, capnp::List<uint32_t>::Builder to) {
 void record_progress(auto& replica, const auto& report, slot_number slot_out) {
   replica.lag_ms = report.getLagMs();
   replica.condition = report.getCondition();
-  auto has_caught_up = replica.lag_ms == 0 || (replica.slot_out != 0 && replica.lag_ms != unknown_lag_ms);
-  replica.slot_out = is_serving(replica.condition) && has_caught_up ? slot_out : 0;
+  auto has_caught_up = replica.lag_ms == 0 || (replica.front_slot && replica.lag_ms != unknown_lag_ms);
+  replica.front_slot = is_serving(replica.condition) && has_caught_up && slot_out > 0 ? std::optional{slot_out} : std::nullopt;
 }
 
 } // namespace
@@ -124,8 +124,8 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
 slot_number health_probes::front(const configuration& members) const {
   std::vector<slot_number> reached;
   for (auto& [node, replica] : replicas_)
-    if (node != self_.id && members.replicas().contains(node) && !links_.is_lost(node) && replica.slot_out != 0)
-      reached.push_back(replica.slot_out);
+    if (node != self_.id && members.replicas().contains(node) && !links_.is_lost(node) && replica.front_slot)
+      reached.push_back(*replica.front_slot);
   std::ranges::sort(reached, std::greater{});
   return reached.empty() ? 0 : reached[reached.size() / 2];
 }

@@ -105,14 +105,14 @@ private:
     caf::strong_actor_ptr handle;
     uint64_t in_flight = 0; // number of the unanswered read, or 0
     std::optional<time_point> asked{};
-    std::optional<time_point> answered{};  // when the latest answered read was sent
-    std::optional<time_point> confirmed{}; // the same, plus the rounds of work since
-    slot_number slot_out = 0;              // 0 unless the replica counts for the front
-    uint32_t lag_ms = unknown_lag_ms;      // from its latest report, or from its node's Health
-    schema::ReplicaCondition condition{};  // likewise
-    message<schema::Performed> report{};   // may be null
-    unsigned failed_rounds = 0;            // consecutive rounds in which it did not serve
-    unsigned slow_rounds = 0;              // the same, while another replica did
+    std::optional<time_point> answered{};    // when the latest answered read was sent
+    std::optional<time_point> confirmed{};   // the same, plus the rounds of work since
+    std::optional<slot_number> front_slot{}; // its slot_out, while the replica counts for the front
+    uint32_t lag_ms = unknown_lag_ms;        // from its latest report, or from its node's Health
+    schema::ReplicaCondition condition{};    // likewise
+    message<schema::Performed> report{};     // may be null
+    unsigned failed_rounds = 0;              // consecutive rounds in which it did not serve
+    unsigned slow_rounds = 0;                // the same, while another replica did
   };
 
   bool is_recent(const std::optional<time_point>& sent, time_point now) const { return sent && now - *sent < lifetime_; }
