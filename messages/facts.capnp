@@ -72,6 +72,8 @@ struct ReplicaFacts {
   memorySettings @14 :List(MemorySetting); # empty if the memory limit is unknown
   latestSnapshot @15 :UInt64; # its slot_out; 0 without a snapshot
   condition @16 :ReplicaCondition;
+  engineChoice @17 :UInt32;  # with `engineVersion`: the engine_choice in use (versions.hpp)
+  engineVersion @18 :UInt32;
   struct MemorySetting {
     name @0 :Text;           # of a replicated setting of the state machine
     bytes @1 :UInt64;        # its present value

@@ -38,6 +38,7 @@ struct Hello {
   rules @16 :UInt16;         # the newest version of the rules that the sender supports
   hasVotedAsCopy @17 :Bool;  # the sender exits because its directory is an older copy, and has already taken part with it
   machineVersion @18 :UInt16; # the newest version of the state machine that the sender supports
+  engineVersion @24 :UInt32; # of the sender's state machine (versions.hpp), or 0
   commands @19 :List(Command); # of the sender's state machine
   struct Command {
     description @0 :Text;    # name, arity and kind
@@ -65,6 +66,7 @@ struct Change {
     moveLeader @2 :Void;     # make the receiver's leader active; does not change the configuration
     raiseVersion @3 :Void;   # use the newest version that all replicas support; does not change the configuration
     found @7 :Void;          # permit an empty node to found a cluster with its peers, for a few seconds
+    releaseEngine @8 :Void;  # refuse writes, so that replicas can restart with another version of their engine
   }
   isDryRun @4 :Bool;         # with `apply`: only describe the changes
   waitedMs @5 :UInt32;       # the node trusts only reads and signs of life of this period, which lies within the command

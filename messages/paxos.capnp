@@ -21,6 +21,8 @@ struct Batch {
   failed @4 :Bool;           # all commands count as failed (synod-ctl restore --fail-slot)
   machineVersion @5 :UInt16; # version of the state machine; 0 means 1. A version above the one in use raises that one.
   comparison @6 :Comparison; # replicas take a snapshot after this batch, and compare digests of it
+  engineChoice @7 :UInt32;   # with `engineVersion`: an engine_choice (versions.hpp), which applies if it is a later one
+  engineVersion @8 :UInt32;
   enum Comparison {
     none @0;
     routine @1;

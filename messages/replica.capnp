@@ -47,6 +47,8 @@ struct Performed {
   lagMs @11 :UInt32;         # the time since the front has passed `below`; the highest value if that is unknown
   loadedPercent @12 :UInt8;  # of the snapshot that the replica is loading; `below` is 0 meanwhile
   awaitsAcceptor @13 :Bool;  # the replica refuses writes, because the restored cluster has only one acceptor
+  engineChoice @14 :UInt32;  # with `engineVersion`: the engine_choice in use (versions.hpp)
+  engineVersion @15 :UInt32;
 }
 
 struct Raise {
@@ -54,6 +56,8 @@ struct Raise {
   rules @0 :UInt16;
   machineVersion @1 :UInt16;
   configuration @2 :UInt64;  # number of the configuration whose replicas all support the version
+  engineChoice @3 :UInt32;   # with `engineVersion`: the next engine_choice (versions.hpp), or 0
+  engineVersion @4 :UInt32;
 }
 
 struct Compare {

@@ -27,7 +27,8 @@ struct peer {
   node_id node = 0;
   std::string role;
   caf::strong_actor_ptr handle;
-  cluster_version newest{}; ///< the newest version that the node supports; not set for a node of this process
+  cluster_version newest{};  ///< the newest version that the node supports; not set for a node of this process
+  engine_version engine = 0; ///< of the node's state machine; likewise
 };
 
 /// A role with `role_definition::reports_readiness` to its node, whose handle arrives as the `peer` with the role "node". The

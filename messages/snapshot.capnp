@@ -20,6 +20,8 @@ struct SnapshotHead {
   commandsFailed @8 :UInt64; # number of commands for which the state machine threw an exception
   rules @9 :UInt16;          # the version in use (versions.hpp); both parts are 0 before the cluster's first batch
   machineVersion @10 :UInt16;
+  engineChoice @15 :UInt32;  # with `engineVersion`: the engine_choice in use (versions.hpp)
+  engineVersion @16 :UInt32;
   lastDropped @11 :Client.Position; # of the last notification that is not kept
   singletons @12 :List(Singleton);
   struct Singleton {

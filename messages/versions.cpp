@@ -8,4 +8,8 @@ std::string to_string(cluster_version version) {
   return std::to_string(version.machine) + " (rules " + std::to_string(version.rules) + ")";
 }
 
+std::string engine_text(engine_version version) {
+  return std::to_string(version / 1'000'000) + "." + std::to_string(version / 1000 % 1000) + "." + std::to_string(version % 1000);
+}
+
 } // namespace synod

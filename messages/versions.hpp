@@ -51,4 +51,32 @@ struct cluster_version {
 /// Returns a text such as "3 (rules 1)".
 std::string to_string(cluster_version version);
 
+/// The version of a library on which the results of a state machine depend, such as SQLite. 3'040'001 means 3.40.1.
+using engine_version = uint32_t;
+
+/// Names the one version of that library, the *engine*, that may perform writes. It is part of the replicated state. A batch
+/// changes it if the batch has a higher `number`, so a late proposal never brings an earlier choice back.
+struct engine_choice {
+  uint32_t number = 0; ///< counts the choices; 0 before the first batch, and for a state machine without an engine
+  engine_version version = 0;
+
+  /// Returns whether an operator has released the engine. Writes are then refused, and replicas may have any version.
+  bool is_released() const { return number != 0 && version == 0; }
+  engine_choice followed_by(engine_version next) const { return {number + 1, next}; }
+  bool operator==(const engine_choice&) const = default;
+
+  static constexpr engine_choice later(engine_choice first, engine_choice second) {
+    return second.number > first.number ? second : first;
+  }
+  /// Both functions take any schema with the fields `engineChoice` and `engineVersion`.
+  static engine_choice of(auto reader) { return {reader.getEngineChoice(), reader.getEngineVersion()}; }
+  void write(auto builder) const {
+    builder.setEngineChoice(number);
+    builder.setEngineVersion(version);
+  }
+};
+
+/// Returns a text such as "3.40.1".
+std::string engine_text(engine_version version);
+
 } // namespace synod

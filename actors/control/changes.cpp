@@ -104,7 +104,8 @@ int await_change(caf::scoped_actor& self, const cluster& file, endpoint where, s
   std::optional<node_connection> to;
   while (clock::now() - last_reply < change_silence_limit) {
     if (interrupted != 0)
-      return stop_waiting("interrupted", poller.state().getConfiguration(), missed || goal.isRaiseVersion(), json);
+      return stop_waiting("interrupted", poller.state().getConfiguration(),
+                          missed || goal.isRaiseVersion() || goal.isReleaseEngine(), json);
     if (goal.isApply() && (wanted.nodes().empty() || poller.state().getLacksNode()))
       wanted = identify_nodes(self, file);
     builder<schema::Change> request{4096};
@@ -181,8 +182,10 @@ int init_cluster(const cluster& file, seconds patience, bool json) {
       if (has_permitted ? std::ranges::all_of(reports, writes) : std::ranges::any_of(reports, reads))
         return print_outcome(outcome::DONE,
                              "cluster '" + file.name + (has_permitted ? "' is founded" : "' exists; nothing was changed"), json);
+      auto unready = std::ranges::find_if_not(reports, writes);
+      auto& name = (unready == reports.end() ? member : unready)->node.name;
       auto missing =
-        wait_for("the cluster exists, but node " + member->node.name + " or others do not serve; see synod-ctl status");
+        wait_for("the cluster exists, but node " + name + " or others do not serve; see their logs, and synod-ctl status");
       if (is_late)
         return print_outcome(outcome::WAITS, missing, json);
       continue;

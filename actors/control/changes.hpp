@@ -1,4 +1,4 @@
-// synod-ctl init, apply, remove-node, raise-version and move-leader.
+// synod-ctl init, apply, remove-node, raise-version, release-engine and move-leader.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"

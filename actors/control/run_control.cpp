@@ -228,13 +228,15 @@ int run(const synod::registry& known, int argc, char** argv) {
     subcommand->add_option("NAME", name, "The name of the node")->required();
   auto* raise = app.add_subcommand("raise-version", "Starts to use the newest version that all replicas support; afterwards no "
                                                     "node can go back to a release without that version");
+  auto* release = app.add_subcommand("release-engine", "Refuses writes until raise-version, so that the nodes can restart with "
+                                                       "another version of SQLite");
   auto* secret = app.add_subcommand("make-secret", "Prints a random line for the cluster's secret-file");
   auto* hash = app.add_subcommand("hash-password", "Prints a random password for a client, and its hash for the users-file");
   bool own_password = false;
   hash->add_flag("--stdin", own_password, "Reads the password from standard input instead: at least 16 random characters");
   app.require_subcommand(1);
-  for (auto* subcommand :
-       {status, init, explain, compare, verify, backup, restore, import_command, apply, remove, lead, spare, raise, secret, hash})
+  for (auto* subcommand : {status, init, explain, compare, verify, backup, restore, import_command, apply, remove, lead, spare,
+                           raise, release, secret, hash})
     subcommand->fallthrough(); // Global options may also follow the subcommand.
   if (auto problem = synod::parse_command_line(app, argc, argv))
     return synod::report_error(problem);
@@ -289,6 +291,8 @@ int run(const synod::registry& known, int argc, char** argv) {
     change->initApply();
   if (raise->parsed())
     change->setRaiseVersion();
+  if (release->parsed())
+    change->setReleaseEngine();
   if (remove->parsed())
     change->setRemoveNode(name);
   return synod::ctl::change_members(*config, node, change->asReader(), json);

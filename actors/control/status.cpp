@@ -102,6 +102,12 @@ std::string leaders_table(reports_ref reports) {
 
 /// A later version is no problem, because operators wait for a status without problems during an upgrade.
 std::string upgrade_text(reports_ref reports) {
+  engine_choice engine;
+  for (auto& report : reports)
+    engine = engine_choice::later(engine, engine_choice::of(report.replica()));
+  if (engine.is_released())
+    return "\nWRITES ARE REFUSED, because the engine is released. After all nodes have the new version, run synod-ctl "
+           "raise-version.\n";
   auto in_use = version_in_use(reports);
   if (!in_use.is_set())
     return "";

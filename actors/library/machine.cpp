@@ -76,6 +76,7 @@ public:
             .needs_aligned_arguments = false,
             .snapshots_may_delay_writes = !functions_.begin_snapshot && !described_->may_block_,
             .may_block = described_->may_block_,
+            .engine = functions_.engine ? functions_.engine(state_.get()) : storage_engine{},
             .storage = functions_.open ? this : nullptr,
             .work = described_->may_block_ ? nullptr : this};
   }

@@ -130,6 +130,10 @@ concept reports_failure = requires(const State& state) {
 template <class State>
 concept is_stored = opens<State> && commits<State> && reports_failure<State>;
 template <class State>
+concept has_engine = requires(const State& state) {
+  { state.engine() } -> std::same_as<storage_engine>;
+};
+template <class State>
 concept encloses = requires(State& state, step& at, const std::function<void()>& command) {
   state.enclose(at, true, command);
 };
@@ -228,6 +232,7 @@ protected:
     void (*commit)(void* state, std::string_view mark) = nullptr;
     std::optional<storage_failure> (*failure)(const void* state) = nullptr;
     void (*enclose)(void* state, step& at, bool is_write, const std::function<void()>& command) = nullptr; // may stay null
+    storage_engine (*engine)(const void* state) = nullptr;                                                 // may stay null
   };
 
   explicit basic_machine(std::string name);
@@ -281,6 +286,7 @@ private:
 ///     std::string open(const std::filesystem::path& folder);
 ///     void commit(std::string_view mark);
 ///     std::optional<storage_failure> failure() const;
+///     storage_engine engine() const;   // optional
 ///     // Optional: must call `command`, which runs one `apply` or `query`. It may undo the changes of a command that throws.
 ///     void enclose(step& at, bool is_write, const std::function<void()>& command);
 ///
@@ -316,6 +322,8 @@ public:
       state_.open = [](void* state, const std::filesystem::path& folder) { return of(state).open(folder); };
       state_.commit = [](void* state, std::string_view mark) { of(state).commit(mark); };
       state_.failure = [](const void* state) { return of(state).failure(); };
+      if constexpr (internal::has_engine<State>)
+        state_.engine = [](const void* state) { return of(state).engine(); };
       may_block_ = true;
     }
     if constexpr (internal::encloses<State>)

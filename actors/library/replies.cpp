@@ -55,8 +55,12 @@ const reply_value& unless_error(const reply_value& reply) {
     throw stale_token{text};
   if (text.starts_with("ERR the command was performed")) // Its result is lost.
     throw outcome_unknown{text};
-  const std::string_view refusals[] = {"ERR unknown command '", "ERR wrong number of arguments for '",
-                                       "ERR the session has ended", undecodable_prefix, not_a_read_error};
+  const std::string_view refusals[] = {"ERR unknown command '",
+                                       "ERR wrong number of arguments for '",
+                                       "ERR the session has ended",
+                                       undecodable_prefix,
+                                       not_a_read_error,
+                                       engine_released_error};
   for (auto start : refusals)
     if (text.starts_with(start))
       throw not_performed{text};

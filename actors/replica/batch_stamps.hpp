@@ -17,16 +17,22 @@ namespace synod {
 /// the connected ones support. The next batch after Raise has the version that the operator asked for. A version never rises by
 /// itself, because operators could then never go back to the previous release.
 ///
+/// The same holds for the engine. The first batch has that of most replicas, because the replicas with another one will stop.
+/// That batch waits up to `max_engine_wait` until enough replicas have connected.
+///
 /// Bound: one entry for each connected replica.
 class batch_stamps {
 public:
   using time_point = log_clock::time_point;
+
+  static constexpr std::chrono::seconds max_engine_wait{5};
 
   struct stamp {
     int64_t time;
     cluster_version version;
     comparison_schedule::mark comparison;
     bool needs_batch; ///< even an empty one
+    engine_choice engine{};
   };
 
   /// `state`, `clock` and `schedule` must outlive this object. This release supports the versions up to `newest`.
@@ -34,24 +40,32 @@ public:
                event_reporter events = {})
     : state_{state}, schedule_{schedule}, events_{events}, clock_{clock}, newest_{newest} {}
 
-  /// Stores the newest version that the replica of `node` supports. A version that is not set removes the entry.
-  void on_peer(node_id node, cluster_version newest) {
+  /// Stores what the replica of `node` supports. A version that is not set removes the entry.
+  void on_peer(node_id node, cluster_version newest, engine_version engine = 0) {
     if (newest.is_set())
-      newest_of_peers_[node] = newest;
+      peers_[node] = {newest, engine};
     else
-      newest_of_peers_.erase(node);
+      peers_.erase(node);
   }
+  /// Likewise for another replica of this process, which supports the same.
+  void on_local_peer(node_id node) { on_peer(node, newest_, state_.machine.traits().engine.version); }
   /// Call when the active leader changes. The node repeats its request until it succeeds.
-  void forget_raise() { raise_ = {}; }
+  void forget_raise() {
+    raise_ = {};
+    requested_engine_ = {};
+  }
 
-  /// Returns the stamp of the next batch, or `nullopt` until a leader's heartbeat has brought cluster time.
+  /// Returns the stamp of the next batch, or `nullopt` until a leader's heartbeat has brought cluster time, and the engine is
+  /// known.
   std::optional<stamp> next(size_t batches_in_flight, bool snapshot_is_near, time_point now) {
     auto time = clock_.read(now);
-    if (!time)
+    auto engine = time ? next_engine(now) : std::nullopt;
+    if (!engine)
       return std::nullopt;
     auto deadline = batches_in_flight == 0 ? state_.machine.next_deadline() : std::nullopt;
+    auto is_requested = raise_.is_set() || requested_engine_.number != 0;
     return stamp{*time, next_version(), schedule_.next(snapshot_is_near, now),
-                 (deadline && *deadline <= *time) || raise_.is_set() || schedule_.needs_batch(now)};
+                 (deadline && *deadline <= *time) || is_requested || schedule_.needs_batch(now), *engine};
   }
 
   void on_proposed(const stamp& used, time_point now) {
@@ -63,13 +77,15 @@ public:
   /// Raise: a node has checked that all replicas of the configuration support the version. Returns true if a batch is needed.
   bool on_request(schema::Raise::Reader raise) {
     auto version = cluster_version::of(raise);
-    if (state_.version.includes(version))
+    auto engine = engine_choice::of(raise);
+    if (state_.version.includes(version) && engine.number <= state_.engine.number)
       return ignore("Raise", "the version is already in use");
     if (raise.getConfiguration() != state_.members.latest().number())
       return ignore("Raise", "it was checked for another configuration");
-    if (!newest_.includes(version))
+    if (!newest_.includes(version) || state_.cannot_use_engine(engine))
       return ignore("Raise", "this release does not support the version");
     raise_ = version;
+    requested_engine_ = engine;
     return true;
   }
   /// Compare: synod-ctl asks for a comparison. Returns true if a batch is needed.
@@ -78,13 +94,33 @@ public:
   }
 
 private:
+  struct peer_release {
+    cluster_version newest;
+    engine_version engine;
+  };
+
   cluster_version next_version() const {
     if (state_.version.is_set())
       return cluster_version::higher(state_.version, raise_);
     auto common = newest_;
-    for (auto& [node, newest] : newest_of_peers_)
-      common = cluster_version::lower(common, newest);
+    for (auto& [node, supported] : peers_)
+      common = cluster_version::lower(common, supported.newest);
     return common;
+  }
+
+  std::optional<engine_choice> next_engine(time_point now) {
+    auto chosen = engine_choice::later(state_.engine, requested_engine_);
+    auto own = state_.machine.traits().engine.version;
+    if (chosen.number != 0 || own == 0)
+      return chosen;
+    std::map<engine_version, size_t> replicas{{own, 1}};
+    for (auto& [node, supported] : peers_)
+      replicas[supported.engine] += supported.engine != 0;
+    auto [version, count] = *std::ranges::max_element(replicas, {}, [](auto& entry) { return entry.second; });
+    engine_deadline_ = std::min(engine_deadline_, now + max_engine_wait);
+    if (2 * count <= state_.members.latest().replicas().size() && now < engine_deadline_)
+      return std::nullopt;
+    return chosen.followed_by(version);
   }
 
   bool ignore(const char* subject, const char* reason) const {
@@ -98,7 +134,9 @@ private:
   log_clock& clock_;
   cluster_version newest_;
   cluster_version raise_;
-  std::map<node_id, cluster_version> newest_of_peers_;
+  engine_choice requested_engine_;
+  time_point engine_deadline_ = time_point::max();
+  std::map<node_id, peer_release> peers_;
 };
 
 } // namespace synod

@@ -45,6 +45,17 @@ bool progress_reports::take_configuration() {
   return true;
 }
 
+bool progress_reports::take_engine() {
+  if (std::exchange(engine_, state_.engine) == state_.engine)
+    return false;
+  if (engine_.is_released())
+    host_.log().warn("replica: the engine is released, so writes are refused until synod-ctl raise-version");
+  else
+    host_.log().info("replica: writes use the engine {} {}", state_.machine.traits().engine.name, engine_text(engine_.version));
+  repeat(news::progress);
+  return true;
+}
+
 void progress_reports::log_version(slot_number slot) {
   if (auto before = std::exchange(version_, state_.version); version_ != before && before.is_set())
     host_.log().info("replica: version {} is in use from slot {}", to_string(state_.version), slot);

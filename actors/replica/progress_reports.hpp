@@ -40,6 +40,8 @@ public:
   }
   /// Returns true once for each newly decided configuration.
   bool take_configuration();
+  /// Likewise for the engine.
+  bool take_engine();
   /// Returns the number of that configuration.
   uint64_t configuration() const { return configuration_.value_or(0); }
   /// Logs if `slot` has raised the version.
@@ -59,6 +61,7 @@ private:
   memory_watch memory_{host_};
   const replicated_state& state_;
   cluster_version version_ = state_.version;
+  engine_choice engine_;
   uint64_t window_;
   option_values file_options_;
   option_values logged_options_ = file_options_;

@@ -213,6 +213,7 @@ proposer::replica_view replica::view_for_proposer(const batch_stamps::stamp& sta
           .now = now,
           .self = options_.node,
           .version = stamp.version,
+          .engine = stamp.engine,
           .comparison = stamp.comparison,
           // A blocked replica keeps all that it has proposed. With a full window, the leader turns to another replica.
           .should_fill_window = requests_.bytes() >= options_.waiting_limit_bytes && is_blocked()};
@@ -421,6 +422,11 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
   decisions_.next(decided->getSlot());
   history_.performed(decided, environment_->wall_clock_ms());
   announce_configuration();
+  if (progress_.take_engine()) {
+    report_performed();                           // The node must know the engine before a later read is answered.
+    if (execution_->state().engine.is_released()) // Another engine can start only from a commit after this slot.
+      snapshot_service_.want_durable(slot_out());
+  }
   snapshot_service_.performed(decided.size_bytes(), execution_->last_batch_work());
   comparison_.on_performed(execution_->take_failed_writes());
   if (auto mark = decided->getValue().getComparison(); mark != comparison_schedule::mark::NONE)

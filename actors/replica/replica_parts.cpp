@@ -540,8 +540,9 @@ std::string replica::busy_text() const {
 // -- peers --------------------------------------------------------------------
 
 void replica::on_peer(const peer& change) {
-  if (change.role == "replica")
-    stamps_.on_peer(change.node, change.newest);
+  if (change.role == "replica" && change.node != options_.node)
+    change.handle && !change.newest.is_set() ? stamps_.on_local_peer(change.node)
+                                             : stamps_.on_peer(change.node, change.newest, change.engine);
   if (change.role == "leader") {
     leaders_.renew(change);
     progress_.repeat(progress_reports::news::configuration);
@@ -641,6 +642,7 @@ message<schema::Performed> replica::progress_report() const {
   performed->setBelow(slot_out());
   performed->setMissing(gap().missing());
   execution_->state().version.write(*performed);
+  execution_->state().engine.write(*performed);
   write(execution_->members(), performed->initConfigurations());
   performed->setDisksAreFull(leader_.refuses_writes(now));
   performed->setAwaitsAcceptor(request_service_.awaits_acceptor());

@@ -62,6 +62,8 @@ message<schema::RoleStatus> replica::status() const {
            "Most bytes in flight to one replica or leader")
     .gauge("max unacknowledged client bytes", in_bytes(clients_.max_unacknowledged_bytes()), "Most bytes in flight to one client")
     .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one peer");
+  if (state.engine.number != 0)
+    all.flag("engine released", state.engine.is_released(), "Whether writes are refused until synod-ctl raise-version");
   reads_.describe(all);
   snapshot_service_.describe(all);
   fetcher_.describe(all);
@@ -76,6 +78,7 @@ message<schema::RoleStatus> replica::status() const {
   facts.setCommandsPerformed(performed);
   facts.setSessions(execution_->sessions().size());
   in_use.write(facts.initVersion());
+  state.engine.write(facts);
   newest.write(facts.initNewestVersion());
   comparison_.describe(all, facts.getComparison(), snapshots_.slot_in_progress());
   progress_.memory().describe(state.machine.memory(), snapshot_service_.has_storage() ? 0 : snapshots_.latest_bytes(), all,

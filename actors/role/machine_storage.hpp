@@ -1,6 +1,7 @@
 // The interface of a state machine that lives on disk.
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -12,6 +13,13 @@ namespace synod {
 struct storage_failure {
   std::string text;
   bool is_damage = false; ///< the stored data is unusable, so the replica must fetch the state of another one
+};
+
+/// A library whose versions may compute different results. The cluster lets only one version perform writes, and a replica with
+/// another one stops. `synod-ctl release-engine` and `raise-version` change the version.
+struct storage_engine {
+  const char* name = "";
+  uint32_t version = 0; ///< 3'040'001 means 3.40.1; 0 if all versions compute the same
 };
 
 /// For a state machine that keeps its state in a folder, as a database does. The replica then writes no routine snapshots, and a

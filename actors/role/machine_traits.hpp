@@ -152,6 +152,7 @@ struct machine_traits {
   /// Calls may wait, for example for a disk. They then run in a thread of their own, while the node keeps voting and proposing.
   /// This costs two wake-ups for each batch. Excludes `snapshots_may_delay_writes`, and all interfaces below except `storage`.
   bool may_block = false;
+  storage_engine engine{}; ///< only with `storage`
 
   machine_storage* storage = nullptr; ///< implies `may_block`
   machine_transactions* transactions = nullptr;

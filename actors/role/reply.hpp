@@ -38,6 +38,10 @@ constexpr size_t reply_limit_bytes = 60u << 20;
 /// The reply to a command that has thrown an exception.
 constexpr const char* command_failed_error = "ERR the command failed; the node's log has the reason";
 
+/// The reply to a write between `synod-ctl release-engine` and `raise-version`.
+constexpr const char* engine_released_error =
+  "TRYAGAIN the engine is released until synod-ctl raise-version: the command was not performed";
+
 /// The reply to a command that the client's replica knows only from a snapshot, or whose kept result was dropped.
 constexpr const char* result_not_kept_error = "ERR the command was performed, its result is no longer kept";
 

@@ -233,6 +233,10 @@ std::optional<storage_failure> database::failure() const {
   return failure_;
 }
 
+storage_engine database::engine() const {
+  return {"SQLite", static_cast<uint32_t>(sqlite3_libversion_number())};
+}
+
 void database::enclose(step& at, bool is_write, const std::function<void()>& command) {
   in_use().enclose(at, is_write, command);
 }

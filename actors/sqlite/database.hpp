@@ -78,6 +78,7 @@ public:
   std::string open(const std::filesystem::path& folder);
   void commit(std::string_view mark);
   std::optional<storage_failure> failure() const;
+  storage_engine engine() const;
   void enclose(step& at, bool is_write, const std::function<void()>& command);
   void snapshot(const std::function<void(std::string_view)>& write) const;
   std::unique_ptr<snapshot_source> begin_snapshot();

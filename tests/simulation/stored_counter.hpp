@@ -85,6 +85,7 @@ public:
     std::ofstream{file_} << to.bytes << encoded();
   }
   std::optional<storage_failure> failure() const { return failure_; }
+  storage_engine engine() const { return {"abacus", 1'000'000}; }
 
   std::unique_ptr<snapshot_source> begin_snapshot() { return std::make_unique<source>(encoded()); }
   void snapshot(const std::function<void(std::string_view)>& write) const { write(encoded()); }

@@ -143,6 +143,10 @@ std::string raise_version(embedding& host, const std::string& node) {
   return await_change(host, node, [](auto goal, auto) { goal.setRaiseVersion(); });
 }
 
+std::string release_engine(embedding& host, const std::string& node) {
+  return await_change(host, node, [](auto goal, auto) { goal.setReleaseEngine(); });
+}
+
 std::string apply(embedding& host, const std::string& node, const cluster& file) {
   configuration wanted;
   auto identify = [&] { // In a separate actor system, because the peers allow only one link for the node's own.

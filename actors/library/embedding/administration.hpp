@@ -8,6 +8,7 @@ namespace synod::administration {
 node_status status(embedding& host, const std::string& node);
 void backup(embedding& host, const std::string& node, const std::filesystem::path& file);
 std::string raise_version(embedding& host, const std::string& node);
+std::string release_engine(embedding& host, const std::string& node);
 std::string apply(embedding& host, const std::string& node, const cluster& file);
 std::string remove_node(embedding& host, const std::string& node, const std::string& removed);
 

@@ -52,6 +52,10 @@ std::string basic_member::raise_version() const {
   return administration::raise_version(*process_, name_);
 }
 
+std::string basic_member::release_engine() const {
+  return administration::release_engine(*process_, name_);
+}
+
 std::shared_ptr<call_backend> basic_member::backend() const {
   return process_->queue_of(name_);
 }

@@ -87,6 +87,9 @@ public:
   /// earlier release afterwards. Waits, and returns a description. Throws `not_performed` if a replica is missing or outdated,
   /// and `outcome_unknown` after the client's timeout.
   std::string raise_version() const;
+  /// Refuses writes until `raise_version`, like `synod-ctl release-engine`, so that the nodes can restart with another version of
+  /// SQLite. Waits, returns and throws like `raise_version`.
+  std::string release_engine() const;
 
 protected:
   /// \cond

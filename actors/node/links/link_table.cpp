@@ -172,7 +172,8 @@ connector_actor link_table::set_up(schema::Hello::Reader hello, caf::strong_acto
   check_invariant(hello.getId() != self_.id, "own node", "node {} has the id of this node", hello.getNode().cStr());
   auto& link = links_.at(hello.getId());
   auto* as_member = members_.all().latest().find(hello.getId());
-  peer_link::up established{std::move(sender), start_of(hello), address_of(hello), cluster_version::of(hello)};
+  peer_link::up established{std::move(sender), start_of(hello), address_of(hello), cluster_version::of(hello),
+                            hello.getEngineVersion()};
   for (auto role : hello.getRoles())
     established.roles.emplace_back(role.cStr());
   established.is_joiner = !as_member;

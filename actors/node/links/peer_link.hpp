@@ -32,6 +32,7 @@ public:
     uint64_t start = 0;          ///< the number of the peer's current start
     endpoint announced{};
     cluster_version newest{}; ///< the newest version that the peer supports
+    engine_version engine = 0;
     std::vector<std::string> roles{};
     bool is_joiner = false;   ///< the peer has not been a member since it connected
     bool has_attempt = false; ///< the peer has connected while an attempt of this node was in flight

@@ -9,7 +9,9 @@
 namespace synod {
 
 release::release(const machine_traits& machine)
-  : newest_{rules_versions.newest, machine.supported_versions().newest}, layout_{machine.layout} {
+  : newest_{rules_versions.newest, machine.supported_versions().newest},
+    engine_{machine.engine.version},
+    layout_{machine.layout} {
   constexpr const char* kinds[] = {"read", "write", "timed"}; // Peers compare these texts, so they must never change.
   for (auto& command : machine.commands)
     commands_.emplace(fmt::format("{}, arity {}, {}{}{}", command.name, command.arity, kinds[command.access],
@@ -19,6 +21,7 @@ release::release(const machine_traits& machine)
 
 void release::write(schema::Hello::Builder hello) const {
   newest_.write(hello);
+  hello.setEngineVersion(engine_);
   if (!layout_.empty())
     hello.setLayout(layout_);
   auto list = hello.initCommands(static_cast<unsigned>(commands_.size()));

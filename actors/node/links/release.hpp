@@ -20,6 +20,7 @@ public:
   explicit release(const machine_traits& machine);
 
   cluster_version newest() const { return newest_; }
+  engine_version engine() const { return engine_; }
   void write(schema::Hello::Builder hello) const;
   /// Returns why the sender's commands or types conflict with those of this release, or `nullopt` if they do not.
   std::optional<std::string> conflict_with(schema::Hello::Reader hello) const;
@@ -28,6 +29,7 @@ private:
   using command_set = std::set<std::pair<std::string, uint16_t>>; // description and version
 
   cluster_version newest_{rules_versions.newest, 1};
+  engine_version engine_ = 0;
   command_set commands_;
   std::string layout_;
 };

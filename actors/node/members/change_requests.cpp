@@ -95,6 +95,9 @@ private:
   bool confirm_members();
   void await_snapshots(const node_set& excused, const std::string& result);
   void move_leader();
+  void release_engine();
+  bool resume_engine();
+  void propose_engine(engine_version wanted);
   void raise_version();
 
   bool is_patient() const { return waited_ < grace_period; }
@@ -124,6 +127,8 @@ change_step change_answer::make() {
     finish(outcome::REFUSED, "this node has no replica: choose another node (--node)");
   else if (request_.isRaiseVersion())
     raise_version();
+  else if (request_.isReleaseEngine())
+    release_engine();
   else if (node_.members.number() + 1 < proposed_) // Another node has served the earlier repetitions.
     wait("the node that was asked is catching up");
   else if (request_.isApply())
@@ -271,15 +276,68 @@ void change_answer::move_leader() {
   finish(outcome::DONE, "the leader of this node is starting an election");
 }
 
+void change_answer::release_engine() {
+  if (!node_.members.is_member(node_.self.id))
+    return finish(outcome::REFUSED, "this node is not a member: choose another node (--node)");
+  if (node_.engine == 0)
+    return finish(outcome::REFUSED, "the state machine has no engine, such as SQLite, whose version the cluster fixes");
+  if (!confirm_members())
+    return;
+  if (!node_.engine_in_use().is_released())
+    return propose_engine(0);
+  finish(outcome::DONE, "the engine is released, and writes are refused; run synod-ctl compare-states, restart each node with "
+                        "the new version, and run synod-ctl raise-version");
+}
+
+/// Returns false, and sets the reply, while the engine may be released.
+bool change_answer::resume_engine() {
+  if (node_.engine == 0 || raised_to_.is_set())
+    return true;
+  if (!confirm_members())
+    return false;
+  if (node_.engine_in_use().is_released())
+    propose_engine(node_.engine);
+  return !node_.engine_in_use().is_released();
+}
+
+/// Proposes the version that all running replicas have, or 0 for a release. A missing replica prevents a release, because it
+/// would need the old version later. Writes must resume even without such a replica, provided that most replicas answer.
+void change_answer::propose_engine(engine_version wanted) {
+  auto& replicas = node_.latest().replicas();
+  auto responding = node_.reachable(active_since());
+  std::vector<std::string> missing;
+  for (auto& [other, link] : node_.links.all())
+    if (auto* up = link.connection(); replicas.contains(other) && (!up || !responding.contains(other)))
+      missing.push_back(link.name);
+    else if (replicas.contains(other) && wanted != 0 && up->engine != wanted)
+      return finish(outcome::REFUSED,
+                    fmt::format("all replicas need the same version of the engine: node {} has {}, node {} has {}",
+                                node_.self.name, engine_text(wanted), link.name, engine_text(up->engine)));
+  if (!missing.empty() && is_patient())
+    return wait("checking that the replicas respond");
+  if (wanted == 0 ? !missing.empty() : 2 * missing.size() >= replicas.size())
+    return finish(outcome::REFUSED, fmt::format("these replicas do not answer: {}; synod-ctl status shows whether the engine is "
+                                                "released",
+                                                fmt::join(missing, ", ")));
+  wait(wanted == 0 ? "the release of the engine is proposed" : "engine version " + engine_text(wanted) + " is proposed");
+  builder<schema::Raise> raise;
+  node_.engine_in_use().followed_by(wanted).write(*raise);
+  raise->setConfiguration(node_.members.number());
+  to_send_ = caf::make_message(raise.finish());
+}
+
 /// Raises the version to the newest one that all replicas support. Joining replicas count too, because they may be added at any
 /// moment. Every poll repeats the checks, so that a replica that goes back meanwhile stops further proposals.
 void change_answer::raise_version() {
   if (!node_.members.is_member(node_.self.id))
     return finish(outcome::REFUSED, "this node is not a member: choose another node (--node)");
+  if (!resume_engine())
+    return;
   auto& members = node_.latest();
   auto in_use = node_.version_in_use();
+  auto engine = node_.engine == 0 ? "" : "writes use engine version " + engine_text(node_.engine) + "; ";
   if (raised_to_.is_set() && in_use.includes(raised_to_))
-    return finish(outcome::DONE, fmt::format("version {} is in use", to_string(in_use)));
+    return finish(outcome::DONE, engine + fmt::format("version {} is in use", to_string(in_use)));
 
   std::map<std::string, cluster_version> supported{{node_.self.name, node_.newest}};
   std::vector<std::string> obstacles;
@@ -296,9 +354,9 @@ void change_answer::raise_version() {
     common = cluster_version::lower(common, version);
     newest = cluster_version::higher(newest, version);
   }
-  if (in_use.includes(newest) && obstacles.empty())
+  if (in_use.includes(newest) && (obstacles.empty() || (node_.engine != 0 && !is_patient()))) // The engine needs only a majority.
     return finish(outcome::DONE,
-                  fmt::format("version {} is already in use, and no replica supports a later one", to_string(in_use)));
+                  engine + fmt::format("version {} is already in use, and no replica supports a later one", to_string(in_use)));
   auto may_use_common = !in_use.is_set() || in_use.includes(common); // A replica that has just started knows no version.
   for (auto& [name, version] : supported)
     if (!version.includes(in_use) || (may_use_common && version != newest))
@@ -309,7 +367,7 @@ void change_answer::raise_version() {
     if (waits && is_patient())
       return wait("checking that the replicas respond");
     return finish(waits ? outcome::WAITS : outcome::REFUSED,
-                  fmt::format("every replica must run and support the new version: {}", fmt::join(obstacles, "; ")));
+                  engine + fmt::format("every replica must run and support the new version: {}", fmt::join(obstacles, "; ")));
   }
   if (!raised_to_.is_set() && !confirm_members()) // A lagging replica may not know that `common` is already in use.
     return;

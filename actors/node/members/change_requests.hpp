@@ -21,6 +21,7 @@ struct change_context {
   message<schema::Performed> report{};   ///< the local replica's latest report; null before the first one
   std::optional<time_point> last_read{}; ///< when the latest read that the local replica has answered was sent
   cluster_version newest{};              ///< the newest version that this program supports
+  engine_version engine = 0;             ///< of this program's state machine
 
   node_set connected() const { return links.active_since({}, now); }
   /// Returns the connected nodes that are not lost, and have sent something after `since`.
@@ -30,6 +31,7 @@ struct change_context {
   slot_number slot_out() const { return report ? report->getBelow() : 1; }
   bool latest_applies() const { return report && slot_out() >= members.all().latest_from(); }
   cluster_version version_in_use() const { return report ? cluster_version::of(*report) : cluster_version{}; }
+  engine_choice engine_in_use() const { return report ? engine_choice::of(*report) : engine_choice{}; }
   /// Returns whether the latest configuration is not self-sufficient, and a replica other than the `lost` ones can change that.
   bool awaits_snapshots(const node_set& lost) const;
 };

@@ -151,7 +151,7 @@ bool node_links::link_up(const handle& actor, schema::Hello::Reader hello, const
     actor_.send(caf::actor_cast<node_actor>(actor), members_.last_report());
   auto& up = *links_.connection_to(other);
   for (size_t i = 0; i < up.roles.size() && i < roles.size(); ++i)
-    owner_.on_peer({other, up.roles[i], roles[i], up.newest});
+    owner_.on_peer({other, up.roles[i], roles[i], up.newest, up.engine});
   return true;
 }
 

@@ -161,7 +161,8 @@ change_context node_manager::knowledge() const {
           .now = clock().now(),
           .report = members_.last_report(),
           .last_read = health_.last_read(),
-          .newest = options_.own_release.newest()};
+          .newest = options_.own_release.newest(),
+          .engine = options_.own_release.engine()};
 }
 
 // Performed comes from the local replica, with the decided configurations, from a joiner that reports its progress,

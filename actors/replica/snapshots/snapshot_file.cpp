@@ -74,6 +74,7 @@ public:
     if (into) {
       into->slot_out = head->getSlotOut();
       into->log_time = head->getLogTime();
+      into->engine = engine_choice::of(*head);
       into->commands_failed = head->getCommandsFailed();
       if (head->hasConfigurations())
         into->members = configurations_of(head->getConfigurations());
@@ -275,6 +276,8 @@ caf::error check_version(disk& files, const fs::path& path, const replicated_sta
     return found.error();
   auto version = cluster_version::of(records.head());
   auto obstacle = version.is_set() ? state.cannot_use(version) : std::nullopt;
+  if (!obstacle)
+    obstacle = state.cannot_use_engine(engine_choice::of(records.head()));
   return obstacle ? records.needs_other_program(*obstacle) : caf::error{};
 }
 
@@ -343,7 +346,7 @@ caf::error copy_rest(snapshot_reader& records, unfinished_file& to, snapshot_inf
 
 caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, const fs::path& directory,
                                            const snapshot_origin& origin, const configurations& members, slot_number slot_out,
-                                           log_token token, const progress& on_progress) {
+                                           log_token token, const progress& on_progress, bool keeps_engine) {
   auto file = files.open(from);
   if (!file)
     return file.error();
@@ -356,6 +359,8 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, co
   builder<schema::SnapshotHead> head;
   head.setRoot(records.head());
   write_identity(head.getRoot<schema::SnapshotHead>(), origin, what, members);
+  if (!keeps_engine)
+    engine_choice{}.write(head.getRoot<schema::SnapshotHead>());
   auto failure = append(to, what, 1, record_kind::snapshot_head, head.finish().content());
   if (!failure)
     failure = copy_rest(records, to, what);
@@ -389,6 +394,7 @@ state_snapshot::state_snapshot(const replicated_state& state, const snapshot_ori
   head_->setSessionsExpiredAt(state.sessions.expired_at());
   head_->setCommandsFailed(state.commands_failed);
   state.version.write(*head_);
+  state.engine.write(*head_);
   state.singletons.write(*head_);
   state.notifications.last_dropped().write(head_->initLastDropped());
 }

@@ -60,7 +60,7 @@ caf::expected<snapshot_info> read_snapshot_header(disk& files, const std::filesy
 /// Reads the whole file and validates every record.
 caf::expected<snapshot_info> check_snapshot(disk& files, const std::filesystem::path& path, const snapshot_origin& origin,
                                             const progress& on_progress = {});
-/// Reads only the header. Returns an error if the program of `state` does not support the file's version.
+/// Reads only the header. Returns an error if the program of `state` does not support the file's version or engine.
 caf::error check_version(disk& files, const std::filesystem::path& path, const replicated_state& state);
 /// Validates the checksums of the records that start in [offset, end). Returns the offset of the next record.
 caf::expected<uint64_t> check_snapshot_part(const disk::file& file, const std::filesystem::path& path, log_token token,
@@ -73,9 +73,10 @@ caf::expected<snapshot_info> restore_snapshot(disk& files, const std::filesystem
 
 /// Copies a snapshot into `directory` as the initial state of another cluster, with new members, slot and token. Call
 /// `check_snapshot` on `from` first, because this function validates only individual records. Returns the new file's description.
+/// Any engine can load the copy. `keeps_engine` is for a copy that a log follows, whose writes must have their earlier results.
 caf::expected<snapshot_info> copy_snapshot(disk& files, const std::filesystem::path& from, const std::filesystem::path& directory,
                                            const snapshot_origin& origin, const configurations& members, slot_number slot_out,
-                                           log_token token, const progress& on_progress = {});
+                                           log_token token, const progress& on_progress = {}, bool keeps_engine = false);
 
 /// The contents of a mark, apart from the replicated state. A *mark* is a snapshot without the chunks of the state machine, which
 /// a database stores with each commit (`machine_storage`).

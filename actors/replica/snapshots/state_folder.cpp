@@ -52,6 +52,8 @@ caf::expected<state_folder::outcome> state_folder::load(replicated_state& into, 
       return found.error();
     if (!found->mark.empty() && found->described.slot_out >= file.slot_out) {
       auto loaded = read_mark(found->mark, path(), &into);
+      if (auto reason = into.cannot_use_engine(into.engine))
+        return runtime_failure(path().string() + ": " + *reason);
       return loaded ? commit_after_open(into, loaded->points) : runtime_failure(text_of(loaded.error()));
     }
     storage_of(into).close();

@@ -36,6 +36,16 @@ std::optional<std::string> replicated_state::cannot_use(cluster_version wanted) 
   return std::nullopt;
 }
 
+std::optional<std::string> replicated_state::cannot_use_engine(engine_choice wanted) const {
+  auto [name, version] = machine.traits().engine;
+  if (wanted.version == 0 || wanted.version == version)
+    return std::nullopt;
+  return fmt::format(
+    "needs the engine {0} {1}, but this program has {0} {2}, which may compute other results; start this node with "
+    "{0} {1}; a change of the version starts with synod-ctl release-engine",
+    name, engine_text(wanted.version), engine_text(version));
+}
+
 execution::execution(replicated_state initial) : state_{std::move(initial)}, commands_{state_.machine.traits().commands} {}
 
 replicated_state execution::install(replicated_state next) {
@@ -79,11 +89,13 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
 }
 
 void execution::begin_batch(const message<schema::Pvalue>& decided) {
-  auto& [machine, sessions, log_time, slot_out, members, window, commands_failed, version, notifications, singletons] = state_;
+  auto& [machine, sessions, log_time, slot_out, members, window, commands_failed, version, notifications, singletons, engine] =
+    state_;
   auto batch = decided->getValue();
   auto requests = batch.getRequests().size();
   check_invariant(requests <= max_requests, "batch", "slot {} has {} requests", slot_out, requests);
   adopt_version(batch);
+  adopt_engine(batch);
   log_time = std::max(log_time, bounded_time(batch.getTime()));
   notifications.begin_batch(slot_out, log_time);
   notifications.keep(machine.traits().kept_notification_bytes);
@@ -209,6 +221,13 @@ void execution::adopt_version(schema::Batch::Reader batch) {
   auto obstacle = state_.cannot_use(needed);
   check_invariant(!obstacle, "version", "slot {} {}", slot_out(), obstacle.value_or(""));
   state_.version = needed;
+}
+
+void execution::adopt_engine(schema::Batch::Reader batch) {
+  auto chosen = engine_choice::later(state_.engine, engine_choice::of(batch));
+  if (auto reason = state_.cannot_use_engine(chosen))
+    throw storage_error{fmt::format("slot {} {}", slot_out(), *reason)};
+  state_.engine = chosen;
 }
 
 /// Returns the error reply if the command is unknown in the version in use or has a wrong number of arguments, or `nullopt`.
@@ -414,6 +433,8 @@ void execution::apply_to_machine(arguments command, reply result) {
   }
   if (auto error = check(command))
     return result.error(*error);
+  if (state_.engine.is_released() && commands_.find(command[0])->access == command_spec::write)
+    return result.error(engine_released_error);
   auto taken = result.taken();
   try {
     call_machine([&] { state_.machine->apply(aligned_arguments{command, aligns_}, result, context_); });

@@ -36,11 +36,14 @@ struct replicated_state {
   cluster_version version = {}; ///< the version in use: the highest of any performed batch
   notification_log notifications = {};
   singleton_table singletons = {};
+  engine_choice engine = {};
 
   /// Returns the newest version that this release can perform.
   cluster_version newest_version() const { return {rules_versions.newest, machine.traits().supported_versions().newest}; }
   /// Returns why this release cannot perform batches under `wanted`, and what to do, or `nullopt` if it can.
   std::optional<std::string> cannot_use(cluster_version wanted) const;
+  /// Likewise for an engine. A replica never holds a state for another engine, because even its queries could differ.
+  std::optional<std::string> cannot_use_engine(engine_choice wanted) const;
   /// Returns the version in use of the state machine. A cluster without any batch has the first one.
   uint16_t machine_version() const { return std::max<uint16_t>(1, version.machine); }
 };
@@ -197,6 +200,7 @@ private:
   uint64_t take_time();
   void count_batch_work();
   void adopt_version(schema::Batch::Reader batch);
+  void adopt_engine(schema::Batch::Reader batch);
   std::optional<std::string> check(arguments command) const;
   void perform_configuration(schema::Configuration::Reader proposed);
   void open(schema::Open::Reader opening, uint64_t id, std::vector<outcome>& outcomes);

@@ -61,6 +61,7 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
   log_time_ = std::max(log_time_, batch.getTime());
   current_ = {slot, log_time_, 0, 0};
   version_ = cluster_version::higher(version_, cluster_version::of(batch));
+  engine_ = engine_choice::later(engine_, engine_choice::of(batch));
   if (slot % digest_every == 0 || state_bytes_ < max_small_bytes_)
     digests_[slot] = digest(*machine_, &(state_bytes_ = 0));
   // With the same small limits as the replicas, the reference would repeat their bugs in the code for large data.
@@ -221,8 +222,11 @@ void reference::apply(arguments command, uint64_t session_id, schema::Reply::Bui
       return result.error(reserved::stale_error);
     command = command.subspan(reserved::fence_words);
   }
-  if (auto* spec = commands_.find(command[0]); spec && spec->since > context_.version)
+  auto* spec = commands_.find(command[0]);
+  if (spec && spec->since > context_.version)
     return result.error(unknown_command_error(command[0]));
+  if (spec && spec->access == command_spec::write && engine_.is_released())
+    return result.error(engine_released_error);
   current_.add(command);
   sum = add_to_sum(sum, command);
   auto taken = result.taken();

@@ -218,6 +218,7 @@ private:
   machine_context context_; // of the latest batch
   command_table<> commands_{machine_.traits().commands};
   cluster_version version_;
+  engine_choice engine_;
   int64_t session_lifetime_ms_;
   std::map<slot_number, configuration> members_; // by first slot
   uint64_t window_;

@@ -29,6 +29,8 @@ message<schema::Change> change_of(const run_context& context, const std::string&
     request->setRemoveNode(name);
   } else if (verb == "raise-version") {
     request->setRaiseVersion();
+  } else if (verb == "release-engine") {
+    request->setReleaseEngine();
   } else if (verb == "move-leader") {
     request->setMoveLeader();
   } else {

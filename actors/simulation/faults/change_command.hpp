@@ -11,9 +11,9 @@ class change_command : public std::enable_shared_from_this<change_command> {
 public:
   using outcome_type = schema::ChangeState::Outcome;
 
-  /// Starts "apply NAME...", "remove-node NAME", "move-leader" or "raise-version". The cluster file of `apply` has the named
-  /// hosts, as they describe themselves. Asks `first` if it is not null. Calls `on_done` as soon as synod-ctl would exit with
-  /// status 0.
+  /// Starts "apply NAME...", "remove-node NAME", "move-leader", "release-engine" or "raise-version". The cluster file of `apply`
+  /// has the named hosts, as they describe themselves. Asks `first` if it is not null. Calls `on_done` as soon as synod-ctl would
+  /// exit with status 0.
   static std::shared_ptr<change_command> run(run_context& context, const std::string& words, simulated_host* first = nullptr,
                                              std::function<void()> on_done = {});
 

@@ -94,6 +94,8 @@ simulated_database::~simulated_database() {
 machine_traits simulated_database::traits() {
   auto all = machine_wrapper::traits();
   all.storage = this;
+  if (host_ && host_->engine != 0)
+    all.engine.version = host_->engine;
   return all;
 }
 

@@ -22,6 +22,7 @@ public:
     std::function<bool()> fails = [] { return false; };          ///< decides whether the storage fails during a write
     std::function<void(slot_number)> on_committed = [](auto) {}; ///< when a commit in the replica's folder is durable
     std::function<void(const char* invariant, const std::string& text)> on_violation = [](auto, auto&) {};
+    engine_version engine = 0; ///< replaces the version in the traits, unless it is 0
   };
 
   /// Both functions return a state machine without storage unchanged. The second one is for the checks, which use no folder.

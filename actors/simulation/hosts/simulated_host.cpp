@@ -138,7 +138,8 @@ private:
   simulated_database::host database_host() {
     auto is_checked = [&on = host_] { return !on.runs_copy; };
     auto is_writing = [&on = host_, process = host_.main_.process] { return on.main_.process == process && on.disk_.plugged(); };
-    return {*files_, host_.index_ == 1,
+    return {*files_,
+            host_.index_ == 1,
             [&on = host_] { return on.machine_random_.chance(5 * on.disk_.behaviour().error_per_million); },
             [=, &on = host_](slot_number slot_out) {
               if (is_checked() && is_writing())
@@ -147,7 +148,8 @@ private:
             [=, &on = host_](const char* invariant, const std::string& text) {
               if (is_checked())
                 on.context_.checks->fail(invariant, fmt::format("replica {} {}", on.name(), text));
-            }};
+            },
+            host_.engine};
   }
 
   simulated_host& host_;
@@ -318,7 +320,8 @@ caf::error simulated_host::start_roles() {
   }
   if (recorder())
     recorder()->on_start(name(), description().roles);
-  return start_->start_roles(context_.known, environment_, make_machine(0)->traits(), *this);
+  auto machine = simulated_database::on({.files = environment_->files(), .engine = engine}, make_machine(0));
+  return start_->start_roles(context_.known, environment_, machine->traits(), *this);
 }
 
 remote_actors simulated_host::start_actor_directory() {
@@ -446,7 +449,8 @@ void simulated_host::die(const std::string& why) {
   if (!alive_)
     return;
   auto has_read_damage = disk_.was_damaged() && why.ends_with("the record is damaged");
-  if (why.find("(simulated)") == std::string::npos && !has_read_damage)
+  auto has_other_engine = engine != 0 && why.find("needs the engine") != why.npos;
+  if (why.find("(simulated)") == std::string::npos && !has_read_damage && !has_other_engine)
     context_.checks->fail("storage", fmt::format("node {} exited with an unexpected error: {}", name(), why));
   auto is_of_database = why.find("the database has failed") != why.npos || why.find("/replica/state") != why.npos;
   if (has_started_ && why.find("No space left") != std::string::npos && !is_of_database)

@@ -86,6 +86,9 @@ public:
   /// The installed release, if the plan has releases. Change it only while no process runs.
   std::optional<orders_release> installed;
 
+  /// Replaces the version of a database's engine, unless it is 0. Change it only while no process runs.
+  engine_version engine = 0;
+
   /// Observes the state machine of a copy. May be null.
   std::shared_ptr<observed_machine::observer> observer;
 

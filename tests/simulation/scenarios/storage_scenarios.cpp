@@ -333,6 +333,48 @@ void blocking_in_memory(scripted_cluster& cluster) {
   cluster.check(cluster.elections() == 0, "there is no election");
 }
 
+// -- engines ------------------------------------------------------------------------
+
+void restart_with_engine(scripted_cluster& cluster, node at, engine_version version) {
+  if (cluster.host(at).alive())
+    cluster.terminate(at);
+  cluster.wait(100ms);
+  cluster.host(at).engine = version;
+  cluster.start(at);
+  cluster.wait(2s);
+}
+
+void check_needs_engine(scripted_cluster& cluster, node at, const std::string& version) {
+  auto& host = cluster.host(at);
+  cluster.check(!host.alive() && host.exit_reason().find("needs the engine abacus " + version) != std::string::npos,
+                "a node with another engine stops");
+}
+
+void engine_changes(scripted_cluster& cluster) {
+  constexpr engine_version first = 1'000'000, second = 2'000'000;
+  auto [leader, early, late] = cluster.nodes();
+  cluster.expect(leader, "add 1", "1");
+  restart_with_engine(cluster, early, second);
+  check_needs_engine(cluster, early, "1.0.0");
+  cluster.expect(leader, "add 1", "2");
+  cluster.ctl_fails("release-engine", "do not answer");
+  restart_with_engine(cluster, early, first);
+  cluster.ctl("release-engine");
+  cluster.expect(late, "add 1", "TRYAGAIN the engine is released");
+  for (auto at : {early, leader}) {
+    restart_with_engine(cluster, at, second);
+    cluster.expect(at, "total", "2");
+    cluster.ctl_fails("raise-version", "the same version of the engine");
+  }
+  cluster.kill(late);
+  cluster.ctl("raise-version", 20s);
+  cluster.expect(early, "add 1", "3");
+  restart_with_engine(cluster, late, first);
+  check_needs_engine(cluster, late, "2.0.0");
+  restart_with_engine(cluster, late, second);
+  cluster.expect(late, "add 1", "4");
+}
+
 constexpr auto on_disk = []() -> state_machine_definition { return described<counter>(); };
 constexpr auto in_memory = []() -> state_machine_definition { return described<figures>(); };
 constexpr const char* short_log = "spare-limit = \"64KiB\"\n[replica]\nsnapshot-after = \"16KiB\"";
@@ -375,6 +417,8 @@ constexpr scenario all_storage_scenarios[] = {
    "a leader without a replica replaces a proposer whose database hangs",
    proposer_hangs,
    {.witnesses = 2, .full_nodes_lead = false, .machine = on_disk}},
+  {"engine-changes", "only one version of a database's library performs writes, and an operator can change it", engine_changes,
+   with_database},
   {"blocking-in-memory",
    "a state in memory blocks for 6 s without an election, and has ordinary snapshots",
    blocking_in_memory,

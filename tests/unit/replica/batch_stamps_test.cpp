@@ -3,6 +3,8 @@
 
 #include "synod/actors/replica/batch_stamps.hpp"
 
+#include "synod/actors/role/machine_wrapper.hpp"
+
 #include <doctest/doctest.h>
 
 namespace synod::batch_stamps_test {
@@ -45,6 +47,22 @@ TEST_CASE_FIXTURE(fixture, "a requested comparison needs one batch, which waits 
   CHECK(stamp.needs_batch);
   subject.on_proposed(stamp, start);
   CHECK_FALSE(subject.next(0, false, start)->needs_batch);
+}
+
+TEST_CASE_FIXTURE(fixture, "the first batch waits for the engine of most replicas, but not without end") {
+  struct with_engine : machine_wrapper {
+    using machine_wrapper::machine_wrapper;
+    machine_traits traits() override { return {.engine = {"abacus", 1}}; }
+  };
+  state.machine = std::make_unique<with_engine>(std::move(state.machine).release());
+  state.members = configurations{configuration{node_set{1, 2, 3}, node_set{1}, node_set{1}}};
+  time_source.on_cluster_time(5000, 5000, start);
+  subject.on_peer(2, third, 2);
+  CHECK_FALSE(subject.next(0, false, start));
+  subject.on_peer(3, third, 2);
+  CHECK(subject.next(0, false, start).value().engine == engine_choice{1, 2});
+  subject.on_peer(3, {});
+  CHECK(subject.next(0, false, start + batch_stamps::max_engine_wait));
 }
 
 TEST_CASE_FIXTURE(fixture, "a new cluster starts at the newest version that the connected replicas support") {
