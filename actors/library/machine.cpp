@@ -102,7 +102,8 @@ public:
       return result.error(std::string{not_a_read_error});
     if (!functions_.enclose)
       return perform(entry, command, at.version, nullptr, result);
-    auto current = const_cast<adapter&>(*this).step_of(at, {at.slot}, 0); // Only `enclose` sees it, which must not emit.
+    auto current =
+      const_cast<adapter&>(*this).step_of(at, {at.slot}, at.query_seed); // Only `enclose` sees it, which must not emit.
     perform(entry, command, at.version, &current, result);
   }
 
@@ -177,8 +178,9 @@ private:
 
   /// `writes` counts within the batch. The seed is replicated state, so its computation must never change.
   step step_of(const context& at, position last, uint64_t writes) {
-    const uint64_t seed[] = {last.slot, writes, static_cast<uint64_t>(at.now)};
-    return {std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{at.now}}, last, at.version,
+    auto now = at.now + at.idle_ms;
+    const uint64_t seed[] = {last.slot, writes, static_cast<uint64_t>(now)};
+    return {std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{now}}, last, at.version,
             hash_for_digest({reinterpret_cast<const char*>(seed), sizeof seed}), *this};
   }
 

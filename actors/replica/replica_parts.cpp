@@ -662,6 +662,11 @@ void replica::use_worker() {
   };
   auto notify = [self = address(), on_entered] { disk::completion{caf::actor_cast<caf::actor>(self), on_entered}.notify({}); };
   execution_->use_worker(environment_->make_worker(notify), [this](auto& text) { folder_.record_damage(text); });
+  if (snapshot_service_.has_storage()) // Reads need no leader, so cluster time may be unknown.
+    execution_->read_present = [this] {
+      auto time = log_clock_.read_lower_bound(clock().now());
+      return time ? *time : environment_->wall_clock_ms();
+    };
 }
 
 void replica::on_tick() {

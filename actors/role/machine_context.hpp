@@ -28,6 +28,9 @@ struct machine_context {
   uint16_t version = 1;              ///< the version of the state machine that the cluster uses; rises only between batches
   notification_sink* sink = nullptr; ///< the destination of `emit`; null drops the notifications
   const std::function<void(std::string_view)>* on_warning = nullptr; ///< the destination of `warn`; null drops the warnings
+  /// For the queries of a state on disk, and otherwise 0. Unlike the other fields, these two differ between replicas.
+  int64_t idle_ms = 0;     ///< the time that has passed since `now`, by this replica's clock
+  uint64_t query_seed = 0; ///< differs from that of the previous query
 
   /// Sends a notification to the subscribers of every replica, and returns its position. The content must be deterministic.
   /// Throws `std::length_error` above `max_notification_bytes`.

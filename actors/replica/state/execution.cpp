@@ -518,7 +518,11 @@ void execution::query_machine(arguments command, reply result) const {
     return result.error(*error);
   auto taken = result.taken();
   try {
-    const machine_context at{.now = state_.log_time, .slot = slot_out() - 1, .version = state_.machine_version()};
+    machine_context at{.now = state_.log_time, .slot = slot_out() - 1, .version = state_.machine_version()};
+    if (read_present) {
+      at.idle_ms = std::max<int64_t>(0, read_present() - at.now);
+      at.query_seed = ++query_seed_;
+    }
     call_machine([&] { state_.machine->query(aligned_arguments{command, aligns_}, result, at); });
   } catch (const violated_invariant&) {
     throw;

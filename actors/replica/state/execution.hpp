@@ -164,6 +164,8 @@ public:
   /// Returns whether the whole request was already performed, so that proposing it again would waste a slot.
   bool is_performed(schema::Request::Reader request) const;
 
+  /// Returns the present in milliseconds since 1970, for `machine_context::idle_ms`. Only a state on disk needs it.
+  std::function<int64_t()> read_present;
   /// Called with a description of each command that throws.
   std::function<void(const std::string& text)> on_failed;
   /// The destination of `machine_context::warn`.
@@ -243,6 +245,7 @@ private:
   uint64_t performed_ = 0;
   uint64_t skipped_ = 0;
   uint64_t reads_ = 0;
+  mutable uint64_t query_seed_ = 0;
   uint64_t failed_writes_ = 0;
   slot_number replaced_slot_out_ = 1;
   bool had_long_chore_ = false; // in this turn

@@ -144,6 +144,11 @@ void simulated_database::apply(arguments command, reply result, context& at) {
   machine_wrapper::apply(command, result, at);
 }
 
+/// The checks compare each reply with that of the reference, so a query must depend only on the state.
+void simulated_database::query(arguments command, reply result, const context& at) const {
+  machine_wrapper::query(command, result, {.now = at.now, .slot = at.slot, .version = at.version});
+}
+
 void simulated_database::restore(const chunk_reader& read, uint16_t version) {
   version_ = version;
   machine_wrapper::restore(read, version);

@@ -38,6 +38,7 @@ public:
   machine_traits traits() override;
   void begin_batch(context& at) override;
   void apply(arguments command, reply result, context& at) override;
+  void query(arguments command, reply result, const context& at) const override;
   void restore(const chunk_reader& read, uint16_t version) override;
 
 private:
