@@ -109,6 +109,7 @@ public:
 
   std::string open(const std::filesystem::path& folder) override { return functions_.open(state_.get(), folder); }
   void commit(std::string_view mark) override { functions_.commit(state_.get(), mark); }
+  bool wants_commit() const override { return functions_.wants_commit && functions_.wants_commit(state_.get()); }
   void close() override { state_ = functions_.make(); }
   std::optional<storage_failure> failure() const override { return functions_.failure(state_.get()); }
 

@@ -232,6 +232,7 @@ protected:
     void (*commit)(void* state, std::string_view mark) = nullptr;
     std::optional<storage_failure> (*failure)(const void* state) = nullptr;
     void (*enclose)(void* state, step& at, bool is_write, const std::function<void()>& command) = nullptr; // may stay null
+    bool (*wants_commit)(const void* state) = nullptr;                                                     // may stay null
     storage_engine (*engine)(const void* state) = nullptr;                                                 // may stay null
   };
 
@@ -286,6 +287,7 @@ private:
 ///     std::string open(const std::filesystem::path& folder);
 ///     void commit(std::string_view mark);
 ///     std::optional<storage_failure> failure() const;
+///     bool wants_commit() const;       // optional
 ///     storage_engine engine() const;   // optional
 ///     // Optional: must call `command`, which runs one `apply` or `query`. It may undo the changes of a command that throws.
 ///     void enclose(step& at, bool is_write, const std::function<void()>& command);
@@ -322,6 +324,8 @@ public:
       state_.open = [](void* state, const std::filesystem::path& folder) { return of(state).open(folder); };
       state_.commit = [](void* state, std::string_view mark) { of(state).commit(mark); };
       state_.failure = [](const void* state) { return of(state).failure(); };
+      if constexpr (requires(const State& state) { state.wants_commit(); })
+        state_.wants_commit = [](const void* state) { return of(state).wants_commit(); };
       if constexpr (internal::has_engine<State>)
         state_.engine = [](const void* state) { return of(state).engine(); };
       may_block_ = true;

@@ -40,6 +40,8 @@ public:
   virtual std::string open(const std::filesystem::path& folder) = 0;
   /// Stores all changes and the mark, atomically and durably. A mark usually has some kilobytes, and at most about 256 MiB.
   virtual void commit(std::string_view mark) = 0;
+  /// Returns whether the last commit has left work for another one, such as returning free space. One then follows soon.
+  virtual bool wants_commit() const { return false; }
   /// Releases the folder without a commit, also after a failure. `open` may follow, with another folder.
   virtual void close() = 0;
   /// Returns the first failure since `open`, or `nullopt`. The replica asks after each call, before it uses the result, and stops

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 
 namespace synod {
 
@@ -22,6 +23,7 @@ struct stored_commit {
   retention_points points{};
   uint64_t mark_bytes = 0;
   uint64_t folder_bytes = 0;
+  bool has_left_work = false; ///< see `machine_storage::wants_commit`
 };
 
 /// Commits are frequent, because they bound the replay after a crash, and the size of the open transaction. Replies need no
@@ -33,6 +35,7 @@ struct stored_commit {
 class commit_schedule {
 public:
   static constexpr std::chrono::milliseconds max_work{200};
+  static constexpr std::chrono::seconds max_age{1}; ///< of an uncommitted change; other programs see only commits
   static constexpr auto& max_bytes = shrinkable<"commits: performed bytes", 16u << 20, 512>();
   /// More log would cost the acceptors time at each start, and memory for each slot.
   static constexpr uint64_t max_point_bytes = 256u << 20, max_point_slots = 128u << 10;
@@ -50,9 +53,14 @@ public:
   bool has_changes(slot_number slot_out) const { return slot_out > latest_.slot_out; }
   /// A large mark raises the limits, so that writing marks takes at most about a third of the time.
   bool is_due(slot_number slot_out) const {
-    constexpr uint64_t work_per_mark_byte = 40;
-    auto work_limit = std::max<uint64_t>(std::chrono::nanoseconds{max_work}.count(), work_per_mark_byte * latest_.mark_bytes);
-    return is_point_due(slot_out) || work_ >= work_limit || bytes_ >= std::max<uint64_t>(max_bytes, 2 * latest_.mark_bytes);
+    return is_point_due(slot_out) || std::chrono::nanoseconds{work_} >= work_limit()
+           || bytes_ >= std::max<uint64_t>(max_bytes, 2 * latest_.mark_bytes);
+  }
+  /// Returns how long the next commit may wait even if it is not due, or `nullopt` if there is nothing to commit.
+  std::optional<std::chrono::nanoseconds> max_delay(slot_number slot_out) const {
+    if (latest_.has_left_work)
+      return work_limit();
+    return has_changes(slot_out) ? std::optional{work_limit() * (max_age / max_work)} : std::nullopt;
   }
   /// Returns the points that a commit at `slot_out` stores.
   retention_points next_points(slot_number slot_out) const {
@@ -67,6 +75,11 @@ public:
   const stored_commit& latest() const { return latest_; }
 
 private:
+  std::chrono::nanoseconds work_limit() const {
+    constexpr uint64_t work_per_mark_byte = 40;
+    return std::max<std::chrono::nanoseconds>(max_work, std::chrono::nanoseconds{work_per_mark_byte * latest_.mark_bytes});
+  }
+
   bool is_point_due(slot_number slot_out) const {
     auto& points = latest_.points;
     auto bytes = points.bytes_since + bytes_;

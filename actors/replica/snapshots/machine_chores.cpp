@@ -88,7 +88,10 @@ void machine_chores::run(time_point now) {
 bool machine_chores::start_next(time_point now) {
   auto slot_out = execution_.slot_out();
   is_snapshot_new_ &= !latest_step_.expired();
-  auto needs_commit = commits_.is_due(slot_out) || (is_snapshot_new_ && commits_.has_changes(slot_out));
+  if (auto delay = commits_.max_delay(slot_out); delay && !commit_deadline_)
+    commit_deadline_ = now + *delay;
+  auto needs_commit = commits_.is_due(slot_out) || (commit_deadline_ && now >= *commit_deadline_)
+                      || (is_snapshot_new_ && commits_.has_changes(slot_out));
   if (has_source_ && (latest_step_.expired() || is_snapshot_new_)) {
     execution_.start_chore([this](auto&) { source_.reset(); }, [this] { has_source_ = false; });
   } else if (has_storage_ && needs_commit && !execution_.is_in_batch()) { // S2
@@ -105,6 +108,7 @@ bool machine_chores::start_next(time_point now) {
 }
 
 void machine_chores::start_commit() {
+  commit_deadline_.reset();
   auto done = std::make_shared<stored_commit>();
   auto points = commits_.next_points(execution_.slot_out());
   execution_.start_chore([this, done, points](auto& state) { *done = folder_->commit(state, points); },

@@ -68,6 +68,7 @@ private:
   bool has_storage_ = execution_.state().machine.traits().storage != nullptr;
   commit_schedule commits_;
   uint64_t commit_count_ = 0;
+  std::optional<time_point> commit_deadline_;
   std::weak_ptr<step> latest_step_;         // expires when the replica drops the snapshot
   bool is_snapshot_new_ = false;            // the state machine has not started it
   bool has_source_ = false;                 // the replica's view of `source_`

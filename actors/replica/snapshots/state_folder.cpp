@@ -125,7 +125,7 @@ caf::expected<state_folder::outcome> state_folder::commit_after_open(replicated_
 stored_commit state_folder::commit(replicated_state& state, const retention_points& points) const {
   auto mark = make_mark(state, {origin_, state.slot_out, points});
   storage_of(state).commit(mark);
-  return {state.slot_out, points, mark.size(), files_->used_bytes(path())};
+  return {state.slot_out, points, mark.size(), files_->used_bytes(path()), storage_of(state).wants_commit()};
 }
 
 void state_folder::record_damage(const std::string& text) const {

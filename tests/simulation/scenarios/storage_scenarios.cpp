@@ -88,6 +88,14 @@ void restart_replays_little(scripted_cluster& cluster) {
   cluster.check(snapshots_of(cluster, 3) == 0, "no replica has written a snapshot");
 }
 
+void idle_database_commits(scripted_cluster& cluster) {
+  cluster.wait(2s);
+  cluster.expect(0, "add 1", "1");
+  cluster.wait_until("it commits", 1200ms, [&checks = *cluster.context.checks, written = cluster.context.checks->chosen()] {
+    return checks.committed_slot(0) > written;
+  });
+}
+
 void killed_during_commit(scripted_cluster& cluster) {
   auto [leader, victim, other] = cluster.nodes();
   auto is_only_visible = [&, victim = victim] {
@@ -386,6 +394,7 @@ constexpr scenario all_storage_scenarios[] = {
    result_survives_restart, with_caller},
   {"database-replays-little", "a restart reads no snapshot, and replays only the work since a recent commit",
    restart_replays_little, with_database},
+  {"idle-database", "a database commits a single write after about a second", idle_database_commits, with_database},
   {"killed-during-commit", "a commit that a killed process has not synced becomes durable before it counts", killed_during_commit,
    with_database},
   {"database-absent", "commits truncate no log, so a node that was away for 30 s needs no transfer", absence_needs_no_transfer,
