@@ -57,8 +57,14 @@ public:
 /// text to the caller. Changes up to the exception remain, so check before you change. Only SQLite undoes them.
 class command_error : public error {
 public:
-  using error::error;
+  explicit command_error(const std::string& text, int code = 0) : error{text}, code_{code} {}
+
+  /// Returns the number that the state machine has chosen, or 0. A Redis client receives it as `REFUSED [code] text`.
+  int code() const { return code_; }
   bool may_have_been_performed() const override { return true; }
+
+private:
+  int code_;
 };
 
 /// The next notifications of a subscription are no longer kept. Read the state with its position, and subscribe from there.

@@ -193,7 +193,7 @@ private:
     auto run = [&] { return entry.perform(state_.get(), command, at, {&described_->appended_, version}); };
     write_reply(functions_.enclose ? enclosed(*at, !entry.is_read, run) : run(), result);
   } catch (const command_error& refusal) {
-    result.error(std::string{refused_prefix} + refusal.what());
+    result.error(refusal_text(refusal));
   } catch (const second_stack::abandoned&) {
     throw;
   } catch (...) {

@@ -222,7 +222,7 @@ protected:
   };
 
   struct state_functions {
-    std::shared_ptr<void> (*make)() = nullptr;
+    std::function<std::shared_ptr<void>()> make;
     void (*snapshot)(const void* state, encoding::writer& to) = nullptr;
     void (*restore)(void* state, encoding::reader& from) = nullptr;
     std::unique_ptr<snapshot_source> (*begin_snapshot)(void* state) = nullptr; // may stay null
@@ -296,12 +296,15 @@ private:
 template <class State>
 class machine : public basic_machine {
 public:
-  /// `name` identifies the state machine in cluster files, data directories and backups.
-  explicit machine(std::string name) : basic_machine{std::move(name)} {
-    static_assert(std::is_default_constructible_v<State>, "The state needs a default constructor.");
+  /// `name` identifies the state machine in cluster files, data directories and backups. Copies of `arguments` go to the
+  /// constructor of each `State`. Arguments that affect a result must be equal on all nodes, and at each start.
+  template <class... Arguments>
+  explicit machine(std::string name, Arguments... arguments) : basic_machine{std::move(name)} {
+    constexpr bool can_make = std::is_constructible_v<State, const Arguments&...>;
+    static_assert(can_make, "The state needs a default constructor, or one for the arguments after the machine's name.");
     internal::check_optional_members<State>();
-    if constexpr (std::is_default_constructible_v<State>)
-      state_.make = []() -> std::shared_ptr<void> { return std::make_shared<State>(); };
+    if constexpr (can_make)
+      state_.make = [=]() -> std::shared_ptr<void> { return std::make_shared<State>(arguments...); };
     if constexpr (internal::writes_snapshot<const State> && internal::reads_snapshot<State>) {
       state_.snapshot = [](const void* state, encoding::writer& to) {
         const std::function<void(std::string_view)> write = [&to](auto chunk) { to.sink->write(chunk); };

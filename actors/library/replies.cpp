@@ -4,7 +4,26 @@
 #include "synod/actors/role/error_text.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
+#include <charconv>
+
 namespace synod {
+
+namespace {
+
+command_error refusal_of(std::string_view text) {
+  int code = 0;
+  if (auto end = text.find("] "); text.starts_with('[') && end != text.npos)
+    if (std::from_chars(&text[1], &text[end], code).ptr == &text[end])
+      return command_error{std::string{text.substr(end + 2)}, code};
+  return command_error{std::string{text}};
+}
+
+} // namespace
+
+std::string refusal_text(const command_error& refusal) {
+  auto needs_code = refusal.code() != 0 || refusal.what()[0] == '['; // Such a text could pass for a code.
+  return std::string{refused_prefix} + (needs_code ? "[" + std::to_string(refusal.code()) + "] " : "") + refusal.what();
+}
 
 void write_reply(const reply_value& value, reply to) {
   switch (value.type) {
@@ -48,7 +67,7 @@ const reply_value& unless_error(const reply_value& reply) {
     return reply;
   auto& text = reply.text;
   if (text.starts_with(refused_prefix))
-    throw command_error{text.substr(refused_prefix.size())};
+    throw refusal_of(text.substr(refused_prefix.size()));
   if (text == command_failed_error)
     throw command_error{text + " (a node has a log only with the option `logger` or --log-level)"};
   if (text == reserved::stale_error)

@@ -10,16 +10,11 @@
 namespace synod::sqlite {
 
 /// A statement has failed in the same way on all replicas, for example because of a constraint. If `apply` passes this exception
-/// on, the command is undone, and its caller gets a `command_error` with this text.
+/// on, the command is undone, and its caller gets a `command_error` with this text and code.
 class sql_error : public command_error {
 public:
-  explicit sql_error(const std::string& text, int code = 1) : command_error{text}, code_{code} {}
-
-  /// Returns SQLite's extended result code, such as `SQLITE_CONSTRAINT_UNIQUE`.
-  int code() const { return code_; }
-
-private:
-  int code_;
+  /// `code` is SQLite's extended result code, such as `SQLITE_CONSTRAINT_UNIQUE`.
+  explicit sql_error(const std::string& text, int code = 1) : command_error{text, code} {}
 };
 
 using blob = std::vector<uint8_t>;
