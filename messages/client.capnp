@@ -100,6 +100,7 @@ struct Reply {
     boolean @6;              # `integer` is 0 or 1
     bigNumber @7;            # `bulk` is an integer of any size
     verbatim @8;             # `bulk` is a format of three letters, a colon and a text
+    encoded @9;              # `bulk` is a typed result that is too large for arrays; only the library can decode it
   }
 }
 

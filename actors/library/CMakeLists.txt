@@ -9,6 +9,7 @@ synod_sources(synod
   machine.cpp
   ordered_keys.cpp
   replies.cpp
+  result_encoding.cpp
   role_client.cpp
   singleton.cpp
   singleton_election.cpp
@@ -32,6 +33,7 @@ synod_headers(synod
   machine.hpp
   map.hpp
   ordered_keys.hpp
+  result_encoding.hpp
   role_client.hpp
   role_of.hpp
   singleton.hpp

@@ -1,4 +1,4 @@
-// Typed commands as lists of arguments, and typed results as replies.
+// Typed commands as lists of arguments.
 #pragma once
 
 #include "synod/actors/library/encoding.hpp"
@@ -6,22 +6,9 @@
 #include <span>
 #include <typeinfo>
 
-namespace synod {
-
-/// A reply of a state machine, in the forms of Redis. Commands without types return it.
-struct reply_value {
-  enum class kind : uint8_t { nil, status, error, integer, bulk, array };
-
-  kind type = kind::nil;
-  int64_t integer = 0;
-  std::string text{}; ///< of a status, an error or a bulk string
-  std::vector<reply_value> elements{};
-};
-
-} // namespace synod
-
 /// Each field of a command is one argument. Numbers and strings stay text, so `add{5}` is also the Redis command `ADD 5`. Other
-/// fields have the binary encoding.
+/// fields have the binary encoding. An optional string or number is also accepted as text, unless that starts with the byte 0
+/// or 1. An empty text means no number.
 namespace synod::encoding {
 
 /// The next three functions throw `decode_error` unless the whole text is a number within the range.
@@ -43,6 +30,12 @@ template <class T>
 concept has_own_argument = has_codec<T> && requires(const T& value) {
   codec<T>::to_argument(value);
 };
+template <class T>
+constexpr bool is_optional_text = false;
+template <class T>
+constexpr bool is_optional_text<std::optional<T>> =
+  !has_codec<
+    T> && (is_integer<T> || is_real<T> || std::is_enum_v<T> || is_a<T, std::chrono::duration> || std::is_same_v<T, std::string>);
 
 } // namespace internal
 /// \endcond
@@ -90,6 +83,13 @@ T from_argument(std::string_view text, bool is_command = true, const known_field
     auto* first = reinterpret_cast<const typename T::value_type*>(text.data());
     return T(first, first + text.size());
   } else {
+    if constexpr (is_optional_text<T>) {
+      using value = typename T::value_type;
+      if (text.empty() && !is_bytes<value>)
+        return std::nullopt;
+      if (!text.starts_with('\0') && !text.starts_with('\1')) // The binary encoding starts with one of these bytes.
+        return encoding::from_argument<value>(text);
+    }
     reader from{text, is_command};
     from.is_tagged = !is_command;
     from.known = known;
@@ -135,34 +135,6 @@ Command from_words(std::span<const std::string_view> words, const known_fields& 
     throw decode_error{"argument " + std::to_string(index) + ": " + why.what()};
   }
   return command;
-}
-
-template <class T>
-reply_value to_reply(const T& value) {
-  using namespace internal;
-  if constexpr (is_integer<T>)
-    return {reply_value::kind::integer, static_cast<int64_t>(value)};
-  else if constexpr (is_a<T, std::optional>)
-    return value ? reply_value{reply_value::kind::bulk, 0, encoding::to_argument(*value, false)} : reply_value{};
-  else
-    return {reply_value::kind::bulk, 0, encoding::to_argument(value, false)};
-}
-
-/// Throws `decode_error`.
-template <class T>
-T from_reply(const reply_value& reply) {
-  using namespace internal;
-  if constexpr (is_a<T, std::optional>)
-    if (reply.type == reply_value::kind::nil)
-      return std::nullopt;
-  if (reply.type != (is_integer<T> ? reply_value::kind::integer : reply_value::kind::bulk))
-    throw decode_error{"the reply has another type"};
-  if constexpr (is_integer<T>)
-    return static_cast<T>(reply.integer);
-  else if constexpr (is_a<T, std::optional>)
-    return T{std::in_place, encoding::from_argument<typename T::value_type>(reply.text, false)};
-  else
-    return encoding::from_argument<T>(reply.text, false);
 }
 
 /// Returns the name that precedes each notification of this type: `Notification::notification_name`, or else the type's own name.

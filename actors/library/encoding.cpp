@@ -142,8 +142,7 @@ size_t reader::field_count(const type_facts& owner) {
 
 void reader::expect_tag(uint16_t tag, const type_facts& owner, size_t index) {
   if (number() != tag)
-    throw decode_error{"the type " + type_name(*owner.type) + " has \"" + owner.field_definitions()[index]
-                       + "\" where the sender has another field; fields can only be appended"};
+    owner.throw_other_field(index);
 }
 
 void reader::expect_end() {

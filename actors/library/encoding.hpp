@@ -22,8 +22,8 @@
 /// Numbers are varints (LEB128). A struct is its number of fields, followed by the fields. Fields at its end that have their
 /// initial values are left out, so appending a field changes no bytes until the field is set.
 ///
-/// Results and notifications are *tagged*. A struct then starts with its size in bytes, so that clients can skip appended fields.
-/// Each field starts with a hash of its definition, so that clients notice other changes.
+/// Notifications and binary results are *tagged*. A struct then starts with its size in bytes, so that clients can skip appended
+/// fields. Each field starts with a hash of its definition, so that clients notice other changes.
 namespace synod::encoding {
 
 /// Appends values to `bytes`.

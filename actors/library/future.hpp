@@ -1,7 +1,7 @@
 // The result of a call, which arrives later.
 #pragma once
 
-#include "synod/actors/library/command_encoding.hpp"
+#include "synod/actors/library/result_encoding.hpp"
 
 #include <absl/functional/any_invocable.h>
 

@@ -61,7 +61,7 @@ public:
     std::vector<command_spec> all;
     for (auto& command : described.commands_)
       all.push_back({.name = command.name.c_str(),
-                     .arity = -static_cast<int>(described.arity_in(command.since, command)),
+                     .arity = -static_cast<int>(described.min_arity(command)),
                      .access = command.is_read ? command_spec::read : command_spec::write,
                      .since = command.since,
                      .shape = "typed"});
@@ -266,6 +266,14 @@ void basic_machine::add_notification(const std::string& name, const encoding::ty
 size_t basic_machine::arity_in(uint16_t version, const command_entry& command) const {
   auto all = static_cast<size_t>(command.arity);
   return appended_.empty() ? all : 1 + encoding::known_fields{&appended_, version}.count(*command.facts->type, all - 1);
+}
+
+size_t basic_machine::min_arity(const command_entry& command) const {
+  using kind = encoding::type_facts::kind;
+  auto fields = arity_in(command.since, command) - 1;
+  while (fields > 0 && command.facts->what == kind::structure && command.facts->parts[fields - 1]().what == kind::optional)
+    --fields;
+  return 1 + fields;
 }
 
 void basic_machine::drop_unset_fields(const command_entry& command, std::vector<std::string>& all,

@@ -1,7 +1,7 @@
 // A state machine made of plain structs.
 #pragma once
 
-#include "synod/actors/library/command_encoding.hpp"
+#include "synod/actors/library/result_encoding.hpp"
 #include "synod/actors/role/machine_storage.hpp"
 #include "synod/messages/position.hpp"
 
@@ -259,6 +259,8 @@ private:
   const command_entry& registered(const std::type_info& command) const;
   /// Returns the most words that a command can have in a version.
   size_t arity_in(uint16_t version, const command_entry& command) const;
+  /// Returns the fewest words that a command can have. Optional fields at its end may be omitted.
+  size_t min_arity(const command_entry& command) const;
   void drop_unset_fields(const command_entry& command, std::vector<std::string>& all,
                          const std::vector<std::string>& initial) const;
   uint16_t newest_version() const;
@@ -414,7 +416,7 @@ private:
       internal::perform(of(state), std::move(*decoded), at);
       return {reply_value::kind::status, 0, "OK"};
     } else {
-      return encoding::to_reply(internal::perform(of(state), std::move(*decoded), at));
+      return encoding::to_reply(internal::perform(of(state), std::move(*decoded), at), known);
     }
   }
 };

@@ -26,6 +26,9 @@ std::string refusal_text(const command_error& refusal) {
 }
 
 void write_reply(const reply_value& value, reply to) {
+  using shape = schema::Reply::Shape;
+  constexpr shape shapes[] = {shape::PLAIN, shape::DECIMAL, shape::MAP, shape::PAIRS, shape::ENCODED};
+  to.shape(shapes[static_cast<size_t>(value.shape)]);
   switch (value.type) {
     case reply_value::kind::status:
       return to.status(value.text.c_str());
@@ -35,7 +38,12 @@ void write_reply(const reply_value& value, reply to) {
       return to.integer(value.integer);
     case reply_value::kind::bulk:
       return to.bulk(value.text);
-    default:
+    case reply_value::kind::array:
+      to.array(value.elements.size());
+      for (size_t i = 0; i < value.elements.size(); ++i)
+        write_reply(value.elements[i], to.element(i));
+      return;
+    case reply_value::kind::nil:
       return to.nil();
   }
 }
@@ -53,6 +61,7 @@ reply_value value_of(schema::Reply::Reader reply) {
       return {kind::bulk, 0, std::string{view(reply.getBulk())}};
     case schema::Reply::ARRAY: {
       reply_value all{kind::array};
+      all.elements.reserve(reply.getArray().size());
       for (auto element : reply.getArray())
         all.elements.push_back(value_of(element));
       return all;

@@ -16,7 +16,6 @@ constexpr std::string_view not_a_read_error = "ERR the command is not a read";
 /// Returns the error reply that `unless_error` turns into an equal exception.
 std::string refusal_text(const command_error& refusal);
 
-/// `value` must not be an array.
 void write_reply(const reply_value& value, reply to);
 reply_value value_of(schema::Reply::Reader reply);
 

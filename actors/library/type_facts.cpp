@@ -18,6 +18,11 @@ std::string last_identifier(std::string_view text) {
   return std::string{text.find_first_of("-0123456789") == 0 ? "" : text};
 }
 
+std::string name_or_number(const type_facts& owner, size_t field) {
+  auto name = owner.name_of(field);
+  return name.empty() ? fmt::format("field {}", field + 1) : name;
+}
+
 std::string initial_value_text(const type_facts& facts, const std::string& bytes) {
   using kind = type_facts::kind;
   if (bytes.size() == 1 && bytes[0] == 0)
@@ -62,11 +67,9 @@ std::vector<std::string> type_facts::field_definitions(bool with_initial_values)
   std::vector<std::string> all(part_count);
   if (with_initial_values && part_count > 0)
     encode_initial_fields(all.data());
-  for (size_t i = 0; i < part_count; ++i) {
-    auto name = name_of(i);
-    all[i] = fmt::format("{}: {}{}", name.empty() ? fmt::format("field {}", i + 1) : name, parts[i]().shape(),
+  for (size_t i = 0; i < part_count; ++i)
+    all[i] = fmt::format("{}: {}{}", name_or_number(*this, i), parts[i]().shape(),
                          with_initial_values ? initial_value_text(parts[i](), all[i]) : "");
-  }
   return all;
 }
 
@@ -75,6 +78,18 @@ const uint16_t* type_facts::make_field_tags() const {
   auto* tags = new uint16_t[part_count];
   std::ranges::transform(definitions, tags, [](auto& text) { return static_cast<uint16_t>(hash_for_digest(text) >> 50); });
   return tags;
+}
+
+const std::string* type_facts::make_field_names() const {
+  auto* names = new std::string[part_count];
+  for (size_t i = 0; i < part_count; ++i)
+    names[i] = name_or_number(*this, i);
+  return names;
+}
+
+void type_facts::throw_other_field(size_t index) const {
+  throw decode_error{"the type " + type_name(*type) + " has \"" + field_definitions()[index]
+                     + "\" where the sender has another field; fields can only be appended"};
 }
 
 size_t known_fields::count(const std::type_info& owner, size_t all) const {

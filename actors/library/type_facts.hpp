@@ -40,6 +40,10 @@ struct type_facts {
   std::vector<std::string> field_definitions(bool with_initial_values = true) const;
   /// Returns a hash of 14 bits for each of the `field_definitions`. The caller owns the array.
   const uint16_t* make_field_tags() const;
+  /// Returns the name of each field of a struct, or else a text such as "field 1". The caller owns the array.
+  const std::string* make_field_names() const;
+  /// Throws the `decode_error` for a sender that has another field at this index.
+  [[noreturn]] void throw_other_field(size_t index) const;
 };
 
 /// A field that a later version has appended to a struct.

@@ -49,6 +49,9 @@ constexpr const char* result_not_kept_error = "ERR the command was performed, it
 /// no client waits for the reply, they do nothing. Do not keep this object after `apply` or `query` returns.
 class reply {
 public:
+  static constexpr size_t element_bytes = 24; ///< charged for each element of an array
+  static constexpr size_t text_bytes = 16;    ///< charged for each text and array, in addition to its content
+
   reply() = default;
   explicit reply(schema::Reply::Builder target) : target_{target} {}
   /// All elements of the reply share `budget`, which must outlive them.
@@ -120,9 +123,6 @@ public:
   bool wanted() const { return budget_ ? !budget_->exceeded() : target_.has_value(); }
 
 private:
-  static constexpr size_t element_bytes = 24; // size of an array element
-  static constexpr size_t text_bytes = 16;    // overhead of a text: terminator and padding
-
   reply(std::optional<schema::Reply::Builder> target, reply_budget* budget) : target_{target}, budget_{budget} {}
 
   bool fits(size_t bytes) { return (!budget_ || budget_->take(text_bytes + bytes)) && target_; }

@@ -381,6 +381,8 @@ void writer::shaped_text(std::string_view text, schema::Reply::Shape shape) {
   constexpr size_t format_bytes = 4;
   if (shape == kind::DECIMAL)
     return decimal(text);
+  if (shape == kind::ENCODED)
+    return error("ERR the command was performed, but its result is too large for a Redis client; request fewer rows");
   if (version_ < 3 || (shape != kind::BIG_NUMBER && shape != kind::VERBATIM))
     return bulk(text.substr(shape == kind::VERBATIM ? std::min(format_bytes, text.size()) : 0));
   shape == kind::VERBATIM ? header('=', static_cast<int64_t>(text.size())) : put("(");

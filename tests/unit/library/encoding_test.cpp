@@ -1,4 +1,6 @@
 #include "synod/actors/library/capnp_messages.hpp"
+#include "synod/actors/library/replies.hpp"
+#include "synod/actors/redis/protocol/resp.hpp"
 #include "synod/messages/client.capnp.h"
 
 #include <doctest/doctest.h>
@@ -119,6 +121,69 @@ TEST_CASE("keys that have become equal are an error") {
   CHECK_THROWS_AS(decode<std::set<int>>(encode(std::multiset{1, 1})), decode_error);
 }
 
+/// Returns what a Redis client receives, with a space for each line break.
+std::string resp3_of(const reply_value& value) {
+  builder<schema::Reply> built;
+  write_reply(value, reply{*built});
+  std::string bytes;
+  resp::writer{bytes, 3}.reply(built->asReader());
+  std::erase(bytes, '\r');
+  std::ranges::replace(bytes, '\n', ' ');
+  return bytes;
+}
+
+TEST_CASE("a Redis client receives a result as arrays and maps") {
+  struct item {
+    std::string name;
+    std::optional<double> price;
+  };
+  CHECK(resp3_of(to_reply(std::vector<item>{{"tea", 1.5}, {"", {}}}))
+        == "*2 %2 $4 name $3 tea $5 price ,1.5 %2 $4 name $0  $5 price _ ");
+  CHECK(resp3_of(to_reply(std::unordered_map<int, bool>{{2, true}, {1, false}, {3, true}})) == "%3 :1 :0 :2 :1 :3 :1 ");
+  CHECK(resp3_of(to_reply(std::multimap<int, int>{{1, 2}, {1, 3}})) == "*2 *2 :1 :2 *2 :1 :3 ");
+  using choice = std::variant<std::monostate, std::chrono::seconds>;
+  CHECK(resp3_of(to_reply(std::pair{choice{}, choice{std::chrono::seconds{5}}})) == "*2 *2 :0 _ *2 :1 :5 ");
+  CHECK_THROWS_AS(from_reply<std::vector<int8_t>>(to_reply(std::vector{300})), decode_error);
+}
+
+TEST_CASE("the library receives a result that is too deep or too large for arrays") {
+  struct nested {
+    std::vector<nested> inner;
+  } deep;
+  for (int depth = 0; depth < 50; ++depth)
+    deep = nested{std::vector(1, deep)};
+  builder<schema::Reply> built;
+  write_reply(to_reply(deep), reply{*built});
+  auto received = message<schema::Reply>::from(built.finish().content()->words());
+  REQUIRE(received);
+  CHECK(encode(from_reply<nested>(value_of(**received))) == encode(deep));
+  const std::optional large = std::vector<int>(2'700'000, 7);
+  auto encoded = to_reply(large);
+  CHECK((from_reply<std::optional<std::vector<int>>>(encoded) == large));
+  CHECK(resp3_of(encoded).starts_with("-ERR"));
+}
+
+TEST_CASE("an optional argument may be plain text") {
+  using text = std::optional<std::string>;
+  CHECK(from_argument<text>("tea") == "tea");
+  CHECK(from_argument<text>("") == "");
+  CHECK(from_argument<std::optional<int>>("-5") == -5);
+  CHECK_FALSE(from_argument<std::optional<int>>(""));
+  for (auto& value : {text{}, text{""}, text{std::string(1, '\0')}, text{"\1"}})
+    CHECK((from_argument<text>(to_argument(value)) == value));
+}
+
+TEST_CASE("a refusal reaches its caller with its code and text") {
+  for (auto& sent : {command_error{"plain"}, command_error{"taken", 2067}, command_error{"[5] no code"}, command_error{"", -1}})
+    try {
+      const reply_value refusal{reply_value::kind::error, 0, refusal_text(sent)};
+      FAIL(unless_error(refusal).text);
+    } catch (const command_error& received) {
+      CHECK(received.code() == sent.code());
+      CHECK(std::string{received.what()} == sent.what());
+    }
+}
+
 TEST_CASE("a client skips appended fields of a result at any depth, and notices other changes") {
   struct before {
     int balance, debt;
@@ -134,7 +199,8 @@ TEST_CASE("a client skips appended fields of a result at any depth, and notices 
   auto seen = from_reply<std::map<int, before>>(reply);
   CHECK(seen.at(1).debt == 7);
   CHECK(seen.at(2).balance == 5);
-  CHECK(to_reply(after{1, 2}).text == to_reply(before{1, 2}).text);
+  const std::vector<appended_field> appended{{&typeid(after), 2, 2}};
+  CHECK(resp3_of(to_reply(after{1, 2}, {&appended, 1})) == resp3_of(to_reply(before{1, 2})));
   CHECK(from_reply<after>(to_reply(before{1, 2})).notes.at(0) == "none");
   CHECK_THROWS_WITH(from_reply<swapped>(to_reply(before{1, 2})), doctest::Contains{"swapped has \"debt: int32\""});
 }

@@ -71,7 +71,7 @@ struct saved_state {
 TEST_CASE("a typed command is also a command of text arguments") {
   auto subject = made();
   CHECK(perform(*subject, {"DEPOSIT", "anna", "5"}) == "OK");
-  CHECK(perform(*subject, {"balance", "anna"}) == "\"5\"");
+  CHECK(perform(*subject, {"balance", "anna"}) == "5");
   CHECK(perform(*subject, {"balance", "bert"}) == "nil");
   CHECK(subject->traits().commands[0].arity == -3);
   CHECK(subject->traits().commands[1].access == command_spec::read);
@@ -93,7 +93,7 @@ TEST_CASE("the default snapshot restores the state, and refuses other bytes") {
   std::string bytes;
   subject->snapshot([&](auto chunk) { bytes += chunk; });
   CHECK_FALSE(test::restore_error(*copy, [rest = bytes]() mutable { return std::exchange(rest, {}); }));
-  CHECK(perform(*copy, {"balance", "anna"}) == "\"5\"");
+  CHECK(perform(*copy, {"balance", "anna"}) == "5");
   CHECK(test::restore_error(*copy, [rest = bytes + "x"]() mutable { return std::exchange(rest, {}); }));
 }
 
@@ -118,8 +118,8 @@ TEST_CASE("a snapshot gives an appended field its initial value, and is refused 
   const saved_state saved{*earlier};
   CHECK(saved.restore(*later) == "");
   builder<schema::Reply> output;
-  later->query(std::vector<std::string_view>{"list"}, reply{*output}, {});
-  CHECK(encoding::from_argument<std::vector<extended>>(view(output->asReader().getBulk()), false).at(0).limit == 500);
+  later->query(std::vector<std::string_view>{"list"}, reply{*output}, {.version = 2});
+  CHECK(simulation::reply_text(output->asReader()) == R"([["balance" 100 "debt" 7 "limit" 500]])");
   CHECK(saved.restore(*made(with<swapped>())) == doctest::Contains{"\"balance: int64\" in the snapshot"});
 }
 
