@@ -223,6 +223,7 @@ private:
   bool redirects_clients(time_point now) const { return !replicas_.empty() && !is_serving(condition(now)); }
   void update_condition(slot_number front, time_point now);
   std::string stall_text() const;
+  std::string endless_command_advice() const;
   std::string busy_text() const;
 
   // -- peers

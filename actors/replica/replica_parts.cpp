@@ -1,5 +1,6 @@
 // Part of class replica: sends the messages, and runs the disk jobs and timers, that its parts ask for.
 #include "synod/actors/replica/replica.hpp"
+#include "synod/actors/role/crash_report.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/messages/status.hpp"
 
@@ -511,8 +512,8 @@ void replica::update_condition(slot_number front, time_point now) {
   if (condition_.busy_time(slot_out()) && !was_busy)
     warning_log_.log("busy", fmt::format("{}; slot={}", busy_text(), slot_out()), now);
   if (after != before && after == schema::ReplicaCondition::STALLED)
-    environment_->log().warn("replica: the state machine {}; this node is unready until it returns; slot={}", stall_text(),
-                             slot_out());
+    environment_->log().warn("replica: the state machine {}; this node is unready until it returns; slot={}{}", stall_text(),
+                             slot_out(), endless_command_advice());
   if (after != before && after == schema::ReplicaCondition::BEHIND)
     warning_log_.log(
       "behind",
@@ -528,6 +529,14 @@ std::string replica::stall_text() const {
                      : task == execution::task::query ? "a query"
                                                       : "a commit, a snapshot or its description",
                      replica_condition::max_blocked_time.count());
+}
+
+/// Returns the end of a sentence about a long task, or an empty text unless that task is a command.
+std::string replica::endless_command_advice() const {
+  auto is_long = condition_.is_stalled() || condition_.busy_time(slot_out()) >= replica_condition::max_blocked_time;
+  if (!is_long || execution_->tasks().paused() != execution::task::batch)
+    return "";
+  return "; give a large command such as a migration time to finish; " + fail_slot_advice(slot_out());
 }
 
 std::string replica::busy_text() const {

@@ -43,9 +43,10 @@ message<schema::RoleStatus> replica::status() const {
                          "network, disk and CPU if the lag does not shrink",
                          condition_.observed_lag(slot_out()) / std::chrono::seconds{1}, gap().missing()))
     .problem("replica-busy", condition_.busy_time(slot_out()).has_value(),
-             "at the replica of this node, " + busy_text() + "; stop the clients that send them")
+             "at the replica of this node, " + busy_text() + "; stop the clients that send them" + endless_command_advice())
     .problem("machine-stalled", condition_.is_stalled(),
-             "the state machine of this node " + stall_text() + "; check its disk, and restart the node if this lasts");
+             "the state machine of this node " + stall_text() + endless_command_advice()
+               + "; if other replicas work, check this node's disk, and restart the node");
   all.flag("refuses writes", leader_.refuses_writes(clock().now()), "Whether too many acceptors have full disks")
     .gauge("sessions", execution_->sessions().size(), "Open sessions in the whole cluster")
     .gauge("sessions limit", session_table::limit, "Limit for open sessions")

@@ -1,6 +1,7 @@
 synod_sources(synod
   check_invariant.cpp
   command_table.cpp
+  crash_report.cpp
   digest.cpp
   disk.cpp
   error_handlers.cpp

@@ -1,5 +1,6 @@
 #include "synod/actors/role/worker.hpp"
 
+#include "synod/actors/role/crash_report.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/loop_activity.hpp"
 
@@ -97,6 +98,7 @@ private:
   void run() {
     ::pthread_setname_np(::pthread_self(), "state machine");
     loop_activity::current = &activity_;
+    const signal_stack for_crashes;
     is_own_worker_awaited = &is_awaited_;
     for (std::unique_lock guard{mutex_};; guard.lock()) {
       changed_.wait(guard, [this] { return has_turn_ || is_stopping_; });

@@ -1,5 +1,7 @@
 #include "synod/actors/transport/loop_scheduler.hpp"
 
+#include "synod/actors/role/crash_report.hpp"
+
 #include <spdlog/fmt/fmt.h>
 
 #include <fcntl.h>
@@ -149,6 +151,7 @@ void loop_scheduler::stop() {
 void loop_scheduler::run() {
   loop_of_this_thread = this;
   loop_activity::current = &activity_;
+  const signal_stack for_crashes;
   sigset_t broken_pipe; // A write to a closed socket then returns EPIPE.
   sigemptyset(&broken_pipe);
   sigaddset(&broken_pipe, SIGPIPE);

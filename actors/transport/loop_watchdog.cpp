@@ -1,5 +1,7 @@
 #include "synod/actors/transport/loop_watchdog.hpp"
 
+#include "synod/actors/role/crash_report.hpp"
+
 #include <spdlog/fmt/fmt.h>
 
 #include <pthread.h>
@@ -28,10 +30,13 @@ void loop_watchdog::run() {
     samples = std::exchange(last_turn, turn) == turn && role ? samples + 1 : 0;
     if (samples > 0)
       activity_.blocker = role;
-    if (samples % warning_period == first_warning)
-      activity_.warn(fmt::format("role {} has blocked all other roles for {} ms, which can cause elections; roles, callbacks and "
-                                 "state machines must not sleep, wait or compute for long",
-                                 role, (samples * interval).count()));
+    if (samples % warning_period != first_warning)
+      continue;
+    auto slot = activity_.running_slot();
+    auto advice = samples > warning_period ? "; " + fail_slot_advice(slot) : "";
+    activity_.warn(fmt::format("role {} has blocked all other roles for {} ms, which can cause elections; roles, callbacks and "
+                               "state machines must not sleep, wait or compute for long{}",
+                               role, (samples * interval).count(), slot == 0 ? "" : fmt::format("; slot={}{}", slot, advice)));
   }
 }
 

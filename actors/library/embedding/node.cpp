@@ -5,6 +5,7 @@
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/logging.hpp"
 #include "synod/actors/node/process/program_options.hpp"
+#include "synod/actors/role/crash_report.hpp"
 #include "synod/actors/role/error_text.hpp"
 
 namespace synod {
@@ -34,6 +35,7 @@ node_options node_options::parse(int argc, char** argv) {
   node_program_options given;
   if (auto problem = parse_embedding_options(given, argc, argv))
     std::exit(report_error(problem));
+  report_crashing_commands();
   node_options options{{}, given.config_file, given.node, given.data_directory, given.secret_file};
   if (!given.log_level.empty() || given.log_json)
     options.logger = make_logger(given.node, given.log_level.empty() ? "info" : given.log_level, given.log_json);

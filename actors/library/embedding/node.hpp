@@ -37,6 +37,7 @@ struct node_options : embedding_options {
 
   /// Reads --config-file, --node, --data-dir, --secret-file, --log-level and --log-json, as synod-node does. Without the
   /// last two, there is no log. After --help or a wrong option, prints a text and exits the process with status 0 or 2.
+  /// Also handles fatal signals that have no handler, to print the slot of a command that crashes.
   static node_options parse(int argc, char** argv);
 };
 

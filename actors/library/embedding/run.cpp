@@ -13,6 +13,7 @@
 #include "synod/actors/node/process/service_manager.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/membership.hpp"
+#include "synod/actors/role/crash_report.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/socket_server.hpp"
 #include "synod/messages/versions.hpp"
@@ -110,11 +111,14 @@ void remove_temporary_directory() try {
   exit_now(status);
 }
 
-/// Makes an uncaught exception in any thread print its reason and exit the process.
-void report_uncaught_exceptions() {
+/// Makes an uncaught exception in any thread print its reason and exit the process. A crashing command also gets its slot.
+void report_crashes() {
+  report_crashing_commands();
   std::set_terminate([] {
     auto thrown = std::current_exception();
-    exit_now(failure(error_prefix + (thrown ? text_of(thrown) : "a thread was still running at exit")));
+    auto slot = loop_activity::current ? loop_activity::current->running_slot() : 0;
+    auto advice = slot == 0 ? "" : "; " + fail_slot_advice(slot);
+    exit_now(failure(error_prefix + (thrown ? text_of(thrown) : "a thread was still running at exit") + advice));
   });
 }
 
@@ -359,7 +363,7 @@ program_hooks hooks_for(const common_program_options& options) {
 int run_node(const registry& known, int argc, char** argv) try {
   hold_standard_descriptors();
   choose_error_format(argc, argv);
-  report_uncaught_exceptions();
+  report_crashes();
   node_program_options options;
   if (auto problem = parse_options(options, describe_options(known), argc, argv))
     return report_error(problem);
@@ -413,7 +417,7 @@ int run_node(const registry& known, int argc, char** argv) try {
 int run_dev(const registry& known, int argc, char** argv) try {
   hold_standard_descriptors();
   choose_error_format(argc, argv);
-  report_uncaught_exceptions();
+  report_crashes();
   dev_program_options options;
   if (auto problem = parse_options(options, argc, argv))
     return report_error(problem);

@@ -17,20 +17,22 @@ constexpr std::chrono::seconds max_health_delay{1}; // After this time, `Health`
 constexpr uint64_t own_connection = UINT64_MAX;
 enum own_operation : uint64_t { position_read, subscriber_report, first_settlement };
 
-std::string error_of(session_failure failure, std::string_view why) {
+std::string error_of(session_failure failure, std::string_view why, bool waits_for_replica) {
+  const std::string cause = waits_for_replica ? "the replica was busy until the time limit (see synod-ctl status)"
+                                              : "no majority answered within the time limit";
   switch (failure) {
     case session_failure::not_sent:
-      return "TRYAGAIN no majority answered within the time limit: the command was not performed";
+      return "TRYAGAIN " + cause + ": the command was not performed";
     case session_failure::refused:
       return why.empty() ? "TRYAGAIN the replica's queue is full: the command was not performed" : std::string{why};
     case session_failure::too_many_sessions:
       return "TRYAGAIN there are too many sessions: the command was not performed";
     case session_failure::timed_out:
-      return "UNKNOWN no majority answered within the time limit: the command may or may not have been performed";
+      return "UNKNOWN " + cause + ": the command may or may not have been performed";
     case session_failure::session_lost:
       return "UNKNOWN the connection to the replica was lost: the command may or may not have been performed";
     case session_failure::not_read:
-      return "TIMEOUT no majority answered within the time limit: nothing was read";
+      return "TIMEOUT " + cause + ": nothing was read";
     case session_failure::read_refused:
       return "TRYAGAIN too many reads wait at the replica: nothing was read";
   }
@@ -302,7 +304,7 @@ void gateway::fail(ticket origin, session_failure failure, std::string_view why)
   auto* client = clients_.touch(origin.connection);
   if (!client)
     return events_.ignored("failure of a command", "no client waits for it", {{"client", origin.connection}});
-  auto error = error_of(failure, why);
+  auto error = error_of(failure, why, readiness_.waits_for_replica());
   events_.refused("command", error, {{"client", origin.connection}});
   client->deliver_error(origin.number, error);
 }

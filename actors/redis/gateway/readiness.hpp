@@ -27,6 +27,9 @@ public:
   void shut_down() { is_shutting_down_ = true; }
   action on_health(schema::Health::Reader health) {
     accept_quorum_ = health.getAcceptQuorum();
+    waits_for_replica_ = health.getHasMajority()
+                         && (health.getCondition() == schema::ReplicaCondition::WORKING
+                             || health.getCondition() == schema::ReplicaCondition::STALLED);
     was_ready_ |= health.getNoReads().size() == 0;
     if (!health.getIsCutOff())
       return std::exchange(cut_off_reports_, 0) > 0 ? action::resume : action::none;
@@ -40,6 +43,8 @@ public:
   /// Returns whether the node has been ready, and is not shutting down.
   bool is_in_service() const { return was_ready_ && !is_shutting_down_; }
   bool is_cut_off() const { return cut_off_reports_ > 0; }
+  /// Returns whether a majority answers, while long work occupies the local replica.
+  bool waits_for_replica() const { return waits_for_replica_; }
   bool refuses_commands() const { return cut_off_reports_ >= reports_until_refusal; }
   /// Returns the number of acceptors that store each acknowledged write.
   int accept_quorum() const { return accept_quorum_; }
@@ -49,6 +54,7 @@ private:
   time_point started_{};
   int accept_quorum_ = 1;
   bool was_ready_ = false;
+  bool waits_for_replica_ = false;
   uint64_t cut_off_reports_ = 0; // consecutive ones
   bool is_shutting_down_ = false;
 };

@@ -1,7 +1,9 @@
 #include "synod/actors/replica/state/execution.hpp"
 
 #include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/crash_report.hpp"
 #include "synod/actors/role/internal/aligned_arguments.hpp"
+#include "synod/actors/role/loop_activity.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -16,9 +18,6 @@ namespace {
 
 // Reading ahead stops at this number of arguments. An operation with that many arguments frees its buffer after use.
 constexpr auto& max_read_ahead_arguments = shrinkable<"replica: arguments that are read ahead", 4096, 2>();
-
-constexpr const char* restore_hint =
-  " (if this stops every replica, use synod-ctl restore --fail-slot to create a cluster in which the command has failed)";
 
 // Results share a builder until they have filled half of it, because a new builder costs more than a short command.
 constexpr size_t result_builder_bytes = 2048;
@@ -437,19 +436,22 @@ void execution::apply_to_machine(arguments command, reply result) {
     return result.error(engine_released_error);
   auto taken = result.taken();
   try {
-    call_machine([&] { state_.machine->apply(aligned_arguments{command, aligns_}, result, context_); });
+    call_machine([&] {
+      const loop_activity::command running{context_.slot};
+      state_.machine->apply(aligned_arguments{command, aligns_}, result, context_);
+    });
   } catch (const storage_error& failure) {
     throw storage_error{fmt::format("slot {}: {}", slot_out(), failure.what())};
   } catch (const std::bad_alloc&) {
-    throw std::runtime_error{describe_exception(command) + restore_hint};
+    throw std::runtime_error{describe_exception(command) + "; " + fail_slot_advice(slot_out())};
   } catch (const std::system_error&) {
-    throw std::runtime_error{describe_exception(command) + restore_hint};
+    throw std::runtime_error{describe_exception(command) + "; " + fail_slot_advice(slot_out())};
   } catch (const std::exception&) {
     fail_command(command, result, taken);
     ++state_.commands_failed;
     failed_writes_ += commands_.find(command[0])->access == command_spec::write;
   } catch (...) {
-    throw std::runtime_error{describe_exception(command) + restore_hint};
+    throw std::runtime_error{describe_exception(command) + "; " + fail_slot_advice(slot_out())};
   }
 }
 
