@@ -33,6 +33,12 @@ public:
   void set_page(std::shared_ptr<const page_factory> page) { page_ = std::move(page); }
   const page_factory* page() const { return page_.get(); }
 
+  /// Creates a state machine that can open and export the database in a folder, or returns null for another kind of database.
+  using reader_factory = std::unique_ptr<state_machine> (*)(const std::filesystem::path& folder);
+  /// Lets `restore` read the databases of state machines that are not registered.
+  void set_database_reader(reader_factory make) { database_reader_ = make; }
+  reader_factory database_reader() const { return database_reader_; }
+
   /// Lets the types of a `CAF_BEGIN_TYPE_ID_BLOCK` travel between hosts. The ids from 30000 to 30999 are reserved
   /// for Synod. Each type needs an `inspect` function, and must be registered on every node that sends
   /// or receives it.
@@ -101,6 +107,7 @@ private:
   std::vector<void (*)(caf::actor_system_config&)> message_types_;
   std::string default_machine_ = cluster{}.state_machine;
   std::shared_ptr<const page_factory> page_;
+  reader_factory database_reader_ = nullptr;
   bool accepts_unknown_ = false;
 };
 

@@ -48,6 +48,7 @@ public:
 
   const std::shared_ptr<const basic_machine>& described() const { return described_; }
   std::chrono::milliseconds timeout() const { return options_.client.timeout; }
+  const registry& known() const { return *known_; }
   const program_hooks& hooks() const { return hooks_; }
   std::shared_ptr<spdlog::logger> log_of(const std::string& node) const { return hooks_.process_options.make_log(node); }
 

@@ -2,11 +2,18 @@
 
 #include "synod/actors/library/embedding/administration.hpp"
 #include "synod/actors/library/embedding/embedding.hpp"
+#include "synod/actors/node/admin/node_connection.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/node/process/logging.hpp"
 #include "synod/actors/node/process/program_options.hpp"
+#include "synod/actors/node/process/terminal_progress.hpp"
+#include "synod/actors/node/restore/surviving_databases.hpp"
+#include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/role/crash_report.hpp"
 #include "synod/actors/role/error_text.hpp"
+
+#include <iostream>
 
 namespace synod {
 
@@ -29,6 +36,21 @@ cluster cluster_of(const embedding& host, const node_options& options) {
   throw start_error{"unknown node '" + options.name + "': " + options.config_file.string() + " has " + names, true};
 }
 
+/// Returns the exit status.
+int export_state(const registry& known, const cluster& config, const std::filesystem::path& directory) {
+  local_disk files;
+  terminal_progress shown;
+  directory_lock lock;
+  const restore_tools tools{known, files, ctl::random_number, [&](auto& label) { return shown.of(label); },
+                            [&](auto& locked) { return lock.acquire(locked); }};
+  auto written = export_database(tools, config, directory);
+  shown.clear();
+  if (!written)
+    return report_error(written.error());
+  std::cout << written->string() << ": has the state of the database; synod-ctl restore can now read this directory" << std::endl;
+  return exit_status::clean;
+}
+
 } // namespace
 
 node_options node_options::parse(int argc, char** argv) {
@@ -36,7 +58,7 @@ node_options node_options::parse(int argc, char** argv) {
   if (auto problem = parse_embedding_options(given, argc, argv))
     std::exit(report_error(problem));
   report_crashing_commands();
-  node_options options{{}, given.config_file, given.node, given.data_directory, given.secret_file};
+  node_options options{{}, given.config_file, given.node, given.data_directory, given.secret_file, given.exports_state};
   if (!given.log_level.empty() || given.log_json)
     options.logger = make_logger(given.node, given.log_level.empty() ? "info" : given.log_level, given.log_json);
   return options;
@@ -78,6 +100,8 @@ basic_node::basic_node(const registry* known, const basic_machine* described, no
   auto connects = !options.config_file.empty();
   if (!connects)
     name_ = config.nodes.front().name;
+  if (options.exports_state)
+    std::_Exit(export_state(process_->known(), config, options.data_directory));
   if (hooks && hooks->adjust)
     hooks->adjust(config);
   startup start{std::make_shared<const cluster>(std::move(config)), name_, options.data_directory};

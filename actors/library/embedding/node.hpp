@@ -34,10 +34,12 @@ struct node_options : embedding_options {
   std::string name{};                     ///< of this node in the cluster file
   std::filesystem::path data_directory{}; ///< required; created if necessary
   std::filesystem::path secret_file{};    ///< overrides `secret-file` of the cluster file
+  /// The node's constructor only writes a snapshot of its database for `synod-ctl restore`, and then exits the process.
+  bool exports_state = false;
 
-  /// Reads --config-file, --node, --data-dir, --secret-file, --log-level and --log-json, as synod-node does. Without the
-  /// last two, there is no log. After --help or a wrong option, prints a text and exits the process with status 0 or 2.
-  /// Also handles fatal signals that have no handler, to print the slot of a command that crashes.
+  /// Reads --config-file, --node, --data-dir, --secret-file, --export-state, --log-level and --log-json, as synod-node does.
+  /// Without the last two, there is no log. After --help or a wrong option, prints a text and exits the process with status 0
+  /// or 2. Also handles fatal signals that have no handler, to print the slot of a command that crashes.
   static node_options parse(int argc, char** argv);
 };
 

@@ -395,7 +395,8 @@ int run_node(const registry& known, int argc, char** argv) try {
       print_warning(text);
   };
   hooks.before_start = [&](process& created, const cluster&) { running = &created; };
-  basic_node node{&known, nullptr, {{}, options.config_file, name, options.data_directory, options.secret_file}, &hooks};
+  basic_node node{
+    &known, nullptr, {{}, options.config_file, name, options.data_directory, options.secret_file, options.exports_state}, &hooks};
   if (running->has_waited()) { // The service counts as started, because the boot would otherwise wait too.
     notify_service_manager("READY=1");
     running->await_roles();

@@ -36,6 +36,8 @@ void add_node_options(CLI::App& app, node_program_options& options) {
   app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->required();
   app.add_option("--secret-file", options.secret_file,
                  "Overrides secret-file of the cluster file, unless the given file has no content");
+  app.add_flag("--export-state", options.exports_state,
+               "Only add a snapshot of the node's database to its data directory, for synod-ctl restore");
 }
 
 } // namespace

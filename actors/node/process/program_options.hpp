@@ -21,6 +21,7 @@ struct common_program_options {
 struct node_program_options : common_program_options {
   std::string node;
   std::string secret_file;
+  bool exports_state = false;
 };
 
 struct dev_program_options : common_program_options {

@@ -46,9 +46,17 @@ surviving_databases::~surviving_databases() {
     static_cast<void>(tools_.files.sync_directory(folder_.parent_path()));
 }
 
-bool surviving_databases::can_open() const {
-  auto* machine = tools_.known.machine(file_.state_machine);
-  return machine && machine->make(file_.machine_options, 0)->traits().storage;
+bool surviving_databases::can_open(const surviving_node& node) const {
+  return reader_for(node) != nullptr;
+}
+
+std::unique_ptr<state_machine> surviving_databases::reader_for(const surviving_node& node) const {
+  if (auto* own = tools_.known.machine(file_.state_machine)) {
+    auto made = own->make(file_.machine_options, tools_.random());
+    return made->traits().storage ? std::move(made) : nullptr;
+  }
+  auto make_reader = tools_.known.database_reader();
+  return make_reader ? make_reader(node.directory / "replica" / state_folder::name) : nullptr;
 }
 
 caf::expected<replicated_state> surviving_databases::open_copy(const surviving_node& node) {
@@ -57,6 +65,9 @@ caf::expected<replicated_state> surviving_databases::open_copy(const surviving_n
   if (has_entry(files, original.parent_path(), state_folder::damage_file))
     return runtime_failure(original.string() + ": the database is damaged; if no intact one survives, delete the file "
                            + state_folder::damage_file + " next to it, and try again");
+  auto reader = reader_for(node);
+  if (!reader)
+    return invalid_input(original.string() + ": is a database, which this program cannot read");
   if (copied_ != node.directory) {
     copied_.clear();
     is_created_ = true;
@@ -73,7 +84,7 @@ caf::expected<replicated_state> surviving_databases::open_copy(const surviving_n
     copied_ = node.directory;
   }
   auto state = state_before_restore(tools_, file_);
-  state.machine = tools_.known.machine(file_.state_machine)->make(file_.machine_options, tools_.random());
+  state.machine = std::move(reader);
   if (auto failure = state_folder{files, folder_, {file_.name, file_.state_machine, node.cluster_id}}.open(state))
     return with_context("the copy of " + original.string(), failure);
   return state;
@@ -92,7 +103,9 @@ caf::expected<fs::path> surviving_databases::export_snapshot(const surviving_nod
   if (!state)
     return state.error();
   auto path = snapshot_path(folder_, state->slot_out);
-  auto failure = write_snapshot(*state, path, tools_.progress_of("exporting the database of node " + node.name));
+  auto failure = write_snapshot(tools_.files, path, *state, {file_.name, file_.state_machine, node.cluster_id},
+                                {state->slot_out, std::max<uint64_t>(1, tools_.random()), tools_.files.used_bytes(folder_)},
+                                tools_.progress_of("exporting the database of node " + node.name));
   auto& storage = *state->machine.traits().storage;
   if (auto failed = storage.failure())
     failure = runtime_failure(failed->text);
@@ -105,21 +118,24 @@ caf::expected<fs::path> surviving_databases::export_snapshot(const surviving_nod
   return path;
 }
 
-caf::error surviving_databases::write_snapshot(replicated_state& state, const fs::path& path, const progress& on_progress) try {
-  state_snapshot source{state, {file_.name, file_.state_machine}, std::max<uint64_t>(1, tools_.random())};
-  unfinished_file to{tools_.files, path};
-  auto expected_bytes = tools_.files.used_bytes(folder_);
-  uint64_t bytes = 0;
-  for (auto records = source.next(); !records.empty(); records = source.next())
-    for (auto& record : records) {
-      if (auto failure = to.append(record.parts()))
-        return failure;
-      if (bytes += record_bytes(record.content); on_progress)
-        on_progress(bytes, std::max(bytes, expected_bytes));
-    }
-  return to.finish();
-} catch (...) {
-  return runtime_failure(text_of(std::current_exception()));
+caf::expected<fs::path> export_database(const restore_tools& tools, const cluster& file, const fs::path& directory) {
+  auto replica = directory / "replica";
+  if (!has_entry(tools.files, replica, state_folder::name))
+    return invalid_input(directory.string() + ": has no database; a state in memory needs no export");
+  if (auto failure = tools.lock(directory))
+    return failure;
+  auto node = read_surviving_node(tools.files, directory, file);
+  if (!node)
+    return node.error();
+  surviving_databases databases{tools, file, directory};
+  auto written = databases.export_snapshot(*node);
+  if (!written)
+    return written;
+  auto path = replica / written->filename();
+  auto failure = tools.files.rename(*written, path);
+  if (!failure)
+    failure = tools.files.sync_directory(replica);
+  return failure ? caf::expected<fs::path>{failure} : path;
 }
 
 } // namespace synod

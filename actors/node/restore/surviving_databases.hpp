@@ -17,8 +17,8 @@ public:
     : tools_{tools}, file_{file}, folder_{target / restore_scratch_folder} {}
   ~surviving_databases();
 
-  /// Returns whether the program has the state machine, which alone can read its database.
-  bool can_open() const;
+  /// Returns whether the program has the state machine, or another reader for the node's database.
+  bool can_open(const surviving_node& node) const;
   /// Returns the slot_out of the node's last commit.
   caf::expected<slot_number> slot_out(const surviving_node& node);
   /// Writes a snapshot of that commit, and returns its path.
@@ -26,7 +26,7 @@ public:
 
 private:
   caf::expected<replicated_state> open_copy(const surviving_node& node);
-  caf::error write_snapshot(replicated_state& state, const std::filesystem::path& path, const progress& on_progress);
+  std::unique_ptr<state_machine> reader_for(const surviving_node& node) const;
 
   const restore_tools& tools_;
   const cluster& file_;
@@ -34,5 +34,10 @@ private:
   std::filesystem::path copied_; // the data directory whose database is in `folder_`
   bool is_created_ = false;
 };
+
+/// Adds a snapshot of its database to the data directory of a stopped node, and returns the path. Any synod-ctl can then restore
+/// from that directory. The node's next start deletes the snapshot. Blocks.
+caf::expected<std::filesystem::path> export_database(const restore_tools& tools, const cluster& file,
+                                                     const std::filesystem::path& directory);
 
 } // namespace synod

@@ -147,11 +147,11 @@ private:
     bool is_database = false;
   };
 
-  caf::error find_states(const surviving_node& node, std::vector<stored_state>& all) {
+  void find_states(const surviving_node& node, std::vector<stored_state>& all) {
     auto directory = node.directory / "replica";
     auto names = tools_.files.list(directory);
     if (!names)
-      return caf::none;
+      return;
     auto comparison = read_comparison(tools_.files, directory);
     if (!comparison)
       report_.warnings.push_back(text_of(comparison.error()) + "; the replica may have been quarantined");
@@ -165,16 +165,18 @@ private:
           all.push_back({is_trusted, *slot, directory / name, &node});
       }
     if (std::ranges::count(*names, state_folder::name) == 0)
-      return caf::none;
-    if (!databases_.can_open())
-      return invalid_input(fmt::format("{}: is a database, which only the state machine '{}' can read; run restore with a "
-                                       "program that passes this state machine to synod::run_control",
-                                       (directory / state_folder::name).string(), file_.state_machine));
-    if (auto slot = databases_.slot_out(node); !slot)
+      return;
+    auto can_open = databases_.can_open(node);
+    if (!can_open && !all.empty() && all.back().node == &node) // The operator has exported it.
+      return;
+    if (!can_open)
+      unreadable_databases_.push_back(fmt::format("{}: is a database, which only the state machine '{}' can read; to use it, run "
+                                                  "that node's usual command once with --export-state",
+                                                  (directory / state_folder::name).string(), file_.state_machine));
+    else if (auto slot = databases_.slot_out(node); !slot)
       report_.warnings.push_back(text_of(slot.error()));
     else if (*slot > 1)
       all.push_back({is_trusted, *slot, directory / state_folder::name, &node, true});
-    return caf::none;
   }
 
   /// Selects the latest usable state that lacks the effects of the failed slots. Those of quarantined replicas are the last
@@ -182,8 +184,10 @@ private:
   caf::error read_snapshot() {
     std::vector<stored_state> all;
     for (auto& node : nodes_)
-      if (auto failure = find_states(node, all))
-        return failure;
+      find_states(node, all);
+    if (all.empty() && !unreadable_databases_.empty())
+      return invalid_input(unreadable_databases_.front());
+    std::ranges::copy(unreadable_databases_, std::back_inserter(report_.warnings));
     for (auto& found : all)
       slots_.note_decided_below(found.slot_out);
     std::ranges::sort(all, std::greater{}, [](auto& found) { return std::tie(found.is_trusted, found.slot_out, found.path); });
@@ -205,9 +209,7 @@ private:
   /// Returns false after a warning if the state is unusable.
   bool use(const stored_state& found) {
     auto file = found.is_database ? databases_.export_snapshot(*found.node) : found.path;
-    auto cluster_id =
-      found.is_database ? 0 : found.node->cluster_id; // The export has no id. Opening the database has checked it.
-    auto state = file ? read_state(tools_, *file, file_, cluster_id) : file.error();
+    auto state = file ? read_state(tools_, *file, file_, found.node->cluster_id) : file.error();
     if (!state) {
       report_.warnings.push_back(text_of(state.error()));
       return false;
@@ -295,6 +297,7 @@ private:
   std::vector<surviving_node> nodes_;
   surviving_slots slots_;
   surviving_databases databases_;
+  std::vector<std::string> unreadable_databases_; // an error for each
   fs::path snapshot_;
   replicated_state state_;          // of the snapshot
   bool has_later_snapshot_ = false; // with the effects of a failed slot

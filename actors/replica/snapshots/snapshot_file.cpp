@@ -505,6 +505,23 @@ std::vector<snapshot_record> state_snapshot::end() {
   return {record(record_kind::snapshot_end, body)};
 }
 
+caf::error write_snapshot(disk& files, const fs::path& path, replicated_state& state, const snapshot_origin& origin,
+                          const snapshot_info& expected, const progress& on_progress) try {
+  state_snapshot source{state, origin, expected.token};
+  unfinished_file to{files, path};
+  uint64_t bytes = 0;
+  for (auto records = source.next(); !records.empty(); records = source.next())
+    for (auto& record : records) {
+      if (auto failure = to.append(record.parts()))
+        return failure;
+      if (bytes += record_bytes(record.content); on_progress)
+        on_progress(bytes, std::max(bytes, expected.bytes));
+    }
+  return to.finish();
+} catch (...) {
+  return runtime_failure(text_of(std::current_exception()));
+}
+
 // -- marks --------------------------------------------------------------------
 
 namespace {

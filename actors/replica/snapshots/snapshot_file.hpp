@@ -78,6 +78,10 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const std::filesystem::p
                                            const snapshot_origin& origin, const configurations& members, slot_number slot_out,
                                            log_token token, const progress& on_progress = {}, bool keeps_engine = false);
 
+/// Writes a snapshot file of a state that no other code uses. `expected` has its token, and an estimated size for the progress.
+caf::error write_snapshot(disk& files, const std::filesystem::path& path, replicated_state& state, const snapshot_origin& origin,
+                          const snapshot_info& expected, const progress& on_progress);
+
 /// The contents of a mark, apart from the replicated state. A *mark* is a snapshot without the chunks of the state machine, which
 /// a database stores with each commit (`machine_storage`).
 struct mark_description {
