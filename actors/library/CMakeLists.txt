@@ -8,6 +8,7 @@ synod_sources(synod
   layout_builder.cpp
   machine.cpp
   ordered_keys.cpp
+  redo_log.cpp
   replies.cpp
   result_encoding.cpp
   role_client.cpp

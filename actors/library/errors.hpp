@@ -1,6 +1,7 @@
 // The exceptions of the library.
 #pragma once
 
+#include <exception>
 #include <stdexcept>
 #include <string>
 
@@ -65,6 +66,15 @@ public:
 
 private:
   int code_;
+};
+
+/// For `enclose` of a state on disk: a write has failed on all replicas, and the database has therefore undone all changes since
+/// its last commit. Synod performs the successful writes since then again. The write then fails with `cause`.
+class transaction_lost : public error {
+public:
+  explicit transaction_lost(std::exception_ptr why) : error{"the database has undone its open transaction"}, cause{why} {}
+
+  std::exception_ptr cause;
 };
 
 /// The next notifications of a subscription are no longer kept. Read the state with its position, and subscribe from there.

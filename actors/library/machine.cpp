@@ -1,6 +1,7 @@
 #include "synod/actors/library/machine.hpp"
 
 #include "synod/actors/library/layout_builder.hpp"
+#include "synod/actors/library/redo_log.hpp"
 #include "synod/actors/library/replies.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"
@@ -92,8 +93,11 @@ public:
     auto& entry = entry_of(command);
     writes_ += !entry.is_read;
     applying_ = &at;
-    auto current = step_of(at, last_, writes_);
-    perform(entry, command, at.version, &current, result);
+    emitted_.clear();
+    const redo_log::circumstances given{at.now, last_, at.version, writes_};
+    auto current = step_of(given, *this);
+    if (perform(entry, command, at.version, &current, result) && may_lose_writes_ && !entry.is_read)
+      uncommitted_.add(command, given, emitted_);
   }
 
   void query(arguments command, reply result, const context& at) const override {
@@ -101,17 +105,27 @@ public:
     if (!entry.is_read)
       return result.error(std::string{not_a_read_error});
     if (!functions_.enclose)
-      return perform(entry, command, at.version, nullptr, result);
-    auto current =
-      const_cast<adapter&>(*this).step_of(at, {at.slot}, at.query_seed); // Only `enclose` sees it, which must not emit.
+      return void(perform(entry, command, at.version, nullptr, result));
+    // Only `enclose` sees this step, and must not emit.
+    auto current = step_of({at.now + at.idle_ms, {at.slot}, at.version, at.query_seed}, const_cast<adapter&>(*this));
     perform(entry, command, at.version, &current, result);
   }
 
   std::string open(const std::filesystem::path& folder) override { return functions_.open(state_.get(), folder); }
-  void commit(std::string_view mark) override { functions_.commit(state_.get(), mark); }
+  void commit(std::string_view mark) override {
+    functions_.commit(state_.get(), mark);
+    uncommitted_.clear();
+  }
   bool wants_commit() const override { return functions_.wants_commit && functions_.wants_commit(state_.get()); }
-  void close() override { state_ = functions_.make(); }
-  std::optional<storage_failure> failure() const override { return functions_.failure(state_.get()); }
+  void close() override {
+    state_ = functions_.make();
+    uncommitted_.clear();
+    failed_redo_.reset();
+  }
+  std::optional<storage_failure> failure() const override {
+    auto own = functions_.failure(state_.get());
+    return own ? own : failed_redo_;
+  }
 
   void describe(status_entries& to) const override {
     if (functions_.describe)
@@ -177,23 +191,27 @@ private:
     };
   }
 
-  /// `writes` counts within the batch. The seed is replicated state, so its computation must never change.
-  step step_of(const context& at, position last, uint64_t writes) {
-    auto now = at.now + at.idle_ms;
-    const uint64_t seed[] = {last.slot, writes, static_cast<uint64_t>(now)};
-    return {std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{now}}, last, at.version,
-            hash_for_digest({reinterpret_cast<const char*>(seed), sizeof seed}), *this};
+  /// The seed is replicated state, so its computation must never change.
+  static step step_of(const redo_log::circumstances& at, notification_sink& sink) {
+    const uint64_t seed[] = {at.last.slot, at.writes, static_cast<uint64_t>(at.now)};
+    return {std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{at.now}}, at.last, at.version,
+            hash_for_digest({reinterpret_cast<const char*>(seed), sizeof seed}), sink};
   }
 
   const command_entry& entry_of(arguments command) const { return *table_.find(command[0])->entry; }
 
-  void perform(const command_entry& entry, arguments command, uint16_t version, step* at, reply result) const try {
-    if (command.size() > described_->arity_in(version, entry))
-      return result.error(wrong_arity_error(entry.name) + "; a new field needs a raised version");
+  /// Returns false if the command is refused.
+  bool perform(const command_entry& entry, arguments command, uint16_t version, step* at, reply result) const try {
+    if (command.size() > described_->arity_in(version, entry)) {
+      result.error(wrong_arity_error(entry.name) + "; a new field needs a raised version");
+      return false;
+    }
     auto run = [&] { return entry.perform(state_.get(), command, at, {&described_->appended_, version}); };
     write_reply(functions_.enclose ? enclosed(*at, !entry.is_read, run) : run(), result);
+    return true;
   } catch (const command_error& refusal) {
     result.error(refusal_text(refusal));
+    return false;
   } catch (const second_stack::abandoned&) {
     throw;
   } catch (...) {
@@ -203,16 +221,37 @@ private:
     throw std::runtime_error{text_of(std::current_exception())};
   }
 
+  /// Replicas have committed at different times, so a failure here concerns only this one.
+  void redo() const try {
+    uncommitted_.repeat([this](arguments command, auto& given, auto& sink) {
+      auto again = step_of(given, sink);
+      auto run = [&] { entry_of(command).perform(state_.get(), command, &again, {&described_->appended_, given.version}); };
+      functions_.enclose(state_.get(), again, true, run);
+    });
+  } catch (...) {
+    failed_redo_ = {"an uncommitted write cannot be performed again: " + text_of(std::current_exception())};
+  }
+
   template <class Run>
   reply_value enclosed(step& at, bool is_write, const Run& run) const {
     reply_value value;
-    functions_.enclose(state_.get(), at, is_write, [&] { value = run(); });
-    return value;
+    std::exception_ptr cause;
+    try {
+      functions_.enclose(state_.get(), at, is_write, [&] { value = run(); });
+      return value;
+    } catch (const transaction_lost& lost) {
+      cause = lost.cause;
+    }
+    redo();
+    std::rethrow_exception(cause);
   }
 
   position emit(std::string_view content) override {
     auto emitted = applying_->emit(content);
-    return last_ = {last_.slot, last_.index + 1, emitted.checksum};
+    last_ = {last_.slot, last_.index + 1, emitted.checksum};
+    if (may_lose_writes_)
+      emitted_.push_back(last_);
+    return last_;
   }
 
   std::shared_ptr<const basic_machine> described_;
@@ -226,6 +265,10 @@ private:
   snapshot_stream* reading_ = nullptr; // the snapshot that still reads `state_`
   position last_;
   uint64_t writes_ = 0; // in this batch
+  bool may_lose_writes_ = functions_.open && functions_.enclose;
+  redo_log uncommitted_;
+  std::vector<position> emitted_; // by the present write
+  mutable std::optional<storage_failure> failed_redo_;
 };
 
 basic_machine::basic_machine(std::string name) : name_{std::move(name)} {}

@@ -292,6 +292,7 @@ private:
 ///     bool wants_commit() const;       // optional
 ///     storage_engine engine() const;   // optional
 ///     // Optional: must call `command`, which runs one `apply` or `query`. It may undo the changes of a command that throws.
+///     // If it does so for all commands, it may also throw `transaction_lost`.
 ///     void enclose(step& at, bool is_write, const std::function<void()>& command);
 ///
 /// A `machine` is an immutable value. Each function returns an extended copy.

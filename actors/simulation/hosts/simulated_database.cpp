@@ -129,6 +129,9 @@ void simulated_database::commit_scratch(std::string_view mark) {
 // -- commands -----------------------------------------------------------------------
 
 void simulated_database::begin_batch(context& at) {
+  constexpr uint64_t slots_per_commit = 16;
+  if (!host_ && at.slot % slots_per_commit == 1) // Otherwise each `transaction_lost` would repeat the whole run.
+    inner_.commit("of the checks");
   version_ = at.version;
   machine_wrapper::begin_batch(at);
 }
