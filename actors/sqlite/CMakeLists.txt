@@ -6,12 +6,18 @@ synod_sources(synod_sqlite
   database.cpp
   dump.cpp
   file_system.cpp
+  functions.cpp
   query_limit.cpp
+  recursion_budget.cpp
   rules.cpp
+  schema.cpp
+  script_settings.cpp
   statements.cpp
   tables.cpp
+  tokens.cpp
 )
 synod_headers(synod_sqlite
   database.hpp
+  options.hpp
   values.hpp
 )

@@ -2,14 +2,20 @@
 
 #include <spdlog/fmt/fmt.h>
 
-#include <climits>
+#include <algorithm>
 #include <system_error>
 
 namespace synod::sqlite {
 
 namespace {
 
+constexpr int busy_timeout_ms = 10'000; // An operator may read the file with another program.
+
+thread_local std::exception_ptr thrown_by_function;
+
 [[noreturn]] void throw_last_error(sqlite3* handle) {
+  if (auto thrown = std::exchange(thrown_by_function, nullptr); thrown && sqlite3_errcode(handle) == SQLITE_ERROR)
+    std::rethrow_exception(thrown);
   std::string text = sqlite3_errmsg(handle);
   auto code = sqlite3_extended_errcode(handle);
   if (auto number = sqlite3_system_errno(handle);
@@ -40,7 +46,8 @@ value_view column_value(sqlite3_stmt* from, int index) {
     return int64_t{sqlite3_column_int64(from, index)};
   if (type == SQLITE_FLOAT)
     return sqlite3_column_double(from, index);
-  auto* bytes = static_cast<const uint8_t*>(sqlite3_column_blob(from, index));
+  auto* bytes = type == SQLITE_TEXT ? sqlite3_column_text(from, index) // converts UTF-16
+                                    : static_cast<const uint8_t*>(sqlite3_column_blob(from, index));
   auto size = static_cast<size_t>(sqlite3_column_bytes(from, index));
   if (!bytes && sqlite3_errcode(sqlite3_db_handle(from)) == SQLITE_NOMEM)
     throw_last_error(sqlite3_db_handle(from));
@@ -50,6 +57,16 @@ value_view column_value(sqlite3_stmt* from, int index) {
 }
 
 } // namespace
+
+bool native_error::is_deterministic() const {
+  constexpr int codes[] = {SQLITE_ERROR, SQLITE_CONSTRAINT, SQLITE_MISMATCH, SQLITE_RANGE, SQLITE_TOOBIG, SQLITE_AUTH};
+  return std::ranges::count(codes, primary_code()) > 0;
+}
+
+void fail_with_exception(sqlite3_context* call) noexcept {
+  thrown_by_function = std::current_exception();
+  sqlite3_result_error(call, "a function has thrown an exception", -1);
+}
 
 // -- values -------------------------------------------------------------------------
 
@@ -122,7 +139,9 @@ connection::connection(const std::filesystem::path& file, int flags, const char*
   handle_.reset(handle);
   if (code != SQLITE_OK)
     throw_last_error(handle);
-  sqlite3_busy_timeout(handle, 10'000); // An operator may read the file with another program.
+  sqlite3_busy_timeout(handle, busy_timeout_ms);
+  for (auto option : {SQLITE_DBCONFIG_DQS_DDL, SQLITE_DBCONFIG_DQS_DML}) // The default for a "text" depends on the build.
+    configure(option, true);
 }
 
 statement connection::prepare_first(std::string_view& sql) const {
@@ -130,15 +149,33 @@ statement connection::prepare_first(std::string_view& sql) const {
     return statement{nullptr};
   sqlite3_stmt* handle = nullptr;
   const char* rest = nullptr;
-  if (sqlite3_prepare_v2(get(), sql.data(), static_cast<int>(std::min<size_t>(sql.size(), INT_MAX)), &handle, &rest) != SQLITE_OK)
+  auto compile = [&] { return sqlite3_prepare_v2(get(), sql.data(), -1, &handle, &rest); };
+  auto code = compile();
+  // After an undone change of the schema, SQLite forgets the schema. Until a statement reads it, this code hides the real error.
+  if (code == SQLITE_SCHEMA
+      && sqlite3_exec(get(), "SELECT 1 FROM main.sqlite_schema LIMIT 0", nullptr, nullptr, nullptr) == SQLITE_OK)
+    code = compile();
+  if (code != SQLITE_OK)
     throw_last_error(get());
   sql.remove_prefix(static_cast<size_t>(rest - sql.data()));
   return statement{handle};
 }
 
-void connection::execute(std::string_view sql) const {
-  while (!sql.empty())
-    prepare_first(sql).run();
+bool connection::truncate_wal() const {
+  sqlite3_busy_timeout(get(), 0);
+  auto code = sqlite3_wal_checkpoint_v2(get(), "main", SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr);
+  sqlite3_busy_timeout(get(), busy_timeout_ms);
+  return code != SQLITE_BUSY;
+}
+
+statement connection::prepare(const std::string& sql) const {
+  std::string_view rest = sql;
+  return prepare_first(rest);
+}
+
+void connection::execute(const std::string& sql) const {
+  for (std::string_view rest = sql; !rest.empty();)
+    prepare_first(rest).run();
 }
 
 } // namespace synod::sqlite

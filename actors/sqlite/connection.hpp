@@ -13,6 +13,8 @@ namespace synod::sqlite {
 using internal::row_view;
 using internal::value_view;
 
+constexpr int max_value_bytes = 64 << 20; ///< also of a row
+
 /// Any error that SQLite has returned. Unlike an `sql_error`, it may have occurred on this replica only.
 class native_error : public std::runtime_error {
 public:
@@ -20,6 +22,8 @@ public:
 
   int primary_code() const { return code & 0xff; }
   bool is_damage() const { return primary_code() == SQLITE_CORRUPT || primary_code() == SQLITE_NOTADB; }
+  /// Returns whether all replicas get this error, whatever their disks and memory do.
+  bool is_deterministic() const;
 
   int code;
 };
@@ -59,16 +63,21 @@ public:
 
   sqlite3* get() const { return handle_.get(); }
   bool is_in_transaction() const { return sqlite3_get_autocommit(get()) == 0; }
-  /// Compiles the first statement of `sql`, and removes its text there.
+  /// Compiles the first statement of `sql`, and removes its text there. A zero byte must follow `sql`. Otherwise SQLite would
+  /// copy the rest of a script for each statement.
   statement prepare_first(std::string_view& sql) const;
-  statement prepare(std::string_view sql) const { return prepare_first(sql); }
+  statement prepare(const std::string& sql) const;
   /// Runs all statements of `sql`.
-  void execute(std::string_view sql) const;
+  void execute(const std::string& sql) const;
+  /// Returns the only value of a result.
+  int64_t number(const std::string& sql) const { return rows<int64_t>(sql).at(0); }
+  /// Moves the WAL into the database. Returns false at once if a reader prevents that. Ignores other errors, which lose nothing.
+  bool truncate_wal() const;
   /// Sets an `SQLITE_DBCONFIG_` flag.
   void configure(int option, bool is_on) const { sqlite3_db_config(get(), option, int{is_on}, nullptr); }
 
   template <class Row, class... Values>
-  std::vector<Row> rows(std::string_view sql, const Values&... values) const {
+  std::vector<Row> rows(const std::string& sql, const Values&... values) const {
     auto compiled = prepare(sql);
     compiled.bind(internal::views_of(values...));
     std::vector<Row> all;
@@ -84,6 +93,9 @@ private:
 
   std::unique_ptr<sqlite3, closer> handle_;
 };
+
+/// Ends an SQL function with the current exception, which cannot pass through SQLite. The statement then throws that exception.
+void fail_with_exception(sqlite3_context* call) noexcept;
 
 /// Returns an identifier in double quotes.
 std::string quote(std::string_view name);

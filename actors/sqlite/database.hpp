@@ -1,19 +1,10 @@
 // A replicated SQLite database.
 #pragma once
 
-#include "synod/actors/library/machine.hpp"
 #include "synod/actors/role/snapshot_source.hpp"
-#include "synod/actors/sqlite/values.hpp"
+#include "synod/actors/sqlite/options.hpp"
 
 namespace synod::sqlite {
-
-/// The limits of one replica's database. They never change the result of a write.
-struct database_options {
-  size_t cache_bytes = 32u << 20; ///< SQLite's page cache; the operating system caches the file too
-  /// A `query` then fails. A longer one makes its node unready after 10 s, and a gateway then repeats it on one replica after
-  /// another. Raise this only for C++ clients, which wait for `max_busy_time`.
-  std::chrono::milliseconds max_query_time{8000};
-};
 
 /// The base of a `machine`'s state that lives in SQLite. Derive from it, and write `apply` and `query` with SQL. Link with
 /// `synod::sqlite`.
@@ -24,15 +15,18 @@ struct database_options {
 ///     };
 ///
 /// Each command is a transaction: if `apply` throws, all its changes to the database are undone. Create and change tables in
-/// commands too. Keep all state in the database, because a restart creates a new object.
+/// commands too. Keep all state in the database, because a restart creates a new object, and `apply` may run again
+/// for a write that SQLite has not committed.
 ///
-/// `random()` and `'now'` come from the `step`. Statements that could make replicas differ or undo other commands throw
-/// `sql_error`. apps/examples/sqlite.md lists them, and what remains your responsibility: `ORDER BY`, `'localtime'`, the
-/// versions of SQLite, and the cost of a statement.
+/// `random()` and `'now'` come from the `step`. Statements that could make replicas differ throw `sql_error`.
+/// apps/examples/sqlite.md lists them, and what remains your responsibility: `ORDER BY`, `'localtime'`, and the cost of a
+/// statement.
 ///
 /// Bounds: a value, a row and the result of a statement each have at most 64 MiB.
 class database {
 public:
+  static constexpr const char* file_name = "database.sqlite"; ///< within the folder of the state
+
   explicit database(database_options options = {});
   ~database();
   database(const database&) = delete;
@@ -40,7 +34,7 @@ public:
 
   /// Runs a statement with these parameters, or several statements without any. Returns the number of rows that the last one has
   /// inserted, updated or deleted. Throws `sql_error`. If `apply` catches it, only the failed statement is undone. A refused
-  /// table, index or rowid always fails the whole command.
+  /// table, index or rowid, an exceeded limit and a ROLLBACK always fail the whole command.
   ///
   /// A parameter is a number, an enum, a string, a `blob`, a `value`, a `std::optional` of these, or `nullptr`. Durations and
   /// time points become their counts. A single `std::vector<value>` provides all parameters.
@@ -67,6 +61,19 @@ public:
     return first;
   }
 
+  /// Runs the migration with this number, counted from 1, and stores the number as `PRAGMA user_version`. Does nothing if the
+  /// database already has that migration. Returns `user_version`. Throws `sql_error`, also if an earlier migration is missing.
+  /// A failed script fails the whole command.
+  ///
+  /// The script must be an argument of the command. A text in the program could differ between releases, and in a replay.
+  int64_t migrate(int64_t number, std::string_view script);
+  /// Likewise for all of an application's migrations, in order.
+  int64_t migrate(const std::vector<std::string>& scripts);
+
+  /// Sets the budget of each further recursive statement in this write. The default is 50 million of SQLite's steps, which take
+  /// some seconds. A statement that exceeds its budget fails the command, so that an endless one cannot stop the cluster.
+  void allow_recursion(uint64_t steps);
+
   /// Returns the rowid of this command's latest INSERT, or 0 if there is none.
   int64_t last_insert_rowid() const;
 
@@ -77,6 +84,7 @@ public:
   /// @{
   std::string open(const std::filesystem::path& folder);
   void commit(std::string_view mark);
+  bool wants_commit() const;
   std::optional<storage_failure> failure() const;
   storage_engine engine() const;
   void enclose(step& at, bool is_write, const std::function<void()>& command);

@@ -1,10 +1,11 @@
 #include "synod/actors/sqlite/dump.hpp"
 
 #include "synod/actors/role/simulator_hooks.hpp"
-#include "synod/actors/role/snapshot_source.hpp"
+#include "synod/actors/sqlite/file_system.hpp"
 #include "synod/actors/sqlite/tables.hpp"
 
 #include <spdlog/fmt/fmt.h>
+#include <xxhash.h>
 
 #include <bit>
 
@@ -18,10 +19,14 @@ constexpr auto& chunk_bytes = shrinkable<"sqlite: bytes of a chunk", snapshot_ch
 
 /// Starts each item of a dump.
 enum item : uint8_t {
-  schema_item, ///< the SQL text
-  table_item,  ///< the name of the table to which the following rows belong
-  row_item,    ///< the number of values, and each one with the index of its type in `value_view`
+  schema_item,  ///< the SQL text
+  table_item,   ///< the name of the table to which the following rows belong
+  row_item,     ///< the number of values, and each one with the index of its type in `value_view`
+  virtual_item, ///< the name and the SQL text of a virtual table
+  header_item,  ///< an index of `header_fields`, and the field's value, unless that is 0
 };
+
+constexpr const char* header_fields[] = {"user_version", "application_id"};
 
 void write_value(encoding::writer& to, const value_view& from) {
   to.number(from.index());
@@ -56,39 +61,69 @@ value_view read_dumped_value(encoding::reader& from) {
 
 class dump_loader {
 public:
-  dump_loader(const connection& to, rules& checks) : to_{to}, rules_{checks} {}
+  explicit dump_loader(const connection& to) : to_{to} {}
 
   void load(std::string_view chunk) {
     for (encoding::reader from{chunk}; !from.rest().empty();)
-      if (auto kind = from.number(row_item); kind == schema_item)
-        create(from.text());
-      else if (kind == table_item)
-        start_table(std::string{from.text()});
-      else
-        insert(from);
+      switch (from.number(header_item)) {
+        case schema_item:
+          compile_definition(from.text()).run();
+          break;
+        case table_item:
+          start_table(std::string{from.text()});
+          break;
+        case row_item:
+          insert(from);
+          break;
+        case virtual_item:
+          add_virtual_table(from);
+          break;
+        default:
+          set_header_field(from);
+      }
   }
 
 private:
-  /// A backup comes from outside, so its statements get no more rights than a command.
-  void create(std::string_view sql) {
-    insert_.reset();
-    check_text(sql);
-    rules::scope checked{rules_};
-    to_.prepare(sql).run();
+  /// A backup comes from outside, so it must not run any other statement, nor a CREATE TABLE AS.
+  statement compile_definition(std::string_view text, bool is_virtual = false) const {
+    const tokens sql{text};
+    auto is_ordinary = sql[1].is_any({"index", "unique", "view", "trigger"}) || (sql[1].is("table") && sql[3].is("("));
+    if (!sql[0].is("create") || !(is_virtual ? sql[1].is("virtual") : is_ordinary))
+      throw decode_error{"the schema has a statement that is no definition"};
+    return to_.prepare(std::string{text});
+  }
+
+  /// Running the statement would also create the shadow tables.
+  void add_virtual_table(encoding::reader& from) const {
+    auto name = from.text();
+    auto sql = from.text();
+    compile_definition(sql, true);
+    to_.configure(SQLITE_DBCONFIG_WRITABLE_SCHEMA, true);
+    to_.prepare("INSERT INTO main.sqlite_schema VALUES('table', ?1, ?1, 0, ?2)").run(internal::views_of(name, sql));
+    to_.configure(SQLITE_DBCONFIG_WRITABLE_SCHEMA, false);
+  }
+
+  void set_header_field(encoding::reader& from) const {
+    auto* name = header_fields[from.number(std::size(header_fields) - 1)];
+    int32_t number = 0;
+    encoding::read(from, number);
+    to_.execute(fmt::format("PRAGMA {} = {}", name, number));
   }
 
   void start_table(const std::string& name) {
-    check_text(quote(name));
     if (name == counters_table) // SQLite creates this table with the first counter, and keeps it when all are dropped.
       to_.execute(fmt::format("CREATE TABLE {0}_counter(id INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE {0}_counter;"
                               "DELETE FROM {1}",
                               reserved_prefix, counters_table));
-    insert_ = to_.prepare(copy_of(to_, name).insert);
+    table_ = name;
+    insert_.reset();
   }
 
   void insert(encoding::reader& from) {
     row_.resize(from.size());
-    if (!insert_ || std::ssize(row_) != sqlite3_bind_parameter_count(insert_->get()))
+    if (!insert_) // Release 0.10.0 allowed tables for which no INSERT compiles.
+      insert_ = to_.prepare(copy_of(to_, table_).insert);
+    if (std::ssize(row_) != sqlite3_bind_parameter_count(insert_->get()))
       throw decode_error{"a row does not match its table"};
     for (auto& one : row_)
       one = read_dumped_value(from);
@@ -96,22 +131,65 @@ private:
   }
 
   const connection& to_;
-  rules& rules_;
+  std::string table_;
   std::optional<statement> insert_;
   std::vector<value_view> row_;
 };
 
+class export_source final : public snapshot_source {
+public:
+  export_source(const std::filesystem::path& file, std::function<void(const native_error&)> on_error)
+    : on_error_{std::move(on_error)}, connection_{file, SQLITE_OPEN_READONLY} {
+    XXH3_64bits_reset(hash_.get());
+    ignore_missing_collations(connection_);
+    connection_.execute("BEGIN");
+    dump_.emplace(connection_);
+  }
+
+  output next() override try {
+    auto bytes = dump_->next();
+    XXH3_64bits_update(hash_.get(), bytes.data(), bytes.size());
+    return bytes.empty() ? output{end{}} : output{bytes};
+  } catch (const native_error& error) {
+    on_error_(error);
+    throw;
+  }
+  uint64_t digest() const override { return XXH3_64bits_digest(hash_.get()); }
+
+private:
+  std::function<void(const native_error&)> on_error_;
+  connection connection_;
+  std::optional<dump_reader> dump_;
+  std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> hash_{XXH3_createState(), XXH3_freeState};
+};
+
 } // namespace
 
-dump_reader::dump_reader(const connection& from)
-  : from_{from},
-    entries_{
-      from.rows<schema_entry>(fmt::format("SELECT type, name, sql FROM main.sqlite_schema WHERE sql IS NOT NULL AND name NOT "
-                                          "GLOB '{}*' ORDER BY name = '{}' DESC, rowid DESC",
-                                          reserved_prefix, counters_table))} {}
+std::vector<schema_entry> dumped_entries(const connection& from) {
+  return from.rows<schema_entry>(
+    fmt::format("SELECT type, name, tbl_name, sql FROM main.sqlite_schema WHERE sql IS NOT NULL AND name "
+                "!= '{}_mark' AND name NOT GLOB 'sqlite_stat*' ORDER BY name = '{}', rowid",
+                reserved_prefix, counters_table));
+}
+
+dump_reader::dump_reader(const connection& from) : from_{from}, entries_{dumped_entries(from)} {
+  std::ranges::reverse(entries_);
+}
+
+void dump_reader::add_header() {
+  chunk_.bytes = first_line;
+  for (size_t index = 0; index < std::size(header_fields); ++index)
+    if (auto number = from_.number(std::string{"PRAGMA "} + header_fields[index])) {
+      chunk_.number(header_item);
+      chunk_.number(index);
+      encoding::write(chunk_, number);
+    }
+}
 
 std::string_view dump_reader::next() {
-  chunk_.bytes = std::exchange(has_started_, true) ? "" : first_line;
+  chunk_.bytes.clear();
+  if (!std::exchange(has_started_, true))
+    add_header();
   while (chunk_.bytes.size() < chunk_bytes && add_next()) {
   }
   return chunk_.bytes;
@@ -131,6 +209,12 @@ bool dump_reader::add_next() {
     return false;
   auto entry = std::move(entries_.back());
   entries_.pop_back();
+  if (entry.is_virtual()) {
+    chunk_.number(virtual_item);
+    chunk_.text(entry.name);
+    chunk_.text(entry.sql);
+    return true;
+  }
   if (entry.name != counters_table) {
     chunk_.number(schema_item);
     chunk_.text(entry.sql);
@@ -143,14 +227,29 @@ bool dump_reader::add_next() {
   return true;
 }
 
-void load_dump(const connection& to, rules& checks, const std::function<std::string()>& read) {
+std::unique_ptr<snapshot_source> export_file(const std::filesystem::path& file,
+                                             std::function<void(const native_error&)> on_error) {
+  return std::make_unique<export_source>(file, std::move(on_error));
+}
+
+void load_dump(const std::filesystem::path& file, const database_options& options, const std::function<std::string()>& read) {
   auto chunk = read();
   if (!chunk.starts_with(first_line))
     throw decode_error{"the snapshot is not that of an SQLite database"};
-  dump_loader loader{to, checks};
+  file_system sorts_nearby{file.parent_path()};
+  const connection to{file, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, sorts_nearby.name()};
+  add_functions(to, options);
+  // The rows already have the effects of triggers and foreign keys.
+  for (auto option : {SQLITE_DBCONFIG_DEFENSIVE, SQLITE_DBCONFIG_ENABLE_TRIGGER, SQLITE_DBCONFIG_ENABLE_FKEY})
+    to.configure(option, false);
+  to.execute(fmt::format("PRAGMA cache_size = -{}; PRAGMA ignore_check_constraints = ON; PRAGMA journal_mode = OFF;"
+                         "PRAGMA synchronous = FULL; BEGIN",
+                         options.cache_bytes >> 10));
+  dump_loader loader{to};
   loader.load(std::string_view{chunk}.substr(first_line.size()));
   while (!(chunk = read()).empty())
     loader.load(chunk);
+  to.execute("COMMIT");
 }
 
 } // namespace synod::sqlite

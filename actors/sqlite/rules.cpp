@@ -26,100 +26,78 @@ std::string text_of_local_function(std::string_view name) {
   return "the function " + std::string{name} + "() depends on one replica's connection, file or build of SQLite";
 }
 
-bool is_word_letter(char letter) {
-  return (letter >= 'a' && letter <= 'z') || (letter >= '0' && letter <= '9') || letter == '_';
+/// Their results are equal on all replicas, also after a restore. The last two may also be set.
+constexpr const char* replicated_pragmas[] = {"table_info",  "table_xinfo",      "index_list",   "index_info",
+                                              "index_xinfo", "foreign_key_list", "user_version", "application_id"};
+/// See `script_settings`.
+constexpr const char* script_pragmas[] = {"foreign_keys", "defer_foreign_keys", "legacy_alter_table", "ignore_check_constraints"};
+/// Only a query runs these, because the order of their results differs between replicas.
+constexpr const char* checking_pragmas[] = {"foreign_key_check", "integrity_check", "quick_check"};
+/// These do nothing, because they tune a file that Synod manages.
+constexpr const char* tuning_pragmas[] = {
+  "analysis_limit",     "auto_vacuum",   "busy_timeout",       "cache_size",   "cache_spill",        "encoding",      "fullfsync",
+  "incremental_vacuum", "journal_mode",  "journal_size_limit", "locking_mode", "mmap_size",          "optimize",      "page_size",
+  "secure_delete",      "shrink_memory", "synchronous",        "temp_store",   "wal_autocheckpoint", "wal_checkpoint"};
+
+constexpr const char* dump_advice = "; convert a .dump that has virtual tables with synod-sqlite to-backup";
+
+bool is_among(const auto& names, std::string_view name) {
+  return std::ranges::count(names, name) > 0;
 }
 
-/// Returns the length of the comment or quoted text at the start of `sql`, or 0 if there is none.
-size_t quoted_length(std::string_view sql) {
-  constexpr std::pair<std::string_view, std::string_view> pairs[] = {{"'", "'"}, {"\"", "\""}, {"`", "`"},
-                                                                     {"[", "]"}, {"--", "\n"}, {"/*", "*/"}};
-  for (auto [start, end] : pairs)
-    if (sql.starts_with(start))
-      return std::min(sql.find(end, start.size()), sql.size() - end.size()) + end.size();
-  return 0;
-}
-
-/// Such a parameter, as in `$name(')`, may contain a quote that starts no text.
-bool starts_with_tcl_parameter(std::string_view sql) {
-  auto end = std::ranges::find_if(
-    sql.substr(1), [](char letter) { return !is_word_letter(letter) && letter != '$' && letter != ':' && (letter & 0x80) == 0; });
-  return std::string_view{"$@:#"}.find(sql.front()) != sql.npos && end != sql.end() && *end == '(';
-}
-
-/// Checks the words of `sql`, which is in lower case, outside of comments and quotes.
-void check_keywords(std::string_view sql) {
-  constexpr size_t max_selects = 1000; // SQLite resolves a chain of them recursively, without a limit.
-  auto needs_check = has_word(sql, "rollback") || has_word(sql, "replace") || sql.size() > max_selects;
-  std::string_view last, before_last;
-  for (size_t selects = 0; needs_check && !sql.empty();) {
-    std::string_view word{sql.begin(), std::ranges::find_if_not(sql, is_word_letter)};
-    if (word == "rollback")
-      throw_refusal("ROLLBACK would undo other commands too; use ABORT, or put a name in quotes");
-    if (starts_with_tcl_parameter(sql))
-      throw_refusal("a parameter of the form $name(...) could hide a keyword such as ROLLBACK");
-    if (word == "replace" && ((before_last == "update" && last == "or") || (before_last == "on" && last == "conflict")))
-      throw_refusal(
-        "an UPDATE that replaces rows can damage an index of SQLite; use INSERT OR REPLACE, or delete the rows first");
-    selects = sql.front() == ';' ? 0 : selects + (word == "select" || word == "values");
-    if (selects > max_selects)
-      throw_refusal("it has more than 1000 SELECTs, which could overflow the stack");
-    if (!word.empty() || sql.front() == '(')
-      before_last = std::exchange(last, word);
-    sql.remove_prefix(std::max<size_t>({1, word.size(), quoted_length(sql)}));
-  }
-}
+} // namespace
 
 bool is_schema_table(std::string_view name) {
   return name == "sqlite_master" || name == "sqlite_schema" || name.starts_with("sqlite_temp_");
 }
-
-} // namespace
 
 void throw_refusal(const std::string& why) {
   throw sql_error{"the statement is refused: " + why, SQLITE_AUTH};
 }
 
 void check_text(std::string_view sql) {
-  auto lower = lower_case(sql);
-  if (lower.find('\0') != lower.npos)
+  if (sql.find('\0') != sql.npos)
     throw_refusal("it contains a zero byte; pass such a value as a parameter");
-  if (lower.find(reserved_prefix) != lower.npos)
-    throw_refusal("the name " + std::string{reserved_prefix} + " is reserved");
-  if (lower.find("rootpage") != lower.npos)
-    throw_refusal("the name rootpage is reserved, because that column of sqlite_schema differs between replicas");
-  check_keywords(lower);
+  size_t selects = 0;
+  while (auto next = take_token(sql)) {
+    if (token{next.content().substr(0, reserved_prefix.size())}.is(reserved_prefix))
+      throw_refusal("the name " + std::string{reserved_prefix} + " is reserved");
+    if (token{next.content()}.is("rootpage"))
+      throw_refusal(std::string{"the name rootpage is reserved, because that column of sqlite_schema differs between replicas"}
+                    + dump_advice);
+    selects = next.is(";") ? 0 : selects + next.is_any({"select", "values"});
+    if (selects > max_chain_length)
+      throw_refusal("it has more than 1000 SELECTs, which could overflow the stack");
+  }
 }
 
-bool has_word(std::string_view sql, std::string_view word) {
-  for (auto start = sql.find(word); start != sql.npos; start = sql.find(word, start + 1))
-    if (auto end = start + word.size();
-        (start == 0 || !is_word_letter(sql[start - 1])) && (end == sql.size() || !is_word_letter(sql[end])))
-      return true;
-  return false;
+// The update hook does not see SQLite's own inserts into its table of counters, so that table needs a margin.
+bool is_too_high(std::string_view table, int64_t rowid) {
+  return rowid == INT64_MAX || (rowid > INT64_MAX / 2 && table == "sqlite_sequence");
 }
 
-rules::rules(connection& checked) {
+rules::scope::scope(rules& applied, findings& found, token verb, bool may_write, phase of) : rules_{applied} {
+  rules_.checked_.emplace(checked_statement{found, verb, may_write, of});
+}
+
+rules::rules(connection& checked) : known_pragmas_{checked.rows<std::string>("PRAGMA pragma_list")} {
   auto* handle = checked.get();
   checked.configure(SQLITE_DBCONFIG_DEFENSIVE, true);
-  checked.configure(SQLITE_DBCONFIG_DQS_DDL, false); // A later column would change the meaning of a "text" in an index.
-  const char* kept_modules[] = {"json_each", "json_tree", nullptr}; // Others show pages and statistics.
+  const char* kept_modules[] = {"json_each", "json_tree", "fts5", "fts5vocab", nullptr}; // Others show pages and statistics.
   sqlite3_drop_modules(handle, kept_modules);
-  checked.prepare("SELECT 1 FROM json_each('1'), json_tree('1')"); // The authorizer would take their first use for a change.
   replace_functions(handle);
-  auto authorizer = [](void* self, int action, const char* first, const char* second, const char* schema, const char*) {
-    auto text = [](const char* name) { return std::string_view{name ? name : ""}; };
+  auto authorizer = [](void* self, int action, const char* first, const char* second, const char* schema, const char* trigger) {
+    auto text = [](const char* name) { return name ? std::string_view{name} : std::string_view{}; };
     try {
-      return static_cast<rules*>(self)->authorize(action, text(first), text(second), text(schema));
+      return static_cast<rules*>(self)->authorize({action, text(first), text(second), text(schema), text(trigger)});
     } catch (const std::bad_alloc&) { // No result may depend on this, and SQLite cannot pass it on.
       std::terminate();
     }
   };
   sqlite3_set_authorizer(handle, authorizer, this);
   auto on_row = [](void* self, int, const char*, const char* table, sqlite3_int64 rowid) {
-    // This hook does not see SQLite's own inserts into its table of counters, so that table needs a margin.
-    if (auto* found = static_cast<rules*>(self)->found_)
-      found->uses_highest_rowid |= rowid == INT64_MAX || (rowid > INT64_MAX / 2 && std::string_view{table} == "sqlite_sequence");
+    if (auto& running = static_cast<rules*>(self)->checked_)
+      running->found.uses_highest_rowid |= is_too_high(table, rowid);
   };
   sqlite3_update_hook(handle, on_row, this);
 }
@@ -159,71 +137,98 @@ void rules::replace_functions(sqlite3* handle) {
 }
 
 int rules::refuse(std::string why) {
-  found_->refusal = std::move(why);
+  checked_->found.refusal = std::move(why);
   return SQLITE_DENY;
 }
 
-int rules::authorize(int action, std::string_view first, std::string_view second, std::string_view schema) {
-  if (!found_)
+int rules::authorize(const request& asked) {
+  if (!checked_ || (checked_->current == phase::running && asked.action != SQLITE_PRAGMA))
     return SQLITE_OK;
-  switch (action) {
-    case SQLITE_SELECT:
+  auto& found = checked_->found;
+  auto follows_update = std::exchange(checked_->has_updated_schema, false);
+  switch (asked.action) {
     case SQLITE_RECURSIVE:
-    case SQLITE_REINDEX:
+      found.is_recursive = true;
       return SQLITE_OK;
     case SQLITE_FUNCTION:
-      return std::ranges::count(local_functions, second) > 0 ? refuse(text_of_local_function(second)) : SQLITE_OK;
+      return is_among(local_functions, asked.second) ? refuse(text_of_local_function(asked.second)) : SQLITE_OK;
     case SQLITE_READ:
+      return authorize_read(asked, follows_update);
     case SQLITE_INSERT:
     case SQLITE_UPDATE:
     case SQLITE_DELETE:
-      return authorize_table(action, lower_case(first), second, lower_case(schema));
+      return authorize_write(asked);
     case SQLITE_CREATE_TABLE:
-      if (first != "sqlite_sequence")
-        found_->changed_table = first;
-      [[fallthrough]];
-    case SQLITE_CREATE_INDEX:
-    case SQLITE_CREATE_TRIGGER:
-    case SQLITE_CREATE_VIEW:
-      found_->changes_schema = true;
-      return first.starts_with("sqlite_stat") ? refuse("ANALYZE would make the plans of replicas differ") : SQLITE_OK;
-    case SQLITE_ALTER_TABLE:
-      found_->changed_table = second;
-      found_->is_alter = true;
-      [[fallthrough]];
+    case SQLITE_CREATE_TEMP_TABLE:
     case SQLITE_DROP_TABLE:
-    case SQLITE_DROP_INDEX:
-    case SQLITE_DROP_TRIGGER:
-    case SQLITE_DROP_TEMP_TRIGGER: // Synod's own, together with its table
-    case SQLITE_DROP_VIEW:
-      found_->changes_schema = found_->is_in_own_statement = true;
+      if (asked.first != "sqlite_sequence")
+        found.table = asked.first;
       return SQLITE_OK;
+    case SQLITE_ALTER_TABLE:
+      found.table = asked.first == "main" ? asked.second : "";
+      return SQLITE_OK;
+    case SQLITE_CREATE_VTABLE:
+      return token{asked.second}.is_any({"fts5", "fts5vocab"}) ? SQLITE_OK
+                                                               : refuse("only FTS5 gives equal virtual tables on all replicas");
     case SQLITE_PRAGMA:
-      return found_->is_alter && first == "quick_check" ? SQLITE_OK
-                                                        : refuse("a PRAGMA would apply to one replica's connection or file");
-    case SQLITE_TRANSACTION:
+      return authorize_pragma(asked);
     case SQLITE_SAVEPOINT:
       return refuse("each command is a transaction already; throw an exception to undo it");
-    case SQLITE_ANALYZE:
-      return refuse("ANALYZE would make the plans of replicas differ");
     case SQLITE_ATTACH:
     case SQLITE_DETACH:
       return refuse("other database files would not be replicated");
-    default:
-      return refuse("temporary and virtual tables would not be replicated");
+    default: // `statements` skips transactions and ANALYZE, and checks each change of the schema afterwards.
+      return SQLITE_OK;
   }
 }
 
-int rules::authorize_table(int action, std::string_view table, std::string_view column, std::string_view schema) {
-  if (action == SQLITE_INSERT && schema == "temp")
-    return refuse("temporary tables, views and triggers would not be replicated");
-  if (!is_schema_table(table))
-    return SQLITE_OK;
-  found_->is_in_own_statement |= action == SQLITE_UPDATE;
-  auto is_local = schema == "temp" || table.starts_with("sqlite_temp_") || column == "rootpage" || column == "ROWID";
-  if (action == SQLITE_READ && is_local && !found_->is_in_own_statement)
+int rules::authorize_read(const request& asked, bool follows_update) {
+  auto table = lower_case(asked.first);
+  auto is_by_sqlite = follows_update || checked_->verb.is_any({"alter", "drop"});
+  auto is_local =
+    token{asked.schema}.is("temp") || table.starts_with("sqlite_temp_") || asked.second == "rootpage" || asked.second == "ROWID";
+  if (is_schema_table(table) && is_local && !is_by_sqlite)
     return refuse("the rootpage and rowid of sqlite_schema, and the temporary schema, differ between replicas");
   return SQLITE_OK;
+}
+
+int rules::authorize_write(const request& asked) {
+  auto table = lower_case(asked.first);
+  if (is_schema_table(table)) { // Only SQLite can do this, also at a connection's first use of a virtual table.
+    checked_->has_updated_schema = asked.action == SQLITE_UPDATE;
+    return SQLITE_OK;
+  }
+  auto& found = checked_->found;
+  if (asked.action == SQLITE_UPDATE)
+    found.updates.push_back({table, lower_case(asked.second), asked.trigger.data() != nullptr});
+  if (asked.trigger.data())
+    found.triggers.insert(lower_case(asked.trigger));
+  found.written_tables.insert(std::move(table));
+  if (std::max(found.triggers.size(), found.written_tables.size()) > max_chain_length)
+    return refuse("it reaches more than 1000 triggers or tables, which could overflow the stack");
+  return SQLITE_OK;
+}
+
+/// SQLite applies most PRAGMAs while it compiles them. They also occur within other statements, as in `pragma_table_info('t')`.
+int rules::authorize_pragma(const request& asked) {
+  auto name = lower_case(asked.first);
+  auto is_statement =
+    checked_->verb.is("pragma") && checked_->current == phase::compiling && !std::exchange(checked_->has_pragma, true);
+  auto is_by_fts5 = name == "data_version" && !asked.schema.empty() && !is_statement;
+  if (is_by_fts5 || (is_among(replicated_pragmas, name) && !token{asked.schema}.is("temp")))
+    return SQLITE_OK;
+  if (is_among(checking_pragmas, name) && (!checked_->may_write || checked_->verb.is("alter")))
+    return SQLITE_OK;
+  if (is_among(script_pragmas, name) && !asked.second.data())
+    return SQLITE_OK;
+  if (is_statement && checked_->may_write) {
+    if (is_among(script_pragmas, name))
+      checked_->found.setting = {name, std::string{asked.second}};
+    if (checked_->found.setting || is_among(checking_pragmas, name) || is_among(tuning_pragmas, name)
+        || !is_among(known_pragmas_, name))
+      return SQLITE_IGNORE; // Plain SQLite ignores unknown ones too.
+  }
+  return refuse("PRAGMA " + name + " would apply to one replica's connection or file");
 }
 
 } // namespace synod::sqlite

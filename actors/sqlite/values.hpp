@@ -38,6 +38,9 @@ constexpr bool is_scalar =
     T> || std::is_enum_v<T> || encoding::internal::is_time<T> || is_a<T, std::optional> || std::is_same_v<T, std::string> || std::is_same_v<T, blob> || std::is_same_v<T, value>;
 
 template <class T>
+constexpr bool holds_null = is_a<T, std::optional> || std::is_same_v<T, value>;
+
+template <class T>
 value_view view_of(const T& from) {
   if constexpr (std::is_null_pointer_v<T> || std::is_same_v<T, std::monostate> || std::is_same_v<T, std::nullopt_t>) {
     return {};
@@ -111,7 +114,7 @@ template <class T>
 T read_row(row_view row) {
   T result{};
   size_t column = 0;
-  auto read = [&]<class Field>(Field& field) { field = read_value<Field>(row[column], column), ++column; };
+  [[maybe_unused]] auto read = [&]<class Field>(Field& field) { field = read_value<Field>(row[column], column), ++column; };
   auto read_all = [&](auto&... fields) {
     if (row.size() != sizeof...(fields))
       throw_wrong_width(row.size(), sizeof...(fields));
