@@ -1,5 +1,8 @@
 find_package(nlohmann_json REQUIRED)
 add_subdirectory(synod-ctl)
+if(TARGET synod_sqlite)
+  add_subdirectory(synod-sqlite)
+endif()
 if(TARGET synod_store)
   add_subdirectory(synod-sim)
 endif()

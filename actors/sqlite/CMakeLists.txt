@@ -3,6 +3,7 @@ target_link_libraries(synod_sqlite PRIVATE synod::sqlite3 synod::xxhash)
 
 synod_sources(synod_sqlite
   connection.cpp
+  conversion.cpp
   database.cpp
   dump.cpp
   file_system.cpp
@@ -17,6 +18,7 @@ synod_sources(synod_sqlite
   tokens.cpp
 )
 synod_headers(synod_sqlite
+  conversion.hpp
   database.hpp
   options.hpp
   values.hpp

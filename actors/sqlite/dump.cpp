@@ -165,6 +165,10 @@ private:
 
 } // namespace
 
+bool starts_dump(std::string_view chunk) {
+  return chunk.starts_with(first_line);
+}
+
 std::vector<schema_entry> dumped_entries(const connection& from) {
   return from.rows<schema_entry>(
     fmt::format("SELECT type, name, tbl_name, sql FROM main.sqlite_schema WHERE sql IS NOT NULL AND name "
@@ -234,7 +238,7 @@ std::unique_ptr<snapshot_source> export_file(const std::filesystem::path& file,
 
 void load_dump(const std::filesystem::path& file, const database_options& options, const std::function<std::string()>& read) {
   auto chunk = read();
-  if (!chunk.starts_with(first_line))
+  if (!starts_dump(chunk))
     throw decode_error{"the snapshot is not that of an SQLite database"};
   file_system sorts_nearby{file.parent_path()};
   const connection to{file, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, sorts_nearby.name()};

@@ -35,6 +35,9 @@ private:
   bool has_started_ = false;
 };
 
+/// Returns whether this is the first chunk of a dump.
+bool starts_dump(std::string_view chunk);
+
 /// Returns the entries that a dump has, in its order.
 std::vector<schema_entry> dumped_entries(const connection& from);
 

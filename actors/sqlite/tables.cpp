@@ -126,6 +126,12 @@ table_copy copy_of(const connection& from, const std::string& table) {
                       fmt::join(std::vector<char>(names.size(), '?'), ","))};
 }
 
+int64_t highest_rowid(const connection& in, const std::string& table) {
+  if (!key_without_rowid(in, table).empty())
+    return 0;
+  return in.number(fmt::format("SELECT coalesce(max({}), 0) FROM main.{}", name_of_rowid(columns_of(in, table)), quote(table)));
+}
+
 bool may_be_unique(const connection& in, const std::string& table, const std::string& column) {
   auto pragma = [&](const char* name, const std::string& of) {
     return in.rows<std::vector<value>>(fmt::format("PRAGMA {}({})", name, quote(of)));

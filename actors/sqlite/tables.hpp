@@ -14,6 +14,9 @@ struct table_copy {
 /// Throws `sql_error` if no such statements exist.
 table_copy copy_of(const connection& from, const std::string& table);
 
+/// Returns 0 if the table has no rows or no rowids.
+int64_t highest_rowid(const connection& in, const std::string& table);
+
 /// Returns whether changing the column, whose name is in lower case, may violate a primary key or a unique index.
 bool may_be_unique(const connection& in, const std::string& table, const std::string& column);
 

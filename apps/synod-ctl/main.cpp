@@ -1,7 +1,16 @@
 #include "synod/actors/control/run_control.hpp"
 #include "synod/actors/redis/with_gateway.hpp"
 #include "synod/actors/redis/with_store.hpp"
+#include "synod/actors/sqlite/conversion.hpp"
 
 int main(int argc, char** argv) {
-  synod::run_control(synod::with_gateway(synod::with_store()), argc, argv);
+#ifdef HAS_STORE
+  auto known = synod::with_gateway(synod::with_store());
+#else
+  auto known = synod::with_gateway();
+#endif
+#ifdef HAS_SQLITE
+  known.set_database_reader(synod::sqlite::make_reader);
+#endif
+  synod::run_control(known, argc, argv);
 }

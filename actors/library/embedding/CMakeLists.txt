@@ -1,5 +1,6 @@
 synod_sources(synod
   administration.cpp
+  backup_files.cpp
   connect.cpp
   embedding.cpp
   local_cluster.cpp
@@ -9,6 +10,7 @@ synod_sources(synod
   run.cpp
 )
 synod_headers(synod
+  backup_files.hpp
   connect.hpp
   local_cluster.hpp
   node.hpp

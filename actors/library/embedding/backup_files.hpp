@@ -1,0 +1,21 @@
+// Writes and reads backups without a cluster, for tools that convert a state.
+#pragma once
+
+#include "synod/actors/role/progress.hpp"
+#include "synod/actors/role/state_machine.hpp"
+
+namespace synod {
+
+/// Writes `state` as a backup of the state machine `name`, without sessions. `source` appears where `synod-ctl` would print the
+/// name of a cluster. Blocks, replaces the file, and throws `error`.
+void write_backup(const std::filesystem::path& file, std::unique_ptr<state_machine> state, const std::string& name,
+                  const std::string& source, const progress& on_progress = {});
+
+/// Verifies a backup, and passes its chunks to `restore` of `into`. For a typed `machine`, the first chunk may describe its
+/// types. Blocks, and throws `error`.
+void read_backup(const std::filesystem::path& file, std::unique_ptr<state_machine> into, const progress& on_progress = {});
+
+/// Renames a file, and syncs its new directory. Blocks, and throws `error`.
+void rename_durably(const std::filesystem::path& from, const std::filesystem::path& to);
+
+} // namespace synod
