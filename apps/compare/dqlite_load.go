@@ -24,6 +24,7 @@ import (
 var (
 	clients     = flag.Int("clients", 1, "number of concurrent callers")
 	connections = flag.Int("connections", 1, "number of connections that the callers share")
+	batch       = flag.Int("batch", 1, "number of transfers in the statement")
 	duration    = flag.Duration("duration", time.Second, "time in which clients start transfers")
 	setup       = flag.String("setup", "", "run this SQL instead of a load, when all nodes vote")
 	transfer    = flag.String("transfer", "", "the statement of a transfer, with payer, payee and amount as parameters")
@@ -51,9 +52,12 @@ func voters(ctx context.Context, store client.NodeStore) (count int) {
 
 // dqlite has one writer at a time, and refuses the others.
 func transferWithRetries(database *sql.DB) {
-	payer, payee, amount := strconv.Itoa(rand.Intn(1000)), strconv.Itoa(rand.Intn(1000)), rand.Intn(100)+1
+	var values []interface{}
+	for i := 0; i < *batch; i++ {
+		values = append(values, strconv.Itoa(rand.Intn(1000)), strconv.Itoa(rand.Intn(1000)), rand.Intn(100)+1)
+	}
 	for {
-		_, err := database.Exec(*transfer, payer, payee, amount)
+		_, err := database.Exec(*transfer, values...)
 		var refusal driver.Error
 		if !errors.As(err, &refusal) || refusal.Code&0xff != driver.ErrBusy {
 			check(err, "transfer")
@@ -109,6 +113,6 @@ func main() {
 	running.Wait()
 	seconds := time.Since(started).Seconds()
 	sort.Float64s(latencies)
-	results := map[string]float64{"acknowledged": float64(len(latencies)), "seconds": seconds, "median_ms": latencies[len(latencies)/2]}
+	results := map[string]float64{"acknowledged": float64(*batch * len(latencies)), "seconds": seconds, "median_ms": latencies[len(latencies)/2]}
 	check(json.NewEncoder(os.Stdout).Encode(results), "print")
 }
