@@ -38,7 +38,7 @@ enter_npm_folder() { # FOLDER [DEBIAN_PACKAGE ...]
 }
 
 default_ctest() {
-  build release unit-tests samples regression-sim global-nodes ledger-sim && run_ctest release --label-exclude 'extended|installed|marks'
+  build release unit-tests samples regression-sim global-nodes sql-sim && run_ctest release --label-exclude 'extended|installed|marks'
 }
 
 stage_default() {

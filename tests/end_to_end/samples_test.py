@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from cluster import BIN, EVERY_ROLE, Cluster
-from ledgers import SAMPLE_ROWS, Ledger
+from ledgers import LATER_SQLITE, SAMPLE_ROWS, Ledger
 from members import EXTRA, change
 
 SAMPLES = pathlib.Path(__file__).parent / "../samples"
@@ -58,6 +58,7 @@ def test_nodes_continue_with_the_databases_of_a_release(serving, release):
     cluster = Ledger(EXTRA, layout=dict.fromkeys("ab", EVERY_ROLE))
     for node in "ab":
         shutil.copytree(release / "database/data" / node, cluster.data(node))
+        cluster.environment[node] = LATER_SQLITE
     serving(cluster)
     assert rows(cluster, "a") == rows(cluster, "b") == (release / "database/rows.txt").read_bytes().splitlines()
     cluster.must("compare-states")

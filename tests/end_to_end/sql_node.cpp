@@ -30,16 +30,43 @@ struct select_text {
   std::string sql;
 };
 
+struct select_rows {
+  std::string sql;
+  std::optional<std::string> parameter;
+};
+struct run_migration {
+  int64_t number;
+  std::string script;
+};
+struct crash {};
+
 struct open_books : ledger::books {
   using books::apply;
   using books::query;
   void apply(const set_key&) {} // The tests wait for service with this command.
   int64_t apply(const run_sql& x) { return execute(x.sql); }
   std::optional<std::string> query(const select_text& x) const { return row<std::string>(x.sql); }
+  auto query(const select_rows& x) const {
+    using any_row = std::vector<synod::sqlite::value>;
+    return x.parameter ? rows<any_row>(x.sql, *x.parameter) : rows<any_row>(x.sql);
+  }
+  int64_t apply(const run_migration& x) { return migrate(x.number, x.script); }
+  void apply(const crash&) { std::abort(); }
+
+  /// Lets a test pretend that this node has another version of SQLite.
+  synod::storage_engine engine() const {
+    return std::getenv("HAS_LATER_SQLITE") ? synod::storage_engine{"SQLite", 4'000'000} : books::engine();
+  }
 };
 
 synod::machine<open_books> described() {
-  return ledger::machine<open_books>().command<set_key>("set").command<run_sql>("sql").command<select_text>("text");
+  return ledger::machine<open_books>()
+    .command<set_key>("set")
+    .command<run_sql>("sql")
+    .command<select_text>("text")
+    .command<select_rows>("rows", synod::since{2})
+    .command<run_migration>("migrate", synod::since{2})
+    .command<crash>("crash", synod::since{2});
 }
 
 /// Each client starts its next transfer when the previous one has returned.

@@ -4,18 +4,21 @@ import contextlib
 import glob
 import os
 import random
+import re
 import shutil
 import sqlite3
+import subprocess
 import time
 
 import pytest
 
 from cluster import BIN, EVERY_ROLE, Cluster, ReplyError, wait_until
 from disks import Disk
-from ledgers import ACCOUNTS, FIRST_BALANCE, Ledger, Transfers, numbers
+from ledgers import ACCOUNTS, FIRST_BALANCE, LATER_SQLITE, Ledger, Transfers, numbers
 
 SHORT_LOG = '[replica]\nsnapshot-after = "64KiB"\n[acceptor]\nsegment-size = "64KiB"\ndisk-reserve = "1MiB"\n'
 ALONE = {"a": EVERY_ROLE}
+PLAIN_CTL = [os.path.join(BIN, "synod-ctl")]
 
 
 @pytest.fixture
@@ -75,18 +78,17 @@ def test_a_database_survives_kills_heals_and_is_restored_from_a_backup(ledger):
     assert "was not checked" in ledger.must("verify", ledger.data("a"))
     shutil.rmtree(ledger.data("a"))
     ledger.write_config(ledger.config, "a")
-    assert ledger.ctl("restore", backup, ledger.data("a"), program=[os.path.join(BIN, "synod-ctl")]).returncode == 0
+    assert ledger.ctl("restore", backup, ledger.data("a"), program=PLAIN_CTL).returncode == 0
     ledger.start("a")
     ledger.wait_for_service("a")
     assert ledger.call("a", "TRANSFER", 1, 2, 1) == 1001
 
 
-def test_only_the_program_with_the_state_machine_restores_from_surviving_databases(ledger):
+def test_the_program_with_the_state_machine_restores_from_surviving_databases(ledger):
     transfer(ledger, "a", 1000)
     wait_for_own_replica(ledger, "b")
     ledger.kill(*"abc")
     restore = ["restore", ledger.data("a"), ledger.data("b"), os.path.join(ledger.dir, "new")]
-    assert "only the state machine 'ledger' can read" in ledger.ctl(*restore, program=[os.path.join(BIN, "synod-ctl")]).stderr
     assert "the database has committed it" in ledger.ctl(*restore, "--fail-slot=5").stderr
     files = {path: open(path, "rb").read() for path in glob.glob(ledger.database("a") + "*")}
     ledger.must(*restore)
@@ -252,6 +254,138 @@ def test_a_program_with_a_state_in_memory_refuses_a_database(serving):
     os.makedirs(cluster.data("a") + "/replica/state")
     cluster.launch("a")
     assert exit_of(cluster, "a") == 2 and cluster.logged("a", "is a database")
+
+
+def restore_alone(cluster, *sources):
+    """Replaces the stopped cluster by node a, with the ordinary synod-ctl."""
+    new = os.path.join(cluster.dir, "new")
+    cluster.write_config(cluster.config, "a")
+    done = cluster.ctl("restore", *sources, new, program=PLAIN_CTL)
+    assert done.returncode == 0, done.stderr
+    shutil.rmtree(cluster.data("a"))
+    os.rename(new, cluster.data("a"))
+    cluster.start("a")
+    cluster.wait_for_service("a")
+
+
+def convert(*arguments):
+    return subprocess.run([os.path.join(BIN, "synod-sqlite"), *arguments], capture_output=True, text=True, timeout=60)
+
+
+def contents(path):
+    with contextlib.closing(sqlite3.connect(path)) as file:
+        return [file.execute(sql).fetchall() for sql in ("SELECT * FROM authors", "SELECT * FROM notes", "SELECT rowid FROM search('tea')",
+                                                         "SELECT name FROM sqlite_schema WHERE name NOT LIKE 'sqlite%' ORDER BY 1")]
+
+
+NOTES = """CREATE TABLE authors(id INTEGER PRIMARY KEY AUTOINCREMENT, name); INSERT INTO authors VALUES(7, 'Zoë');
+CREATE TABLE notes(author REFERENCES authors ON DELETE CASCADE, text); INSERT INTO notes VALUES(7, 'green tea');
+CREATE VIRTUAL TABLE search USING fts5(text); INSERT INTO search SELECT text FROM notes; PRAGMA user_version = 4; ANALYZE;
+"""
+REBUILD = """CREATE TABLE next(id INTEGER PRIMARY KEY, name TEXT NOT NULL); INSERT INTO next SELECT * FROM authors;
+DROP TABLE authors; ALTER TABLE next RENAME TO authors"""
+
+
+@pytest.mark.parametrize("source", ["app.db", "app.sql"])
+def test_a_file_moves_in_is_migrated_and_moves_out(serving, tmp_path, source):
+    cluster = serving(Ledger(layout=ALONE))
+    cluster.kill("a")
+    (tmp_path / "app.sql").write_text(NOTES)
+    with contextlib.closing(sqlite3.connect(tmp_path / "app.db")) as file:
+        file.executescript("PRAGMA encoding = 'UTF-16';" + NOTES + "VACUUM")
+    assert convert("to-backup", tmp_path / source, "ledger", tmp_path / "in").stderr == ""
+    restore_alone(cluster, tmp_path / "in")
+    with pytest.raises(ReplyError, match="expected migration 5, found 6"):
+        cluster.call("a", "MIGRATE", 6, REBUILD)
+    assert cluster.call("a", "MIGRATE", 5, REBUILD) == 5
+    assert cluster.call("a", "ROWS", "SELECT rowid, text FROM search(?)", "tea") == [[[1, 1], [3, b"green tea"]]]
+    assert cluster.call("a", "ROWS", "SELECT NULL") == [[[0, None]]]
+    cluster.must("backup", tmp_path / "out")
+    assert convert("to-database", tmp_path / "out", tmp_path / "out.db").stderr == ""
+    assert contents(tmp_path / "out.db") == contents(tmp_path / "app.db")
+    assert "is never replaced" in convert("to-database", tmp_path / "out", tmp_path / "app.db").stderr
+
+
+@pytest.mark.parametrize("sql, errors", [
+    ("CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE TABLE u(a, b AS (c), c AS (b));", ["the table r:", "the table u:"]),
+    ("CREATE TABLE c(p REFERENCES p); INSERT INTO c(rowid, p) VALUES(9223372036854775807, 1);", ["without its parent", "highest rowid"]),
+    ("BEGIN;\nCREATE TABLE t(a);\n", ["incomplete"]), ("CREATE TABLE t(a);\nnonsense;\n", ["line 2"]), ("", ["no tables"])])
+def test_a_conversion_names_each_problem_and_leaves_no_file(tmp_path, sql, errors):
+    (tmp_path / "app.sql").write_text(sql)
+    done = convert("to-backup", tmp_path / "app.sql", "ledger", tmp_path / "backup")
+    assert done.returncode == 1 and all(error in done.stderr for error in errors), done.stderr
+    assert os.listdir(tmp_path) == ["app.sql"]
+
+
+def test_an_idle_database_expires_a_token_commits_and_returns_space(ledger):
+    def is_in_file():
+        with contextlib.closing(sqlite3.connect("file:%s?mode=ro" % ledger.database("b"), uri=True)) as file:
+            return file.execute("SELECT 1 FROM sqlite_schema WHERE name = 'tokens'").fetchall()
+    ledger.sql("a", "CREATE TABLE tokens AS SELECT unixepoch() + 2 AS expiry")
+    wait_until(is_in_file, "another program sees the write")
+    wait_until(lambda: ledger.number("b", "SELECT count(*) FROM tokens WHERE expiry > unixepoch()") == 0, "the token expires")
+    ledger.fill(80)
+    wait_until(lambda: os.path.getsize(ledger.database("a")) > 50e6, "the file grows")
+    ledger.sql("a", "DROP TABLE filler")
+    wait_until(lambda: os.path.getsize(ledger.database("a")) < 2e6, "the file shrinks", 60)
+
+
+@pytest.mark.alone
+def test_an_endless_recursion_fails_without_a_restart(ledger):
+    ledger.sql("a", "CREATE TABLE t(id INTEGER PRIMARY KEY, up); INSERT INTO t VALUES(1, 2), (2, 1)")
+    with pytest.raises(ReplyError, match="exceeded its budget"):
+        ledger.sql("a", "WITH r(i) AS (SELECT 1 UNION ALL SELECT up FROM t, r WHERE id = i) UPDATE t SET up = 0 WHERE id IN r")
+    assert [ledger.number(node, "SELECT sum(up) FROM t") for node in "abc"] == [3] * 3
+    ledger.must("compare-states")
+
+
+def test_sqlite_changes_its_version_only_on_all_nodes(ledger):
+    def restart(node):
+        assert ledger.terminate(node) == 0
+        ledger.environment[node] = LATER_SQLITE
+        ledger.launch(node)
+    restart("c")
+    assert exit_of(ledger, "c") != 0 and ledger.logged("c", "this program has SQLite 4.0.0")
+    ledger.environment.clear()
+    ledger.start("c")
+    wait_for_health(ledger)
+    ledger.must("release-engine")
+    ledger.must("compare-states")
+    for node in "abc":
+        restart(node)
+        wait_for_health(ledger)
+    assert "WRITES ARE REFUSED" in ledger.must("status")
+    assert "4.0.0" in ledger.must("raise-version")
+    transfer(ledger, "b", 1)
+    ledger.must("backup", ledger.dir + "/backup")
+    ledger.kill(*"abc")
+    ledger.environment.clear()
+    restore_alone(ledger, ledger.dir + "/backup")
+    assert ledger.call("a", "TRANSFER", 1, 2, 1) == 2
+
+
+@pytest.mark.parametrize("command, is_known_kind", [
+    (["CRASH"], True), (["CRASH"], False), (["SQL", "SELECT count(*) FROM accounts a, accounts b, accounts c, accounts d"], True)])
+def test_the_ordinary_programs_remove_a_command_that_crashes_or_hangs(serving, command, is_known_kind):
+    cluster = serving(Ledger(SHORT_LOG, layout=ALONE))
+    cluster.open_accounts()
+    transfer(cluster, "a", 1000)
+    with contextlib.suppress(OSError):
+        cluster.client("a", timeout=1)(*command)
+    wait_until(lambda: cluster.logged("a", "--fail-slot="), "the log names the slot", 60)
+    with open(cluster.log("a")) as log:
+        option = re.search(r"--fail-slot=\d+", log.read())[0]
+    assert command == ["CRASH"] or option in cluster.problems()["machine-stalled"]
+    cluster.kill("a")
+    if not is_known_kind:
+        hidden = cluster.database("a") + ".other"
+        os.rename(cluster.database("a"), hidden)
+        assert "--export-state" in cluster.ctl("restore", cluster.data("a"), cluster.dir + "/new", program=PLAIN_CTL).stderr
+        os.rename(hidden, cluster.database("a"))
+        subprocess.run([*cluster.node_command("a"), "--export-state"], check=True, timeout=60)
+        os.rename(cluster.database("a"), hidden)
+    restore_alone(cluster, option, cluster.data("a"))
+    assert cluster.call("a", "TRANSFER", 1, 2, 1) == 1001
 
 
 def run_transfers_through_kills(cluster, kills, wipes):

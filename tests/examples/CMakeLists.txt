@@ -20,11 +20,12 @@ synod_unoptimized(example_jobs counter global-nodes scheduler scheduler-sim subm
 synod_link_first(scheduler-sim ${simulator_libraries})
 
 if(TARGET synod_sqlite)
-  add_executable(ledger-sim ${PROJECT_SOURCE_DIR}/apps/examples/ledger/simulate.cpp)
-  target_link_libraries(ledger-sim PRIVATE synod_simulation synod_sqlite)
-  synod_unoptimized(ledger-sim)
-  synod_link_first(ledger-sim synod_sqlite ${simulator_libraries})
-  add_test(NAME ledger-simulation COMMAND ledger-sim --seed=1 --runs=20 --virtual-seconds=20)
+  add_executable(sql-sim sql_sim.cpp)
+  target_include_directories(sql-sim PRIVATE ${PROJECT_SOURCE_DIR}/apps/examples)
+  target_link_libraries(sql-sim PRIVATE synod_simulation synod_sqlite)
+  synod_unoptimized(sql-sim)
+  synod_link_first(sql-sim synod_sqlite ${simulator_libraries})
+  add_test(NAME sql-simulation COMMAND sql-sim --seed=1 --runs=10 --virtual-seconds=20)
 endif()
 
 add_test(NAME global-nodes COMMAND global-nodes)

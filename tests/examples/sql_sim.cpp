@@ -1,0 +1,103 @@
+// sql-sim: the example ledger in the simulator, with migrations, full-text search and statements that lose the transaction.
+#include "ledger/ledger.hpp"
+
+#include "synod/actors/simulation/simulator.hpp"
+
+namespace {
+
+using namespace synod::simulation;
+
+struct run_sql {
+  std::string sql;
+};
+struct rebuild_accounts {
+  std::string prelude, further_column;
+};
+struct search {
+  std::string word;
+};
+
+struct changing_books : ledger::books {
+  using books::apply;
+  using books::query;
+
+  void apply(const ledger::create_tables& x) {
+    books::apply(x);
+    execute("CREATE TABLE IF NOT EXISTS notes(id INTEGER PRIMARY KEY, owner REFERENCES accounts ON DELETE CASCADE, text)");
+  }
+  int64_t apply(const run_sql& x) {
+    allow_recursion(20'000);
+    return execute(x.sql);
+  }
+  /// Returns the number of lost notes.
+  int64_t apply(const rebuild_accounts& x) {
+    auto before = notes();
+    migrate(*row<int64_t>("PRAGMA user_version") + 1,
+            x.prelude + "CREATE TABLE next(name TEXT PRIMARY KEY, balance INTEGER NOT NULL CHECK (balance >= 0), "
+              + x.further_column
+              + "); INSERT INTO next(name, balance) SELECT name, balance FROM accounts; DROP TABLE accounts;"
+                "ALTER TABLE next RENAME TO accounts");
+    return before - notes();
+  }
+  std::vector<std::pair<int64_t, double>> query(const search& x) const {
+    return rows<std::pair<int64_t, double>>("SELECT rowid, rank FROM words(?) ORDER BY rank, rowid LIMIT 3", x.word);
+  }
+
+  int64_t notes() const { return *row<int64_t>("SELECT count(*) FROM notes"); }
+};
+
+std::string rare_sql(random_stream& random) {
+  return random.of<std::string>(
+    {"CREATE VIRTUAL TABLE words USING fts5(text, content=notes, content_rowid=id); INSERT INTO words(words) VALUES('rebuild');"
+     "CREATE TRIGGER added AFTER INSERT ON notes BEGIN INSERT INTO words(rowid, text) VALUES(new.id, new.text); END;"
+     "CREATE TRIGGER removed AFTER DELETE ON notes BEGIN INSERT INTO words(words, rowid, text) VALUES('delete', old.id, "
+     "old.text); END",
+     "DROP TRIGGER added; DROP TRIGGER removed; DROP TABLE words", "INSERT INTO words(words) VALUES('optimize')",
+     "DELETE FROM notes WHERE id % 3 = 0", "ALTER TABLE notes ADD x; INSERT INTO notes(owner) VALUES('nobody')", "SELECT typo",
+     "WITH endless(i) AS (SELECT 1 UNION ALL SELECT i FROM endless) INSERT INTO notes(text) SELECT max(i) FROM endless",
+     "INSERT OR ROLLBACK INTO accounts(name, balance) VALUES('anna', 100)"});
+}
+
+std::optional<std::string> find_lost_notes(const synod::state_machine&, std::span<const issued_command> all) {
+  for (auto& issued : all)
+    if (issued.command[0] == "rebuild" && std::strtol(issued.reply.value_or("").c_str(), nullptr, 10) != 0)
+      return "a migration has deleted " + *issued.reply + " rows";
+  return std::nullopt;
+}
+
+} // namespace
+
+int main(int argc, char** argv) {
+  const auto machine =
+    ledger::machine<changing_books>().command<run_sql>("sql").command<rebuild_accounts>("rebuild").command<search>("search");
+  auto next = [&](random_stream& random, uint32_t) {
+    auto name = [&] { return random.of<std::string>({"anna", "bert", "cleo", "dora"}); };
+    switch (random.below(14)) {
+      case 0:
+        return machine.words_of(ledger::create_tables{});
+      case 1:
+        return machine.words_of(run_sql{"INSERT INTO accounts(name, balance) VALUES('" + name() + "', 100)"});
+      case 2:
+        return machine.words_of(ledger::total{});
+      case 3:
+        return machine.words_of(ledger::payments{name()});
+      case 4:
+        return machine.words_of(search{name()});
+      case 5:
+        return machine.words_of(
+          rebuild_accounts{random.of<std::string>({"", "PRAGMA foreign_keys = OFF; BEGIN;", "PRAGMA defer_foreign_keys = ON;"}),
+                           random.of<std::string>({"code DEFAULT (random())", "half AS (balance / 2)", "missing NOT NULL"})});
+      case 6:
+      case 7:
+        return machine.words_of(run_sql{rare_sql(random)});
+      case 8:
+      case 9:
+      case 10:
+        return machine.words_of(run_sql{"INSERT INTO notes(owner, text) VALUES('anna', '" + name() + " ' || (random() % 9))"});
+      default:
+        return machine.words_of(ledger::transfer{name(), name(), random.between(0, 80)});
+    }
+  };
+  return run_simulator(machine, {.machine = machine.name(), .options = {}, .roles = {}, .next = next, .check = find_lost_notes},
+                       argc, argv);
+}
