@@ -57,6 +57,8 @@ covered = {
     (EXAMPLE, "The scheduler"),  # tests/end_to_end/installed
     (EXAMPLE, "The bank"),  # tests/package/check and tests/end_to_end/installed
     ("apps/examples/sqlite.md", "Three nodes"),  # tests/end_to_end/installed
+    ("apps/examples/sqlite.md", "Migrations"),  # tests/end_to_end/installed
+    ("apps/examples/sqlite.md", "Moving a file in and out"),  # tests/end_to_end/installed
     (EXAMPLE, "Examples on disk"),  # tests/end_to_end/installed, in the stage `rocksdb` of tests/run
     (EXAMPLE, "Installing from source"),  # tests/end_to_end/installed
     ("tests/README.md", "Unit tests"),  # tests/end_to_end/installed
