@@ -42,6 +42,8 @@ def test_a_node_that_receives_less_than_the_others_write_is_reported_and_answers
     load.run(write_17_mbit)
     wait_until(lambda: "lagging" in hosts.run(slow, "curl", "--silent", "--noproxy", "*", "127.0.0.1:7401/readyz"), "/readyz fails", PATIENCE)
     assert "replica-behind" in ctl(hosts.cluster, "status")[1]
+    metrics = hosts.run(slow, "curl", "--silent", "--noproxy", "*", "127.0.0.1:7401/metrics").splitlines()
+    assert [float(line.split()[-1]) >= 1 for line in metrics if line.startswith("synod_replica_lag_seconds")] == [True]
     status, *output = ctl(hosts.cluster, "ok-to-stop", other)
     assert status == 1 and "lags by" in "".join(output)
     refused(hosts.cluster, "lags by", "move-leader", slow)

@@ -67,9 +67,13 @@ void replica_falls_behind(scripted_cluster& cluster) {
 
 void two_of_five_fall_behind(scripted_cluster& cluster) {
   auto [leader, slow, second] = cluster.nodes();
+  library_client subject{cluster}; // It tries the two slow replicas first.
+  subject.expect({"INCR", "n"}, "1", 150ms);
   for (auto at : {slow, second})
     limit_links_to(cluster, at);
   outpace(cluster, leader, slow, 12s);
+  subject.expect({"INCR", "n"}, "2", 150ms);
+  subject.stop();
   for (node at = 0; at < 5; ++at) {
     auto is_slow = at == slow || at == second;
     cluster.check((cluster.readiness(at) != "ok") == is_slow, "only the slow nodes are unready");

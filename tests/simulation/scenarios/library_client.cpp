@@ -15,7 +15,7 @@ library_client::library_client(scripted_cluster& cluster) : cluster_{cluster}, h
     environment_ptr borrowed{environment_ptr{}, &home_.process_environment()};
     actor_ = caf::actor_cast<caf::actor>(time.system().spawn<client>(borrowed, client::options{}));
     time.pin(actor_, *home_.roles().front().on);
-    for (node_id id : {1u, 2u})
+    for (node_id id = 1; id < cluster.context.drawn.initial_config->nodes_with("replica").size(); ++id)
       for (auto* role : {"node", "replica"})
         caf::anon_send(actor_, peer{id, role, others.at(id - 1)});
   });
