@@ -18,7 +18,7 @@ namespace synod {
 /// itself, because operators could then never go back to the previous release.
 ///
 /// The same holds for the engine. The first batch has that of most replicas, because the replicas with another one will stop.
-/// That batch waits up to `max_engine_wait` until enough replicas have connected.
+/// The first batch waits up to `max_engine_wait` until enough replicas have connected.
 ///
 /// Bound: one entry for each connected replica.
 class batch_stamps {

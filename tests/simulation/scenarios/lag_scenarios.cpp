@@ -67,7 +67,7 @@ void replica_falls_behind(scripted_cluster& cluster) {
 
 void two_of_five_fall_behind(scripted_cluster& cluster) {
   auto [leader, slow, second] = cluster.nodes();
-  library_client subject{cluster}; // It tries the two slow replicas first.
+  library_client subject{cluster}; // The client tries the two slow replicas first.
   subject.expect({"INCR", "n"}, "1", 150ms);
   for (auto at : {slow, second})
     limit_links_to(cluster, at);
