@@ -21,7 +21,7 @@ struct Leading {
 
 struct Received {
   # Flow control: acknowledges messages to their sender.
-  node @0 :UInt32;           # the acknowledging node; 0 for a client or a follower
+  node @0 :UInt32;           # the acknowledging node; 0 for a client or a learner
   ackOffset @1 :UInt64;      # the highest ack offset received
 }
 

@@ -155,11 +155,11 @@ CAF_ADD_ATOM(synod, synod, query_atom, "query")         // to a client actor
 CAF_ADD_ATOM(synod, synod, subscribe_atom, "subscribe") // to a client actor
 CAF_ADD_ATOM(synod, synod, propose_atom, "propose")     // replica to leader
 CAF_ADD_ATOM(synod, synod, p2a_atom, "p2a")             // commander to acceptor
-CAF_ADD_ATOM(synod, synod, decision_atom, "decision")   // commander to replica; replica to followers
+CAF_ADD_ATOM(synod, synod, decision_atom, "decision")   // commander to replica; replica to learners
 CAF_ADD_ATOM(synod, synod, keep_atom, "keep")           // replica to its local acceptor
 CAF_ADD_ATOM(synod, synod, not_kept_atom, "not_kept")   // the refusal of a keep
 CAF_ADD_ATOM(synod, synod, forward_atom, "forward")     // replica to replica
-CAF_ADD_ATOM(synod, synod, follow_atom, "follow")       // follower to replica
+CAF_ADD_ATOM(synod, synod, follow_atom, "follow")       // learner to replica
 CAF_ADD_ATOM(synod, synod, status_atom, "status")
 CAF_ADD_ATOM(synod, synod, explain_atom, "explain")
 CAF_ADD_ATOM(synod, synod, health_atom, "health")
@@ -265,7 +265,7 @@ using replica_actor =
                      caf::reacts_to<io_completed>,                     // from the disk, for snapshots
                      caf::reacts_to<wake_atom>,                        // from itself
                      caf::replies_to<loaded_atom>::with<caf::ok_atom>, // from its starting node; answered after the first load
-                     caf::reacts_to<follow_atom, uint64_t>,            // from a follower, with its limit of unacknowledged bytes
+                     caf::reacts_to<follow_atom, uint64_t>,            // from a learner, with its limit of unacknowledged bytes
                      caf::reacts_to<tick_atom>>;
 
 /// An actor that sends requests and queries to replicas.
@@ -300,7 +300,7 @@ using gateway_actor = role_actor::extend<caf::reacts_to<message<schema::Opened>>
                                          caf::reacts_to<tick_atom>>;
 
 /// Receives a replica's decisions in slot order after sending `follow_atom`. Must return the ack offsets in `Received`.
-using follower_actor = caf::typed_actor<caf::reacts_to<decision_atom, message<schema::Pvalue>, uint64_t>>;
+using learner_actor = caf::typed_actor<caf::reacts_to<decision_atom, message<schema::Pvalue>, uint64_t>>;
 
 /// Manages the roles of one node, and connects them with the roles of other nodes.
 using node_actor =

@@ -431,7 +431,7 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
   comparison_.on_performed(execution_->take_failed_writes());
   if (auto mark = decided->getValue().getComparison(); mark != comparison_schedule::mark::NONE)
     start_comparison(mark, now);
-  outbox_.add_for_followers(decided, now);
+  outbox_.add_for_learners(decided, now);
   send_replies();
 }
 

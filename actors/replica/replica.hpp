@@ -45,7 +45,7 @@ namespace synod {
 ///     comparison/       quarantines a replica whose state differs: StateDigest
 ///     notifications/    Subscribe, Notifications
 ///     replica_condition measures the lag, and judges whether this replica serves: Health, Performed
-///     clients/          flow control for clients and followers
+///     clients/          flow control for clients and learners
 ///
 /// replica.cpp is figure 1. replica_parts.cpp connects the other parts with peers, the disk and timers.
 ///

@@ -26,8 +26,7 @@ void replica::send_replies() {
       monitor(entry.to);
     auto send_content = [&]<class Content>(Content& content) {
       if constexpr (std::is_same_v<Content, client_outbox::decision>)
-        send(caf::actor_cast<follower_actor>(std::move(entry.to)), decision_atom_v, std::move(content.pvalue),
-             content.ack_offset);
+        send(caf::actor_cast<learner_actor>(std::move(entry.to)), decision_atom_v, std::move(content.pvalue), content.ack_offset);
       else
         send(caf::actor_cast<client_actor>(std::move(entry.to)), std::move(content));
     };

@@ -1,4 +1,4 @@
 synod_sources(synod
   catch_up.cpp
-  learner.cpp
+  reported_votes.cpp
 )

@@ -26,13 +26,13 @@ catch_up::catch_up(configurations members, uint64_t window, node_id here, event_
   : members_{std::move(members)},
     here_{here},
     events_{events},
-    learner_{members_, window},
+    votes_{members_, window},
     in_flight_{std::min(window, max_normal_gap)},
     retry_{first_learn_pause, last_learn_pause} {}
 
 void catch_up::reconfigure(const configurations& members) {
   members_ = members;
-  learner_.reconfigure(members);
+  votes_.reconfigure(members);
 }
 
 slot_number catch_up::target(const pvalue_map& decisions, slot_number waited_for) const {
@@ -52,7 +52,7 @@ void catch_up::on_leading(slot_number decided_below) {
 }
 
 void catch_up::on_new_leader() {
-  learner_.forget();
+  votes_.forget();
   inconclusive_at_ = leader_asked_below_ = 0;
   asked_leader_ = false;
   failed_attempts_ = 0;
@@ -66,13 +66,13 @@ node_set catch_up::reachable(const node_set& nodes) const {
 /// Returns whether the slot needs no request. A vote under the fit leader's ballot proves that this leader has started a
 /// commander. Its decision precedes the Leading that announces the slot.
 bool catch_up::is_coming(slot_number slot) const {
-  return slot == busy_at_ || (fit_leader_ && slot >= announced_below_ && learner_.is_accepted(slot, *fit_leader_));
+  return slot == busy_at_ || (fit_leader_ && slot >= announced_below_ && votes_.is_accepted(slot, *fit_leader_));
 }
 
 catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const node_set& connected, time_point now) {
   if (slot_out != slot_out_) { // The replica has made progress since the last tick.
     slot_out_ = slot_out;
-    learner_.begin(slot_out);
+    votes_.begin(slot_out);
     failed_attempts_ = stranded_ = 0;
     retry_ = backoff{first_learn_pause, last_learn_pause};
     // The leader stops WINDOW slots after the most advanced replica. If that is this one, request the rest in steps of WINDOW.
@@ -95,7 +95,7 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
     stranded_ = max_stranded;
   reply_bytes_ = min_reply_bytes;
   if (!has_quorum(connected, slot_out) || !best_source(connected)) // A lost source could not repeat its part of the proof.
-    learner_.forget();
+    votes_.forget();
   auto request = ask(slot_out, connected);
   asked_leader_ = false;
   leader_asked_below_ = 0;                   // The earlier request, or some of its decisions, may be lost.
@@ -128,12 +128,12 @@ catch_up::plan catch_up::on_acceptor(node_id acceptor, slot_number slot_out, con
 catch_up::plan catch_up::ask(slot_number slot_out, const node_set& connected) {
   if (!has_quorum(connected, slot_out) || is_coming(slot_out))
     return {};
-  learner_.begin(slot_out);
+  votes_.begin(slot_out);
   asked_at_ = slot_out_ = slot_out;
   plan plan;
   for (auto acceptor : connected)
-    if (!requests_.is_open(acceptor) && learner_.needs_ballots(acceptor)) // Local values cross no link, so they need no proof.
-      plan.acceptors.push_back(requests_.open(acceptor, acceptor == here_ && !learner_.has_value()));
+    if (!requests_.is_open(acceptor) && votes_.needs_ballots(acceptor)) // Local values cross no link, so they need no proof.
+      plan.acceptors.push_back(requests_.open(acceptor, acceptor == here_ && !votes_.has_value()));
   if (auto source = best_source(connected); source && !requests_.awaits_values(lost_))
     plan.acceptors.push_back(requests_.open(*source, true));
   return plan;
@@ -143,7 +143,7 @@ catch_up::plan catch_up::ask(slot_number slot_out, const node_set& connected) {
 std::optional<node_id> catch_up::best_source(const node_set& connected) const {
   auto cost = [this](node_id node) { return node == here_ ? 0 : fit_leader_ && node == fit_leader_->leader ? 2 : 1; };
   std::optional<node_id> best;
-  for (auto node : reachable(learner_.sources()))
+  for (auto node : reachable(votes_.sources()))
     if (connected.contains(node) && !requests_.is_open(node) && (!best || cost(node) < cost(*best)))
       best = node;
   return best;
@@ -156,15 +156,15 @@ std::vector<message<schema::Pvalue>> catch_up::on_learned(const message<schema::
   has_reply_ = true;
   note_decided_below(std::max(learned->getDecidedBelow(), learned->getFirstKept()));
   first_kept_ = std::max(first_kept_, learned->getFirstKept());
-  learner_.on_learned(learned);
-  auto chosen = learner_.chosen();
+  votes_.on_learned(learned);
+  auto chosen = votes_.chosen();
   asked_leader_ &= chosen.empty() || chosen.front()->getSlot() > slot_out_;
   return chosen;
 }
 
 std::vector<message<schema::Pvalue>> catch_up::next_chosen(slot_number slot_out) {
-  learner_.begin(slot_out);
-  return learner_.chosen();
+  votes_.begin(slot_out);
+  return votes_.chosen();
 }
 
 catch_up::plan catch_up::on_progress(slot_number slot_out, slot_number target, const node_set& connected, time_point now) {
@@ -191,7 +191,7 @@ catch_up::plan catch_up::on_no_progress(slot_number slot_out, slot_number target
 catch_up::plan catch_up::ask_leader_if_inconclusive(slot_number slot_out, slot_number target, const node_set& connected) {
   auto answering = without(connected, silent_);
   if (needs_snapshot(slot_out) || slot_out < leader_asked_below_ || inconclusive_at_ == slot_out
-      || !has_quorum(answering, slot_out) || !learner_.is_inconclusive(answering, slot_out < decided_below_))
+      || !has_quorum(answering, slot_out) || !votes_.is_inconclusive(answering, slot_out < decided_below_))
     return {};
   inconclusive_at_ = slot_out;
   return ask_leader(slot_out, target);

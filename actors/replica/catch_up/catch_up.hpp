@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/catch_up/learn_requests.hpp"
-#include "synod/actors/replica/catch_up/learner.hpp"
+#include "synod/actors/replica/catch_up/reported_votes.hpp"
 #include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/events.hpp"
 
@@ -20,7 +20,8 @@ struct slot_gap {
 
 /// Tracks which slots are known to be decided, and plans the messages that fetch the missing ones. There are three steps:
 ///
-/// 1. Learn: all acceptors send ballots, and then one sends values, if possible the local one (learner.hpp). Only a reply names
+/// 1. Learn: all acceptors send ballots, and then one sends values, if possible the local one (reported_votes.hpp). Only a reply
+/// names
 ///    the next slot, so requests cannot overlap. Instead, their size doubles while they bring progress.
 /// 2. DecideAgain: the leader decides a range of slots again. This step starts when the replies show no quorum under one ballot,
 ///    or after one failed attempt for each acceptor. It repeats while more slots are missing than are normally in flight.
@@ -133,7 +134,7 @@ private:
   configurations members_;
   node_id here_;
   event_reporter events_;
-  learner learner_;
+  reported_votes votes_;
   learn_requests requests_;
   slot_number in_flight_; // a gap of up to this many slots may just be in flight
   slot_number decided_below_ = 1;

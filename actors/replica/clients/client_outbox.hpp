@@ -1,4 +1,4 @@
-// A replica's messages to its clients and followers.
+// A replica's messages to its clients and learners.
 #pragma once
 
 #include "synod/actors/replica/clients/clients.hpp"
@@ -10,20 +10,20 @@
 namespace synod {
 
 /// Counts messages for flow control, and collects them in order until the replica sends them. The replica monitors each actor
-/// that is a follower or has unacknowledged bytes.
+/// that is a learner or has unacknowledged bytes.
 ///
-/// A *follower* receives each decision when the replica performs it. Each follower chooses a window of unacknowledged bytes,
-/// which also covers the replies to its own requests. Decisions that do not fit are skipped, and the follower sees a gap in the
+/// A *learner* receives each decision when the replica performs it. Each learner chooses a window of unacknowledged bytes,
+/// which also covers the replies to its own requests. Decisions that do not fit are skipped, and the learner sees a gap in the
 /// slots. Acks are cumulative, so a lost ack is harmless.
 ///
-/// Bounds: those of `clients`, which also caps the windows, and `max_followers`; further followers receive nothing. The replica
+/// Bounds: those of `clients`, which also caps the windows, and `max_learners`; further learners receive nothing. The replica
 /// empties the outbox before its handler returns.
 class client_outbox {
 public:
   using client = clients::client;
   using time_point = clients::time_point;
 
-  static constexpr size_t max_followers = 64;
+  static constexpr size_t max_learners = 64;
 
   struct decision {
     message<schema::Pvalue> pvalue;
@@ -62,63 +62,63 @@ public:
   void add(const client& to, builder<Schema>& replies) {
     auto [ack_offset, fresh] = flow_.sent(to, replies.sizeInWords() * sizeof(capnp::word), clock_.now());
     replies->setAckOffset(ack_offset);
-    entries_.push_back({to, replies.finish(), fresh && !find_follower(to)});
+    entries_.push_back({to, replies.finish(), fresh && !find_learner(to)});
   }
-  void add_for_followers(const message<schema::Pvalue>& decided, time_point now) {
+  void add_for_learners(const message<schema::Pvalue>& decided, time_point now) {
     size_t skipped = 0;
-    for (auto& [handle, window_bytes] : followers_)
+    for (auto& [handle, window_bytes] : learners_)
       if (flow_.fits_window(handle, decided.size_bytes(), window_bytes, now))
         entries_.push_back({handle, decision{decided, flow_.sent(handle, decided.size_bytes(), now).ack_offset}});
       else
         ++skipped;
     if (skipped > 0)
-      events_.ignored("decision for followers", "their windows are full", {{"slot", decided->getSlot()}, {"followers", skipped}});
+      events_.ignored("decision for learners", "their windows are full", {{"slot", decided->getSlot()}, {"learners", skipped}});
   }
 
-  /// Adds a follower, or updates its window. Returns true if the replica must start to monitor it.
+  /// Adds a learner, or updates its window. Returns true if the replica must start to monitor it.
   bool follow(const client& from, uint64_t window_bytes) {
-    if (auto* known = find_follower(from)) {
+    if (auto* known = find_learner(from)) {
       known->window_bytes = window_bytes;
       return false;
     }
-    if (!from || followers_.size() == max_followers) {
-      events_.ignored("follow", from ? "there are too many followers" : "it has no sender", {{"followers", followers_.size()}});
+    if (!from || learners_.size() == max_learners) {
+      events_.ignored("follow", from ? "there are too many learners" : "it has no sender", {{"learners", learners_.size()}});
       return false;
     }
-    followers_.push_back({from, window_bytes});
+    learners_.push_back({from, window_bytes});
     return !flow_.knows(from);
   }
-  size_t follower_count() const { return followers_.size(); }
+  size_t learner_count() const { return learners_.size(); }
   /// Returns the clients that need no monitor from now on. Call periodically.
   std::vector<client> forget_idle() {
     auto idle = flow_.forget_idle();
-    std::erase_if(idle, [this](auto& handle) { return find_follower(handle) != nullptr; });
+    std::erase_if(idle, [this](auto& handle) { return find_learner(handle) != nullptr; });
     return idle;
   }
   void forget(const caf::actor_addr& ended) {
-    std::erase_if(followers_, [&](auto& known) { return known.handle->address() == ended; });
+    std::erase_if(learners_, [&](auto& known) { return known.handle->address() == ended; });
     flow_.forget(ended);
   }
   void clear() {
     flow_.clear();
-    followers_.clear();
+    learners_.clear();
     entries_.clear();
   }
 
 private:
-  struct follower {
+  struct learner {
     client handle;
     uint64_t window_bytes;
   };
 
-  follower* find_follower(const client& handle) {
-    auto found = std::find_if(followers_.begin(), followers_.end(), [&](auto& known) { return known.handle == handle; });
-    return found == followers_.end() ? nullptr : &*found;
+  learner* find_learner(const client& handle) {
+    auto found = std::find_if(learners_.begin(), learners_.end(), [&](auto& known) { return known.handle == handle; });
+    return found == learners_.end() ? nullptr : &*found;
   }
 
   const caf::actor_clock& clock_;
   clients& flow_;
-  std::vector<follower> followers_;
+  std::vector<learner> learners_;
   event_reporter events_;
   std::vector<entry> entries_;
 };

@@ -37,8 +37,8 @@ public:
     auto known = all_.find(handle);
     return known != all_.end() && now - known->second.last_send >= probe_interval;
   }
-  /// Returns whether `bytes` fit into a follower's window, or a probe is due. The window is capped at half of `limit_bytes`, so
-  /// that a follower's unacknowledged decisions neither delay its replies nor pause the replica.
+  /// Returns whether `bytes` fit into a learner's window, or a probe is due. The window is capped at half of `limit_bytes`, so
+  /// that a learner's unacknowledged decisions neither delay its replies nor pause the replica.
   bool fits_window(const client& handle, uint64_t bytes, uint64_t window_bytes, time_point now) const {
     auto known = all_.find(handle);
     if (known == all_.end())

@@ -24,7 +24,7 @@ void count_change(auto& requests, uint32_t latest) {
 void traffic_check::on_send(const network::transmission& sent) {
   using namespace schema;
   auto& content = sent.content;
-  if (sent.from == sent.to || sent.is_for_follower || lane_of(content) == link_lane::control)
+  if (sent.from == sent.to || sent.is_for_learner || lane_of(content) == link_lane::control)
     return;
   if (part<message<Pvalue>>(content, 1))
     on_pvalue(sent);

@@ -383,9 +383,9 @@ void network::carry(packet packet) {
   if (trace_.recorder)
     packet.origin = trace_.recorder->on_send();
   auto value_bytes = from == to ? 0 : count_value_bytes(direction, packet.content);
-  auto is_for_follower = packet.content.size() > 0 && packet.content.match_element<decision_atom>(0)
-                         && role_name(*all_[from], packet.sender) == "replica";
-  on_send({from, to, packet.number, packet.content, value_bytes, is_for_follower});
+  auto is_for_learner = packet.content.size() > 0 && packet.content.match_element<decision_atom>(0)
+                        && role_name(*all_[from], packet.sender) == "replica";
+  on_send({from, to, packet.number, packet.content, value_bytes, is_for_learner});
   if (from == to)
     return arrive(packet);
   auto is_from_node_actor = [&] { return role_name(*all_[from], packet.sender) == "node"; };

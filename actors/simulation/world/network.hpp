@@ -88,7 +88,7 @@ public:
     uint64_t connection; ///< increases whenever the two participants connect
     const caf::message& content;
     uint64_t value_bytes; ///< of the parts that can be large; 0 if the link needs to send only the number of a pvalue
-    bool is_for_follower; ///< a replica passes a decision on to a user's role
+    bool is_for_learner;  ///< a replica passes a decision on to a user's role
   };
 
   using handle = caf::strong_actor_ptr;

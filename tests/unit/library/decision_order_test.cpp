@@ -26,7 +26,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a follower gets each slot once and in order, also if a slower replica fills a hole") {
+TEST_CASE_FIXTURE(fixture, "a learner gets each slot once and in order, also if a slower replica fills a hole") {
   CHECK(receive({5, 4, 5, 6, 8, 8}) == slots{5, 6});
   CHECK(receive({6, 7}) == slots{7, 8});
   CHECK(subject.skipped() == 0);

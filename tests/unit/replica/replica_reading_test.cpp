@@ -1,4 +1,4 @@
-// Reads, catching up, and followers.
+// Reads, catching up, and learners.
 #include "replica/replica_fixture.hpp"
 
 #include "synod/actors/simulation/checks/reference.hpp"
@@ -79,18 +79,18 @@ TEST_CASE_FIXTURE(replica_fixture, "with a small WINDOW, the next DecideAgain fo
   CHECK(reported_below == 65);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a follower receives decisions in order while it acknowledges them") {
+TEST_CASE_FIXTURE(replica_fixture, "a learner receives decisions in order while it acknowledges them") {
   start();
-  probe follower{*this};
-  follower.send(subject, follow_atom_v, uint64_t{4096});
+  probe learner{*this};
+  learner.send(subject, follow_atom_v, uint64_t{4096});
   run();
   slot_number next = 1, decided = 1;
   uint64_t ack_offset = 0;
   auto follow = [&] {
     for (auto end = decided + 50; decided < end; ++decided)
       decide(decided);
-    while (follower->has<decision_atom, message<schema::Pvalue>, uint64_t>()) {
-      auto [what, pvalue, offset] = follower->take<decision_atom, message<schema::Pvalue>, uint64_t>();
+    while (learner->has<decision_atom, message<schema::Pvalue>, uint64_t>()) {
+      auto [what, pvalue, offset] = learner->take<decision_atom, message<schema::Pvalue>, uint64_t>();
       CHECK(pvalue->getSlot() >= next);
       next = pvalue->getSlot() + 1;
       ack_offset = offset;
@@ -102,26 +102,26 @@ TEST_CASE_FIXTURE(replica_fixture, "a follower receives decisions in order while
   CHECK(ack_offset <= 4096 + 512); // The window plus one probe.
   builder<schema::Received> received;
   received->setAckOffset(ack_offset);
-  follower.send(subject, received.finish());
+  learner.send(subject, received.finish());
   run();
   next = decided;
   follow();
   CHECK(next > 60);
 }
 
-TEST_CASE_FIXTURE(replica_fixture, "a follower without a handler for decisions does not terminate the replica") {
+TEST_CASE_FIXTURE(replica_fixture, "a learner without a handler for decisions does not terminate the replica") {
   start();
   auto answers_with_errors = [](caf::event_based_actor* self, int) -> caf::behavior {
     self->set_default_handler(caf::drop);
     return {[](caf::sys_atom) {}};
   };
-  auto follower = system.spawn(answers_with_errors, 0); // With an argument: see local_disk_test.cpp.
-  caf::send_as(follower, caf::actor_cast<caf::actor>(subject), follow_atom_v, uint64_t{5});
+  auto learner = system.spawn(answers_with_errors, 0); // With an argument: see local_disk_test.cpp.
+  caf::send_as(learner, caf::actor_cast<caf::actor>(subject), follow_atom_v, uint64_t{5});
   run();
   decide(1);
   decide(2);
   CHECK(number("slot_out") == 3);
-  end(follower);
+  end(learner);
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "reads wait while their client has too many unacknowledged bytes, and resume on an ack") {

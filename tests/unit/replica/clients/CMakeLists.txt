@@ -1,5 +1,5 @@
 synod_sources(unit-tests
   client_outbox_test.cpp
   clients_test.cpp
-  followers_test.cpp
+  learners_test.cpp
 )

@@ -19,7 +19,7 @@ struct fixture : actor_world {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "an actor that is both client and follower is monitored once") {
+TEST_CASE_FIXTURE(fixture, "an actor that is both client and learner is monitored once") {
   for (auto is_first : {true, false}) {
     builder<schema::QueryReplies> replies;
     subject.add(client.ptr(), replies);

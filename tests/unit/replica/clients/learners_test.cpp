@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-namespace synod::followers_test {
+namespace synod::learners_test {
 
 using namespace synod::test;
 
@@ -15,7 +15,7 @@ struct fixture : actor_world {
   uint64_t sent(const probe& to, uint64_t decisions) {
     uint64_t count = 0;
     for (; decisions > 0; --decisions)
-      subject.add_for_followers(decided, now);
+      subject.add_for_learners(decided, now);
     subject.drain([&](const client_outbox::entry& entry) {
       if (entry.to == to.ptr()) {
         ++count;
@@ -37,7 +37,7 @@ struct fixture : actor_world {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "each follower has its own window") {
+TEST_CASE_FIXTURE(fixture, "each learner has its own window") {
   probe first{*this}, second{*this};
   CHECK(subject.follow(first.ptr(), 2 * unit));
   CHECK(subject.follow(second.ptr(), 5 * unit));
@@ -49,7 +49,7 @@ TEST_CASE_FIXTURE(fixture, "each follower has its own window") {
   CHECK(sent(second, 10) == 5);
 }
 
-TEST_CASE_FIXTURE(fixture, "a follower's window is capped at half of the limit for clients") {
+TEST_CASE_FIXTURE(fixture, "a learner's window is capped at half of the limit for clients") {
   probe one{*this};
   subject.follow(one.ptr(), std::numeric_limits<uint64_t>::max());
   CHECK(sent(one, 100) == 10);
@@ -67,7 +67,7 @@ TEST_CASE_FIXTURE(fixture, "acks are cumulative, and a probe recovers from the l
   CHECK(sent(one, 5) == 3);
 }
 
-TEST_CASE_FIXTURE(fixture, "replies to a follower's own requests count against its window") {
+TEST_CASE_FIXTURE(fixture, "replies to a learner's own requests count against its window") {
   probe one{*this};
   subject.follow(one.ptr(), 3 * unit);
   counted.sent(one.ptr(), 5 * unit / 2, now);
@@ -83,22 +83,22 @@ TEST_CASE_FIXTURE(fixture, "following again updates the window") {
   CHECK(sent(one, 5) == 3);
   CHECK_FALSE(subject.follow(one.ptr(), 5 * unit));
   CHECK(sent(one, 5) == 2);
-  CHECK(subject.follower_count() == 1);
+  CHECK(subject.learner_count() == 1);
 }
 
-TEST_CASE_FIXTURE(fixture, "the number of followers is limited, and a terminated follower frees its entry") {
+TEST_CASE_FIXTURE(fixture, "the number of learners is limited, and a terminated learner frees its entry") {
   std::vector<std::unique_ptr<probe>> all;
-  for (size_t i = 0; i <= client_outbox::max_followers; ++i)
+  for (size_t i = 0; i <= client_outbox::max_learners; ++i)
     all.push_back(std::make_unique<probe>(*this));
-  for (size_t i = 0; i < client_outbox::max_followers; ++i)
+  for (size_t i = 0; i < client_outbox::max_learners; ++i)
     CHECK(subject.follow(all[i]->ptr(), unit));
   auto& late = *all.back();
   CHECK_FALSE(subject.follow(late.ptr(), unit));
-  CHECK(subject.follower_count() == client_outbox::max_followers);
+  CHECK(subject.learner_count() == client_outbox::max_learners);
   CHECK(sent(late, 1) == 0);
   subject.forget(all[3]->ptr()->address());
   CHECK(subject.follow(late.ptr(), unit));
   CHECK(sent(late, 1) == 1);
 }
 
-} // namespace synod::followers_test
+} // namespace synod::learners_test

@@ -1,22 +1,22 @@
-#include "synod/actors/replica/catch_up/learner.hpp"
+#include "synod/actors/replica/catch_up/reported_votes.hpp"
 
 #include <algorithm>
 
 namespace synod {
 
-void learner::begin(slot_number first) {
+void reported_votes::begin(slot_number first) {
   first_ = first;
   for (auto& [acceptor, report] : reports_)
     report.ballots.erase(report.ballots.begin(), report.ballots.lower_bound(first_));
   values_.erase(values_.begin(), values_.lower_bound(first_));
 }
 
-bool learner::needs_ballots(node_id acceptor) const {
+bool reported_votes::needs_ballots(node_id acceptor) const {
   auto found = reports_.find(acceptor);
   return found == reports_.end() || (found->second.next_slot <= first_ && found->second.empty_from != first_);
 }
 
-node_set learner::voters(slot_number slot, ballot under) const {
+node_set reported_votes::voters(slot_number slot, ballot under) const {
   node_set same;
   for (auto& [acceptor, report] : reports_)
     if (auto found = report.ballots.find(slot); found != report.ballots.end() && found->second == under)
@@ -25,7 +25,7 @@ node_set learner::voters(slot_number slot, ballot under) const {
 }
 
 /// Returns a ballot under which a quorum has accepted the first wanted slot, or `nullopt` if the reports show none.
-std::optional<ballot> learner::chosen_ballot() const {
+std::optional<ballot> reported_votes::chosen_ballot() const {
   for (auto& [acceptor, report] : reports_)
     if (auto found = report.ballots.find(first_);
         found != report.ballots.end() && members_.quorum(first_).satisfied_by(voters(first_, found->second)))
@@ -33,19 +33,19 @@ std::optional<ballot> learner::chosen_ballot() const {
   return std::nullopt;
 }
 
-node_set learner::sources() const {
+node_set reported_votes::sources() const {
   auto under = chosen_ballot();
   if (!under || (has_value() && ballot_of(values_.at(first_)->getBallot()) == *under))
     return {};
   return voters(first_, *under);
 }
 
-bool learner::is_inconclusive(const node_set& nodes, bool is_decided) const {
+bool reported_votes::is_inconclusive(const node_set& nodes, bool is_decided) const {
   auto has_reported = [&](node_id node) { return !needs_ballots(node) && (is_decided || reports_.at(node).next_slot > first_); };
   return std::all_of(nodes.begin(), nodes.end(), has_reported) && !chosen_ballot();
 }
 
-void learner::on_learned(const message<schema::Learned>& learned) {
+void reported_votes::on_learned(const message<schema::Learned>& learned) {
   auto& from = reports_[learned->getAcceptor()];
   from.next_slot = std::max(from.next_slot, learned->getNextSlot());
   if (learned->getNextSlot() <= learned->getFirstSlot())
@@ -59,7 +59,7 @@ void learner::on_learned(const message<schema::Learned>& learned) {
       values_.insert_or_assign((*pvalue)->getSlot(), *pvalue);
 }
 
-std::vector<message<schema::Pvalue>> learner::chosen() const {
+std::vector<message<schema::Pvalue>> reported_votes::chosen() const {
   std::vector<message<schema::Pvalue>> chosen;
   if (members_.empty())
     return chosen;

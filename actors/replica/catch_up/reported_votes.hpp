@@ -13,9 +13,9 @@ namespace synod {
 ///
 /// To save bandwidth, acceptors first send only ballots, for many slots at once. One acceptor of the quorum then sends values.
 /// `catch_up` decides which acceptors to ask.
-class learner {
+class reported_votes {
 public:
-  learner(configurations members, uint64_t window) : members_{std::move(members)}, window_{window} {}
+  reported_votes(configurations members, uint64_t window) : members_{std::move(members)}, window_{window} {}
 
   /// Call when a new configuration was decided.
   void reconfigure(const configurations& members) { members_ = members; }
