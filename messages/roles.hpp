@@ -16,10 +16,24 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 namespace synod {
+
+/// A role on some node, with the interface `Handle`.
+template <class Handle>
+struct typed_peer {
+  node_id node = 0;
+  Handle handle;           ///< null if the role has disconnected
+  std::string node_name{}; ///< as in the cluster file
+  std::string role{};      ///< the role's name
+};
+
+/// The name of the built-in role that has the interface `Handle`.
+template <class Handle>
+inline constexpr std::string_view role_name_of;
 
 /// Node to its local roles: the role `role` of node `node` is reachable at `handle`. A null handle means that it has
 /// disconnected.
@@ -29,6 +43,16 @@ struct peer {
   caf::strong_actor_ptr handle;
   cluster_version newest{};  ///< the newest version that the node supports; not set for a node of this process
   engine_version engine = 0; ///< of the node's state machine; likewise
+  std::string node_name{};
+
+  /// Returns this message with a typed handle, or `nullopt` if it concerns another role than the built-in one for `Handle`.
+  template <class Handle>
+  std::optional<typed_peer<Handle>> as() const {
+    static_assert(!role_name_of<Handle>.empty(), "No built-in role has this interface.");
+    if (role != role_name_of<Handle>)
+      return std::nullopt;
+    return typed_peer<Handle>{node, caf::actor_cast<Handle>(handle), node_name, role};
+  }
 };
 
 /// A role with `role_definition::reports_readiness` to its node, whose handle arrives as the `peer` with the role "node". The
@@ -332,6 +356,15 @@ using node_actor =
                    caf::replies_to<status_atom>::with<message<schema::NodeStatus>>,            // from synod-ctl
                    caf::replies_to<explain_atom, uint64_t>::with<message<schema::NodeStatus>>, // from synod-ctl, with a slot
                    caf::replies_to<caf::get_atom>::with<message<schema::Hello>>>; // from a node that joins, from synod-ctl
+
+template <>
+inline constexpr std::string_view role_name_of<acceptor_actor> = "acceptor";
+template <>
+inline constexpr std::string_view role_name_of<leader_actor> = "leader";
+template <>
+inline constexpr std::string_view role_name_of<replica_actor> = "replica";
+template <>
+inline constexpr std::string_view role_name_of<node_actor> = "node";
 
 /// Registers all message types. Call before creating the actor system.
 void register_message_types(caf::actor_system_config& config);

@@ -80,7 +80,7 @@ void acceptor::on_ask_pre_vote(const message<schema::AskPreVote>& question) {
 }
 
 void acceptor::on_peer(const peer& change) {
-  if (change.role != "leader" || change.handle)
+  if (!change.as<leader_actor>() || change.handle)
     return; // Acceptors send only to actors that contacted them, so they need no peer list.
   support_.on_disconnected(change.node);
   release_pre_vote();

@@ -315,13 +315,14 @@ void client::on_notifications(const message<schema::Notifications>& reply) {
 // -- replicas -------------------------------------------------------------------
 
 void client::on_peer(const peer& change) {
-  if (change.role == "node" && change.handle)
-    nodes_[change.node] = caf::actor_cast<node_actor>(change.handle);
-  else if (change.role == "node")
-    nodes_.erase(change.node);
-  if (change.role != "replica")
+  if (auto other = change.as<node_actor>(); other && other->handle)
+    nodes_[other->node] = other->handle;
+  else if (other)
+    nodes_.erase(other->node);
+  auto replica = change.as<replica_actor>();
+  if (!replica)
     return; // The node announces every role.
-  replicas_.renew(change);
+  replicas_.renew(*replica);
   auto is_local = change.node == options_.local_node && change.handle;
   if (!is_local && replicas_.current())
     return;

@@ -7,11 +7,11 @@
 
 namespace synod {
 
-bool replica_selector::renew(const peer& change) {
+bool replica_selector::renew(const typed_peer<replica_actor>& change) {
   latencies_.forget(change.node);
   stopping_.erase(change.node);
   if (change.handle)
-    connected_[change.node] = caf::actor_cast<replica_actor>(change.handle);
+    connected_[change.node] = change.handle;
   else
     connected_.erase(change.node);
   if (!current_ || change.node != node_)

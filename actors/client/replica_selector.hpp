@@ -26,7 +26,7 @@ public:
   explicit replica_selector(node_id local_node) : local_node_{local_node} {}
 
   /// Applies a `peer` message about a replica. Returns whether it concerns the current replica, which is then released.
-  bool renew(const peer& change);
+  bool renew(const typed_peer<replica_actor>& change);
   void on_health(message<schema::Health> health) { health_ = std::move(health); }
   /// For an owner without a node, which has no `Health` of its own. Avoids a connected replica until it reconnects.
   void note_stopping(node_id replica) { stopping_.insert(replica); }

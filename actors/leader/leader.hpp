@@ -245,7 +245,7 @@ private:
   void tick_while_active(active& leading, time_point now);
   void send_leading(const active& leading);
   void on_peer(const peer& change);
-  void on_leader_peer(const peer& change);
+  void on_leader_peer(const typed_peer<leader_actor>& change);
   /// Passes a new view to all scouts and commanders.
   void update_peers(peer_view_ptr view, open_requests unanswered);
 

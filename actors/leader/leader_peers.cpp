@@ -92,18 +92,20 @@ void leader::on_alive(const message<schema::Alive>& alive) {
 }
 
 void leader::on_peer(const peer& change) {
-  if (change.role == "leader")
-    return on_leader_peer(change);
+  if (auto other = change.as<leader_actor>())
+    return on_leader_peer(*other);
+  auto acceptor = change.as<acceptor_actor>();
+  auto replica = change.as<replica_actor>();
   auto view = std::make_shared<peer_view>(*peers_);
-  if (change.role == "acceptor")
-    view->acceptors.renew(change);
-  else if (change.role == "replica")
-    view->replicas.renew(change);
+  if (acceptor)
+    view->acceptors.renew(*acceptor);
+  else if (replica)
+    view->replicas.renew(*replica);
   else
     return;
   // Messages on the previous connection with an acceptor may be lost.
-  update_peers(std::move(view), change.role == "acceptor" && change.handle ? open_requests::remind : open_requests::keep);
-  if (change.role == "acceptor")
+  update_peers(std::move(view), acceptor && change.handle ? open_requests::remind : open_requests::keep);
+  if (acceptor)
     deadlines_.forget(change.node);
   else
     proposer_.forget(change.node);
@@ -111,7 +113,7 @@ void leader::on_peer(const peer& change) {
   if (change.handle) // A restarted acceptor supports no leader until it gets a heartbeat.
     send_heartbeats();
   if (auto* leading = std::get_if<active>(&state_)) {
-    if (change.role == "replica" && change.node == options_.node)
+    if (replica && change.node == options_.node)
       leading->lease.forget_published();
     publish_lease(*leading);
     send_leading(*leading);
@@ -120,7 +122,7 @@ void leader::on_peer(const peer& change) {
   }
 }
 
-void leader::on_leader_peer(const peer& change) {
+void leader::on_leader_peer(const typed_peer<leader_actor>& change) {
   if (change.node == options_.node)
     return;
   leaders_.renew(change);

@@ -548,29 +548,28 @@ std::string replica::busy_text() const {
 // -- peers --------------------------------------------------------------------
 
 void replica::on_peer(const peer& change) {
-  if (change.role == "replica" && change.node != options_.node)
-    change.handle && !change.newest.is_set() ? stamps_.on_local_peer(change.node)
-                                             : stamps_.on_peer(change.node, change.newest, change.engine);
-  if (change.role == "leader") {
-    leaders_.renew(change);
+  if (auto leader = change.as<leader_actor>()) {
+    leaders_.renew(*leader);
     progress_.repeat(progress_reports::news::configuration);
     report_performed();
-  } else if (change.role == "node" && change.node == options_.node) {
-    node_ = caf::actor_cast<node_actor>(change.handle);
+  } else if (auto own = change.as<node_actor>(); own && own->node == options_.node) {
+    node_ = own->handle;
     progress_.repeat(progress_reports::news::progress);
     report_performed();
     snapshot_service_.repeat_report();
     report_durable();
-  } else if (change.role == "acceptor") {
-    acceptors_.renew(change);
+  } else if (auto acceptor = change.as<acceptor_actor>()) {
+    acceptors_.renew(*acceptor);
     connected_acceptors_ = acceptors_.nodes();
     snapshot_service_.repeat_report();
     report_durable();
     ask(catch_up_.on_acceptor(change.node, slot_out(), connected_acceptors_));
     read_rounds_.on_acceptor();
     serve_reads();
-  } else if (change.role == "replica" && change.node != options_.node) {
-    replicas_.renew(change);
+  } else if (auto other = change.as<replica_actor>(); other && other->node != options_.node) {
+    change.handle && !change.newest.is_set() ? stamps_.on_local_peer(change.node)
+                                             : stamps_.on_peer(change.node, change.newest, change.engine);
+    replicas_.renew(*other);
     comparison_.on_peer(change.node);
     report_digest();
     auto* to = follow_proposer() ? nullptr : leader_.proposer(replicas_);

@@ -39,13 +39,12 @@ public:
   explicit peers(uint64_t limit_bytes) : limit_bytes_{limit_bytes} {}
 
   /// Applies a `peer` message: replaces the node's entry, or removes it if the handle is null. Invalidates pointers to entries.
-  void renew(const peer& update) {
+  void renew(const typed_peer<Handle>& update) {
     std::erase_if(entries_, [&](auto& known) { return known.node == update.node; });
     if (!update.handle)
       return;
     auto position = std::find_if(entries_.begin(), entries_.end(), [&](auto& known) { return known.node > update.node; });
-    entries_.insert(position,
-                    {update.node, caf::actor_cast<Handle>(update.handle), std::make_shared<flow_control>(limit_bytes_)});
+    entries_.insert(position, {update.node, update.handle, std::make_shared<flow_control>(limit_bytes_)});
   }
 
   // Entries are sorted by node id.

@@ -62,9 +62,9 @@ void health_probes::on_peer(const peer& change) {
     if (change.handle)
       all[change.node].handle = change.handle;
   };
-  if (change.role == "acceptor")
+  if (change.as<acceptor_actor>())
     renew(acceptors_);
-  else if (change.role == "replica")
+  else if (change.as<replica_actor>())
     renew(replicas_);
   if (!change.handle)
     stopping_.erase(change.node);

@@ -466,11 +466,14 @@ caf::error hosted_node::check_identity_of(const hosted_node& other) {
 void hosted_node::update_peer(const hosted_node& other) {
   if (options_.observer)
     options_.observer->on_link(self().name, other.self().name, other.actor_ != nullptr);
-  caf::anon_send(actor_, peer{other.self().id, "node", caf::actor_cast<caf::strong_actor_ptr>(other.actor_)});
-  auto names = other.self().roles;
-  names.insert(names.begin(), actor_directory_name);
-  for (auto& name : names)
-    caf::anon_send(actor_, peer{other.self().id, name, caf::actor_cast<caf::strong_actor_ptr>(find_role(other.roles_, name))});
+  auto announce = [&](const std::string& role, const caf::actor& actor) {
+    auto handle = caf::actor_cast<caf::strong_actor_ptr>(actor);
+    caf::anon_send(actor_, peer{.node = other.self().id, .role = role, .handle = handle, .node_name = other.self().name});
+  };
+  announce("node", other.actor_);
+  announce(actor_directory_name, find_role(other.roles_, actor_directory_name));
+  for (auto& name : other.self().roles)
+    announce(name, find_role(other.roles_, name));
 }
 
 // -- stopping -------------------------------------------------------------------

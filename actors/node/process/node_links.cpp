@@ -151,7 +151,7 @@ bool node_links::link_up(const handle& actor, schema::Hello::Reader hello, const
     actor_.send(caf::actor_cast<node_actor>(actor), members_.last_report());
   auto& up = *links_.connection_to(other);
   for (size_t i = 0; i < up.roles.size() && i < roles.size(); ++i)
-    owner_.on_peer({other, up.roles[i], roles[i], up.newest, up.engine});
+    owner_.on_peer({other, up.roles[i], roles[i], up.newest, up.engine, hello.getNode().cStr()});
   return true;
 }
 
@@ -162,7 +162,7 @@ void node_links::link_down(node_id other, const std::string& why) {
   auto ended = links_.set_down(other, actor_.clock().now());
   actor_.demonitor(ended.actor->address());
   for (auto& role : ended.roles)
-    owner_.on_peer({other, role, nullptr});
+    owner_.on_peer({.node = other, .role = role, .handle = nullptr, .node_name = link.name});
   if (link.connector)
     connect_later(other);
 }

@@ -40,11 +40,14 @@ node_manager::node_manager(caf::actor_config& config, options opts)
 node_manager::behavior_type node_manager::make_behavior() {
   install_error_handlers(*this, options_.fatal);
   set_down_handler([this](const caf::down_msg& down) { on_down(down); });
+  auto announce = [this](const std::string& role, caf::strong_actor_ptr handle) {
+    notify_roles({.node = options_.self, .role = role, .handle = std::move(handle), .node_name = members_.self().name});
+  };
   for (auto& role : options_.roles) {
     monitor(role.handle);
-    notify_roles({options_.self, role.name, caf::actor_cast<caf::strong_actor_ptr>(role.handle)});
+    announce(role.name, caf::actor_cast<caf::strong_actor_ptr>(role.handle));
   }
-  notify_roles({options_.self, "node", caf::strong_actor_ptr{ctrl()}});
+  announce("node", ctrl());
   links_.start();
   if (options_.connects)
     delayed_send(this, node_tick_interval, tick_atom_v);
@@ -121,7 +124,7 @@ void node_manager::forward_to_replica(caf::message content) {
 void node_manager::on_peer_in_process(const peer& change) {
   if (options_.connects)
     return;
-  if (change.role == "node")
+  if (change.as<node_actor>())
     return health_.note_node_in_process(change.node, change.handle);
   notify_roles(change);
 }

@@ -375,13 +375,14 @@ void gateway::on_own_reply(uint64_t operation, std::optional<schema::Reply::Read
 // -- the replica ------------------------------------------------------------------
 
 void gateway::on_peer(const peer& change) {
-  if (change.role == "node" && change.node == options_.node)
-    node_ = caf::actor_cast<node_actor>(change.handle);
-  if (change.role == "gateway" && change.node != options_.node)
-    on_other_gateway(change);
-  if (change.role != "replica")
+  if (auto own = change.as<node_actor>(); own && own->node == options_.node)
+    node_ = own->handle;
+  if (auto other = change.as<redis_gateway_actor>(); other && other->node != options_.node)
+    on_other_gateway(*other);
+  auto replica = change.as<replica_actor>();
+  if (!replica)
     return; // The node announces every role.
-  if (replicas_.renew(change))
+  if (replicas_.renew(*replica))
     lose_replica("the connection to the replica was lost");
   if (!replicas_.current())
     choose_replica();
@@ -507,14 +508,14 @@ void gateway::follow_readiness(readiness::action next) {
     sentinel_->disconnect_all();
   session_.end(*this);
   for (auto& [node, other] : gateways_) // The links may still work in this direction.
-    send(caf::actor_cast<redis_gateway_actor>(other), status_for_gateways());
+    send(other, status_for_gateways());
 }
 
-void gateway::on_other_gateway(const peer& change) {
+void gateway::on_other_gateway(const typed_peer<redis_gateway_actor>& change) {
   gateways_.erase(change.node);
   masters_.remove(change.node);
   if (change.handle)
-    send(gateways_[change.node] = caf::actor_cast<role_actor>(change.handle), status_atom_v);
+    send(gateways_[change.node] = change.handle, status_atom_v);
   announce_master();
 }
 

@@ -15,6 +15,8 @@ namespace synod {
 /// A gateway that also follows the notifications of its replica, and the status of the other gateways.
 using redis_gateway_actor = gateway_actor::extend<caf::reacts_to<message<schema::Notifications>>,
                                                   caf::reacts_to<message<schema::RoleStatus>>, caf::reacts_to<wake_atom>>;
+template <>
+inline constexpr std::string_view role_name_of<redis_gateway_actor> = "gateway";
 
 /// Serves Redis clients. Each client has a `connection` in the `client_table`, and all connections share one `client_session`
 /// with one replica. Socket events arrive between messages, in the actor's thread. Commands from one turn of the event loop go to
@@ -149,7 +151,7 @@ private:
 
   void on_health(const message<schema::Health>& health);
   std::chrono::milliseconds timeout_grace() const;
-  void on_other_gateway(const peer& change);
+  void on_other_gateway(const typed_peer<redis_gateway_actor>& change);
   /// Returns the node of the gateway that sent the current message, or `nullopt` if no connected gateway did.
   std::optional<node_id> sending_gateway();
   /// Returns only the facts for SENTINEL. Gateways ask in each probe round, so the full status would double the idle traffic.
@@ -211,8 +213,8 @@ private:
   backoff lagging_backoff_;     // limits how often the gateway leaves a lagging replica
 
   node_actor node_;
-  std::map<node_id, role_actor> gateways_; // the connected ones of other nodes
-  bool is_delivering_ = false;             // a `wake_atom` will continue to deliver messages
+  std::map<node_id, redis_gateway_actor> gateways_; // the connected ones of other nodes
+  bool is_delivering_ = false;                      // a `wake_atom` will continue to deliver messages
   uint64_t dropped_connections_ = 0;
   command_rate rate_;
   std::optional<shutdown> shutdown_;

@@ -5,8 +5,8 @@
 namespace synod::replica_selector_test {
 
 struct fixture {
-  bool connect(node_id node) { return subject.renew({node, "replica", replica.as<caf::strong_actor_ptr>()}); }
-  bool disconnect(node_id node) { return subject.renew({node, "replica", nullptr}); }
+  bool connect(node_id node) { return subject.renew({node, replica.as<replica_actor>()}); }
+  bool disconnect(node_id node) { return subject.renew({node, {}}); }
   node_id choose(bool prefers_local) { return (prefers_local ? subject.choose() : subject.choose_next()) ? subject.node() : 0; }
 
   test::actor_world world;

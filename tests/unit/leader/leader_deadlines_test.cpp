@@ -14,9 +14,9 @@ using schema::Fitness;
 
 struct fixture : actor_world {
   fixture() {
-    view.replicas.renew({0, "replica", any.ptr()});
+    view.replicas.renew({0, any.as<replica_actor>()});
     for (node_id node : {0, 1, 2})
-      view.acceptors.renew({node, "acceptor", any.ptr()});
+      view.acceptors.renew({node, any.as<acceptor_actor>()});
   }
 
   void answer(node_id acceptor, bool waits_for_disk = false, uint64_t p1b_bytes = 0) {
