@@ -34,6 +34,10 @@ caf::error disk::file::append(size_t offset, std::span<const std::span<const std
   return appended(std::move(failure));
 }
 
+caf::error disk::file::truncate(size_t) {
+  return caf::make_error(caf::sec::runtime_error, "this kind of file cannot be truncated");
+}
+
 caf::error disk::file::appended(caf::error outcome) {
   has_failed_ = has_failed_ || outcome;
   return outcome;

@@ -39,6 +39,8 @@ public:
     virtual caf::error write(size_t offset, std::span<const std::span<const std::byte>> parts) = 0;
     /// Makes the file's content and size durable, including writes of an earlier process.
     virtual caf::error sync() = 0;
+    /// Shortens a file from `open` to `bytes`. Durable after `sync`. Other files may return an error.
+    virtual caf::error truncate(size_t bytes);
     /// Fills `into`. Returns an error if the file is too short.
     virtual caf::error read(size_t offset, std::span<std::byte> into) const = 0;
 

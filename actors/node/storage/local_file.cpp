@@ -178,6 +178,13 @@ caf::error local_file::sync() {
   return ::fdatasync(cached_fd_) == 0 ? caf::error{} : file_problem(path_, "cannot sync");
 }
 
+caf::error local_file::truncate(size_t length) {
+  if (::ftruncate(cached_fd_, static_cast<off_t>(length)) != 0)
+    return file_problem(path_, "cannot truncate");
+  size_ = length;
+  return caf::none;
+}
+
 caf::error local_file::read(size_t offset, std::span<std::byte> into) const {
   while (!into.empty()) {
     auto count = ::pread(cached_fd_, into.data(), into.size(), static_cast<off_t>(offset));

@@ -40,6 +40,7 @@ public:
   size_t size() const override { return size_; }
   caf::error write(size_t offset, std::span<const std::span<const std::byte>> parts) override;
   caf::error sync() override;
+  caf::error truncate(size_t length) override;
   caf::error read(size_t offset, std::span<std::byte> into) const override;
 
   using bytes = std::span<std::byte>;

@@ -69,6 +69,16 @@ public:
     return fails ? io_error(path_, "cannot sync: Input/output error (simulated)") : caf::error{};
   }
 
+  caf::error truncate(size_t bytes) override {
+    if (!plug_->count_operation())
+      return caf::none;
+    auto sectors = bytes / simulated_disk::sector_bytes + 1;
+    content_->cached.resize(bytes);
+    content_->is_dirty.resize(sectors);
+    std::erase_if(content_->dirty, [&](auto sector) { return sector >= sectors; });
+    return caf::none;
+  }
+
   caf::error read(size_t offset, std::span<std::byte> into) const override {
     if (offset + into.size() > content_->cached.size())
       return io_error(path_, "cannot read beyond the end of the file");
