@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <span>
+#include <stdexcept>
 #include <utility>
 
 namespace synod {
@@ -43,8 +44,8 @@ std::string range(const option_spec& spec) {
 option_values::option_values(const std::vector<option_spec>& specs) {
   for (auto& spec : specs) {
     std::variant<int64_t, std::string> value;
-    if (parse(spec, spec.initial, value))
-      std::abort(); // The role declared an invalid default.
+    if (auto problem = parse(spec, spec.initial, value))
+      throw std::invalid_argument{"the default of the option '" + spec.name + "': " + *problem};
     values_[spec.name] = std::move(value);
     if (spec.is_first_value)
       first_values_.push_back(spec.name);
@@ -82,6 +83,24 @@ std::optional<std::string> option_values::parse(const option_spec& spec, const s
     return "'" + text + "' is out of range (" + range(spec) + (spec.type == option_spec::kind::duration ? " ms)" : ")");
   value = *number;
   return std::nullopt;
+}
+
+template <class Value>
+const Value& option_values::get(const std::string& name) const {
+  auto found = values_.find(name);
+  if (found == values_.end())
+    throw std::out_of_range{"the option '" + name + "' is read, but was not declared"};
+  if (!std::holds_alternative<Value>(found->second))
+    throw std::logic_error{"the option '" + name + "' is read as another kind than it was declared with"};
+  return std::get<Value>(found->second);
+}
+
+int64_t option_values::number(const std::string& name) const {
+  return get<int64_t>(name);
+}
+
+const std::string& option_values::text(const std::string& name) const {
+  return get<std::string>(name);
 }
 
 std::map<std::string, std::string> option_values::all() const {

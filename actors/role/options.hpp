@@ -33,7 +33,7 @@ struct option_spec {
 class option_values {
 public:
   option_values() = default;
-  /// Sets all options to their defaults. Aborts if a default is invalid.
+  /// Sets all options to their defaults. Throws `std::invalid_argument` if a default is invalid.
   explicit option_values(const std::vector<option_spec>& specs);
 
   /// Parses `text` into `value`. Returns an error message, or `nullopt` on success.
@@ -43,15 +43,18 @@ public:
 
   std::chrono::milliseconds duration(const std::string& name) const { return std::chrono::milliseconds{number(name)}; }
   size_t bytes(const std::string& name) const { return static_cast<size_t>(number(name)); }
-  int64_t number(const std::string& name) const { return std::get<int64_t>(values_.at(name)); }
+  int64_t number(const std::string& name) const;
   bool flag(const std::string& name) const { return number(name) != 0; }
   /// Returns all values as text, by name.
   std::map<std::string, std::string> all() const;
-  const std::string& text(const std::string& name) const { return std::get<std::string>(values_.at(name)); }
+  const std::string& text(const std::string& name) const;
   /// Returns the names of the options with `option_spec::is_first_value`.
   const std::vector<std::string>& first_values() const { return first_values_; }
 
 private:
+  template <class Value>
+  const Value& get(const std::string& name) const;
+
   std::map<std::string, std::variant<int64_t, std::string>> values_;
   std::vector<std::string> first_values_;
 };
