@@ -171,6 +171,13 @@ struct LastBackup {
   time @0 :Int64;            # milliseconds since 1970
 }
 
+struct ExportCheckpoint {
+  # The content of the file NAME.checkpoint next to a role's export file (export_file.hpp).
+  bytes @0 :UInt64;          # the size of the export file after its last complete append
+  tailHash @1 :UInt64;       # XXH3 of the last 256 of these bytes; recognizes the file
+  position @2 :import "client.capnp".Position; # of the last exported notification
+}
+
 struct Crashes {
   # The content of the file crashes in a data directory.
   count @0 :UInt32;          # the crashes in a row, if the process that wrote this is gone now

@@ -49,14 +49,17 @@ struct peer {
   template <class Handle>
   std::optional<typed_peer<Handle>> as() const {
     static_assert(!role_name_of<Handle>.empty(), "No built-in role has this interface.");
-    if (role != role_name_of<Handle>)
-      return std::nullopt;
-    return typed_peer<Handle>{node, caf::actor_cast<Handle>(handle), node_name, role};
+    return role == role_name_of<Handle> ? std::optional{cast<Handle>()} : std::nullopt;
+  }
+  /// Like `as`, but the caller has checked the interface.
+  template <class Handle>
+  typed_peer<Handle> cast() const {
+    return {node, caf::actor_cast<Handle>(handle), node_name, role};
   }
 };
 
-/// A role with `role_definition::reports_readiness` to its node, whose handle arrives as the `peer` with the role "node". The
-/// node is unready while the latest report of any role has an obstacle. Never serialized.
+/// A role to its node, whose handle arrives as a `peer`. The node is unready while the latest report of any role has an obstacle.
+/// Never serialized.
 struct role_readiness {
   std::string role;
   std::string obstacle; ///< why the role cannot serve, for /readyz; empty if the role is ready
@@ -202,7 +205,7 @@ CAF_END_TYPE_ID_BLOCK(synod)
 
 namespace synod {
 
-/// The messages that every role handles, including user-defined roles.
+/// The messages that every role handles. `synod::role` does that for users.
 using role_actor =
   caf::typed_actor<caf::reacts_to<peer>,                                             // from its node
                    caf::replies_to<status_atom>::with<message<schema::RoleStatus>>>; // from its node, for synod-ctl

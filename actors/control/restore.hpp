@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/restore/survivors.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 
 namespace synod::ctl {

@@ -1,9 +1,7 @@
 synod_sources(synod
   byte_map.cpp
   call_queue.cpp
-  decision_order.cpp
   encoding.cpp
-  follower.cpp
   future.cpp
   layout_builder.cpp
   machine.cpp
@@ -11,8 +9,6 @@ synod_sources(synod
   redo_log.cpp
   replies.cpp
   result_encoding.cpp
-  role_client.cpp
-  singleton.cpp
   singleton_election.cpp
   singleton_threads.cpp
   subscription.cpp
@@ -25,23 +21,19 @@ synod_headers(synod
   call_backend.hpp
   capnp_messages.hpp
   command_encoding.hpp
-  decision_order.hpp
   encoded_types.hpp
   encoding.hpp
   errors.hpp
-  follower.hpp
   future.hpp
   machine.hpp
   map.hpp
   ordered_keys.hpp
   result_encoding.hpp
-  role_client.hpp
-  role_of.hpp
-  singleton.hpp
   subscription.hpp
   tenure.hpp
   type_checks.hpp
   type_facts.hpp
   typed_client.hpp
 )
+synod_folders(roles COLD roles)
 synod_folders(embedding COLD embedding)

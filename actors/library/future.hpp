@@ -105,7 +105,7 @@ public:
   }
 
   /// Calls `callback(future)` once, when the future is ready. The callback runs in the loop's thread, so it must be short. If
-  /// the future is ready already, it runs in this call. For a `role_client`, it runs as a handler of the role.
+  /// the future is ready already, it runs in this call. For a role's client, it runs as a handler of the role.
   template <class Callback>
   void then(Callback callback) const {
     constexpr bool accepts_future = std::is_invocable_v<Callback&, const future&>;

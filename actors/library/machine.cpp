@@ -6,6 +6,7 @@
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/registry.hpp"
 #include "synod/actors/role/snapshot_stream.hpp"
 
 #include <algorithm>
@@ -356,6 +357,10 @@ basic_machine::operator state_machine_definition() const {
           [described = std::make_shared<const basic_machine>(*this), types = layout()](const option_values& options, uint64_t) {
             return std::make_unique<adapter>(described, types, options.bytes("keep-notifications"));
           }};
+}
+
+void registry::add(const basic_machine& machine) {
+  add(state_machine_definition(machine));
 }
 
 } // namespace synod

@@ -198,7 +198,7 @@ public:
   /// is not constant.
   std::string layout() const;
 
-  /// Lets `registry::add` take the machine, for `run_node`, `run_dev` and `run_control`.
+  /// Lets a machine be the earlier release of a simulation.
   operator state_machine_definition() const;
 
 protected:

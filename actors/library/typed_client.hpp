@@ -50,7 +50,7 @@ public:
   /// one holds it. The function must return when its tenure has ended. If it returns earlier or throws, the singleton is
   /// released, and is started again on some node. An exception is logged.
   ///
-  /// Throws `std::invalid_argument` for a name above 64 bytes or a ttl outside its range. A role uses `synod::singleton` instead.
+  /// Throws `std::invalid_argument` for a name above 64 bytes or a ttl outside its range. For a role, see `role_of`.
   template <class Function>
   running_singleton singleton(std::string name, singleton_options options, Function run) const {
     constexpr bool accepts_tenure = std::is_invocable_v<Function&, tenure&>;
@@ -73,7 +73,7 @@ protected:
 };
 
 /// A client of a `machine<State>`, or of any state machine if `State` is `void`. Get one from `node::client`, `connect` or
-/// `role_client`. Copies share one session, and any thread may use them. A client may outlive its node; its calls then fail with
+/// `role::client`. Copies share one session, and any thread may use them. A client may outlive its node; its calls then fail with
 /// `stopped`.
 ///
 /// Each call is performed at most once. The client tries one replica after another until it has the result, so an election or a

@@ -1,6 +1,7 @@
 #include "synod/actors/redis/with_store.hpp"
 
 #include "synod/actors/redis/store/previewed_machine.hpp"
+#include "synod/actors/role/definition.hpp"
 
 namespace synod {
 

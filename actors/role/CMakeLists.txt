@@ -21,6 +21,7 @@ synod_sources(synod
 synod_cold_sources(setup synod
   cluster.cpp
   options.cpp
+  registry.cpp
   user_table.cpp
 )
 synod_headers(synod
@@ -37,6 +38,7 @@ synod_headers(synod
   log_throttle.hpp
   loop_activity.hpp
   machine_context.hpp
+  machine_definition.hpp
   machine_storage.hpp
   machine_traits.hpp
   machine_wrapper.hpp

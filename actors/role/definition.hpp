@@ -1,8 +1,8 @@
-// Describes roles and state machines to the program that runs them.
+// Describes roles to the program that runs them. Users get a definition from `role_of`, and never see a context.
 #pragma once
 
 #include "synod/actors/role/environment.hpp"
-#include "synod/actors/role/options.hpp"
+#include "synod/actors/role/machine_definition.hpp"
 #include "synod/actors/role/progress.hpp"
 #include "synod/actors/role/remote_actors.hpp"
 #include "synod/messages/message.hpp"
@@ -12,10 +12,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <typeindex>
 #include <vector>
 
 namespace synod {
 
+class registry;
 class tenure;
 
 /// Identifies the cluster, node and incarnation in which a role runs.
@@ -35,7 +37,8 @@ struct role_context {
   bool has_stored = false;
   remote_actors actors{};                        ///< looks up and spawns actors on any node
   std::string role{};                            ///< the role's name
-  std::shared_ptr<const synod::tenure> tenure{}; ///< set if the role runs as a singleton (library/singleton.hpp)
+  const registry* known = nullptr;               ///< the program's roles; outlives the node
+  std::shared_ptr<const synod::tenure> tenure{}; ///< set if the role runs as a singleton (library/roles/singleton.hpp)
 
   /// Opens one of `role_definition::ports`. Returns an error if the node lacks the key, or cannot bind the address.
   caf::expected<std::shared_ptr<sockets>> listen(const std::string& key) const {
@@ -116,18 +119,20 @@ struct role_definition {
   std::vector<port_spec> ports = {};
   /// True if the role gets `message<schema::Health>` from its node, five times a second and after important changes.
   bool wants_health = false;
-  /// True if the role sends `role_readiness` to its node. The node is unready until the first such message.
+  /// True if the node is unready until the role has sent its first `role_readiness`.
   bool reports_readiness = false;
+  /// The messages of a user's role, by which other roles find it.
+  std::vector<std::type_index> signatures = {};
+  /// Optional. Registers the types in these messages.
+  void (*add_message_types)(caf::actor_system_config&) = nullptr;
 };
 
-/// Describes a state machine that a cluster file can select by `name`. Register the definition with `registry::add`.
-struct state_machine_definition {
+/// Describes an actor that roles can spawn on any node. See `registry::add_actor_type`.
+struct actor_type_definition {
   std::string name;
-  std::string help;
-  std::vector<option_spec> options;
-  /// Creates an empty state machine, never null. `seed` is random and differs between replicas, so the results of `apply` must
-  /// not depend on it.
-  std::function<std::unique_ptr<state_machine>(const option_values&, uint64_t seed)> make;
+  /// Returns null if the arguments have the wrong types.
+  std::function<caf::strong_actor_ptr(const environment_ptr&, const caf::message& arguments)> spawn;
+  void (*add_message_types)(caf::actor_system_config&);
 };
 
 } // namespace synod

@@ -100,6 +100,9 @@ public:
   /// Creates an empty state machine of the type that the cluster file selects.
   virtual std::unique_ptr<state_machine> make_state_machine() = 0;
 
+  /// Returns whether an actor may have a thread of its own, which the simulator does not allow.
+  virtual bool has_threads() const { return true; }
+
   /// Creates the worker for a state machine that may block; by default, a thread. `on_entered` runs in that thread, when a paused
   /// task can be resumed. Throws `std::system_error` if no thread is available.
   virtual std::unique_ptr<worker> make_worker(std::function<void()> on_entered);

@@ -13,7 +13,7 @@
 
 namespace synod {
 
-/// Makes a role survive stray messages. Call it in `make_behavior`; `spawn_role` does that for you. The role then ignores
+/// Makes a role survive stray messages. Call it in `make_behavior`; a `robust_role` needs no call. The role then ignores
 /// messages without a handler, errors that are not responses to its requests, and exit messages of other actors. Only
 /// `anon_send_exit` stops it. An exception from one of its handlers stops the process with the reason, because a node must not
 /// run without one of its roles.
@@ -27,7 +27,11 @@ void install_error_handlers(caf::scheduled_actor& self, std::function<void(const
 
 /// The part of `hosted_actor` that does not depend on the actor's class.
 class actor_host {
-protected:
+  template <class>
+  friend class hosted_actor;
+  template <class>
+  friend class robust_role;
+
   /// An exception from a handler of `self` stops that actor, and its monitors receive the text. For roles,
   /// `install_error_handlers` replaces this.
   actor_host(caf::scheduled_actor& self, environment_ptr environment, const std::string& name);
@@ -72,11 +76,9 @@ public:
 template <class Role>
 class robust_role : public hosted_actor<Role> {
 public:
-  using hosted_actor<Role>::hosted_actor;
-
-  typename Role::behavior_type make_behavior() override {
-    actor_host::install_role_handlers(*this); // First, so that the role can replace these handlers.
-    return Role::make_behavior();
+  template <class... Ts>
+  explicit robust_role(caf::actor_config& config, Ts&&... args) : hosted_actor<Role>{config, std::forward<Ts>(args)...} {
+    actor_host::install_role_handlers(*this);
   }
 
   caf::invoke_message_result consume(caf::mailbox_element& element) override {
@@ -88,7 +90,7 @@ public:
   }
 };
 
-/// Spawns a user's role; call it from `role_definition::spawn`. `Role` is a typed actor class whose constructor takes
+/// Spawns any event-based actor as a role. `Role` must handle the messages of `role_actor` itself. Its constructor takes
 /// `caf::actor_config&` and `args`.
 template <class Role, class... Ts>
 caf::expected<caf::actor> spawn_role(const role_context& context, Ts&&... args) {

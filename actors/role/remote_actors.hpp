@@ -12,7 +12,7 @@
 namespace synod {
 
 /// Replaces CAF's `remote_lookup` and `remote_spawn`. Those block the thread that has to deliver their answer, so Synod refuses
-/// them. A role copies this object from its `role_context`. It works the same between hosts, in synod-dev and in the simulator.
+/// them. A role gets this object from `actors()`. It works the same between hosts, in synod-dev and in the simulator.
 ///
 /// `lookup` and `spawn` return at once. Later they call `then(caf::expected<Handle>)` exactly once, as a handler of the actor
 /// `self`. They fail if the node is not connected, if the actor lacks the interface of `Handle`, or after `timeout`. A handle to

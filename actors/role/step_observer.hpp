@@ -36,8 +36,7 @@ protected:
 bool refuse_wait(caf::abstract_actor& requester, caf::message_id response);
 
 /// Reports the steps of an actor to `step_observer::current`, and its name to `loop_activity`. `Base` is an event-based actor,
-/// such as `acceptor_actor::base`. Users' roles get this class from `spawn_role`, so they must not have a member named
-/// `initialize`.
+/// such as `acceptor_actor::base`.
 template <class Base>
 class observed : public pinned<Base> {
 public:
@@ -69,7 +68,7 @@ public:
 
   caf::invoke_message_result consume(caf::mailbox_element& element) override {
     observed_step step{*this, &element};
-    return caf::scheduled_actor::consume(element); // A role may have its own function of this name.
+    return Base::consume(element);
   }
 
 private:

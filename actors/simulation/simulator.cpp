@@ -4,6 +4,7 @@
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/page/static_page.hpp"
 #include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/simulation/program_options.hpp"
 #include "synod/actors/simulation/runs/processes.hpp"
 #include "synod/actors/simulation/runs/shrink.hpp"

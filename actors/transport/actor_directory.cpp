@@ -1,5 +1,6 @@
 #include "synod/actors/transport/actor_directory.hpp"
 
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
 #include "synod/actors/role/pinned.hpp"
@@ -116,14 +117,14 @@ private:
     auto refuse = [&](const std::string& why) {
       return caf::make_error(caf::sec::cannot_spawn_actor_from_arguments, "cannot spawn '" + type + "': " + why);
     };
-    auto* factory = known_.actor_type(type);
-    if (!factory)
+    auto* defined = known_.actor_type(type);
+    if (!defined)
       return refuse("the type was not registered with registry::add_actor_type");
     if (spawned_.size() >= remote_actors::max_spawned)
       return refuse(fmt::format("the node runs {} spawned actors already", spawned_.size()));
     handle actor;
     try {
-      actor = (*factory)(environment_, arguments);
+      actor = defined->spawn(environment_, arguments);
     } catch (...) {
       return refuse(text_of(std::current_exception()));
     }

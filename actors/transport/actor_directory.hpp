@@ -1,6 +1,7 @@
 // The actor that serves `remote_actors` on one node.
 #pragma once
 
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 
 namespace synod {

@@ -1,5 +1,6 @@
 #include "synod/actors/transport/system_config.hpp"
 
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/transport/link_middleman.hpp"
 

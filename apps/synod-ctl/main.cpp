@@ -1,7 +1,7 @@
-#include "synod/actors/control/run_control.hpp"
-#include "synod/actors/redis/with_gateway.hpp"
-#include "synod/actors/redis/with_store.hpp"
 #include "synod/actors/sqlite/conversion.hpp"
+#include "synod/control.hpp"
+#include "synod/gateway.hpp"
+#include "synod/store.hpp"
 
 int main(int argc, char** argv) {
 #ifdef HAS_STORE

@@ -33,9 +33,8 @@ def use_bank(ports):
 
 def check_auditor(cluster):
     auditor = lambda: cluster.status()["a"]["roles"]["auditor"]
-    wait_until(lambda: auditor()["compared"] > 100, "the auditor has made 100 comparisons")
-    status = auditor()
-    assert status["disagreements"] == 0, "replicas disagree: %s" % status
+    wait_until(lambda: auditor()["attempts"] >= 76, "the auditor has seen all moves from account0")
+    assert auditor()["missed slots"] == 0
 
 
 def check_payer(cluster, kills):
@@ -65,7 +64,7 @@ def check_payer(cluster, kills):
 
 
 def check_offices(cluster, kills):
-    """Lookup, spawning and a handle in a message work between three nodes. The loss of the clerk's node is noticed."""
+    """Typed peers, spawning and a handle in a message work between three nodes. The loss of the clerk's node is noticed."""
     def count(node, role, name):
         return cluster.status()[node].get("roles", {}).get(role, {}).get(name, 0)
 
@@ -83,7 +82,7 @@ def check_offices(cluster, kills):
 
 
 def bank_cluster():
-    extra = '[auditor]\nwindow = 2048\n[payer]\ninterval = "1ms"\n[state-machine]\nname = "bank"\nmax-amount = 1000\n'
+    extra = '[auditor]\naccount = "account0"\n[payer]\ninterval = "1ms"\n[state-machine]\nname = "bank"\nmax-amount = 1000\n'
     return Cluster(LAYOUT, extra=extra, program=os.path.join(BANK, "bank-node"))
 
 

@@ -2,6 +2,8 @@
 #include "synod/actors/library/embedding/run.hpp"
 #include "synod/actors/redis/with_gateway.hpp"
 #include "synod/actors/redis/with_store.hpp"
+#include "synod/actors/role/definition.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/messages/status.hpp"
 
 namespace {

@@ -28,7 +28,7 @@ class TallyCluster(SecureCluster):
         for node, port in self.tally.items():
             text = text.replace('name = "%s"\n' % node, 'name = "%s"\ntally = "%d"\n' % (node, port))
         with open(self.config, "w") as f:
-            f.write(text)
+            f.write(text + "[tally]\nmax-clients = 100\n")
 
     def dial(self, node, user=None):
         """Returns a function that sends a line, and returns the next line of replies."""

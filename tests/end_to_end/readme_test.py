@@ -52,9 +52,9 @@ covered = {
     (EXAMPLE, "Simulating faults"),  # tests/end_to_end/installed
     (EXAMPLE, "Redis clients for the counter"),  # tests/end_to_end/installed
     (EXAMPLE, "Running the ticket office"),  # tests/end_to_end/installed
-    ("apps/examples/roles.md", "A whole role"),  # tests/end_to_end/installed
+    ("apps/examples/roles.md", "A first role"),  # tests/end_to_end/installed
     ("apps/examples/roles.md", "A role with a port"),  # tests/end_to_end/installed
-    (EXAMPLE, "The scheduler"),  # tests/end_to_end/installed
+    ("apps/examples/roles.md", "Running the scheduler"),  # tests/end_to_end/installed
     (EXAMPLE, "The bank"),  # tests/package/check and tests/end_to_end/installed
     ("apps/examples/sqlite.md", "Three nodes"),  # tests/end_to_end/installed
     ("apps/examples/sqlite.md", "Migrations"),  # tests/end_to_end/installed
@@ -286,15 +286,19 @@ def test_the_tutorial_quotes_the_files_of_the_counter(title, file, language):
 
 
 @pytest.mark.main_use
-@pytest.mark.parametrize("file, language", [("learner.cpp", "cpp"), ("cluster.conf", "toml")])
-def test_the_role_is_printed_completely_in_20_lines(file, language):
-    source = (ROOT / "apps/examples/learner" / file).read_text()
-    assert blocks("apps/examples/roles.md", "A whole role", language=language)[0] == source and source.count("\n") <= 20
+@pytest.mark.parametrize("title, file, language", [
+    ("A first role", "canary/canary.cpp", "cpp"), ("A first role", "canary/cluster.conf", "toml"),
+    ("A periodic task on one node", "scheduler/scheduler.cpp", "cpp"), ("An exporter", "scheduler/exporter.cpp", "cpp"),
+    ("Two roles that exchange messages", "scheduler/clocks.cpp", "cpp"), ("A role with a port", "tally/tally.cpp", "cpp"),
+    ("A learner", "bank/auditor.cpp", "cpp")])
+def test_the_role_tutorial_quotes_the_examples(title, file, language):
+    source = (ROOT / "apps/examples" / file).read_text()
+    assert {block in source for block in blocks("apps/examples/roles.md", title, language=language)} == {True}
 
 
 @pytest.mark.main_use
 def test_the_role_in_the_readme_is_that_of_the_example():
-    assert blocks("README.md", "A replicated counter", language="cpp")[1] in (ROOT / "apps/examples/learner/learner.cpp").read_text()
+    assert blocks("README.md", "A replicated counter", language="cpp")[1] in (ROOT / "apps/examples/canary/canary.cpp").read_text()
 
 
 @pytest.mark.main_use

@@ -1,7 +1,7 @@
 # The examples, built in this tree for the tests. The script `installed` builds them as a user does.
 set(scheduler ${PROJECT_SOURCE_DIR}/apps/examples/scheduler)
 add_library(example_jobs STATIC)
-synod_sources(example_jobs ${scheduler}/change_log.cpp ${scheduler}/scheduler_role.cpp ${scheduler}/workload.cpp)
+synod_sources(example_jobs ${scheduler}/clocks.cpp ${scheduler}/exporter.cpp ${scheduler}/scheduler.cpp ${scheduler}/workload.cpp)
 target_include_directories(example_jobs PUBLIC ${PROJECT_SOURCE_DIR}/apps/examples)
 target_link_libraries(example_jobs PUBLIC synod_simulation)
 
@@ -29,7 +29,9 @@ if(TARGET synod_sqlite)
 endif()
 
 add_test(NAME global-nodes COMMAND global-nodes)
-add_test(NAME mistakes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mistakes ${CMAKE_CXX_COMPILER}
-                               -I${PROJECT_BINARY_DIR}/include -I${PROJECT_BINARY_DIR}/generated)
+foreach(script mistakes role-mistakes)
+  add_test(NAME ${script} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${CMAKE_CXX_COMPILER}
+                                  -I${PROJECT_BINARY_DIR}/include -I${PROJECT_BINARY_DIR}/generated)
+endforeach()
 add_test(NAME scheduler-simulation COMMAND scheduler-sim --seed=1 --runs=20)
-set_tests_properties(mistakes scheduler-simulation PROPERTIES LABELS extended)
+set_tests_properties(mistakes role-mistakes scheduler-simulation PROPERTIES LABELS extended)

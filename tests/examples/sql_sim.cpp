@@ -1,6 +1,7 @@
 // sql-sim: the example ledger in the simulator, with migrations, full-text search and statements that lose the transaction.
 #include "ledger/ledger.hpp"
 
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/simulation/simulator.hpp"
 
 namespace {

@@ -24,8 +24,6 @@ const std::vector<mutant>& mutants() {
 
 registry registry_with(const mutant& variant) {
   auto known = variant.runs_scheduler ? jobs::all_roles() : with_gateway(with_store());
-  if (variant.runs_scheduler)
-    known.add(jobs::machine);
   if (variant.role)
     known.add(variant.role());
   return known;

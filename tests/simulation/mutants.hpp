@@ -1,6 +1,7 @@
 // Mutants: roles with deliberate bugs, which prove that the simulator's checks can fail.
 #pragma once
 
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 
 #include <functional>

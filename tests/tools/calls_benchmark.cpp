@@ -3,6 +3,8 @@
 //        calls-benchmark --batches              the load for tests/tools/instructions
 #include "synod/actors/client/client.hpp"
 #include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/role/definition.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 #include "synod/synod.hpp"
 
 #include <spdlog/fmt/fmt.h>

@@ -3,6 +3,7 @@
 
 #include "synod/actors/redis/with_gateway.hpp"
 #include "synod/actors/redis/with_store.hpp"
+#include "synod/actors/role/definition.hpp"
 
 namespace synod::test {
 

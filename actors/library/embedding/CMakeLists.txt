@@ -16,8 +16,3 @@ synod_headers(synod
   node.hpp
   run.hpp
 )
-
-# Programs include this header as <synod/synod.hpp>.
-set(generated ${PROJECT_BINARY_DIR}/generated)
-configure_file(synod.hpp ${generated}/synod/synod.hpp COPYONLY)
-target_sources(synod PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${generated} FILES ${generated}/synod/synod.hpp)

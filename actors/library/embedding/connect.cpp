@@ -4,6 +4,7 @@
 #include "synod/actors/library/embedding/replica_finder.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/error_text.hpp"
 
 #include <unistd.h>

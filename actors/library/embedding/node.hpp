@@ -146,7 +146,7 @@ template <class State = void>
 class node : public basic_node {
 public:
   node(const machine<State>& described, node_options options) : basic_node{nullptr, &described, std::move(options)} {}
-  /// With further roles. `known` is copied, and usually starts as `built_in()`, which role_of.hpp provides.
+  /// With further roles. `known` is copied, and usually starts as `built_in()`.
   node(const registry& known, const machine<State>& described, node_options options)
     : basic_node{&known, &described, std::move(options)} {}
   /// With any state machine of `known`. The client then offers `call_words` and `query_words`.

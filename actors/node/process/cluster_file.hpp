@@ -1,6 +1,7 @@
 // Reads the cluster file.
 #pragma once
 
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 
 #include <filesystem>

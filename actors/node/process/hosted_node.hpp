@@ -4,6 +4,7 @@
 #include "synod/actors/node/process/credentials.hpp"
 #include "synod/actors/node/process/page_factory.hpp"
 #include "synod/actors/node/process/startup.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/transport/listener.hpp"
 

@@ -161,8 +161,8 @@ void node_health::log_majority(bool has_quorum) {
 
 // The next round reports the change. An immediate report would loop with a role that answers each Health.
 void node_health::on_readiness(const role_readiness& reported) {
-  if (!role(reported.role) || !defines(reported.role, &role_definition::reports_readiness))
-    return events_.ignored("readiness", "no local role of that name has reports_readiness", {{"role", reported.role}});
+  if (!role(reported.role))
+    return events_.ignored("readiness", "no local role has that name", {{"role", reported.role}});
   constexpr size_t max_obstacle_bytes = 200; // The text travels in each round, and reaches terminals.
   probes_.on_readiness({reported.role, printable(reported.obstacle, max_obstacle_bytes)});
 }

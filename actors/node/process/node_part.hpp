@@ -4,6 +4,7 @@
 #include "synod/actors/node/links/link_table.hpp"
 #include "synod/actors/node/links/release.hpp"
 #include "synod/actors/node/members/healing.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/events.hpp"
 #include "synod/actors/role/registry.hpp"
 

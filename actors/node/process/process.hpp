@@ -3,6 +3,7 @@
 
 #include "synod/actors/node/process/hosted_node.hpp"
 #include "synod/actors/node/process/http_port.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/transport/system_config.hpp"
 

@@ -145,7 +145,7 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
   for (auto& role : self().roles) {
     auto spawn = [&] {
       return definitions.role(role)->spawn(
-        {own_identity(), config_->options_of(role), host, directory_.has_stored(role), actors, role});
+        {own_identity(), config_->options_of(role), host, directory_.has_stored(role), actors, role, &definitions});
     };
     if (auto problem = steps.start_role(role, spawn)) {
       auto* hint = directory_.has_previous() ? " (if space is short, move the folder 'previous' to another disk)" : "";

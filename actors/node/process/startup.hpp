@@ -4,6 +4,7 @@
 #include "synod/actors/node/links/admission.hpp"
 #include "synod/actors/node/process/node_manager.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 
 namespace synod {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 
 #include <filesystem>

@@ -1,6 +1,7 @@
 // Checks the data directory of a stopped node.
 #pragma once
 
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 
 #include <filesystem>

@@ -25,12 +25,12 @@ bool is_synod_type(const std::type_info* type) {
   return all->contains(type);
 }
 
+} // namespace
+
 std::string readable_name(const std::type_info& type) {
   std::unique_ptr<char, decltype(&std::free)> name{abi::__cxa_demangle(type.name(), nullptr, nullptr, nullptr), &std::free};
   return name ? name.get() : type.name();
 }
-
-} // namespace
 
 bool is_protocol_message(const caf::message& content) {
   for (size_t i = 0; i < content.size(); ++i)
@@ -50,7 +50,7 @@ caf::error check_sendable(const caf::actor_system& system, const caf::message& c
     if (number == 0 && !is_synod_type(type) && types.portable_name(number, type) == types.default_type_name())
       return caf::make_error(caf::sec::unknown_type,
                              "the type " + readable_name(*type)
-                               + " cannot be sent to another node; register it with registry::add_messages");
+                               + " cannot be sent to another node; add it to a role's interface, or use registry::add_messages");
   }
   return {};
 }

@@ -12,4 +12,7 @@ bool is_protocol_message(const caf::message& content);
 /// Returns `caf::sec::unknown_type` with the name of the first element whose type is not registered in `system`, or no error.
 caf::error check_sendable(const caf::actor_system& system, const caf::message& content);
 
+/// Returns the name of a type as C++ spells it.
+std::string readable_name(const std::type_info& type);
+
 } // namespace synod

@@ -1,5 +1,6 @@
 #include "synod/actors/simulation/checks/end_checks.hpp"
 
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/simulation/checks/linearizability.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 

@@ -1,6 +1,7 @@
 // Three roles with a deliberate bug, which the page can switch on. tests/simulation has many more.
 #pragma once
 
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 
 #include <span>

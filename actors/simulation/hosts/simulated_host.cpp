@@ -118,6 +118,7 @@ public:
       return std::make_unique<observed_machine>(std::move(made), host_.observer);
     return is_replica && !host_.runs_copy ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
   }
+  bool has_threads() const override { return false; }
   std::unique_ptr<worker> make_worker(std::function<void()> on_entered) override {
     auto draw_wait = [&random = host_.machine_random_, &stall = host_.disk_jobs.stall] {
       return random.below(4) != 0 ? duration{0}

@@ -3,6 +3,7 @@
 
 #include "synod/actors/node/health/node_report.hpp"
 #include "synod/actors/node/process/startup.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/simulation/checks/invariants.hpp"
 #include "synod/actors/simulation/hosts/disk_queue.hpp"

@@ -1,7 +1,9 @@
 #include "synod/actors/simulation/hosts/user_roles.hpp"
 
 #include "synod/actors/library/replies.hpp"
-#include "synod/actors/library/singleton_host.hpp"
+#include "synod/actors/library/roles/export_file.hpp"
+#include "synod/actors/library/roles/singleton_host.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/hosted_flag.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 
@@ -11,6 +13,19 @@ namespace {
 
 bool takes_part(const simulated_host& host) {
   return host.alive() && !host.is_impostor();
+}
+
+const basic_role* object_of(const caf::actor& role) {
+  auto* actor = caf::actor_cast<caf::abstract_actor*>(role);
+  if (auto* host = dynamic_cast<const singleton_host*>(actor))
+    return host->active() ? object_of(host->active()) : nullptr;
+  return dynamic_cast<const basic_role*>(actor);
+}
+
+std::string read_export(environment& host, const std::string& role, const std::string& name) {
+  auto file = host.files().open(export_path(host.data_directory(), role, name));
+  std::string content(file ? (*file)->size() : 0, '\0');
+  return file && !(*file)->read(0, std::as_writable_bytes(std::span{content})) ? content : "";
 }
 
 void add_roles(const workload& user, simulated_host& host, bool with_status, std::vector<running_role>& to) {
@@ -24,9 +39,8 @@ void add_roles(const workload& user, simulated_host& host, bool with_status, std
           for (auto entry : reply.get_as<message<schema::RoleStatus>>(0)->getEntries())
             (*status)[entry.getName().cStr()] = value_text(entry);
       });
-    auto& files = host.process_environment();
-    to.push_back({host.name(), role.name, *caf::actor_cast<caf::abstract_actor*>(role.handle), *status, files.files(),
-                  files.data_directory()});
+    auto exported = [&](const std::string& name) { return read_export(host.process_environment(), role.name, name); };
+    to.push_back({host.name(), role.name, object_of(role.handle), *status, exported});
   }
 }
 

@@ -3,6 +3,7 @@
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 #include "synod/actors/transport/link_lanes.hpp"

@@ -3,9 +3,8 @@
 
 #include "synod/actors/library/machine.hpp"
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/disk.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine_context.hpp"
+#include "synod/actors/role/machine_definition.hpp"
 #include "synod/actors/simulation/plan/random_stream.hpp"
 
 #include <functional>
@@ -14,6 +13,10 @@
 #include <span>
 #include <string>
 #include <vector>
+
+namespace synod {
+class basic_role;
+}
 
 namespace synod::simulation {
 
@@ -30,10 +33,10 @@ struct issued_command {
 struct running_role {
   const std::string& node;
   const std::string& role;
-  const caf::abstract_actor& actor;          ///< for a `dynamic_cast` to the role's class
+  const basic_role* object; ///< for a `dynamic_cast` to the role's class; null if a singleton is not active on this node
   std::map<std::string, std::string> status; ///< the role's entries, by name; only for `workload::check_roles`
-  disk& files;                               ///< the node's disk, to read the role's files
-  const std::filesystem::path& data_directory;
+  /// Returns the content of the role's `export_file` with that name. The result is empty if there is no such file.
+  std::function<std::string(const std::string& name)> exported;
 };
 
 /// The user's part of a simulation. The cluster, faults and clients are drawn as for the built-in state machine. The clients send

@@ -1,5 +1,6 @@
 #include "synod/actors/simulation/world/timeline.hpp"
 
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -1,5 +1,7 @@
 #include "bank.hpp"
 
+#include <synod/state_machine.hpp>
+
 #include <charconv>
 #include <map>
 
@@ -85,12 +87,13 @@ private:
 
 } // namespace
 
-synod::state_machine_definition bank_machine() {
+void add_machine(synod::registry& known) {
   using kind = synod::option_spec::kind;
-  return {"bank",
-          "accounts that never go below zero",
-          {{"max-amount", kind::number, "1000000", "largest amount", 1}},
-          [](const synod::option_values& options, uint64_t) { return std::make_unique<machine>(options.number("max-amount")); }};
+  known.add(synod::state_machine_definition{
+    "bank",
+    "accounts that never go below zero",
+    {{"max-amount", kind::number, "1000000", "largest amount", 1}},
+    [](const synod::option_values& options, uint64_t) { return std::make_unique<machine>(options.number("max-amount")); }});
 }
 
 } // namespace bank

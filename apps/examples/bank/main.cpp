@@ -1,22 +1,18 @@
 // bank-node, bank-dev and bank-ctl: synod-node, synod-dev and synod-ctl that know the bank and its roles.
-#include "auditor.hpp"
 #include "bank.hpp"
-#include "offices.hpp"
-#include "payer.hpp"
 
-#include <synod/actors/control/run_control.hpp>
-#include <synod/actors/library/embedding/run.hpp>
-#include <synod/actors/page/with_page.hpp>
-#include <synod/actors/redis/with_gateway.hpp>
+#include <synod/control.hpp>
+#include <synod/gateway.hpp>
+#include <synod/page.hpp>
 
 #include <string_view>
 
 int main(int argc, char** argv) {
   auto known = synod::with_page(synod::with_gateway());
-  known.add(bank::bank_machine());
-  known.add(bank::auditor_role());
+  bank::add_machine(known);
+  bank::add_auditor(known);
   bank::add_offices(known);
-  known.add(bank::payer_role());
+  bank::add_payer(known);
   if (std::string_view{argv[0]}.ends_with("bank-ctl"))
     synod::run_control(known, argc, argv);
   auto dev = std::string_view{argv[0]}.ends_with("bank-dev");

@@ -1,12 +1,8 @@
-// The head office spawns a clerk on the node of one branch. It then looks up every branch by name and sends it an order that
-// contains the clerk's handle. Each branch has its statement printed by that clerk, which may be on a third host.
-#include "offices.hpp"
+// The head office spawns a clerk on the node of one branch. It then sends every branch an order that contains the clerk's handle.
+// Each branch has its statement printed by that clerk, which may be on a third host.
+#include "bank.hpp"
 
-#include <synod/messages/status.hpp>
-
-#include <set>
-#include <string>
-#include <vector>
+#include <synod/role.hpp>
 
 namespace bank {
 
@@ -18,26 +14,15 @@ struct statement_order {
   clerk_actor printer;
 };
 
-template <class Inspector>
-typename Inspector::result_type inspect(Inspector& f, statement_order& order) {
+auto inspect(auto& f, statement_order& order) {
   return f(caf::meta::type_name("statement_order"), order.accounts, order.time_limit, order.printer);
 }
-
-} // namespace bank
-
-CAF_BEGIN_TYPE_ID_BLOCK(offices, first_custom_type_id)
-CAF_ADD_TYPE_ID(offices, (bank::statement_order))
-CAF_END_TYPE_ID_BLOCK(offices)
-
-namespace bank {
 
 namespace {
 
 using namespace std::chrono_literals;
 
-using counter_actor = caf::typed_actor<caf::replies_to<statement_order>::with<std::string>>;
-using branch_actor = synod::role_actor::extend_with<counter_actor>;
-using head_office_actor = synod::role_actor::extend<caf::reacts_to<synod::tick_atom>>;
+using branch_actor = caf::typed_actor<caf::replies_to<statement_order>::with<std::string>>;
 
 class clerk : public clerk_actor::base {
 public:
@@ -51,22 +36,13 @@ private:
   std::string title_;
 };
 
-class branch : public branch_actor::base {
-public:
-  branch(caf::actor_config& config, synod::remote_actors actors) : branch_actor::base{config}, actors_{std::move(actors)} {}
-
+class branch : public synod::role<branch_actor> {
   behavior_type make_behavior() override {
-    actors_.add_name("counter", branch_actor{this});
-    return {
-      [](const synod::peer&) {},
-      [this](synod::status_atom) {
-        return synod::role_status("branch", synod::status_entries{}.counter("printed", printed_, "Printed statements"));
-      },
-      [this](const statement_order& order) { return print(order); },
-    };
+    return {[this](const statement_order& order) { return print(order); }};
   }
 
-private:
+  void describe(synod::status_entries& to) const override { to.counter("printed", printed_, "Printed statements"); }
+
   caf::typed_response_promise<std::string> print(const statement_order& order) {
     auto promise = make_response_promise<std::string>();
     request(order.printer, caf::duration{order.time_limit}, order.accounts)
@@ -79,79 +55,53 @@ private:
     return promise;
   }
 
-  synod::remote_actors actors_;
   int64_t printed_ = 0;
 };
 
-class head_office : public head_office_actor::base {
-public:
-  head_office(caf::actor_config& config, synod::remote_actors actors)
-    : head_office_actor::base{config}, actors_{std::move(actors)} {}
-
-  behavior_type make_behavior() override {
+class head_office : public synod::role<> {
+  void on_start() override {
     set_down_handler([this](const caf::down_msg&) { clerk_ = nullptr; });
-    send(this, synod::tick_atom_v);
-    return {
-      [this](const synod::peer& change) { on_peer(change); },
-      [this](synod::status_atom) {
-        synod::status_entries all;
-        all.counter("clerks", clerks_, "Clerks that were hired").counter("statements", statements_, "Received statements");
-        return synod::role_status("head-office", all);
-      },
-      [this](synod::tick_atom) { clerk_ || branches_.empty() ? order_statements() : hire_clerk(); },
-    };
+    work_later();
   }
 
-private:
-  void on_peer(const synod::peer& change) {
-    if (change.role == "branch" && change.handle)
-      branches_.insert(change.node);
-    else if (change.role == "branch")
-      branches_.erase(change.node);
+  void describe(synod::status_entries& to) const override {
+    to.counter("clerks", clerks_, "Clerks that were hired").counter("statements", statements_, "Received statements");
   }
 
-  void tick_later() { delayed_send(this, 500ms, synod::tick_atom_v); }
+  void work_later() {
+    after(500ms, [this] { clerk_ || peers<branch_actor>().empty() ? order_statements() : hire_clerk(); });
+  }
 
   void hire_clerk() {
-    actors_.spawn<clerk_actor>(this, *branches_.begin(), "clerk", caf::make_message("statement"), [this](auto hired) {
+    auto on_hired = [this](caf::expected<clerk_actor> hired) {
       if (hired) {
         monitor(clerk_ = *hired);
         ++clerks_;
       }
-      tick_later();
-    });
+      work_later();
+    };
+    actors().spawn<clerk_actor>(this, peers<branch_actor>().front().node, "clerk", caf::make_message("statement"), on_hired);
   }
 
-  /// Errors are ignored, because the next tick tries again.
+  /// Errors are ignored, because the next round tries again.
   void order_statements() {
-    for (auto node : branches_)
-      actors_.lookup<counter_actor>(this, node, "counter", [this](auto counter) {
-        if (counter)
-          request(*counter, 10s, statement_order{{"anna", "bert"}, 5s, clerk_})
-            .then([this](const std::string& text) { statements_ += text == "statement: anna, bert"; }, [](const caf::error&) {});
-      });
-    tick_later();
+    for (auto& office : peers<branch_actor>())
+      request(office.handle, 10s, statement_order{{"anna", "bert"}, 5s, clerk_})
+        .then([this](const std::string& text) { statements_ += text == "statement: anna, bert"; }, [](const caf::error&) {});
+    work_later();
   }
 
-  synod::remote_actors actors_;
-  std::set<synod::node_id> branches_; // connected ones
   clerk_actor clerk_;
   int64_t clerks_ = 0;
   int64_t statements_ = 0;
 };
 
-template <class Role>
-caf::expected<caf::actor> spawn_office(const synod::role_context& context) {
-  return synod::spawn_role<Role>(context, context.actors);
-}
-
 } // namespace
 
 void add_offices(synod::registry& known) {
-  known.add_messages<caf::id_block::offices>();
   known.add_actor_type<clerk, std::string>("clerk");
-  known.add(synod::role_definition{"head-office", "orders statements from all branches", {}, spawn_office<head_office>});
-  known.add(synod::role_definition{"branch", "has statements printed", {}, spawn_office<branch>});
+  known.add(synod::role_of<head_office>("head-office", "orders statements from all branches"));
+  known.add(synod::role_of<branch>("branch", "has statements printed"));
 }
 
 } // namespace bank

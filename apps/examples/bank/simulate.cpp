@@ -1,10 +1,9 @@
 // bank-sim: synod-sim for the bank and its roles.
-#include "auditor.hpp"
 #include "bank.hpp"
-#include "offices.hpp"
 
-#include <synod/actors/redis/with_gateway.hpp>
-#include <synod/actors/simulation/simulator.hpp>
+#include <synod/gateway.hpp>
+#include <synod/simulation.hpp>
+#include <synod/state_machine.hpp>
 
 namespace {
 
@@ -48,8 +47,8 @@ std::optional<std::string> check(const synod::state_machine& bank, std::span<con
 
 int main(int argc, char** argv) {
   auto known = synod::with_gateway();
-  known.add(bank::bank_machine());
-  known.add(bank::auditor_role());
+  bank::add_machine(known);
+  bank::add_auditor(known);
   bank::add_offices(known);
   return synod::simulation::run_simulator(
     known, {"bank", {{"max-amount", "1000"}}, {"auditor", "head-office", "branch"}, next, check}, argc, argv);

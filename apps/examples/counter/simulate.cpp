@@ -1,4 +1,4 @@
-#include <synod/actors/simulation/simulator.hpp>
+#include <synod/simulation.hpp>
 
 struct add { int64_t amount; };
 struct value {};

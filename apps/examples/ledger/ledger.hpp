@@ -1,7 +1,7 @@
 // Accounts and the transfers between them, in a replicated SQLite database.
 #pragma once
 
-#include <synod/actors/sqlite/database.hpp>
+#include <synod/sqlite.hpp>
 
 namespace ledger {
 

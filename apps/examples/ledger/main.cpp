@@ -1,8 +1,7 @@
 // ledger-node: a synod-node that knows the ledger.
 #include "ledger.hpp"
 
-#include <synod/actors/library/embedding/run.hpp>
-#include <synod/actors/redis/with_gateway.hpp>
+#include <synod/gateway.hpp>
 
 int main(int argc, char** argv) {
   auto known = synod::with_gateway();

@@ -1,7 +1,7 @@
 // ledger-sim: synod-sim for the ledger.
 #include "ledger.hpp"
 
-#include <synod/actors/simulation/simulator.hpp>
+#include <synod/simulation.hpp>
 
 int main(int argc, char** argv) {
   using namespace synod::simulation;

@@ -4,11 +4,14 @@ cmake_minimum_required(VERSION 3.25)
 project(scheduler LANGUAGES C CXX)
 find_package(synod REQUIRED)
 
-add_library(jobs STATIC change_log.cpp scheduler_role.cpp)
+add_library(jobs STATIC clocks.cpp exporter.cpp scheduler.cpp)
 target_link_libraries(jobs PUBLIC synod::gateway)
 
 add_executable(scheduler main.cpp)
 target_link_libraries(scheduler PRIVATE jobs)
+
+add_executable(scheduler-dev dev.cpp)
+target_link_libraries(scheduler-dev PRIVATE jobs synod::page)
 
 add_executable(submit submit.cpp)
 target_link_libraries(submit PRIVATE synod::synod)

@@ -1,5 +1,4 @@
-// scheduler: a program that embeds a node with two roles of its own.
-#include "jobs.hpp"
+// scheduler: a program that embeds a node with roles of its own.
 #include "roles.hpp"
 
 #include <csignal>

@@ -1,7 +1,9 @@
 #include "workload.hpp"
 
 #include "jobs.hpp"
-#include "roles.hpp"
+
+#include <algorithm>
+#include <sstream>
 
 namespace jobs {
 
@@ -9,28 +11,40 @@ namespace {
 
 using synod::simulation::running_role;
 
-std::optional<std::string> check_log(const running_role& log, int64_t changes) {
-  auto content = read_change_log(log.files, log.data_directory);
-  if (!content)
-    return "the change log cannot be read";
-  int64_t number = 0, token = 0;
-  for (auto& line : content->lines) {
-    if (line.number != ++number)
-      return "change " + std::to_string(number) + " is missing or repeated";
-    if (line.token != 0 && line.token < std::exchange(token, line.token))
-      return "change " + std::to_string(number) + " has a stale token";
+/// Each change is in the file once, and no command had a stale token.
+std::optional<std::string> check_export(const running_role& exporter, int64_t changes) {
+  std::istringstream file{exporter.exported("changes")};
+  int64_t count = 0, last_token = 0;
+  for (std::string line; std::getline(file, line);) {
+    int64_t number = 0, id = 0, token = 0;
+    std::string event, name;
+    std::istringstream{line} >> number >> event >> id >> token >> name;
+    if (number != ++count || (name != "now" && name != "later"))
+      return "change " + std::to_string(count) + " is missing, repeated or damaged";
+    if (token != 0 && token < std::exchange(last_token, token))
+      return "change " + std::to_string(count) + " has a stale token";
   }
-  return number == changes ? std::nullopt : std::optional{"the change log is incomplete"};
+  return count == changes ? std::nullopt : std::optional{"the export is incomplete"};
 }
 
-/// All jobs have run, and each node has each change once.
+/// A monitor is connected with exactly the agents that run.
+std::optional<std::string> check_monitor(const running_role& monitor, std::span<const running_role> roles) {
+  auto agents = std::count_if(roles.begin(), roles.end(), [](auto& other) { return other.role == "clock-agent"; });
+  if (monitor.status.at("agents") != std::to_string(agents))
+    return "the clock monitor knows " + monitor.status.at("agents") + " agents, but " + std::to_string(agents) + " run";
+  return monitor.status.at("readings") == "0" ? std::optional{"the clock monitor has no reading"} : std::nullopt;
+}
+
 std::optional<std::string> check_end(const synod::state_machine& state, std::span<const running_role> roles) {
   auto [changes, waiting] = synod::simulation::query(machine, state, summarize{});
   if (waiting > 0)
     return std::to_string(waiting) + " jobs have not run";
-  for (auto& checked : roles)
-    if (auto problem = checked.role == "change-log" ? check_log(checked, changes) : std::nullopt)
+  for (auto& checked : roles) {
+    if (auto problem = checked.role == "exporter" ? check_export(checked, changes) : std::nullopt)
       return "node " + checked.node + ": " + *problem;
+    if (auto problem = checked.role == "clock-monitor" ? check_monitor(checked, roles) : std::nullopt)
+      return "node " + checked.node + ": " + *problem;
+  }
   return std::nullopt;
 }
 
@@ -39,7 +53,7 @@ std::optional<std::string> check_end(const synod::state_machine& state, std::spa
 synod::simulation::workload workload() {
   using namespace std::chrono_literals;
   auto all = synod::simulation::examples(machine, schedule{"now", 0s}, schedule{"later", 3s}, summarize{}, summarize{});
-  all.roles = {"scheduler", "change-log"};
+  all.roles = {"scheduler", "exporter", "clock-agent", "clock-monitor"};
   all.role_options = {{"scheduler", {{"singleton-ttl", "\"2s\""}}}};
   all.places = [](const std::string&, const synod::node_description& node) { return node.has("replica"); };
   all.check_roles = check_end;

@@ -1,7 +1,7 @@
 // The commands and checks with which the scheduler is simulated.
 #pragma once
 
-#include <synod/actors/simulation/plan/workload.hpp>
+#include <synod/simulation.hpp>
 
 namespace jobs {
 

@@ -1,8 +1,7 @@
 // shelf-node: synod-node that knows the shelf.
 #include "shelf.hpp"
 
-#include <synod/actors/library/embedding/run.hpp>
-#include <synod/actors/redis/with_gateway.hpp>
+#include <synod/gateway.hpp>
 
 int main(int argc, char** argv) {
   auto known = synod::with_gateway();

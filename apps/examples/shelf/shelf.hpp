@@ -1,8 +1,7 @@
 // Keys and values in a replicated RocksDB. Shows what any database needs to become a state machine.
 #pragma once
 
-#include <synod/actors/library/machine.hpp>
-#include <synod/actors/role/snapshot_source.hpp>
+#include <synod/synod.hpp>
 
 #include <rocksdb/db.h>
 #include <rocksdb/utilities/write_batch_with_index.h>

@@ -1,7 +1,7 @@
 // shelf-sim: synod-sim for the shelf.
 #include "shelf.hpp"
 
-#include <synod/actors/simulation/simulator.hpp>
+#include <synod/simulation.hpp>
 
 int main(int argc, char** argv) {
   using namespace shelf;

@@ -387,12 +387,12 @@ struct skips_notifications {
 
 /// A negative drift makes a tenure twice as long as the ttl allows.
 role_definition holds_too_long() {
-  auto role = singleton(jobs::scheduler_role());
+  auto role = *jobs::all_roles().role("scheduler");
   role.spawn = [spawn = role.spawn](const role_context& context) {
     auto config = *context.self.config;
     config.role_options.at("leader").set("lease-clock-drift", int64_t{-400'000});
     const identity self{std::make_shared<const cluster>(config), context.self.node, context.self.incarnation};
-    return spawn({self, context.options, context.environment, context.has_stored, context.actors, context.role});
+    return spawn({self, context.options, context.environment, context.has_stored, context.actors, context.role, context.known});
   };
   return role;
 }

@@ -1,5 +1,4 @@
 synod_sources(unit-tests
-  decision_order_test.cpp
   encoding_test.cpp
   layout_builder_test.cpp
   machine_test.cpp
@@ -9,4 +8,5 @@ synod_sources(unit-tests
   snapshot_stream_test.cpp
   type_facts_test.cpp
 )
+synod_folders(roles roles)
 synod_folders(embedding embedding)

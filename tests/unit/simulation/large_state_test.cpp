@@ -1,8 +1,9 @@
 // Snapshots of a typed state that take seconds of virtual time, because the disks are slow.
 #include "synod/actors/library/map.hpp"
-#include "synod/actors/library/singleton.hpp"
-#include "synod/actors/library/singleton_host.hpp"
+#include "synod/actors/library/roles/role_of.hpp"
+#include "synod/actors/library/roles/singleton_host.hpp"
 #include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/simulation/hosts/role_inspector.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 #include "synod/actors/simulation/runs/run.hpp"
@@ -50,18 +51,13 @@ struct large {
 
 const auto described = machine<large>("large").command<set>("set").command<grow>("grow").command<count>("count");
 
-struct idle_role : caf::event_based_actor {
-  using event_based_actor::event_based_actor;
-  caf::behavior make_behavior() override {
-    return {[](status_atom) { return role_status("idle", {{"idle", 1}}); }, [](const peer&) {}};
-  }
-};
+struct idle_role : role<> {};
 
 /// Plays a script on five nodes, of which the first or the second runs a singleton.
 void play(void (*script)(scripted_cluster&), duration time_per_chunk = 200ms) {
   auto known = test::with_redis();
   known.add(described);
-  known.add(singleton({"idle", "", {}, [](const role_context& context) { return spawn_role<idle_role>(context); }}, {.ttl = 2s}));
+  known.add(role_of<idle_role>("idle", "").singleton({.ttl = 2s}));
   const scenario story{"large-state", "", script, {5}};
   for (unsigned holder : {0u, 1u}) {
     plan fixed;

@@ -1,5 +1,7 @@
 #include "library/releases.hpp"
 #include "synod/actors/acceptor/acceptor_role.hpp"
+#include "synod/actors/library/roles/role_of.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/simulation/faults/mutants.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 #include "synod/actors/simulation/runs/shrink.hpp"
@@ -265,17 +267,12 @@ TEST_CASE("the simulator finds an apply that sets an appended field before the v
 }
 
 TEST_CASE("a workload places its roles, sets their options and inspects them") {
-  struct idle_role : caf::event_based_actor {
-    idle_role(caf::actor_config& config, int64_t given) : event_based_actor{config}, option{given} {}
-    caf::behavior make_behavior() override {
-      return {[this](status_atom) { return role_status("idle", {{"option", option}}); }};
-    }
-    int64_t option;
+  struct idle_role : role<> {
+    void describe(status_entries& to) const override { to.gauge("option", option, ""); }
+    int64_t option = options().number("size");
   };
   auto known = test::with_redis();
-  known.add(role_definition{"idle", "", {{"size", option_spec::kind::number, "1", ""}}, [](const role_context& context) {
-                              return spawn_role<idle_role>(context, context.options.number("size"));
-                            }});
+  known.add(role_of<idle_role>("idle", "").option({"size", option_spec::kind::number, "1", ""}));
   workload with_role{"key-value", {}, {"idle"}, [](auto&, auto) { return std::vector<std::string>{"INCR", "n"}; }, {}};
   with_role.role_options["idle"]["size"] = "7";
   with_role.places = [](auto&, auto& node) { return node.name == "b"; };
@@ -288,7 +285,7 @@ TEST_CASE("a workload places its roles, sets their options and inspects them") {
   };
   CHECK(run(options, known).broken.value_or(violation{}).text == "b71");
   with_role.check_step = [](auto roles) {
-    return roles.empty() ? std::nullopt : std::optional{std::to_string(dynamic_cast<const idle_role&>(roles[0].actor).option)};
+    return roles.empty() ? std::nullopt : std::optional{std::to_string(dynamic_cast<const idle_role&>(*roles[0].object).option)};
   };
   CHECK(run(options, known).broken.value_or(violation{}).text == "7");
 }

@@ -1,3 +1,4 @@
+#include "synod/actors/library/roles/role_of.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 
 #include "test_environment.hpp"

@@ -1,6 +1,7 @@
 #include "library/embedding/embedded_fixture.hpp"
 
 #include "synod/actors/node/process/built_in.hpp"
+#include "synod/actors/role/definition.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,8 @@
 // A program that has its own actor system or coroutines. apps/examples/reference.md prints `cashier` and `awaitable`.
 #include "library/embedding/embedded_fixture.hpp"
 
-#include "synod/actors/library/role_of.hpp"
+#include "synod/actors/library/roles/role_of.hpp"
+#include "synod/actors/role/error_handlers.hpp"
 
 #include <doctest/doctest.h>
 

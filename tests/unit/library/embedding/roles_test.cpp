@@ -3,6 +3,9 @@
 
 #include "with_redis.hpp"
 
+#include "synod/actors/library/roles/role_of.hpp"
+#include "synod/actors/role/error_handlers.hpp"
+
 #include <doctest/doctest.h>
 
 namespace synod::embedding_test {
@@ -175,6 +178,30 @@ TEST_CASE("a role that waits for a local actor gets an error with its name") {
             })
             .find("role odd must not wait")
           != std::string::npos);
+}
+
+TEST_CASE("a cluster serves while a role's job blocks, and the job cannot use the role's client") {
+  struct events {
+    std::promise<void> is_blocked, may_continue;
+    std::promise<std::string> failure;
+  } test;
+  struct blocker : role<> {
+    explicit blocker(events* to) {
+      auto job = [this, to] {
+        to->is_blocked.set_value();
+        awaited(to->may_continue);
+        client(counting).call(add{1});
+      };
+      run_blocking(job).then([] {}, [to](const error& why) { to->failure.set_value(why.what()); });
+    }
+  };
+  auto known = built_in();
+  known.add(role_of<blocker>("blocker", "", &test));
+  local_cluster cluster{known, counting, 1, {{}, {}, {"blocker"}}};
+  awaited(test.is_blocked);
+  CHECK(cluster[0].client().call(add{5}).get() == 5);
+  test.may_continue.set_value();
+  CHECK(awaited(test.failure).starts_with("a role's client was used outside the handlers"));
 }
 
 TEST_CASE("the log names a role that blocks, and the fatal error names a role that throws") {

@@ -2,6 +2,7 @@
 
 #include "temporary_directory.hpp"
 
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/transport/tcp.hpp"
 #include "with_redis.hpp"
 

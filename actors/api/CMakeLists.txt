@@ -1,0 +1,15 @@
+# The public headers. Programs include them as <synod/NAME.hpp>.
+function(synod_public_headers target)
+  set(generated ${PROJECT_BINARY_DIR}/generated)
+  foreach(name IN LISTS ARGN)
+    configure_file(${name}.hpp ${generated}/synod/${name}.hpp COPYONLY)
+    target_sources(${target} PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${generated} FILES ${generated}/synod/${name}.hpp)
+  endforeach()
+endfunction()
+
+synod_public_headers(synod role state_machine synod)
+foreach(name control gateway page simulation sqlite store)
+  if(TARGET synod_${name})
+    synod_public_headers(synod_${name} ${name})
+  endif()
+endforeach()

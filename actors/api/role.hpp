@@ -1,0 +1,10 @@
+// Your own roles. Link `synod::synod`. Includes CAF.
+#pragma once
+
+#include "synod/messages/caf_version.hpp" // First, so that its error precedes those that it explains.
+
+#include "synod/actors/library/roles/export_file.hpp"
+#include "synod/actors/library/roles/learner.hpp"
+#include "synod/actors/library/roles/role.hpp"
+#include "synod/actors/library/roles/role_of.hpp"
+#include "synod/synod.hpp"

@@ -1,0 +1,23 @@
+synod_sources(synod
+  blocking_jobs.cpp
+  checkpointed_file.cpp
+  decision_feed.cpp
+  decision_order.cpp
+  export_file.cpp
+  learner.cpp
+  role.cpp
+  role_backend.cpp
+  role_lifecycle.cpp
+  role_of.cpp
+  role_port.cpp
+  role_runtime.cpp
+  singleton.cpp
+  timer_queue.cpp
+)
+synod_headers(synod
+  client_connection.hpp
+  export_file.hpp
+  learner.hpp
+  role.hpp
+  role_of.hpp
+)

@@ -1,0 +1,81 @@
+// The state behind the functions of `basic_role`.
+#pragma once
+
+#include "synod/actors/library/roles/blocking_jobs.hpp"
+#include "synod/actors/library/roles/decision_feed.hpp"
+#include "synod/actors/library/roles/role.hpp"
+#include "synod/actors/library/roles/role_backend.hpp"
+#include "synod/actors/library/roles/role_port.hpp"
+#include "synod/actors/library/roles/stored_role_context.hpp"
+#include "synod/actors/library/roles/timer_queue.hpp"
+
+#include <deque>
+
+namespace synod {
+
+/// Holds a role's conversation with its node, and passes the other messages of Synod to the role's parts.
+///
+/// Bounds: one entry for each connected role, and those of `basic_role`.
+class role_runtime {
+public:
+  using signature_ids = std::vector<std::type_index>;
+
+  /// Binds the role's ports. Throws `start_error` if that fails.
+  role_runtime(const basic_role& user, caf::scheduled_actor& self, const role_context& context);
+  ~role_runtime() { lifecycle_->stop(); }
+  static role_runtime& of(basic_role& user) { return *user.runtime_; }
+
+  void start() { lifecycle_->start(); }
+  /// Returns `nullopt` if the message is for the role's behavior.
+  std::optional<caf::invoke_message_result> consume(caf::mailbox_element& element, bool awaits_response);
+  /// Drops all callbacks and handles, which could keep the role alive.
+  void stop();
+
+  const role_context& context() const { return context_.get(); }
+  const role_lifecycle_ptr& lifecycle() const { return lifecycle_; }
+  const std::shared_ptr<role_backend>& backend() const { return backend_; }
+  bool is_cut_off() const { return is_cut_off_; }
+
+  timer_id add_timer(std::chrono::nanoseconds delay, std::chrono::nanoseconds interval, std::function<void()> callback);
+  void cancel(timer_id timer);
+  std::vector<peer> peers_with(const signature_ids& wanted);
+  void watch_peers(signature_ids wanted, std::function<void(const peer&)> callback);
+  void set_obstacle(std::string obstacle);
+  std::shared_ptr<call_state> submit_blocking(absl::AnyInvocable<void()> job) { return jobs_.submit(std::move(job)); }
+  void listen(const std::string& key, std::function<void(client_connection)> on_connect);
+  void learn(decision_feed::callbacks learner);
+
+private:
+  struct peer_watch {
+    signature_ids wanted;
+    std::function<void(const peer&)> callback;
+  };
+
+  bool handle(caf::mailbox_element& element);
+  void on_peer(const peer& change);
+  void notify_watches(const peer& change);
+  bool matches(const peer& other, const signature_ids& wanted) const;
+  void report_readiness() const;
+  void on_timeout();
+  void set_timeout();
+  delayed_call timers_for_part();
+  message<schema::RoleStatus> status() const;
+
+  const basic_role& user_;
+  caf::scheduled_actor& self_;
+  stored_role_context context_;
+  role_lifecycle_ptr lifecycle_;
+  std::shared_ptr<role_backend> backend_;
+  blocking_jobs jobs_;
+  timer_queue timers_;
+  std::map<std::string, std::shared_ptr<role_port>> ports_;
+  std::optional<decision_feed> decisions_;
+  std::map<std::pair<node_id, std::string>, peer> peers_;
+  std::deque<peer_watch> watches_; // A callback may add a watch.
+  node_actor node_;
+  std::string obstacle_;
+  bool is_cut_off_ = false;
+  bool has_warned_of_interface_ = false;
+};
+
+} // namespace synod
