@@ -17,6 +17,7 @@
 
 namespace synod {
 
+class job_thread;
 class registry;
 class tenure;
 
@@ -39,6 +40,7 @@ struct role_context {
   std::string role{};                            ///< the role's name
   const registry* known = nullptr;               ///< the program's roles; outlives the node
   std::shared_ptr<const synod::tenure> tenure{}; ///< set if the role runs as a singleton (library/roles/singleton.hpp)
+  std::shared_ptr<job_thread> jobs{};            ///< likewise; all tenures share it, so that their blocking jobs never overlap
 
   /// Opens one of `role_definition::ports`. Returns an error if the node lacks the key, or cannot bind the address.
   caf::expected<std::shared_ptr<sockets>> listen(const std::string& key) const {

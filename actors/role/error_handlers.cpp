@@ -62,6 +62,12 @@ actor_host::actor_host(caf::scheduled_actor& self, environment_ptr environment, 
 
 void actor_host::install_role_handlers(caf::scheduled_actor& self) {
   install_error_handlers(self, host_environment_);
+  // An empty reply would confirm a request that an earlier release of the role has ignored.
+  self.set_default_handler([](caf::scheduled_actor* by, caf::message_view&) -> caf::result<caf::message> {
+    if (by->current_message_id().is_request())
+      return caf::sec::unexpected_message;
+    return caf::message{};
+  });
   self.set_down_handler([this](caf::scheduled_actor* by, caf::down_msg& down) {
     host_environment_->log().warn("role {} has no down handler for an actor that has stopped: {}", by->name(),
                                   text_of(down.reason));
@@ -76,11 +82,15 @@ void actor_host::install_role_handlers(caf::scheduled_actor& self) {
   });
 }
 
-bool actor_host::is_stop(const caf::scheduled_actor& self, caf::mailbox_element& element) {
+caf::error actor_host::examine_exit(const caf::scheduled_actor& self, caf::mailbox_element& element) {
   if (!element.content().match_elements<caf::exit_msg>())
-    return false;
-  auto& exit_message = element.content().get_as<caf::exit_msg>(0);
-  return exit_message.source == self.address() && exit_message.reason == caf::exit_reason::user_shutdown;
+    return caf::none;
+  auto [source, reason] = element.content().get_as<caf::exit_msg>(0);
+  if (source == self.address())
+    return reason == caf::exit_reason::user_shutdown || reason == caf::exit_reason::kill ? reason : caf::error{};
+  if (reason == caf::exit_reason::kill)
+    element.content().get_mutable_as<caf::exit_msg>(0).reason = runtime_failure("the actor was killed");
+  return caf::none;
 }
 
 caf::mailbox_element_ptr actor_host::carry(caf::scheduled_actor& self, caf::mailbox_element_ptr incoming) {

@@ -41,8 +41,9 @@ class actor_host {
   caf::mailbox_element_ptr carry(caf::scheduled_actor& self, caf::mailbox_element_ptr incoming);
   /// Calls `install_error_handlers`, but passes the failure of a linked actor to the role's down handler.
   void install_role_handlers(caf::scheduled_actor& self);
-  /// Returns whether the node stops the role with this message.
-  static bool is_stop(const caf::scheduled_actor& self, caf::mailbox_element& element);
+  /// Returns the reason if the node stops the role with this message, or else no error. Turns the `kill` of another actor into
+  /// an ordinary failure, because CAF would pass it on to the role without asking a handler.
+  static caf::error examine_exit(const caf::scheduled_actor& self, caf::mailbox_element& element);
 
   environment_ptr host_environment_;
   const char* host_name_;                      // never freed
@@ -82,11 +83,13 @@ public:
   }
 
   caf::invoke_message_result consume(caf::mailbox_element& element) override {
-    auto stops = actor_host::is_stop(*this, element);
+    auto stop_reason = actor_host::examine_exit(*this, element);
     auto result = hosted_actor<Role>::consume(element);
-    if (stops) // The role's own exit handler may have ignored the message.
-      caf::scheduled_actor::quit(caf::exit_reason::user_shutdown);
-    return result;
+    if (!stop_reason)
+      return result;
+    // The role's own exit handler may have ignored the message, and `await` skips it.
+    caf::scheduled_actor::quit(std::move(stop_reason));
+    return caf::invoke_message_result::consumed;
   }
 };
 

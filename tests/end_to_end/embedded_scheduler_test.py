@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -26,6 +27,12 @@ def changes(data_directory):
 
 def last_token(hosts, name):
     return max((token for *_, token in changes(os.path.join(hosts.dir, name))), default=0)
+
+
+def agents(hosts, name):
+    """Returns the number of agents that the clock monitor of a node knows, or None."""
+    found = re.search(r"clock_monitor_agents:(\d+)", hosts.command(name, "INFO", "synod")[0])
+    return found and int(found[1])
 
 
 def holder(hosts):
@@ -64,8 +71,9 @@ def test_each_job_runs_once_under_kills_pauses_and_partitions(start_hosts):
         witness = next(name for name in HOSTS if name != victim)
         begin(victim)
         wait_until(lambda: last_token(hosts, witness) > token, "another node runs jobs", 60)
-        wait_until(lambda: hosts.logged("the clock agent of node %s is lost" % victim), "a monitor notices the loss", 60)
+        wait_until(lambda: agents(hosts, witness) == 2, "a monitor notices the loss", 60)
         end(victim)
+        wait_until(lambda: agents(hosts, witness) == 3, "the monitor notices the return", 60)
         wait_until(lambda: last_token(hosts, victim) > token, "the previous holder writes its export again", 60)
     load.stop()
     output = hosts.run("b", SUBMIT, hosts.config, "last", "200", limit=60)

@@ -66,14 +66,19 @@ caf::expected<bool> checkpointed_file::exists(const std::filesystem::path& path)
 }
 
 caf::expected<std::unique_ptr<disk::file>> checkpointed_file::open_or_create() {
-  if (auto opened = files_.open(path_))
-    return opened;
-  auto is_present = exists(path_);
-  if (!is_present)
-    return is_present.error();
-  if (auto failure = *is_present ? caf::error{} : write_atomically(files_, path_, std::span<const std::byte>{}))
-    return failure;
-  return files_.open(path_);
+  constexpr int max_attempts = 10; // An operator may rename or create the file between any two steps.
+  auto opened = files_.open(path_);
+  for (int attempt = 0; !opened && attempt < max_attempts; ++attempt) {
+    if (auto failure = files_.make_directory(path_.parent_path()))
+      return failure;
+    auto is_present = exists(path_);
+    if (!is_present)
+      return is_present.error();
+    if (auto failure = *is_present ? caf::error{} : write_atomically(files_, path_, std::span<const std::byte>{}))
+      return failure;
+    opened = files_.open(path_);
+  }
+  return opened;
 }
 
 caf::error checkpointed_file::create_checkpoint() {

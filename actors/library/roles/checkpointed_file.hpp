@@ -10,7 +10,7 @@ namespace synod {
 /// belong to an unfinished append, and are removed. All functions block.
 ///
 /// An operator may have rotated or replaced the file. The checkpoint therefore has a hash of the last bytes. A file with other
-/// bytes keeps them all, and is continued at its end.
+/// bytes keeps them all, and is continued at its end. Only the checkpoint of an empty file matches any file.
 class checkpointed_file {
 public:
   /// `files` must outlive this object.

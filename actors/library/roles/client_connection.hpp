@@ -28,7 +28,8 @@ public:
   /// Calls `on_line` once, with the next line, without its LF or CRLF. If the client closes first, drops the callback and closes
   /// the connection. Throws `std::logic_error` if another read is waiting.
   ///
-  /// Input is read only on demand, and only while the client reads its output, so no client can fill the memory.
+  /// Input is read only on demand, and only while the client reads its output. Check a count from a client, because each
+  /// connection may buffer that much.
   void read_line(std::function<void(std::string)> on_line) const;
   /// Like `read_line`, but for exactly `count` bytes.
   void read(size_t count, std::function<void(std::string)> on_bytes) const;
@@ -36,7 +37,8 @@ public:
   void write(std::string bytes) const;
   /// Drops the waiting read, and closes the connection after its output. A client that reads nothing for 10 s loses the rest.
   void close() const;
-  /// Returns false after `close`, or after a read or write has noticed that the client is gone.
+  /// Returns false after `close`, or after a read or write has noticed that the client is gone. Without either, that takes a
+  /// minute.
   bool is_open() const;
   /// Returns the client's HOST:PORT.
   const std::string& address() const;

@@ -10,15 +10,18 @@ std::filesystem::path export_path(const std::filesystem::path& data_directory, c
   return data_directory / "exports" / role / name;
 }
 
-export_file::export_file(basic_role& owner, const std::string& name) : owner_{owner} {
+export_file::export_file(basic_role& owner, const std::string& name)
+  : owner_{owner}, on_durable_{role_runtime::of(owner).add_export(name)} {
   auto& runtime = role_runtime::of(owner);
   auto& context = runtime.context();
   if (context.tenure)
     throw std::logic_error{"a singleton cannot have an export_file, because the file would stay on one node"};
   if (runtime.lifecycle()->has_started())
     throw std::logic_error{"opening an export_file blocks, so make it a member of the role"};
-  if (name.empty() || name.starts_with('.') || name.find('/') != name.npos)
-    throw std::invalid_argument{"expected a plain file name for an export_file, found '" + name + "'"};
+  if (name.empty() || name.starts_with('.') || name.find('/') != name.npos || name.ends_with(".checkpoint")
+      || name.ends_with(unfinished_suffix))
+    throw std::invalid_argument{"export_file: expected a file name without a directory, .checkpoint or .new, found '" + name
+                                + "'"};
   auto& host = *context.environment;
   file_ = std::make_shared<checkpointed_file>(host.files(), export_path(host.data_directory(), context.role, name));
   if (auto failure = file_->open())
@@ -30,7 +33,8 @@ void export_file::append(std::string bytes, const position& last, std::function<
   role_runtime::of(owner_).lifecycle()->check_thread("an export_file");
   if (pending_)
     throw std::logic_error{"an export_file can have only one unfinished append; start the next one in or after its callback"};
-  pending_ = pending_append{std::make_shared<const std::string>(std::move(bytes)), last, std::move(on_durable)};
+  pending_ = pending_append{std::make_shared<const std::string>(std::move(bytes)), last};
+  on_durable_ = std::move(on_durable);
   role_runtime::of(owner_).lifecycle()->when_started([this] { submit(); });
 }
 
@@ -51,9 +55,9 @@ void export_file::on_written(const caf::error& failure) {
   }
   if (failure)
     throw error{text_of(failure)};
-  last_position_ = pending_->last;
-  if (auto finished = *std::exchange(pending_, std::nullopt); finished.on_durable)
-    finished.on_durable();
+  last_position_ = std::exchange(pending_, std::nullopt)->last;
+  if (on_durable_)
+    std::exchange(on_durable_, nullptr)();
 }
 
 } // namespace synod

@@ -11,8 +11,8 @@ class checkpointed_file;
 /// role's bytes. After a crash, an unfinished append is removed, so the file and the position always match. The simulator runs
 /// this class on its own disks.
 ///
-/// The file grows without a limit. To rotate it, rename it: the next append creates a new one. The position is in
-/// `NAME.checkpoint`, which must stay. Backups contain neither file.
+/// The file grows without a limit. To rotate it, rename it: a running append finishes there, and the next one creates a new file.
+/// The position is in `NAME.checkpoint`, which must stay. Backups contain neither file.
 class export_file {
 public:
   /// Opens or creates the file, and blocks. The object must be a member of `owner`, which must be no singleton. Throws
@@ -31,7 +31,6 @@ private:
   struct pending_append {
     std::shared_ptr<const std::string> bytes;
     position last;
-    std::function<void()> on_durable;
     bool has_met_full_disk = false;
   };
 
@@ -39,6 +38,7 @@ private:
   void on_written(const caf::error& failure);
 
   basic_role& owner_;
+  std::function<void()>& on_durable_;       // The role drops it when it stops.
   std::shared_ptr<checkpointed_file> file_; // The disk's thread may outlive the role.
   position last_position_;
   std::optional<pending_append> pending_;

@@ -135,8 +135,10 @@ std::optional<caf::invoke_message_result> basic_role::offer_to_runtime(caf::mail
   return runtime_->consume(element, awaits_response);
 }
 
-void basic_role::stop_runtime() {
+/// Returns the reason that linked actors get. They would ignore a normal exit, and outlive the tenure of a singleton.
+caf::error basic_role::stop_runtime(caf::error reason) {
   runtime_->stop();
+  return !reason && runtime_->context().tenure ? caf::exit_reason::user_shutdown : reason;
 }
 
 } // namespace synod

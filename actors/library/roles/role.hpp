@@ -16,6 +16,12 @@ class role_runtime;
 /// Identifies a timer for `basic_role::cancel`. The default value identifies none.
 enum class timer_id : uint64_t {};
 
+/// Lets a position travel in the messages of roles.
+template <class Inspector>
+auto inspect(Inspector& visit, position& at) {
+  return visit(at.slot, at.index, at.checksum);
+}
+
 /// \cond
 namespace internal {
 
@@ -139,7 +145,7 @@ private:
   std::shared_ptr<call_state> submit_blocking(absl::AnyInvocable<void()> job);
   void start_runtime();
   std::optional<caf::invoke_message_result> offer_to_runtime(caf::mailbox_element& element, bool awaits_response);
-  void stop_runtime();
+  caf::error stop_runtime(caf::error reason);
 
   std::unique_ptr<role_runtime> runtime_;
 };
@@ -184,8 +190,7 @@ public:
   }
 
   bool cleanup(caf::error&& reason, caf::execution_unit* unit) override {
-    stop_runtime();
-    return Actor::cleanup(std::move(reason), unit);
+    return Actor::cleanup(stop_runtime(std::move(reason)), unit);
   }
 };
 

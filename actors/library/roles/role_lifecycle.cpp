@@ -17,8 +17,12 @@ void role_lifecycle::stop() {
 }
 
 void role_lifecycle::when_started(std::function<void()> work) {
-  if (!has_stopped())
-    has_started_ ? work() : waiting_.push_back(std::move(work));
+  if (has_stopped())
+    return;
+  if (has_started_ && !self_->getf(caf::abstract_actor::is_shutting_down_flag))
+    work();
+  else
+    waiting_.push_back(std::move(work));
 }
 
 void role_lifecycle::check_thread(const char* what) const {

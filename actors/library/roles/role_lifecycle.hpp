@@ -18,12 +18,12 @@ public:
   /// Drops the waiting work, and all later work.
   void stop();
   bool has_started() const { return has_started_; }
-  /// Also returns true after `quit`, because a further request would keep the actor alive.
-  bool has_stopped() const { return !self_ || self_->getf(caf::abstract_actor::is_shutting_down_flag); }
+  bool has_stopped() const { return self_ == nullptr; }
   /// Returns the actor. Requires that it has not stopped.
   caf::scheduled_actor& self() const { return *self_; }
 
-  /// Runs `work` now, or in `start`.
+  /// Runs `work` now, or in `start`. After `quit`, keeps it until `stop` without running it, because a further request
+  /// would keep the actor alive.
   void when_started(std::function<void()> work);
   /// Throws `std::logic_error` in another thread than the role's. `what` names the function that was called.
   void check_thread(const char* what) const;

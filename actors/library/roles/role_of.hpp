@@ -81,6 +81,11 @@ private:
   }
 };
 
+template <class... Inputs, class... Outputs>
+constexpr bool has_status_message(caf::detail::type_list<caf::typed_mpi<Inputs, Outputs>...>) {
+  return (std::is_same_v<Inputs, caf::detail::type_list<status_atom>> || ...);
+}
+
 /// Reports only the first mistake.
 template <class Role, class... Arguments>
 constexpr bool check_role() {
@@ -117,6 +122,8 @@ template <class Role, class... Arguments>
 role_spec role_of(std::string name, std::string help, Arguments... values) {
   role_definition defined{std::move(name), std::move(help), {}, {}};
   if constexpr (internal::check_role<Role, Arguments...>()) {
+    static_assert(!internal::has_status_message(typename Role::signatures{}),
+                  "The node sends the atom 'status' to each role; rename yours.");
     defined.spawn = [values...](const role_context& context) {
       return caf::actor_cast<caf::actor>(context.environment->system().spawn<internal::spawned_role<Role>>(context, values...));
     };

@@ -1,11 +1,14 @@
 #include "synod/actors/library/roles/role_port.hpp"
 
+#include <spdlog/logger.h>
+
 namespace synod {
 
 namespace {
 
 constexpr size_t max_unsent_bytes_for_read = 64u << 10;
 constexpr std::chrono::seconds closing_check_interval{10};
+constexpr int max_idle_checks = 6;
 
 } // namespace
 
@@ -78,7 +81,7 @@ void role_port::stop() {
 
 void role_port::describe(const std::string& name, status_entries& to) const {
   to.gauge(name + " connections", clients_.size(), "Open connections of clients")
-    .counter(name + " refusals", refused_, "Clients that were refused because of max-clients");
+    .counter(name + " refusals", refused_, "Clients that were refused or disconnected at a limit");
 }
 
 bool role_port::on_connect(uint64_t id, std::string remote, std::string, std::string&) {
@@ -114,8 +117,15 @@ void role_port::on_close(uint64_t id) {
 bool role_port::admit(uint64_t id) {
   if (admitted_.size() < options_.max_clients)
     admitted_.insert(id);
-  refused_ += !admitted_.contains(id);
+  if (!admitted_.contains(id))
+    note_limit("the port has reached max-clients");
   return admitted_.contains(id);
+}
+
+void role_port::note_limit(const char* limit) {
+  ++refused_;
+  auto& self = options_.role->self();
+  warnings_.log(limit, fmt::format("role {} refuses a client: {}", self.name(), limit), self.clock().now());
 }
 
 // -- reading and writing ------------------------------------------------------
@@ -132,18 +142,24 @@ void role_port::read(uint64_t id, std::optional<size_t> count, std::function<voi
     return;
   if (from->on_input)
     throw std::logic_error{"a connection can have only one waiting read; start the next one in or after its callback"};
-  if (count > client_connection::max_buffer_bytes) // The count may come from the client.
+  if (count > client_connection::max_buffer_bytes) { // The count may come from the client.
+    note_limit("a read exceeds 16 MiB");
     return close(id);
+  }
   from->wanted_bytes = count;
   from->on_input = std::move(on_input);
   post_step(id);
 }
 
 void role_port::write(uint64_t id, std::string bytes) {
-  if (!find_open(id))
+  auto* to = find_open(id);
+  if (!to)
     return;
-  if (options_.bound->unsent_bytes(id) + bytes.size() > client_connection::max_buffer_bytes)
+  to->idle_checks = 0;
+  if (options_.bound->unsent_bytes(id) + bytes.size() > client_connection::max_buffer_bytes) {
+    note_limit("its unsent output exceeds 16 MiB");
     return options_.bound->close(id);
+  }
   options_.bound->send(id, bytes);
 }
 
@@ -163,11 +179,18 @@ void role_port::step(uint64_t id) {
     return options_.bound->finish(id);
   if (from.failed_logins >= client_connection::max_failed_logins)
     return close(id);
+  if (!from.on_input && from.input.empty()) // Only a read reveals that the client has left.
+    return options_.bound->read(id, true);
   if (!from.on_input || unsent_bytes > max_unsent_bytes_for_read)
     return;
-  if (auto input = from.take_input())
-    std::exchange(from.on_input, nullptr)(std::move(*input));
-  else if (from.has_ended || (!from.wanted_bytes && from.input.size() > client_connection::max_line_bytes))
+  if (auto input = from.take_input()) {
+    post_step(id);
+    return std::exchange(from.on_input, nullptr)(std::move(*input));
+  }
+  auto is_too_long = !from.wanted_bytes && from.input.size() > client_connection::max_line_bytes;
+  if (is_too_long)
+    note_limit("a line exceeds 64 KiB");
+  if (from.has_ended || is_too_long)
     close(id);
   else
     options_.bound->read(id, true);
@@ -201,6 +224,10 @@ void role_port::close(uint64_t id) {
 /// Ends the closing connections whose clients have read nothing since the last call, and schedules the next call.
 void role_port::close_stalled() {
   options_.after(closing_check_interval, [this] { close_stalled(); });
+  warnings_.flush(options_.role->self().clock().now());
+  for (auto& [id, state] : clients_) // Such a client has left, or waits for a slow reply. TCP does not show which.
+    if (state.has_ended && ++state.idle_checks > max_idle_checks)
+      post_to(address_, [this, idle = id] { close(idle); });
   std::vector<uint64_t> stalled;
   for (auto& [id, state] : clients_)
     if (state.unsent_at_close)

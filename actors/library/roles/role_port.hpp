@@ -5,6 +5,7 @@
 #include "synod/actors/library/roles/role_lifecycle.hpp"
 #include "synod/actors/library/roles/timer_queue.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/log_throttle.hpp"
 
 namespace synod {
 
@@ -48,6 +49,7 @@ private:
     std::optional<login> identity;
     int failed_logins = 0;
     bool has_ended = false; // the input is complete
+    int idle_checks = 0;    // since the end of the input, or since the last write after it
     bool is_step_posted = false;
     std::optional<size_t> unsent_at_close; // set after `close`; renewed by each check for progress
 
@@ -63,6 +65,7 @@ private:
 
   client_state* find_open(uint64_t id);
   bool admit(uint64_t id);
+  void note_limit(const char* limit);
   void post_step(uint64_t id);
   void step(uint64_t id);
   void close_stalled();
@@ -73,6 +76,7 @@ private:
   std::map<uint64_t, client_state> clients_;
   std::set<uint64_t> admitted_; // count towards `max_clients`
   uint64_t refused_ = 0;
+  log_throttle warnings_{[this](const std::string& line) { options_.environment->log().warn("{}", line); }};
 };
 
 } // namespace synod

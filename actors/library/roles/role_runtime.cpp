@@ -22,7 +22,7 @@ role_runtime::role_runtime(const basic_role& user, caf::scheduled_actor& self, c
     context_{context},
     lifecycle_{std::make_shared<role_lifecycle>(self)},
     backend_{std::make_shared<role_backend>(lifecycle_, context)},
-    jobs_{lifecycle_, context.environment} {
+    jobs_{lifecycle_, context} {
   for (auto& port : context.known->role(context.role)->ports) {
     auto bound = context.listen(port.key);
     if (!bound)
@@ -39,8 +39,10 @@ void role_runtime::stop() {
   lifecycle_->stop();
   for (auto& [key, port] : ports_)
     port->stop();
+  for (auto& [name, callback] : export_callbacks_)
+    callback = nullptr;
   backend_->stop();
-  jobs_.stop();
+  jobs_.stop(context_->role);
   timers_ = {};
   decisions_.reset();
   peers_.clear();
@@ -212,6 +214,12 @@ void role_runtime::listen(const std::string& key, std::function<void(client_conn
   if (!ports_.contains(key))
     throw std::logic_error{fmt::format("the role has no port '{0}'; register it with role_of(...).port(\"{0}\")", key)};
   ports_.at(key)->start(std::move(on_connect));
+}
+
+std::function<void()>& role_runtime::add_export(const std::string& name) {
+  if (export_callbacks_.contains(name))
+    throw std::logic_error{"the role has two export files with the name '" + name + "'"};
+  return export_callbacks_[name];
 }
 
 void role_runtime::learn(decision_feed::callbacks learner) {

@@ -44,6 +44,8 @@ public:
   std::shared_ptr<call_state> submit_blocking(absl::AnyInvocable<void()> job) { return jobs_.submit(std::move(job)); }
   void listen(const std::string& key, std::function<void(client_connection)> on_connect);
   void learn(decision_feed::callbacks learner);
+  /// Returns the place for the callback of an export file, which `stop` empties. Throws `std::logic_error` if the name is in use.
+  std::function<void()>& add_export(const std::string& name);
 
 private:
   struct peer_watch {
@@ -69,6 +71,7 @@ private:
   blocking_jobs jobs_;
   timer_queue timers_;
   std::map<std::string, std::shared_ptr<role_port>> ports_;
+  std::map<std::string, std::function<void()>> export_callbacks_;
   std::optional<decision_feed> decisions_;
   std::map<std::pair<node_id, std::string>, peer> peers_;
   std::deque<peer_watch> watches_; // A callback may add a watch.

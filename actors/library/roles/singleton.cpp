@@ -66,9 +66,12 @@ caf::behavior singleton_host::make_behavior() {
   return {
     [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return on_status(); },
-    [this](tick_atom) {
+    [this](tick_atom) -> caf::result<caf::message> {
+      if (current_sender().get() != ctrl()) // The role may have an atom of the same name.
+        return forward(caf::make_message(tick_atom_v));
       delayed_send(this, election_.tick_interval(), tick_atom_v);
       advance();
+      return caf::delegated<caf::message>{};
     },
   };
 }
@@ -78,6 +81,7 @@ void singleton_host::on_exit() {
   caf::anon_send_exit(std::exchange(active_, nullptr), caf::exit_reason::user_shutdown);
   peers_.clear();
   backend_.stop();
+  jobs_ = nullptr;
   context_.drop_handles();
 }
 
@@ -130,6 +134,7 @@ void singleton_host::start_active(std::shared_ptr<const tenure> held) {
   context_->environment->log().info("singleton {} is active on this node: token={}", context_->role, held->fencing_token());
   auto context = context_.get();
   context.tenure = std::move(held);
+  context.jobs = jobs_;
   auto spawned = spawn_active_(context);
   if (!spawned) // The role's exception handler stops the node.
     throw std::runtime_error{"failed to start: " + text_of(spawned.error())};

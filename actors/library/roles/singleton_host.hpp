@@ -1,7 +1,7 @@
 // The actor that competes for a singleton role.
 #pragma once
 
-#include "synod/actors/library/roles/role_backend.hpp"
+#include "synod/actors/library/roles/blocking_jobs.hpp"
 #include "synod/actors/library/roles/stored_role_context.hpp"
 #include "synod/actors/library/singleton_election.hpp"
 #include "synod/actors/role/definition.hpp"
@@ -43,6 +43,7 @@ private:
   singleton_election election_;
   role_lifecycle_ptr lifecycle_ = std::make_shared<role_lifecycle>(*this);
   role_backend backend_;
+  std::shared_ptr<job_thread> jobs_ = std::make_shared<job_thread>();
   std::map<std::pair<node_id, std::string>, peer> peers_;
   caf::actor active_;
   bool is_active_stopping_ = false;

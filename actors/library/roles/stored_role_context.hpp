@@ -5,7 +5,7 @@
 
 namespace synod {
 
-/// Owns copies of the objects that a `role_context` refers to.
+/// Owns copies of the objects that a `role_context` refers to. Leaves out `jobs`, which must end with the role.
 class stored_role_context {
 public:
   explicit stored_role_context(const role_context& from)

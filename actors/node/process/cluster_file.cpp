@@ -233,7 +233,9 @@ private:
         list += (list.empty() ? "" : ", ") + machine;
       refuse(where,
              "unknown state machine '" + name + "'; expected one of: " + (list.empty() ? "(none)" : list)
-               + (name == cluster{}.state_machine ? ". A program gets this one from synod::with_store (link synod::store)" : ""));
+               + (name == cluster{}.state_machine ? ". This name is the default, so set the key 'state-machine'. Otherwise, a "
+                                                    "program gets this one from synod::with_store (link synod::store)"
+                                                  : ""));
     }
     result_.state_machine = name;
     result_.machine_options = option_values{found->options};

@@ -337,7 +337,9 @@ bool process::await_other_actors() {
   auto left = system_.registry().running();
   if (left > 0)
     options_.make_log(config_->name)
-      ->warn("{} actors still run after their roles have stopped; spawn them with caf::linked, or stop them in on_exit", left);
+      ->warn("{} actors still run after their roles have stopped; unless they are blocking jobs, spawn them with caf::linked, or "
+             "stop them in on_exit",
+             left);
   return left == 0;
 }
 

@@ -40,7 +40,7 @@ void add_roles(const workload& user, simulated_host& host, bool with_status, std
             (*status)[entry.getName().cStr()] = value_text(entry);
       });
     auto exported = [&](const std::string& name) { return read_export(host.process_environment(), role.name, name); };
-    to.push_back({host.name(), role.name, object_of(role.handle), *status, exported});
+    to.push_back({host.name(), role.name, object_of(role.handle), *status, exported, host.members().is_member(host.id())});
   }
 }
 

@@ -37,6 +37,7 @@ struct running_role {
   std::map<std::string, std::string> status; ///< the role's entries, by name; only for `workload::check_roles`
   /// Returns the content of the role's `export_file` with that name. The result is empty if there is no such file.
   std::function<std::string(const std::string& name)> exported;
+  bool is_member; ///< false if the node waits to join or was removed; two such nodes are not connected
 };
 
 /// The user's part of a simulation. The cluster, faults and clients are drawn as for the built-in state machine. The clients send

@@ -2,7 +2,6 @@
 
 #include "jobs.hpp"
 
-#include <algorithm>
 #include <sstream>
 
 namespace jobs {
@@ -27,11 +26,16 @@ std::optional<std::string> check_export(const running_role& exporter, int64_t ch
   return count == changes ? std::nullopt : std::optional{"the export is incomplete"};
 }
 
-/// A monitor is connected with exactly the agents that run.
+/// A monitor knows the agents of all members, and has noticed each loss.
 std::optional<std::string> check_monitor(const running_role& monitor, std::span<const running_role> roles) {
-  auto agents = std::count_if(roles.begin(), roles.end(), [](auto& other) { return other.role == "clock-agent"; });
-  if (monitor.status.at("agents") != std::to_string(agents))
-    return "the clock monitor knows " + monitor.status.at("agents") + " agents, but " + std::to_string(agents) + " run";
+  int running = 0, on_members = 0;
+  for (auto& other : roles)
+    if (other.role == "clock-agent") {
+      ++running;
+      on_members += other.is_member;
+    }
+  if (auto known = std::stoi(monitor.status.at("agents")); known < on_members || known > running)
+    return "the clock monitor knows " + std::to_string(known) + " agents, but " + std::to_string(running) + " run";
   return monitor.status.at("readings") == "0" ? std::optional{"the clock monitor has no reading"} : std::nullopt;
 }
 

@@ -204,6 +204,23 @@ TEST_CASE("a cluster serves while a role's job blocks, and the job cannot use th
   CHECK(awaited(test.failure).starts_with("a role's client was used outside the handlers"));
 }
 
+TEST_CASE("all tenures of a singleton run their blocking jobs in one thread") {
+  struct quitter : role<> {
+    explicit quitter(std::promise<void>* second_job) {
+      auto job = [second_job] {
+        if (static thread_local int jobs = 0; ++jobs == 2)
+          second_job->set_value();
+      };
+      run_blocking(job).then([this](auto&) { quit(); });
+    }
+  };
+  std::promise<void> second_job;
+  auto known = built_in();
+  known.add(role_of<quitter>("quitter", "", &second_job).singleton({.ttl = 1s}));
+  local_cluster cluster{known, counting, 1, {{}, {}, {"quitter"}}};
+  CHECK_NOTHROW(awaited(second_job));
+}
+
 TEST_CASE("the log names a role that blocks, and the fatal error names a role that throws") {
   cluster_on_ports cluster{"a"};
   std::promise<std::string> reason;

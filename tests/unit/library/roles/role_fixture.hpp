@@ -3,6 +3,7 @@
 
 #include "harness.hpp"
 #include "test_environment.hpp"
+#include "with_redis.hpp"
 
 #include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/role/error_text.hpp"
@@ -64,7 +65,7 @@ struct role_fixture : actor_world {
     run();
   }
 
-  registry known = built_in();
+  registry known = with_redis();
   simulation::simulated_disk device{1, 0};
   std::unique_ptr<disk> files = device.plug();
   std::shared_ptr<role_environment> host = std::make_shared<role_environment>(system, files.get());

@@ -127,6 +127,18 @@ TEST_CASE_FIXTURE(fixture, "a closing connection stays while its client reads") 
   CHECK(wire->is_closed);
 }
 
+TEST_CASE_FIXTURE(fixture, "a role that only writes loses a departed client after a minute") {
+  std::optional<client_connection> kept;
+  serve([&](auto from) { from.read_line([&, from](auto) { kept = from; }); });
+  receive("subscribe\n");
+  REQUIRE(wire->is_reading);
+  wire->handler->on_end(1);
+  pass(60s);
+  CHECK(kept->is_open());
+  pass(10s);
+  CHECK(wire->is_closed);
+}
+
 TEST_CASE_FIXTURE(fixture, "a client has rights only after a login within max-clients, and has three attempts") {
   host->logins = std::make_shared<user_table>(user_table::parse("app read " + user_table::hash("secret"), "users").value());
   std::vector<client_connection> all;

@@ -138,6 +138,38 @@ TEST_CASE_FIXTURE(role_fixture, "after its tenure, a singleton runs no timer and
   CHECK(std::get<0>(own_node->take<role_readiness>()).obstacle == "");
 }
 
+TEST_CASE_FIXTURE(role_fixture, "a role stops while it awaits a response") {
+  start(role_with([&](scripted& self) {
+    self.attach_functor([&] { seen = "stopped"; });
+    self.request(caf::actor_cast<adder_actor>(&self), caf::infinite, 1).await([](int32_t) {});
+  }));
+  end(subject);
+  CHECK(seen == "stopped");
+}
+
+TEST_CASE_FIXTURE(role_fixture, "a role survives the kill of a linked actor, and fails a request that it does not know") {
+  start(role_with([&](scripted& self) {
+    self.set_down_handler([&](caf::down_msg&) {
+      self.request(caf::actor_cast<caf::actor>(&self), 1s, 5).then([] {}, [&](caf::error& why) { seen = text_of(why); });
+    });
+    caf::anon_send_exit(self.spawn<probe_actor, caf::linked>(std::make_shared<probe_state>()), caf::exit_reason::kill);
+  }));
+  CHECK(seen == "unexpected_message");
+}
+
+TEST_CASE_FIXTURE(role_fixture, "a singleton that quits stops its linked actors, and gets no further callback") {
+  held = std::make_shared<tenure>("mine", 1, host->boot_time + 1s, [this] { return host->boot_time; });
+  caf::actor child;
+  start(role_with([&](scripted& self) {
+    child = self.spawn<caf::linked>([](int) -> caf::behavior { return {[](int) {}}; }, 0);
+    child->attach_functor([&] { seen += "child stopped"; });
+    self.quit();
+    self.client().call_words({"PING"}).then([&](auto&) { seen += "call "; });
+    self.run_blocking([&] { seen += "job "; }).then([&](auto&) { seen += "result "; });
+  }));
+  CHECK(seen == "child stopped");
+}
+
 TEST_CASE_FIXTURE(role_fixture, "blocking jobs return their results and exceptions in order, up to their limit") {
   start(role_with([&](scripted& self) {
     auto on_error = [&](const error& why) { seen += why.what() + "; "s; };
@@ -146,7 +178,7 @@ TEST_CASE_FIXTURE(role_fixture, "blocking jobs return their results and exceptio
     for (size_t i = 2; i <= basic_role::max_blocking_jobs; ++i)
       self.run_blocking([] {}).then([] {}, on_error);
   }));
-  CHECK(seen == "the role has too many unfinished blocking jobs; first; second; ");
+  CHECK(seen == "first; the role has too many unfinished blocking jobs; second; ");
 }
 
 TEST_CASE_FIXTURE(role_fixture, "a learner gets the commands of each slot, and each gap") {
@@ -184,6 +216,7 @@ TEST_CASE_FIXTURE(role_fixture, "a mistake in a role's constructor prevents its 
   fails_with("'size' is read, but was not declared", [](auto& self) { self.options().number("size"); });
   fails_with(".singleton()", [](auto& self) { self.tenure(); });
   fails_with(".port(\"web\")", [](auto& self) { self.listen("web", [](auto) {}); });
+  fails_with("two export files", [](auto& self) { export_file first{self, "a"}, second{self, "a"}; });
   fails_with("must be positive", [](auto& self) { self.every(0s, [] {}); });
   CHECK_THROWS_WITH(std::ignore = role_of<adder>("leader", ""), "role 'leader': Synod uses this name; choose another one");
   CHECK_THROWS_AS(std::ignore = role_of<adder>("adder", "").option({"pause", option_spec::kind::duration, "5", ""}),
