@@ -100,18 +100,13 @@ void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_of
     return events_.ignored("propose", "this leader is not active", {{"slot", slot}});
   if (proposal->getValue().getRequests().size() > max_requests || proposal.size_bytes() > pvalue_limit_bytes)
     return events_.ignored("propose", "the batch is too large", {{"slot", slot}, {"bytes", proposal.size_bytes()}});
-  if (!leading->disks_block(slot))
-    leading->decided.insert_below(proposal->getDecidedBelow()); // R2: the proposer has performed all lower slots.
+  note_progress_of_proposer(*leading, *proposal);
   if (leading->decided.contains(slot) || leading->proposals.contains(slot))
     return events_.ignored("propose", "the slot is already decided or in flight", {{"slot", slot}});
   if (auto reason = cannot_propose_now(*leading, slot, proposal->getConfiguration(), is_change_of_members(proposal->getValue())))
     return events_.ignored("propose", *reason, {{"slot", slot}, {"decided_below", leading->decided.below()}});
   transfer_.on_proposal(running_time());
-  // With full disks, the reserve is only for changes of members. The replica proposes the displaced requests again later.
-  auto is_displaced = !leading->blocking.empty() && has_client_requests(proposal->getValue());
-  mark_rare<"leader: displaces requests while disks are full">(is_displaced);
-  start_commander(*leading, slot,
-                  is_displaced ? no_op(ballot_, slot, leading->decided.below(), peers_->configuration_of(slot)) : proposal);
+  start_commander(*leading, slot, storable_value(*leading, proposal));
 }
 
 // adopted: a quorum has promised the ballot. Become active, and propose every value that may have been chosen (pmax; A5, C2).
@@ -130,25 +125,20 @@ void leader::on_adopted(adopted& result) {
   // deadlock: a replica reports it only after performing its slot, which this leader may have to decide again first.
   std::erase_if(result.pvalues, [&](auto& entry) { return entry.second->getConfiguration() > result.configuration; });
   auto& leading = become_active(result);
-  // Holes get no-ops, because replicas cannot perform the slots after a hole.
-  auto end = result.pvalues.empty() ? leading.first_slot : result.pvalues.rbegin()->first + 1;
+  propose_pmax(leading, result.pvalues);
+  announce_leadership(leading);
+}
+
+// The figure's loop: start a commander for each slot of pmax. Holes get no-ops, because replicas cannot perform the slots after a
+// hole.
+void leader::propose_pmax(active& leading, const pvalue_map& pmax) {
+  auto end = pmax.empty() ? leading.first_slot : pmax.rbegin()->first + 1;
   for (auto slot = leading.first_slot; slot < end; ++slot) {
-    auto pmax = result.pvalues.find(slot);
-    mark_rare<"leader: fills a hole with a no-op">(pmax == result.pvalues.end());
+    auto is_hole = !pmax.contains(slot);
+    mark_rare<"leader: fills a hole with a no-op">(is_hole);
     start_commander(leading, slot,
-                    pmax != result.pvalues.end() ? pmax->second
-                                                 : no_op(ballot_, slot, leading.first_slot, peers_->configuration_of(slot)));
+                    is_hole ? no_op(ballot_, slot, leading.first_slot, peers_->configuration_of(slot)) : pmax.at(slot));
   }
-  environment_->log().info("leader is active under ballot {}: node {} won the election; first_slot={}",
-                           elections_.name_of(ballot_), elections_.node_name(options_.node), leading.first_slot);
-  transfer_.on_proposal(running_time());
-  update_full_acceptors(leading); // Before `Leading`, or replicas would accept writes that cannot be decided.
-  send_leading(leading);
-  update_fitness();
-  send_pings(); // An idle predecessor would otherwise learn of this ballot only after its next heartbeat.
-  send_ask_lease(leading.lease.renew(peers_->members));
-  if (elections_.is_retiring())
-    ask_to_lead(elections_.successor(leaders_.nodes(), running_time()));
 }
 
 // preempted: a higher ballot exists. Become passive. The next election starts when that ballot's leader times out (section 3).
@@ -161,6 +151,21 @@ void leader::on_preempted(ballot by) {
     return detector_.on_higher_ballot(by, running_time()); // The timeout grows only once for each lost ballot.
   elections_.on_preempted(by, running_time());
   step_down();
+}
+
+// -- additions to figure 7 ----------------------------------------------------
+
+void leader::note_progress_of_proposer(active& leading, schema::Pvalue::Reader proposal) {
+  if (!leading.disks_block(proposal.getSlot()))
+    leading.decided.insert_below(proposal.getDecidedBelow()); // R2: the proposer has performed all lower slots.
+}
+
+// The acceptors' reserve is only for changes of members. The replica proposes the displaced requests again later.
+message<schema::Pvalue> leader::storable_value(const active& leading, const message<schema::Pvalue>& proposal) const {
+  auto is_displaced = !leading.blocking.empty() && has_client_requests(proposal->getValue());
+  mark_rare<"leader: displaces requests while disks are full">(is_displaced);
+  auto slot = proposal->getSlot();
+  return is_displaced ? no_op(ballot_, slot, leading.decided.below(), peers_->configuration_of(slot)) : proposal;
 }
 
 // All these conditions are temporary, and the replica sends reminders of its proposal.
@@ -194,6 +199,19 @@ leader::active& leader::become_active(const adopted& result) {
   events_.changed("active", "a quorum promised the ballot", {{"ballot", ballot_}, {"pvalues", result.pvalues.size()}});
   return state_.emplace<active>(std::max(elections_.decided_below(), result.decided_below), result.configuration,
                                 lease_service{*environment_, options_.leasing, ballot_, result.configuration}, running_time());
+}
+
+void leader::announce_leadership(active& leading) {
+  environment_->log().info("leader is active under ballot {}: node {} won the election; first_slot={}",
+                           elections_.name_of(ballot_), elections_.node_name(options_.node), leading.first_slot);
+  transfer_.on_proposal(running_time());
+  update_full_acceptors(leading); // Before `Leading`, or replicas would accept writes that cannot be decided.
+  send_leading(leading);
+  update_fitness();
+  send_pings(); // An idle predecessor would otherwise learn of this ballot only after its next heartbeat.
+  send_ask_lease(leading.lease.renew(peers_->members));
+  if (elections_.is_retiring())
+    ask_to_lead(elections_.successor(leaders_.nodes(), running_time()));
 }
 
 void leader::step_down() {

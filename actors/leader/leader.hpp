@@ -142,13 +142,21 @@ private:
 
   void on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_offset);
   void on_adopted(adopted& result);
+  void propose_pmax(active& leading, const pvalue_map& pmax);
   void on_preempted(ballot by);
+
+  // -- additions to figure 7 --------------------------------------------------
+
+  static void note_progress_of_proposer(active& leading, schema::Pvalue::Reader proposal);
+  /// Returns the proposal, or a no-op for its slot if full disks leave no space for the requests of clients.
+  message<schema::Pvalue> storable_value(const active& leading, const message<schema::Pvalue>& proposal) const;
   /// Returns why no commander can start for the proposal now, or `nullopt` if one can. The reasons are full disks, a
   /// configuration that has not promised the ballot, a slot beyond the window, and too many proposals in flight.
   std::optional<std::string_view> cannot_propose_now(const active& leading, slot_number slot, uint64_t configuration,
                                                      bool changes_members) const;
   void start_election(const elections::cause& why);
   active& become_active(const adopted& result);
+  void announce_leadership(active& leading);
   void step_down();
 
   // -- scouts and commanders --------------------------------------------------
