@@ -8,6 +8,7 @@ synod_sources(synod
   replica_condition.cpp
   replica_parts.cpp
   replica_role.cpp
+  replica_snapshots.cpp
   replica_status.cpp
   request_service.cpp
   request_table.cpp

@@ -16,8 +16,14 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
     comparison_{*environment_,        *execution_,
                 options_.node,        options_.snapshots.directory,
                 comparison_schedule_, std::move(before.comparison)},
-    snapshots_{environment_->files(), options_.snapshots, before.snapshots, environment_->random()},
-    start_problems_{std::move(before.snapshots.problems)} {}
+    snapshots_{
+      *this,
+      *environment_,
+      {options_.node, options_.snapshots, options_.snapshot_bytes_per_second, options_.snapshot_chunk_bytes, options_.fresh_state,
+       options_.is_alone},
+      std::move(before.snapshots),
+      {*execution_, comparison_, comparison_schedule_, catch_up_, proposer_, leader_, replicas_, acceptors_, node_, failure_log_},
+      snapshot_callbacks()} {}
 
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
@@ -31,7 +37,7 @@ replica::behavior_type replica::make_behavior() {
   };
   set_down_handler([this](const caf::down_msg& down) { on_client_down(down.source); });
   delayed_send(this, tick_interval, tick_atom_v);
-  continue_loading(loader_.start(std::exchange(start_problems_, {}), clock().now()));
+  snapshots_.start();
   return {
     [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
@@ -55,14 +61,14 @@ replica::behavior_type replica::make_behavior() {
     [this](const message<schema::Leased>& lease) { on_leased(lease); },
     [this](const message<schema::Learned>& learned) { on_learned(learned); },
     [this](not_kept_atom, uint64_t slot) { on_not_kept(slot); },
-    [this](const message<schema::AskSnapshot>& request) { on_ask_snapshot(request); },
-    [this](const message<schema::SnapshotChunk>& chunk) { on_snapshot_chunk(chunk); },
+    [this](const message<schema::AskSnapshot>& request) { snapshots_.on_ask_snapshot(request); },
+    [this](const message<schema::SnapshotChunk>& chunk) { snapshots_.on_snapshot_chunk(chunk); },
     [this](const message<schema::Raise>& raise) { on_operator_request("Raise", raise); },
     [this](const message<schema::Compare>& request) { on_operator_request("Compare", request); },
     [this](const message<schema::RepairLog>& request) { on_repair_log(request); },
     [this](const message<schema::StateDigest>& report) { on_state_digest(report); },
     [](const io_completed& completion) { completion.then(completion.failure); },
-    [this](loaded_atom) { return on_await_start(); },
+    [this](loaded_atom) { return snapshots_.on_await_start(); },
     [this](wake_atom) { on_wake(); },
     [this](follow_atom, uint64_t window_bytes) { on_follow(window_bytes); },
     [this](tick_atom) { on_tick(); },
@@ -75,16 +81,12 @@ void replica::on_exit() {
   acceptors_.clear();
   replicas_.clear();
   execution_->abandon();
-  snapshot_service_.stop_chores(fail_state() == caf::exit_reason::user_shutdown);
-  loader_.cancel();
-  if (started_.pending())
-    started_.deliver(caf::make_error(caf::sec::request_receiver_down));
+  snapshots_.stop(fail_state() == caf::exit_reason::user_shutdown);
   requests_.clear();
   request_service_.clear();
   read_rounds_.clear();
   outbox_.clear();
   subscribers_.clear();
-  snapshot_service_.clear();
   acks_.take();
   node_ = nullptr;
 }
@@ -139,7 +141,7 @@ void replica::perform_decided() {
   auto before = slot_out();
   while (decisions_.has(slot_out())) {
     auto now = clock().now();
-    snapshot_service_.run_chores(now);
+    snapshots_.run_chores(now);
     if (cannot_perform_now(now))
       break; // The next ack, tick or installed snapshot resumes the loop.
     auto decided = decisions_.at(slot_out());
@@ -186,7 +188,7 @@ void replica::send_requests() {
 
 /// Moves a batch from `requests` to `proposals`, and increments slot_in. Returns the proposal, or null if none is due.
 message<schema::Pvalue> replica::next_proposal(time_point now) {
-  requests_.hold_writes(snapshot_service_.update_hold(proposer_.in_flight() > 0, now));
+  requests_.hold_writes(snapshots_.update_hold(proposer_.in_flight() > 0, now));
   auto stamp = stamps_.next(proposer_.in_flight(), can_compare_next_snapshot(), now);
   if (!stamp)
     return {};
@@ -195,13 +197,13 @@ message<schema::Pvalue> replica::next_proposal(time_point now) {
     return {};
   stamps_.on_proposed(*stamp, now);
   if (stamp->comparison != comparison_schedule::mark::NONE)
-    snapshot_service_.on_comparison_proposed(proposal->getSlot());
+    snapshots_.on_comparison_proposed(proposal->getSlot());
   return proposal;
 }
 
 /// Returns whether a snapshot is due soon, and could also serve for a comparison with other replicas.
 bool replica::can_compare_next_snapshot() const {
-  return snapshots_.is_near(requests_.bytes()) && !replicas_.empty() && !comparison_.is_quarantined();
+  return snapshots_.files().is_near(requests_.bytes()) && !replicas_.empty() && !comparison_.is_quarantined();
 }
 
 proposer::replica_view replica::view_for_proposer(const batch_stamps::stamp& stamp, time_point now) const {
@@ -301,7 +303,7 @@ void replica::on_operator_request(const char* subject, const message<Schema>& co
 // RepairLog: a comparison makes every replica write a snapshot. The acceptor repeats its request until its log is truncated.
 void replica::on_repair_log(const message<schema::RepairLog>& request) {
   if (slot_out() > request->getAbove()) // This replica may have skipped a comparison that the proposing one counts as done.
-    snapshot_service_.want_durable(request->getAbove() + 1);
+    snapshots_.want_durable(request->getAbove() + 1);
   builder<schema::Compare> compare;
   compare->setAbove(request->getAbove());
   on_operator_request("RepairLog", compare.finish());
@@ -310,7 +312,7 @@ void replica::on_repair_log(const message<schema::RepairLog>& request) {
 /// Returns why `send_requests` has left requests in the queue, or `nullopt` if there are none or they only wait for the next
 /// batch.
 std::optional<std::string_view> replica::cannot_send_requests_now() {
-  if (proposes() && snapshot_service_.holds_writes())
+  if (proposes() && snapshots_.service().holds_writes())
     return "writes wait for a snapshot";
   if (requests_.queued() == 0)
     return std::nullopt;
@@ -388,7 +390,7 @@ std::optional<std::string_view> replica::cannot_perform_now(time_point now) cons
     return "an earlier decision is missing";
   if (!execution_->has_state())
     return "this replica needs a snapshot first";
-  if (waits_for_snapshot())
+  if (snapshots_.delays_batches())
     return "writes wait for a snapshot";
   if (auto& tasks = execution_->tasks();
       tasks.is_blocked() || (execution_->is_paused() && tasks.paused() != execution::task::batch))
@@ -400,17 +402,12 @@ std::optional<std::string_view> replica::cannot_perform_now(time_point now) cons
   return std::nullopt;
 }
 
-bool replica::waits_for_snapshot() const {
-  return snapshots_.delays_writes()
-         && (execution_->is_paused() || !execution_->state().machine.traits().snapshots_may_delay_writes);
-}
-
 /// Returns whether this replica waits for something that other replicas need not wait for. It must then keep proposing, and must
 /// let its leader hand over once the window is full. Otherwise one slow query or hung disk would stop the whole cluster.
 bool replica::is_blocked() const {
   auto& tasks = execution_->tasks();
   return (execution_->is_paused() && (tasks.has_worker() || tasks.paused() == execution::task::query))
-         || (snapshots_.delays_writes() && !snapshot_service_.holds_writes());
+         || (snapshots_.files().delays_writes() && !snapshots_.service().holds_writes());
 }
 
 /// Passes the result of `perform`, which started at `now`, to the parts that the paper does not have.
@@ -425,12 +422,12 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
   if (progress_.take_engine()) {
     report_performed();                           // The node must know the engine before a later read is answered.
     if (execution_->state().engine.is_released()) // Another engine can start only from a commit after this slot.
-      snapshot_service_.want_durable(slot_out());
+      snapshots_.want_durable(slot_out());
   }
-  snapshot_service_.performed(decided.size_bytes(), execution_->last_batch_work());
+  snapshots_.performed(decided.size_bytes(), execution_->last_batch_work());
   comparison_.on_performed(execution_->take_failed_writes());
   if (auto mark = decided->getValue().getComparison(); mark != comparison_schedule::mark::NONE)
-    start_comparison(mark, now);
+    snapshots_.start_comparison(mark, now);
   outbox_.add_for_learners(decided, now);
   send_replies();
 }
@@ -442,7 +439,7 @@ void replica::after_performing() {
   serve_reads();
   serve_subscribers();
   schedule_expiry();
-  take_snapshot();
+  snapshots_.take();
   step_in_background();
   if (catch_up_.is_leader_range_done(slot_out())) {
     report_performed(); // The leader needs the new slot_out before it can decide the next range.
@@ -457,10 +454,9 @@ void replica::announce_configuration() {
   auto& members = execution_->members();
   read_rounds_.reconfigure(members);
   catch_up_.reconfigure(members);
-  snapshot_service_.want_durable(members.latest_from()); // Removed nodes may leave once this snapshot is durable.
+  snapshots_.want_durable(members.latest_from()); // Removed nodes may leave once this snapshot is durable.
   report_performed();
-  snapshot_service_.repeat_report();
-  report_durable();
+  snapshots_.repeat_durable();
 }
 
 // -- the active leader --------------------------------------------------------

@@ -10,9 +10,8 @@
 #include "synod/actors/replica/proposer.hpp"
 #include "synod/actors/replica/reads/read_service.hpp"
 #include "synod/actors/replica/replica_condition.hpp"
+#include "synod/actors/replica/replica_snapshots.hpp"
 #include "synod/actors/replica/request_service.hpp"
-#include "synod/actors/replica/snapshots/snapshot_service.hpp"
-#include "synod/actors/replica/snapshots/state_loader.hpp"
 #include "synod/actors/role/log_throttle.hpp"
 #include "synod/actors/role/step_observer.hpp"
 #include "synod/actors/role/transfer_watch.hpp"
@@ -40,14 +39,14 @@ namespace synod {
 ///     state/            `state`, `slot_out`; performs each command once and in order
 ///     reads/            linearizable reads without a slot (section 4.5): Query, Awaiting, Probe, AskHighest, Highest, Leased
 ///     catch_up/         obtains missed decisions: Learn, Learned, DecideAgain, keep
-///     snapshots/        takes, serves, fetches and loads snapshots (section 4.2): AskSnapshot, SnapshotChunk, Durable;
+///     replica_snapshots takes, serves, fetches and loads snapshots (section 4.2): AskSnapshot, SnapshotChunk, Durable;
 ///                       commits a state on disk
 ///     comparison/       quarantines a replica whose state differs: StateDigest
 ///     notifications/    Subscribe, Notifications
 ///     replica_condition measures the lag, and judges whether this replica serves: Health, Performed
 ///     clients/          flow control for clients and learners
 ///
-/// replica.cpp is figure 1. replica_parts.cpp connects the other parts with peers, the disk and timers.
+/// replica.cpp is figure 1. replica_parts.cpp connects the other parts with peers and timers.
 ///
 /// Bounds: those of the parts, and `peer_limit_bytes` in flight to each remote replica or leader. Further messages wait here.
 class replica : public observed<replica_actor::base> {
@@ -100,7 +99,7 @@ public:
   parts_view parts() const;
   slot_number slot_out() const { return execution_->slot_out(); }
   const execution& performed() const { return *execution_; }
-  bool is_loading() const { return loader_.awaits_state(); }
+  bool is_loading() const { return snapshots_.loader().awaits_state(); }
   message<schema::RoleStatus> status() const;
 
 private:
@@ -146,7 +145,6 @@ private:
   std::optional<std::string_view> cannot_perform_now(time_point now) const;
   /// Returns whether the next slot is decided, but other actors or a paused task run first.
   bool waits_for_turn() const { return (!execution_->can_perform() || execution_->is_paused()) && decisions_.has(slot_out()); }
-  bool waits_for_snapshot() const;
   bool is_blocked() const;
   void note_performed(const message<schema::Pvalue>& decided, time_point now);
   void after_performing();
@@ -187,33 +185,14 @@ private:
   void perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before);
   void keep_locally(const message<schema::Pvalue>& learned);
   void on_not_kept(slot_number slot);
-  void cover_hole();
 
   // -- snapshots
 
-  void submit(disk_work work, std::function<void(const caf::error&)> then);
-  void take_snapshot();
-  void on_snapshot_written(const caf::error& failure);
-  void report_durable();
-  void on_ask_snapshot(const message<schema::AskSnapshot>& request);
-  void send_snapshot_chunks(const caf::strong_actor_ptr& to);
-  void fetch_snapshot();
-  void on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk);
-  void on_copied(const caf::error& failure);
-
-  // -- loading
-
-  void install_snapshot();
-  void continue_loading(state_loader::outcome step);
-  void on_loaded();
-  caf::result<caf::ok_atom> on_await_start();
-
-  // -- comparing states
-
-  void start_comparison(comparison_schedule::mark mark, time_point now);
+  replica_snapshots::callbacks snapshot_callbacks();
+  void on_unloaded();
+  void on_load_step();
+  void on_loaded(time_point now);
   void on_state_digest(const message<schema::StateDigest>& report);
-  void judge_state();
-  void report_digest();
 
   // -- the condition
 
@@ -248,6 +227,8 @@ private:
   environment_ptr environment_;
   event_reporter events_{*environment_, "replica"};
   options options_;
+  log_throttle warning_log_{[this](const std::string& line) { environment_->log().warn("replica: {}", line); }};
+  log_throttle failure_log_{[this](const std::string& line) { environment_->log().error("replica: {}", line); }};
 
   peers<leader_actor> leaders_{options_.peer_limit_bytes};
   peers<replica_actor> replicas_{options_.peer_limit_bytes};
@@ -273,35 +254,16 @@ private:
   read_rounds read_rounds_{execution_->members(), options_.waiting_limit_bytes};
   read_service reads_{*environment_, read_rounds_, *execution_, comparison_.digests(), outbox_};
   catch_up catch_up_{execution_->members(), options_.window, options_.node, events_};
-  state_folder folder_{environment_->files(), options_.snapshots.directory, options_.snapshots.origin};
-  snapshots snapshots_;
-  snapshot_service snapshot_service_{*environment_, snapshots_, *execution_, comparison_.digests(),
-                                     snapshot_service::options{options_.node, options_.snapshots.origin,
-                                                               options_.snapshot_chunk_bytes, folder_,
-                                                               options_.snapshots.after_bytes}};
-  snapshot_fetcher fetcher_{*environment_, snapshots_, *execution_, comparison_.digests(),
-                            snapshot_copy::options{options_.snapshots.directory, options_.snapshots.origin,
-                                                   options_.snapshot_bytes_per_second, options_.snapshot_chunk_bytes}};
-  state_loader loader_{*environment_,
-                       snapshots_,
-                       *execution_,
-                       {options_.snapshots.origin, options_.fresh_state, options_.is_alone,
-                        snapshot_service_.has_storage() ? std::optional{folder_} : std::nullopt}};
+  replica_snapshots snapshots_;
   subscribers subscribers_;
   progress_reports progress_{*environment_, execution_->state(), options_.window, options_.file_options};
 
   performed_history history_;
   latency_histogram perform_times_;
   replica_condition condition_{options_.times.max_lag()};
-  std::vector<std::string> start_problems_;           // of the snapshot files, until `make_behavior`
-  caf::typed_response_promise<caf::ok_atom> started_; // the node waits for the first load
-  log_throttle warning_log_{[this](const std::string& line) { environment_->log().warn("replica: {}", line); }};
-  log_throttle failure_log_{[this](const std::string& line) { environment_->log().error("replica: {}", line); }};
   time_point wakes_at_{};                 // when the next wake_atom arrives
   std::optional<time_point> resumes_at_;  // set by `yield`
   std::optional<slot_number> learned_at_; // slot_out when learned values arrived that wait for a turn
-  slot_number last_hole_ = 0;             // the highest learned slot that the local log lacks; 0 once a snapshot is requested
-  bool is_install_due_ = false;           // a fetched snapshot waits for a paused task
 };
 
 } // namespace synod

@@ -1,7 +1,6 @@
-// Part of class replica: sends the messages, and runs the disk jobs and timers, that its parts ask for.
+// Part of class replica: sends the messages, and runs the timers, that its parts ask for.
 #include "synod/actors/replica/replica.hpp"
 #include "synod/actors/role/crash_report.hpp"
-#include "synod/actors/role/error_text.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>
@@ -86,7 +85,7 @@ void replica::on_awaiting(const message<schema::Awaiting>& awaiting) {
   auto client = current_sender();
   if (!client)
     return events_.ignored("Awaiting", "it has no sender");
-  auto is_working = waits_for_turn() || snapshot_service_.holds_writes() || is_blocked()
+  auto is_working = waits_for_turn() || snapshots_.service().holds_writes() || is_blocked()
                     || transfer_watch::is_large(transit_bytes(awaiting->getBytes(), clock().now()));
   reads_.on_awaiting(*awaiting, client, is_working && !redirects_clients(clock().now()), condition_.is_stalled());
   send_replies();
@@ -104,7 +103,7 @@ uint64_t replica::transit_bytes(uint64_t from_client, time_point now) const {
 void replica::on_probe(const message<schema::Probe>& probe) {
   if (!current_sender())
     return events_.ignored("Probe", "it has no sender");
-  if (execution_->has_state() || loader_.awaits_state())
+  if (execution_->has_state() || snapshots_.loader().awaits_state())
     send(caf::actor_cast<node_actor>(current_sender()), progress_report());
   builder<schema::Query> query;
   query->setNumber(probe->getNumber());
@@ -176,7 +175,7 @@ subscribers::source replica::notification_source() const {
 // -- catching up --------------------------------------------------------------
 
 void replica::continue_catching_up(time_point now) {
-  if (loader_.is_loading())
+  if (snapshots_.loader().is_loading())
     return;
   if (decisions_.has(slot_out()))
     catch_up_.note_busy(slot_out());
@@ -223,8 +222,8 @@ void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_
   if (slot_out() > before && gap().missing() == 0)
     events_.changed("caught up", "it has learned all missing slots", {{"slot_out", slot_out()}});
   if (catch_up_.needs_snapshot(slot_out()))
-    fetch_snapshot();
-  if (fetcher_.is_downloading())
+    snapshots_.fetch();
+  if (snapshots_.fetcher().is_downloading())
     return; // Values would compete with the snapshot for the link.
   if (has_values && waits_for_turn())
     learned_at_ = learned_at_.value_or(before);
@@ -245,172 +244,32 @@ void replica::keep_locally(const message<schema::Pvalue>& learned) {
 void replica::on_not_kept(slot_number slot) {
   if (!is_peer_on(options_.node, acceptors_, current_sender()))
     return events_.ignored("not_kept", "the sender is not the local acceptor");
-  last_hole_ = std::max(last_hole_, slot);
-}
-
-/// Requests one snapshot for all pvalues that the local acceptor has refused to keep, when the replica has caught up.
-void replica::cover_hole() {
-  if (last_hole_ != 0 && slot_out() > last_hole_ && slot_out() >= catch_up_.decided_below())
-    snapshot_service_.want_durable(std::exchange(last_hole_, 0) + 1);
+  snapshots_.note_hole(slot);
 }
 
 // -- snapshots ----------------------------------------------------------------
 
-/// `then` is called when the work is done or has failed.
-void replica::submit(disk_work work, std::function<void(const caf::error&)> then) {
-  environment_->files().submit(work.lane, std::move(work.run), {caf::actor_cast<caf::actor>(this), std::move(then)});
+replica_snapshots::callbacks replica::snapshot_callbacks() {
+  return {.gap = [this] { return gap(); },
+          .yield = [this] { yield(); },
+          .step_in_background = [this] { step_in_background(); },
+          .on_unloaded = [this] { on_unloaded(); },
+          .on_load_step = [this] { on_load_step(); },
+          .on_loaded = [this](time_point now) { on_loaded(now); }};
 }
 
-/// Starts a snapshot if one is due, and submits the next disk job.
-void replica::take_snapshot() {
-  auto start = clock().now();
-  auto was_holding = snapshot_service_.holds_writes(), was_waiting = waits_for_snapshot();
-  // The snapshot of a comparison must start at its slot.
-  auto awaits_proposals = proposer_.in_flight() > 0 && (snapshots_.taking() || comparison_schedule_.marked() != slot_out());
-  snapshot_service_.update_hold(awaits_proposals, start);
-  if (auto work = snapshot_service_.next_write(start))
-    submit(std::move(*work), [this](auto& failure) { on_snapshot_written(failure); });
-  snapshot_service_.note_stall(clock().now() - start);
-  if (!snapshot_service_.update_hold(awaits_proposals, start) && (was_holding || (was_waiting && !waits_for_snapshot())))
-    yield(); // The next turn proposes and performs the writes.
-  else if (snapshots_.delays_writes())
-    step_in_background();
+void replica::on_unloaded() {
+  catch_up_.reconfigure({}); // Nothing can be learned without members.
+  learned_at_.reset();
 }
 
-void replica::on_snapshot_written(const caf::error& failure) {
-  auto digest = snapshot_service_.on_written(failure, clock().now());
-  if (digest && digest->slot_out == comparison_schedule_.marked()) {
-    comparison_.set_digest(*digest);
-    judge_state();
-    report_digest();
-  }
-  report_durable();
-  take_snapshot();
-}
-
-void replica::report_durable() {
-  auto needed =
-    loader_.is_loading() ? snapshot_fetcher::needed_log{loader_.slot_out(), loader_.slot_out()} : fetcher_.on_progress(gap());
-  auto report = snapshot_service_.take_report(needed, clock().now());
-  if (!report)
-    return;
-  for (auto& to : acceptors_)
-    send(to.handle, report);
-  if (node_)
-    send(node_, report);
-}
-
-void replica::on_ask_snapshot(const message<schema::AskSnapshot>& request) {
-  auto& from = current_sender();
-  if (!from)
-    return events_.ignored("AskSnapshot", "it has no sender");
-  if (auto answer = snapshot_service_.on_ask(request, from, clock().now()))
-    send(caf::actor_cast<replica_actor>(from), answer);
-  send_snapshot_chunks(from);
-}
-
-/// Reads and sends the requested chunks, one after the other.
-void replica::send_snapshot_chunks(const caf::strong_actor_ptr& to) {
-  if (auto read = snapshot_service_.next_read(to))
-    submit(std::move(*read), [this, to](auto& failure) {
-      send(caf::actor_cast<replica_actor>(to), snapshot_service_.on_read(to, failure));
-      send_snapshot_chunks(to);
-    });
-}
-
-/// Requests further snapshot chunks and writes the received ones, if the replica can catch up only with a snapshot.
-void replica::fetch_snapshot() {
-  if (loader_.is_loading() || is_install_due_)
-    return;
-  if (auto [source, ask_snapshot] =
-        fetcher_.next_request(catch_up_, catch_up_.reachable(replicas_.nodes()), leader_.node(), clock().now());
-      ask_snapshot)
-    send(replicas_.handle_of(source), ask_snapshot);
-  if (auto work = fetcher_.next_write())
-    submit(std::move(*work), [this](auto& failure) { on_copied(failure); });
-}
-
-void replica::on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk) {
-  if (is_install_due_)
-    return events_.ignored("SnapshotChunk", "a fetched snapshot waits to be loaded");
-  auto fresh = !fetcher_.is_downloading();
-  fetcher_.on_chunk(chunk);
-  fetch_snapshot();
-  if (fresh && fetcher_.is_downloading())
-    report_durable(); // The acceptors must keep the slots after this snapshot.
-}
-
-void replica::on_copied(const caf::error& failure) {
-  using outcome = snapshot_copy::outcome;
-  switch (fetcher_.on_job_done(failure, clock().now())) {
-    case outcome::needs_more:
-      return fetch_snapshot();
-    case outcome::complete:
-      return submit(fetcher_.verify(), [this](auto& why) { on_copied(why); });
-    case outcome::verified:
-      return install_snapshot();
-    case outcome::failed:
-      return; // A later tick asks the next replica.
-  }
-}
-
-// -- loading ------------------------------------------------------------------
-
-/// Replaces the state by the fetched snapshot, unless that has become useless.
-void replica::install_snapshot() {
-  auto& tasks = execution_->tasks();
-  if (tasks.has_worker()) { // Only the worker may end a snapshot of the old state.
-    snapshots_.give_up(clock().now());
-    snapshot_service_.run_chores(clock().now());
-  }
-  is_install_due_ = tasks.has_worker() ? execution_->is_paused() : tasks.paused() == execution::task::query;
-  if (is_install_due_)
-    return; // `resume_work` tries again.
-  auto fetched = fetcher_.take_if_useful();
-  if (!fetched)
-    return;
-  if (comparison_.has_digest()) {
-    comparison_.set_digest({});
-    report_digest();
-  }
-  snapshot_service_.on_loaded({});
-  loader_.install(*fetched, clock().now());
-  continue_loading(state_loader::outcome::continues);
-}
-
-void replica::continue_loading(state_loader::outcome step) {
-  if (step == state_loader::outcome::loaded)
-    return on_loaded();
-  if (step == state_loader::outcome::continues) {
-    catch_up_.reconfigure({}); // Nothing can be learned without members.
-    learned_at_.reset();
-    submit(loader_.next_job(), [this](auto& failure) { continue_loading(loader_.on_job_done(failure)); });
-  } else if (step == state_loader::outcome::fatal) {
-    return environment_->fatal("replica: " + text_of(loader_.failure()) + "; the next start tries again");
-  } else if (step == state_loader::outcome::needs_snapshot) {
-    if (started_.pending())
-      started_.deliver(caf::ok_atom_v);
-  } else if (!loader_.is_starting()) {
-    fetcher_.on_unusable(loader_.failure(), clock().now());
-  } else if (started_.pending()) {
-    started_.deliver(loader_.failure());
-  }
+void replica::on_load_step() {
   progress_.repeat(progress_reports::news::configuration);
   report_performed();
 }
 
 /// Continues with the loaded state, as if its slots had been performed here.
-void replica::on_loaded() {
-  auto now = clock().now();
-  if (started_.pending())
-    started_.deliver(caf::ok_atom_v);
-  snapshot_service_.on_loaded(loader_.commit());
-  if (!snapshots_.latest() && slot_out() == 1) // An operator ends a quarantine by removing the snapshots and the database.
-    comparison_.forget_state();
-  else
-    fetcher_.on_loaded();
-  comparison_.on_loaded();
-  report_digest();
+void replica::on_loaded(time_point now) {
   progress_.on_loaded();
   decisions_.skip_to(slot_out());
   proposer_.jump_to(slot_out());
@@ -425,68 +284,21 @@ void replica::on_loaded() {
   serve_reads();
   serve_subscribers();
   schedule_expiry();
-  report_durable();
+  snapshots_.report_durable();
   ask(catch_up_.on_loaded(slot_out(), gap().target, connected_acceptors_, now));
-}
-
-// The node completes its start only when the state is loaded, or fails with the reason.
-caf::result<caf::ok_atom> replica::on_await_start() {
-  if (!loader_.is_starting())
-    return caf::ok_atom_v;
-  if (loader_.failure())
-    return loader_.failure();
-  return started_ = make_response_promise<caf::ok_atom>();
-}
-
-// -- comparing states ---------------------------------------------------------
-
-/// Call directly after performing a marked batch.
-void replica::start_comparison(comparison_schedule::mark mark, time_point now) {
-  if (snapshot_service_.has_storage()) // A damaged log waits for this point.
-    snapshot_service_.want_durable(slot_out());
-  if (mark == comparison_schedule::mark::ROUTINE && snapshots_.is_exporting())
-    return events_.ignored("comparison", "an export is in progress", {{"slot_out", slot_out()}});
-  if (!comparison_.start(mark, snapshots_.slot_in_progress(), now))
-    return;
-  snapshots_.restart_at(slot_out(), now);
-  take_snapshot();
 }
 
 void replica::on_state_digest(const message<schema::StateDigest>& report) {
   if (!is_peer_on(report->getNode(), replicas_, current_sender()))
     return events_.ignored("StateDigest", "the sender is not a connected replica", {{"replica", node_ref{report->getNode()}}});
-  comparison_.on_report(*report);
-  judge_state();
-}
-
-void replica::judge_state() {
-  if (!comparison_.judge())
-    return;
-  snapshots_.give_up(clock().now()); // The replica has just entered the quarantine.
-  report_durable();
-  report_digest();
-}
-
-void replica::report_digest() {
-  auto report = comparison_.take_report(clock().now());
-  if (!report)
-    return;
-  for (auto& to : replicas_)
-    send(to.handle, report->content);
-  if (report->store)
-    submit(std::move(*report->store), [this](const caf::error& failure) {
-      if (!failure)
-        return;
-      comparison_.on_store_failed();
-      failure_log_.log({}, "cannot store the digest of the state: " + text_of(failure) + "; retrying", clock().now());
-    });
+  snapshots_.on_state_digest(*report);
 }
 
 // -- the condition ------------------------------------------------------------
 
 replica_condition::facts replica::condition_facts(time_point now) const {
   auto& tasks = execution_->tasks();
-  auto is_saving = snapshots_.delays_writes() || tasks.paused() == execution::task::chore;
+  auto is_saving = snapshots_.files().delays_writes() || tasks.paused() == execution::task::chore;
   auto is_in_task = execution_->is_paused() && !is_saving;
   return {.slot_out = slot_out(),
           .received_below =
@@ -496,8 +308,9 @@ replica_condition::facts replica::condition_facts(time_point now) const {
           .is_working =
             is_saving || is_in_task || (execution_->is_timed() && execution_->is_in_batch()) || transfers_.excuses_delay(now),
           .is_blocked = tasks.is_blocked(),
-          .needs_snapshot = execution_->has_state() ? fetcher_.is_wanted() && gap().missing() > 0 : !loader_.is_loading(),
-          .is_loading = loader_.awaits_state(),
+          .needs_snapshot =
+            execution_->has_state() ? snapshots_.fetcher().is_wanted() && gap().missing() > 0 : !snapshots_.loader().is_loading(),
+          .is_loading = snapshots_.loader().awaits_state(),
           .is_quarantined = comparison_.is_quarantined()};
 }
 
@@ -556,13 +369,11 @@ void replica::on_peer(const peer& change) {
     node_ = own->handle;
     progress_.repeat(progress_reports::news::progress);
     report_performed();
-    snapshot_service_.repeat_report();
-    report_durable();
+    snapshots_.repeat_durable();
   } else if (auto acceptor = change.as<acceptor_actor>()) {
     acceptors_.renew(*acceptor);
     connected_acceptors_ = acceptors_.nodes();
-    snapshot_service_.repeat_report();
-    report_durable();
+    snapshots_.repeat_durable();
     ask(catch_up_.on_acceptor(change.node, slot_out(), connected_acceptors_));
     read_rounds_.on_acceptor();
     serve_reads();
@@ -571,7 +382,7 @@ void replica::on_peer(const peer& change) {
                                              : stamps_.on_peer(change.node, change.newest, change.engine);
     replicas_.renew(*other);
     comparison_.on_peer(change.node);
-    report_digest();
+    snapshots_.report_digest();
     auto* to = follow_proposer() ? nullptr : leader_.proposer(replicas_);
     if (to && to->node == change.node) { // Requests on the old connection may be lost.
       request_service_.requeue(next_cids_known());
@@ -620,7 +431,7 @@ void replica::note_ack_offset(uint64_t ack_offset) {
 void replica::report_performed() {
   auto now = clock().now();
   progress_.note_condition(condition(now), condition_.lag_ms(condition_facts(now)));
-  auto news = progress_.take_news(gap(), loader_.awaits_state(), now);
+  auto news = progress_.take_news(gap(), snapshots_.loader().awaits_state(), now);
   if (news == progress_reports::news::none)
     return;
   auto report = progress_report();
@@ -642,8 +453,8 @@ message<schema::Performed> replica::progress_report() const {
   performed->setLagMs(condition_.lag_ms(condition_facts(now)));
   performed->setHasLeader(leader_.is_alive(now));
   performed->setLeader(leader_.node().value_or(0));
-  if (loader_.awaits_state()) {
-    performed->setLoadedPercent(static_cast<uint8_t>(loader_.percent()));
+  if (snapshots_.loader().awaits_state()) {
+    performed->setLoadedPercent(static_cast<uint8_t>(snapshots_.loader().percent()));
     return performed.finish();
   }
   performed->setBelow(slot_out());
@@ -668,8 +479,8 @@ void replica::use_worker() {
     yield();
   };
   auto notify = [self = address(), on_entered] { disk::completion{caf::actor_cast<caf::actor>(self), on_entered}.notify({}); };
-  execution_->use_worker(environment_->make_worker(notify), [this](auto& text) { folder_.record_damage(text); });
-  if (snapshot_service_.has_storage()) // Reads need no leader, so cluster time may be unknown.
+  execution_->use_worker(environment_->make_worker(notify), [this](auto& text) { snapshots_.record_damage(text); });
+  if (snapshots_.service().has_storage()) // Reads need no leader, so cluster time may be unknown.
     execution_->read_present = [this] {
       auto time = log_clock_.read_lower_bound(clock().now());
       return time ? *time : environment_->wall_clock_ms();
@@ -681,8 +492,7 @@ void replica::on_tick() {
   auto now = clock().now();
   failure_log_.flush(now);
   warning_log_.flush(now);
-  loader_.on_tick();
-  comparison_schedule_.set_snapshot_bytes(snapshot_service_.state_bytes());
+  snapshots_.on_tick();
   send_acks(*this, acks_, options_.node);
   if (!resumes_at_)
     execution_->begin_turn(); // Light work never needs to yield.
@@ -702,11 +512,11 @@ void replica::on_tick() {
   progress_.note_leader(leader_.is_alive(now));
   report_performed(); // The leader needs the new slot_out before it can decide the next range again.
   continue_catching_up(now);
-  cover_hole();
-  take_snapshot();
-  fetch_snapshot();
-  report_durable();
-  report_digest();
+  snapshots_.cover_hole();
+  snapshots_.take();
+  snapshots_.fetch();
+  snapshots_.report_durable();
+  snapshots_.report_digest();
   leader_.report_full_disks(now);
 }
 
@@ -759,13 +569,12 @@ void replica::resume_work() {
   }
   execution_->begin_turn();
   execution_->resume_query_or_chore();
-  if (is_install_due_)
-    install_snapshot();
+  snapshots_.resume_install();
   serve_reads();
   reads_.answer_all_held();
   send_replies();
   serve_subscribers();
-  take_snapshot();
+  snapshots_.take();
   perform_decided();
   if (learned_at_ && !waits_for_turn()) { // Otherwise each yield would stop the learning until a retry is due.
     mark_rare<"replica: resumes learning after a turn">();
@@ -775,8 +584,8 @@ void replica::resume_work() {
 }
 
 void replica::step_in_background() {
-  auto is_in_use =
-    snapshots_.delays_writes() ? !execution_->state().machine.traits().snapshots_may_delay_writes : execution_->is_paused();
+  auto is_in_use = snapshots_.files().delays_writes() ? !execution_->state().machine.traits().snapshots_may_delay_writes
+                                                      : execution_->is_paused();
   if (!resumes_at_ && !is_in_use && execution_->background_step())
     yield();
 }

@@ -66,26 +66,27 @@ message<schema::RoleStatus> replica::status() const {
   if (state.engine.number != 0)
     all.flag("engine released", state.engine.is_released(), "Whether writes are refused until synod-ctl raise-version");
   reads_.describe(all);
-  snapshot_service_.describe(all);
-  fetcher_.describe(all);
-  loader_.describe(all);
+  snapshots_.service().describe(all);
+  snapshots_.fetcher().describe(all);
+  snapshots_.loader().describe(all);
   builder<schema::RoleStatus> built{2 * status_bytes};
   auto facts = built->initReplica();
   facts.setSlotOut(slot_out());
-  facts.setDurableBelow(snapshot_service_.points().older);
-  facts.setLatestSnapshot(snapshot_service_.restart_slot());
+  facts.setDurableBelow(snapshots_.service().points().older);
+  facts.setLatestSnapshot(snapshots_.service().restart_slot());
   facts.setCondition(judged);
-  facts.setSnapshotBytes(snapshots_.bytes());
+  facts.setSnapshotBytes(snapshots_.files().bytes());
   facts.setCommandsPerformed(performed);
   facts.setSessions(execution_->sessions().size());
   in_use.write(facts.initVersion());
   state.engine.write(facts);
   newest.write(facts.initNewestVersion());
-  comparison_.describe(all, facts.getComparison(), snapshots_.slot_in_progress());
-  progress_.memory().describe(state.machine.memory(), snapshot_service_.has_storage() ? 0 : snapshots_.latest_bytes(), all,
-                              facts);
+  comparison_.describe(all, facts.getComparison(), snapshots_.files().slot_in_progress());
+  progress_.memory().describe(state.machine.memory(), snapshots_.service().has_storage() ? 0 : snapshots_.files().latest_bytes(),
+                              all, facts);
   all.write("replica", *built);
-  snapshot_service_.machine_description()
+  snapshots_.service()
+    .machine_description()
     .problem("store-full", state.machine.is_full(),
              "the state machine of this node is full, so commands that add data fail; delete data or raise its limit")
     .write("state machine", built->initMachine());
@@ -94,8 +95,8 @@ message<schema::RoleStatus> replica::status() const {
 
 replica::parts_view replica::parts() const {
   auto peer_bytes = std::max(replicas_.max_unacknowledged_bytes(), leaders_.max_unacknowledged_bytes());
-  return {options_,   requests_,         proposer_,   decisions_, read_rounds_,
-          snapshots_, snapshot_service_, comparison_, clients_,   peer_bytes};
+  return {options_,    requests_, proposer_, decisions_, read_rounds_, snapshots_.files(), snapshots_.service(),
+          comparison_, clients_,  peer_bytes};
 }
 
 } // namespace synod

@@ -1,0 +1,141 @@
+// A replica's conversations about snapshots.
+#pragma once
+
+#include "synod/actors/replica/active_leader.hpp"
+#include "synod/actors/replica/comparison/comparison_service.hpp"
+#include "synod/actors/replica/proposer.hpp"
+#include "synod/actors/replica/snapshots/snapshot_service.hpp"
+#include "synod/actors/replica/snapshots/state_loader.hpp"
+#include "synod/actors/role/log_throttle.hpp"
+
+namespace synod {
+
+/// Takes, serves, fetches and loads the snapshots of a replica (PMMC section 4.2), and exchanges their digests. Owns the classes
+/// of snapshots/, runs their disk jobs, and sends their messages in the replica's name.
+///
+/// Bounds: those of the classes of snapshots/.
+class replica_snapshots {
+public:
+  using time_point = caf::actor_clock::time_point;
+
+  /// See `replica::options`.
+  struct options {
+    node_id node;
+    snapshots::options files;
+    uint64_t bytes_per_second;
+    size_t chunk_bytes;
+    std::function<replicated_state()> fresh_state;
+    bool is_alone;
+  };
+
+  /// The parts of the replica that this class uses. They must outlive it.
+  struct other_parts {
+    execution& performed;
+    comparison_service& comparison;
+    comparison_schedule& comparisons_due;
+    catch_up& catching_up;
+    const proposer& proposals;
+    const active_leader& leader;
+    const peers<replica_actor>& replicas;
+    const peers<acceptor_actor>& acceptors;
+    const node_actor& node;
+    log_throttle& failure_log;
+  };
+
+  struct callbacks {
+    std::function<slot_gap()> gap;            ///< returns the slots that the replica lacks
+    std::function<void()> yield;              ///< writes may continue in the replica's next turn
+    std::function<void()> step_in_background; ///< writes wait, so the state machine has time for other work
+    std::function<void()> on_unloaded;        ///< the replica has no state until `on_loaded`
+    std::function<void()> on_load_step;       ///< loading has advanced or failed
+    std::function<void(time_point now)> on_loaded;
+  };
+
+  /// `stored` describes the files that the replica has found at its start.
+  replica_snapshots(replica_actor::base& actor, environment& host, const options& settings, snapshots::inventory stored,
+                    other_parts parts, callbacks owner);
+
+  /// Starts to load the latest snapshot, or the database.
+  void start();
+  /// Drops all handles. A clean stop commits a state on disk.
+  void stop(bool is_clean);
+  void on_tick();
+
+  const snapshots& files() const { return files_; }
+  const snapshot_service& service() const { return service_; }
+  const snapshot_fetcher& fetcher() const { return fetcher_; }
+  const state_loader& loader() const { return loader_; }
+  /// Returns whether the next batch must wait for a snapshot.
+  bool delays_batches() const;
+
+  // -- taking
+
+  /// Starts a snapshot if one is due, and submits the next disk job.
+  void take();
+  /// Sends Durable to the acceptors and the node, if a report is due.
+  void report_durable();
+  /// Sends Durable, also if nothing has changed.
+  void repeat_durable();
+  /// Notes a learned slot that the local acceptor has refused to keep.
+  void note_hole(slot_number slot) { last_hole_ = std::max(last_hole_, slot); }
+  /// Requests one snapshot for all such slots, when the replica has caught up.
+  void cover_hole();
+
+  /// See `snapshot_service` for these five functions.
+  void performed(uint64_t bytes, uint64_t work) { service_.performed(bytes, work); }
+  void want_durable(slot_number below) { service_.want_durable(below); }
+  void run_chores(time_point now) { service_.run_chores(now); }
+  bool update_hold(bool has_proposals, time_point now) { return service_.update_hold(has_proposals, now); }
+  void on_comparison_proposed(slot_number slot) { service_.on_comparison_proposed(slot); }
+
+  // -- serving, fetching and loading
+
+  void on_ask_snapshot(const message<schema::AskSnapshot>& request);
+  /// Requests further chunks and writes the received ones, if the replica can catch up only with a snapshot.
+  void fetch();
+  void on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk);
+  /// Loads a fetched snapshot that has waited for a paused task of the state machine.
+  void resume_install();
+  /// Answers the starting node when the state is loaded, or fails with the reason.
+  caf::result<caf::ok_atom> on_await_start();
+  /// See `state_folder::record_damage`.
+  void record_damage(const std::string& text) { database_.record_damage(text); }
+
+  // -- comparing states
+
+  /// Call directly after performing a marked batch.
+  void start_comparison(comparison_schedule::mark mark, time_point now);
+  /// The caller has checked that a connected replica has sent the report.
+  void on_state_digest(schema::StateDigest::Reader report);
+  /// Sends StateDigest to the other replicas, if a report is due.
+  void report_digest();
+
+private:
+  slot_number slot_out() const { return parts_.performed.slot_out(); }
+  caf::actor_clock& clock() const { return actor_.clock(); }
+  void submit(disk_work work, std::function<void(const caf::error&)> then);
+  void on_snapshot_written(const caf::error& failure);
+  void send_snapshot_chunks(const caf::strong_actor_ptr& to);
+  void on_copied(const caf::error& failure);
+  void install_snapshot();
+  void continue_loading(state_loader::outcome step);
+  void on_loaded();
+  void judge_state();
+
+  replica_actor::base& actor_;
+  environment& host_;
+  event_reporter events_{host_, "replica"};
+  other_parts parts_;
+  callbacks owner_;
+  state_folder database_;
+  snapshots files_;
+  snapshot_service service_;
+  snapshot_fetcher fetcher_;
+  state_loader loader_;
+  std::vector<std::string> start_problems_;           // of the snapshot files, until `start`
+  caf::typed_response_promise<caf::ok_atom> started_; // the node waits for the first load
+  slot_number last_hole_ = 0;                         // 0 once a snapshot is requested
+  bool is_install_due_ = false;                       // a fetched snapshot waits for a paused task
+};
+
+} // namespace synod
