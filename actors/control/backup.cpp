@@ -4,9 +4,9 @@
 #include "synod/actors/control/table.hpp"
 
 #include "synod/actors/node/admin/snapshot_fetch.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/actors/node/command_line/terminal_progress.hpp"
 #include "synod/actors/node/health/cluster_status.hpp"
-#include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/node/process/terminal_progress.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/error_text.hpp"

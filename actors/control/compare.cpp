@@ -4,8 +4,8 @@
 #include "synod/actors/control/table.hpp"
 
 #include "synod/actors/node/admin/node_connection.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/health/cluster_status.hpp"
-#include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/transport/system_config.hpp"
 #include "synod/messages/facts.hpp"
 #include "synod/messages/roles.hpp"

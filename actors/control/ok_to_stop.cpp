@@ -3,8 +3,8 @@
 #include "synod/actors/control/status_request.hpp"
 #include "synod/actors/control/table.hpp"
 
+#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/health/ok_to_stop.hpp"
-#include "synod/actors/node/process/command_line.hpp"
 
 #include <nlohmann/json.hpp>
 

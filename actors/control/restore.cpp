@@ -3,8 +3,8 @@
 #include "synod/actors/control/table.hpp"
 
 #include "synod/actors/node/admin/node_connection.hpp"
-#include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/node/process/terminal_progress.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/actors/node/command_line/terminal_progress.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/role/error_text.hpp"

@@ -2,7 +2,7 @@
 
 #include "synod/actors/control/table.hpp"
 
-#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/role/digest.hpp"
 #include "synod/actors/role/user_table.hpp"
 

@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/simulator.hpp"
 
+#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/process/built_in.hpp"
-#include "synod/actors/node/process/command_line.hpp"
 #include "synod/actors/page/static_page.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"

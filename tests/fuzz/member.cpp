@@ -4,7 +4,7 @@
 #include "test_environment.hpp"
 
 #include "synod/actors/client/client.hpp"
-#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/redis/with_gateway.hpp"
 #include "synod/actors/redis/with_store.hpp"
 #include "synod/actors/role/check_invariant.hpp"

@@ -3,8 +3,8 @@
 #include "synod/actors/control/import/key_copier.hpp"
 #include "synod/actors/control/import/server_info.hpp"
 #include "synod/actors/control/import/source_follower.hpp"
-#include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/node/process/config_files.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/certificates.hpp"
 

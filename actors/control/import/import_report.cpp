@@ -1,6 +1,6 @@
 #include "synod/actors/control/import/import_report.hpp"
 
-#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>

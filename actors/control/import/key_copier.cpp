@@ -1,6 +1,6 @@
 #include "synod/actors/control/import/key_copier.hpp"
 
-#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/redis/protocol/store_contract.hpp"
 
 #include <spdlog/fmt/fmt.h>

@@ -1,7 +1,7 @@
 #include "synod/actors/control/import/operator_input.hpp"
 
 #include "synod/actors/control/import/redis_client.hpp"
-#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
 
 #include <poll.h>
 #include <unistd.h>

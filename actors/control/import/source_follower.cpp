@@ -2,7 +2,7 @@
 
 #include "synod/actors/control/import/server_info.hpp"
 #include "synod/actors/control/import/write_pause.hpp"
-#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

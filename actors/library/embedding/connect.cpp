@@ -2,8 +2,8 @@
 
 #include "synod/actors/library/embedding/embedding.hpp"
 #include "synod/actors/library/embedding/replica_finder.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/process/built_in.hpp"
-#include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/error_text.hpp"
 

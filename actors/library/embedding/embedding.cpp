@@ -1,7 +1,7 @@
 #include "synod/actors/library/embedding/embedding.hpp"
 
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/process/built_in.hpp"
-#include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/never_destroyed.hpp"

@@ -1,6 +1,6 @@
 #include "synod/actors/library/embedding/replica_finder.hpp"
 
-#include "synod/actors/node/process/config_files.hpp"
+#include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/error_handlers.hpp"
 #include "synod/actors/role/error_text.hpp"

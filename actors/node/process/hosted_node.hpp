@@ -1,7 +1,7 @@
 // A node that runs in an operating system process.
 #pragma once
 
-#include "synod/actors/node/process/credentials.hpp"
+#include "synod/actors/node/config/credentials.hpp"
 #include "synod/actors/node/process/page_factory.hpp"
 #include "synod/actors/node/process/startup.hpp"
 #include "synod/actors/role/definition.hpp"

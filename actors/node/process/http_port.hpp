@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/http/page_source.hpp"
-#include "synod/actors/node/process/credentials.hpp"
+#include "synod/actors/node/config/credentials.hpp"
 
 #include <caf/all.hpp>
 

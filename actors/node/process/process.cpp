@@ -1,6 +1,6 @@
 #include "synod/actors/node/process/process.hpp"
 
-#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/role/error_text.hpp"
 
 #include <caf/all.hpp>

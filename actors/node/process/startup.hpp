@@ -1,8 +1,8 @@
 // The steps in which a node reads and updates its data directory before it takes part.
 #pragma once
 
+#include "synod/actors/node/actor/node_manager.hpp"
 #include "synod/actors/node/links/admission.hpp"
-#include "synod/actors/node/process/node_manager.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"

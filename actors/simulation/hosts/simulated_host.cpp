@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/hosts/simulated_host.hpp"
 
 #include "synod/actors/acceptor/log/log_scan.hpp"
-#include "synod/actors/node/process/waiting_node.hpp"
+#include "synod/actors/node/actor/waiting_node.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
 #include "synod/actors/simulation/hosts/simulated_database.hpp"

@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/plan/plan.hpp"
 
-#include "synod/actors/node/process/cluster_file.hpp"
-#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/error_text.hpp"

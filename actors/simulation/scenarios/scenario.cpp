@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 
-#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

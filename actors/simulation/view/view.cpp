@@ -1,8 +1,8 @@
 #include "synod/actors/simulation/view/view.hpp"
 
 #include "synod/actors/http/monitor_actor.hpp"
-#include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/node/process/logging.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/actors/node/logging/logging.hpp"
 #include "synod/actors/page/page_json.hpp"
 #include "synod/actors/page/static_page.hpp"
 #include "synod/actors/role/error_text.hpp"

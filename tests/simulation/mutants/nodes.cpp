@@ -1,7 +1,7 @@
 // Node actors with bugs. The registry cannot replace a node actor, so each mutant changes what node actors send to each other.
 #include "simulation/mutants.hpp"
 
-#include "synod/actors/node/process/waiting_node.hpp"
+#include "synod/actors/node/actor/waiting_node.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -2,7 +2,7 @@
 #include "synod/actors/library/map.hpp"
 #include "synod/actors/library/roles/role_of.hpp"
 #include "synod/actors/library/roles/singleton_host.hpp"
-#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/simulation/hosts/role_inspector.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"

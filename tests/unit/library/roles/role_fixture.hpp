@@ -5,7 +5,7 @@
 #include "test_environment.hpp"
 #include "with_redis.hpp"
 
-#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 #include "synod/role.hpp"

@@ -1,7 +1,7 @@
 #include "synod/actors/node/links/admission.hpp"
 
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/links/hello_exchange.hpp"
-#include "synod/actors/node/process/cluster_file.hpp"
 #include "with_redis.hpp"
 
 #include <doctest/doctest.h>

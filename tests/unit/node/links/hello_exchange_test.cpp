@@ -1,7 +1,7 @@
 #include "config_directory.hpp"
 
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/links/hello_exchange.hpp"
-#include "synod/actors/node/process/cluster_file.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 #include "with_redis.hpp"
 

@@ -4,9 +4,9 @@
 #include "config_directory.hpp"
 #include "with_redis.hpp"
 
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/members/change.hpp"
 #include "synod/actors/node/members/change_requests.hpp"
-#include "synod/actors/node/process/cluster_file.hpp"
 
 #include <spdlog/logger.h>
 

@@ -2,9 +2,9 @@
 
 #include "temporary_directory.hpp"
 
-#include "synod/actors/node/process/cluster_file.hpp"
-#include "synod/actors/node/process/command_line.hpp"
-#include "synod/actors/node/process/logging.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
+#include "synod/actors/node/logging/logging.hpp"
 #include "with_redis.hpp"
 
 #include <doctest/doctest.h>

@@ -4,7 +4,7 @@
 #include "harness.hpp"
 #include "replica/fresh_state.hpp"
 
-#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"

@@ -3,7 +3,7 @@
 #include "harness.hpp"
 #include "replica/fresh_state.hpp"
 
-#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"

@@ -1,7 +1,7 @@
 #include "config_directory.hpp"
 #include "harness.hpp"
 
-#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"

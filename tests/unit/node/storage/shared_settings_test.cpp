@@ -1,6 +1,6 @@
 #include "config_directory.hpp"
 
-#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "with_redis.hpp"
 

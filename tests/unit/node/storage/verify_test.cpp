@@ -3,7 +3,7 @@
 #include "acceptor/log/logs.hpp"
 #include "temporary_directory.hpp"
 
-#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/peer_identities.hpp"

@@ -2,8 +2,8 @@
 #include "harness.hpp"
 #include "test_environment.hpp"
 
-#include "synod/actors/node/process/cluster_file.hpp"
-#include "synod/actors/node/process/node_manager.hpp"
+#include "synod/actors/node/actor/node_manager.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 #include "with_redis.hpp"
 

@@ -1,7 +1,7 @@
-#include "synod/actors/node/process/logging.hpp"
+#include "synod/actors/node/logging/logging.hpp"
 
-#include "synod/actors/node/process/log_format.hpp"
-#include "synod/actors/node/process/service_manager.hpp"
+#include "synod/actors/node/logging/log_format.hpp"
+#include "synod/actors/node/logging/service_manager.hpp"
 
 #include <spdlog/sinks/base_sink.h>
 

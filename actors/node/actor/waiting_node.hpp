@@ -1,8 +1,8 @@
 // The actor that represents a node until its roles may start.
 #pragma once
 
+#include "synod/actors/node/actor/node_manager.hpp"
 #include "synod/actors/node/links/admission.hpp"
-#include "synod/actors/node/process/node_manager.hpp"
 #include "synod/actors/role/environment.hpp"
 
 namespace synod {

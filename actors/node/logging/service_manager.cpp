@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/service_manager.hpp"
+#include "synod/actors/node/logging/service_manager.hpp"
 
 #include <sys/socket.h>
 #include <sys/stat.h>

@@ -1,8 +1,8 @@
 // The part of the node actor that connects to peers and decides whether to accept them.
 #pragma once
 
+#include "synod/actors/node/actor/node_members.hpp"
 #include "synod/actors/node/links/hello_exchange.hpp"
-#include "synod/actors/node/process/node_members.hpp"
 #include "synod/actors/role/check_invariant.hpp"
 
 namespace synod {

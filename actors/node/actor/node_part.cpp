@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/node_part.hpp"
+#include "synod/actors/node/actor/node_part.hpp"
 
 #include "synod/actors/role/error_text.hpp"
 

@@ -1,6 +1,6 @@
-#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 
-#include "synod/actors/node/process/config_files.hpp"
+#include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/transport/tcp.hpp"
 

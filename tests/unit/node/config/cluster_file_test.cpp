@@ -1,7 +1,7 @@
 #include "config_directory.hpp"
 #include "temporary_directory.hpp"
 
-#include "synod/actors/node/process/cluster_file.hpp"
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/role/error_text.hpp"
 #include "with_redis.hpp"
 

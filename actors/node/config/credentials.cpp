@@ -1,6 +1,6 @@
-#include "synod/actors/node/process/credentials.hpp"
+#include "synod/actors/node/config/credentials.hpp"
 
-#include "synod/actors/node/process/config_files.hpp"
+#include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/role/error_text.hpp"
 
 #include <spdlog/fmt/chrono.h>

@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/node_members.hpp"
+#include "synod/actors/node/actor/node_members.hpp"
 
 #include "synod/actors/node/links/hello_exchange.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"

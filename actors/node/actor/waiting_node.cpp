@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/waiting_node.hpp"
+#include "synod/actors/node/actor/waiting_node.hpp"
 
 #include "synod/actors/node/health/node_report.hpp"
 #include "synod/actors/role/error_handlers.hpp"

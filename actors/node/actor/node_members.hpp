@@ -1,7 +1,7 @@
 // The part of the node actor that follows and changes the members.
 #pragma once
 
-#include "synod/actors/node/process/node_part.hpp"
+#include "synod/actors/node/actor/node_part.hpp"
 
 namespace synod {
 

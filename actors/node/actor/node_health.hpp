@@ -1,9 +1,9 @@
 // The part of the node actor that sends probes and reports the node's health.
 #pragma once
 
+#include "synod/actors/node/actor/node_links.hpp"
 #include "synod/actors/node/health/crash_count.hpp"
 #include "synod/actors/node/health/health_history.hpp"
-#include "synod/actors/node/process/node_links.hpp"
 
 namespace synod {
 

@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/node_health.hpp"
+#include "synod/actors/node/actor/node_health.hpp"
 
 #include "synod/actors/role/internal/message_description.hpp"
 #include "synod/actors/role/peers.hpp"

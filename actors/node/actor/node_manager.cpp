@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/node_manager.hpp"
+#include "synod/actors/node/actor/node_manager.hpp"
 
 #include "synod/actors/node/health/node_report.hpp"
 #include "synod/actors/role/environment.hpp"

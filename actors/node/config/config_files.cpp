@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/config_files.hpp"
+#include "synod/actors/node/config/config_files.hpp"
 
 #include <caf/all.hpp>
 #include <caf/detail/scope_guard.hpp>

@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/node_links.hpp"
+#include "synod/actors/node/actor/node_links.hpp"
 
 #include "synod/actors/role/error_text.hpp"
 #include "synod/actors/role/internal/replica_lag.hpp"

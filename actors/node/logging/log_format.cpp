@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/log_format.hpp"
+#include "synod/actors/node/logging/log_format.hpp"
 
 #include <spdlog/pattern_formatter.h>
 

@@ -1,7 +1,7 @@
 // The node actor: the roles of one node, and the links to other nodes.
 #pragma once
 
-#include "synod/actors/node/process/node_health.hpp"
+#include "synod/actors/node/actor/node_health.hpp"
 #include "synod/actors/role/pinned.hpp"
 
 namespace synod {

@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/log_format.hpp"
+#include "synod/actors/node/logging/log_format.hpp"
 
 #include <doctest/doctest.h>
 #include <spdlog/details/log_msg.h>

@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/terminal_progress.hpp"
+#include "synod/actors/node/command_line/terminal_progress.hpp"
 
 #include <unistd.h>
 

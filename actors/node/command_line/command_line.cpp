@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
 
 #include "synod/actors/role/error_text.hpp"
 

@@ -1,4 +1,4 @@
-#include "synod/actors/node/process/credentials.hpp"
+#include "synod/actors/node/config/credentials.hpp"
 
 #include "temporary_directory.hpp"
 

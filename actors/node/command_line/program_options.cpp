@@ -1,6 +1,6 @@
-#include "synod/actors/node/process/program_options.hpp"
+#include "synod/actors/node/command_line/program_options.hpp"
 
-#include "synod/actors/node/process/command_line.hpp"
+#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>

@@ -1,0 +1,3 @@
+synod_sources(unit-tests
+  node_manager_test.cpp
+)

@@ -1,0 +1,4 @@
+synod_sources(unit-tests
+  cluster_file_test.cpp
+  credentials_test.cpp
+)

@@ -1,0 +1,3 @@
+synod_sources(unit-tests
+  log_format_test.cpp
+)
