@@ -1,6 +1,6 @@
 #include "synod/actors/acceptor/accepted_pvalues.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 namespace synod {
 

@@ -11,9 +11,9 @@
 #include "synod/actors/acceptor/log_repair.hpp"
 #include "synod/actors/acceptor/log_truncation.hpp"
 #include "synod/actors/acceptor/pending_replies.hpp"
-#include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/environment.hpp"
-#include "synod/actors/role/step_observer.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 #include "synod/messages/roles.hpp"
 #include "synod/messages/status.hpp"
 

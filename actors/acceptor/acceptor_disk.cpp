@@ -1,7 +1,7 @@
 // Stable storage, disk space, and the replies that wait for the disk.
 #include "synod/actors/acceptor/acceptor.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <spdlog/spdlog.h>
 

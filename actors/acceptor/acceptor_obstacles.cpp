@@ -1,7 +1,7 @@
 // Retransmitted p2a's, and ballots that are high enough but get no promise or vote now, because of a lease or a full disk.
 #include "synod/actors/acceptor/acceptor.hpp"
-#include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 namespace synod {
 

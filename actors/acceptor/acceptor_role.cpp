@@ -1,7 +1,7 @@
 #include "synod/actors/acceptor/acceptor_role.hpp"
 
-#include "synod/actors/role/error_text.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <spdlog/spdlog.h>
 

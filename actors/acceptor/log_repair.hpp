@@ -1,7 +1,7 @@
 // Gets a damaged log truncated.
 #pragma once
 
-#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/messages/configuration.hpp"
 
 #include <map>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/acceptor/accepted_pvalues.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <caf/actor_control_block.hpp>
 

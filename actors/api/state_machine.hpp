@@ -4,8 +4,8 @@
 #include "synod/messages/caf_version.hpp" // First, so that its error precedes those that it explains.
 
 #include "synod/actors/library/capnp_messages.hpp"
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
+#include "synod/actors/role/machine/machine_wrapper.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 #include "synod/actors/role/machine_definition.hpp"
-#include "synod/actors/role/machine_wrapper.hpp"
-#include "synod/actors/role/state_machine.hpp"
 #include "synod/synod.hpp"

@@ -13,4 +13,4 @@
 #include "synod/actors/library/map.hpp"
 #include "synod/actors/library/typed_client.hpp"
 #include "synod/actors/node/process/built_in.hpp"
-#include "synod/actors/role/snapshot_source.hpp"
+#include "synod/actors/role/machine/snapshot_source.hpp"

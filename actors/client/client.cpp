@@ -1,7 +1,7 @@
 #include "synod/actors/client/client.hpp"
 
-#include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/status.hpp"
 

@@ -7,7 +7,7 @@
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/events.hpp"
-#include "synod/actors/role/step_observer.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <map>

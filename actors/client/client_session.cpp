@@ -1,7 +1,7 @@
 #include "synod/actors/client/client_session.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <algorithm>
 

@@ -3,8 +3,8 @@
 
 #include "synod/actors/client/operation_buffer.hpp"
 #include "synod/actors/client/write_window.hpp"
-#include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/events.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 
 #include <chrono>
 #include <deque>

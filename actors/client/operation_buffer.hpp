@@ -1,7 +1,7 @@
 // Operations that wait to be sent to a replica in one message.
 #pragma once
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/messages/message.hpp"
 #include "synod/messages/operations.hpp"
 

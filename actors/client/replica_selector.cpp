@@ -1,6 +1,6 @@
 #include "synod/actors/client/replica_selector.hpp"
 
-#include "synod/actors/role/transfer_watch.hpp"
+#include "synod/actors/role/flow/transfer_watch.hpp"
 #include "synod/messages/status.hpp"
 
 #include <algorithm>

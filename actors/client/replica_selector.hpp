@@ -3,7 +3,7 @@
 
 #include "synod/actors/client/client_session.hpp"
 #include "synod/actors/client/replica_latencies.hpp"
-#include "synod/actors/role/peers.hpp"
+#include "synod/actors/role/flow/peers.hpp"
 
 #include <map>
 #include <set>

@@ -9,7 +9,7 @@
 #include "synod/actors/node/health/cluster_status.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
 
 #include <nlohmann/json.hpp>

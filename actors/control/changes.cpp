@@ -6,7 +6,7 @@
 #include "synod/actors/node/admin/node_connection.hpp"
 #include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/members/change_requests.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -18,7 +18,7 @@
 #include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/verify.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>

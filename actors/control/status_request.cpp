@@ -3,7 +3,7 @@
 #include "synod/actors/node/admin/node_connection.hpp"
 #include "synod/actors/node/links/hello_exchange.hpp"
 #include "synod/actors/node/storage/membership.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/actors/transport/system_config.hpp"
 #include "synod/messages/roles.hpp"

@@ -1,6 +1,6 @@
 #include "synod/actors/http/metrics_text.hpp"
 
-#include "synod/actors/role/never_destroyed.hpp"
+#include "synod/actors/role/diagnostics/never_destroyed.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

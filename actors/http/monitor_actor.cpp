@@ -2,8 +2,8 @@
 
 #include "synod/actors/http/metrics_text.hpp"
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/command_table.hpp"
-#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 #include "synod/actors/role/timing.hpp"
 #include "synod/messages/facts.hpp"
 

@@ -3,7 +3,7 @@
 
 #include "synod/actors/http/page_source.hpp"
 #include "synod/actors/http/server.hpp"
-#include "synod/actors/role/log_throttle.hpp"
+#include "synod/actors/role/diagnostics/log_throttle.hpp"
 #include "synod/actors/role/user_table.hpp"
 #include "synod/messages/roles.hpp"
 

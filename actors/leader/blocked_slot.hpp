@@ -1,7 +1,7 @@
 // The slot for which a leader's scouts wait because of damaged logs.
 #pragma once
 
-#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/messages/ballot.hpp"
 
 namespace synod {

@@ -1,7 +1,7 @@
 #include "synod/actors/leader/commander.hpp"
 
-#include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/messages/reminder.hpp"
 
 namespace synod {

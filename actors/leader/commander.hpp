@@ -3,7 +3,7 @@
 
 #include "synod/actors/leader/peer_view.hpp"
 #include "synod/actors/role/environment.hpp"
-#include "synod/actors/role/step_observer.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 
 namespace synod {
 

@@ -1,6 +1,6 @@
 #include "synod/actors/leader/elections.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 #include <spdlog/spdlog.h>
 

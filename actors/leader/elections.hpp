@@ -4,8 +4,8 @@
 #include "synod/actors/leader/failure_detector.hpp"
 #include "synod/actors/leader/leader_transfer.hpp"
 #include "synod/actors/leader/takeovers.hpp"
-#include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/messages/status.hpp"
 
 namespace synod {

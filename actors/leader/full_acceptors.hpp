@@ -1,7 +1,7 @@
 // How a leader treats acceptors whose disks are full.
 #pragma once
 
-#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/messages/configuration.hpp"
 
 #include <map>

@@ -1,7 +1,7 @@
 // The proposals of an active leader that are not known to be decided.
 #pragma once
 
-#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <map>

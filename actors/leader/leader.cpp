@@ -1,10 +1,10 @@
 #include "synod/actors/leader/leader.hpp"
 
 #include "synod/actors/leader/pvalues.hpp"
-#include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/actors/role/internal/replica_lag.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/reminder.hpp"
 

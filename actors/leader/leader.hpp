@@ -17,7 +17,7 @@
 #include "synod/actors/leader/thrifty_quorum.hpp"
 #include "synod/actors/leader/waiting_for_credit.hpp"
 #include "synod/actors/role/environment.hpp"
-#include "synod/actors/role/step_observer.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 
 #include <variant>
 

@@ -1,7 +1,7 @@
 // The peers that a leader shares with its scouts and commanders, and the typed interfaces of both.
 #pragma once
 
-#include "synod/actors/role/peers.hpp"
+#include "synod/actors/role/flow/peers.hpp"
 
 #include <memory>
 

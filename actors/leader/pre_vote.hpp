@@ -1,7 +1,7 @@
 // A leader's question whether it may start an election.
 #pragma once
 
-#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/actors/role/timing.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -3,9 +3,9 @@
 
 #include "synod/actors/leader/doubted_votes.hpp"
 #include "synod/actors/leader/peer_view.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/environment.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
-#include "synod/actors/role/step_observer.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 
 #include <map>
 

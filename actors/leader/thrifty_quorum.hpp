@@ -1,7 +1,7 @@
 // The thrifty quorum: the acceptors that get each p2a without delay.
 #pragma once
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/messages/configuration.hpp"
 
 #include <caf/actor_clock.hpp>

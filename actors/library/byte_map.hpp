@@ -1,7 +1,7 @@
 // The part of a `map` that does not depend on its types.
 #pragma once
 
-#include "synod/actors/role/snapshot_sink.hpp"
+#include "synod/actors/role/machine/snapshot_sink.hpp"
 #include "synod/actors/trees/tree.hpp"
 
 #include <functional>

@@ -3,7 +3,7 @@
 #include "synod/actors/library/numbered_queue.hpp"
 #include "synod/actors/library/replies.hpp"
 #include "synod/actors/library/singleton_threads.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <map>
 

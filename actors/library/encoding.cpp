@@ -1,7 +1,7 @@
 #include "synod/actors/library/encoding.hpp"
 
 #include "synod/actors/library/command_encoding.hpp"
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 #include "synod/messages/varint.hpp"
 
 #include <cxxabi.h>

@@ -4,7 +4,7 @@
 #include "synod/actors/library/errors.hpp"
 #include "synod/actors/library/type_checks.hpp"
 #include "synod/actors/library/type_facts.hpp"
-#include "synod/actors/role/snapshot_sink.hpp"
+#include "synod/actors/role/machine/snapshot_sink.hpp"
 
 #include <bit>
 #include <cstddef>

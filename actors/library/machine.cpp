@@ -3,11 +3,11 @@
 #include "synod/actors/library/layout_builder.hpp"
 #include "synod/actors/library/redo_log.hpp"
 #include "synod/actors/library/replies.hpp"
-#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
+#include "synod/actors/role/machine/snapshot_stream.hpp"
 #include "synod/actors/role/registry.hpp"
-#include "synod/actors/role/snapshot_stream.hpp"
 
 #include <algorithm>
 

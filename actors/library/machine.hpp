@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/library/result_encoding.hpp"
-#include "synod/actors/role/machine_storage.hpp"
+#include "synod/actors/role/machine/machine_storage.hpp"
 #include "synod/messages/position.hpp"
 
 #include <functional>

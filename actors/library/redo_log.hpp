@@ -1,7 +1,7 @@
 // The writes that a database has not committed.
 #pragma once
 
-#include "synod/actors/role/machine_context.hpp"
+#include "synod/actors/role/machine/machine_context.hpp"
 #include "synod/messages/operations.hpp"
 
 #include <string>

@@ -1,7 +1,7 @@
 #include "synod/actors/library/replies.hpp"
 
 #include "synod/actors/client/client.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
 #include <charconv>

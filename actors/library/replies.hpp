@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/library/call_backend.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 #include <exception>
 

@@ -1,6 +1,6 @@
 #include "synod/actors/library/result_encoding.hpp"
 
-#include "synod/actors/role/reply.hpp"
+#include "synod/actors/role/machine/reply.hpp"
 
 #include <algorithm>
 

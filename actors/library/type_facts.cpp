@@ -1,7 +1,7 @@
 #include "synod/actors/library/type_facts.hpp"
 
 #include "synod/actors/library/command_encoding.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,8 +1,8 @@
 #include "synod/actors/page/dev_page.hpp"
 
 #include "synod/actors/page/reply_text.hpp"
-#include "synod/actors/role/error_text.hpp"
-#include "synod/actors/role/step_observer.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 #include "synod/actors/transport/loop_scheduler.hpp"
 #include "synod/actors/transport/tcp.hpp"
 

@@ -1,6 +1,6 @@
 #include "synod/actors/page/static_page.hpp"
 
-#include "synod/actors/role/never_destroyed.hpp"
+#include "synod/actors/role/diagnostics/never_destroyed.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

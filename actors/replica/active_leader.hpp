@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/events.hpp"
-#include "synod/actors/role/peers.hpp"
+#include "synod/actors/role/flow/peers.hpp"
 
 #include <optional>
 

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/decisions.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/messages/batch.hpp"
 
 namespace synod {

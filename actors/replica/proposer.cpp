@@ -1,6 +1,6 @@
 #include "synod/actors/replica/proposer.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/reminder.hpp"
 

@@ -4,7 +4,7 @@
 #include "synod/actors/replica/catch_up/catch_up.hpp"
 #include "synod/actors/replica/request_table.hpp"
 #include "synod/actors/replica/state/execution.hpp"
-#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 
 #include <chrono>
 #include <map>

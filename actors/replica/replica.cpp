@@ -1,6 +1,6 @@
 #include "synod/actors/replica/replica.hpp"
 
-#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/messages/reminder.hpp"
 
 #include <spdlog/spdlog.h>

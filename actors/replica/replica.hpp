@@ -12,9 +12,9 @@
 #include "synod/actors/replica/replica_condition.hpp"
 #include "synod/actors/replica/replica_snapshots.hpp"
 #include "synod/actors/replica/request_service.hpp"
-#include "synod/actors/role/log_throttle.hpp"
-#include "synod/actors/role/step_observer.hpp"
-#include "synod/actors/role/transfer_watch.hpp"
+#include "synod/actors/role/diagnostics/log_throttle.hpp"
+#include "synod/actors/role/flow/transfer_watch.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 
 #include <spdlog/logger.h>
 

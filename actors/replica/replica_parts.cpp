@@ -1,6 +1,6 @@
 // Part of class replica: sends the messages, and runs the timers, that its parts ask for.
 #include "synod/actors/replica/replica.hpp"
-#include "synod/actors/role/crash_report.hpp"
+#include "synod/actors/role/diagnostics/crash_report.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>

@@ -6,7 +6,7 @@
 #include "synod/actors/replica/proposer.hpp"
 #include "synod/actors/replica/snapshots/snapshot_service.hpp"
 #include "synod/actors/replica/snapshots/state_loader.hpp"
-#include "synod/actors/role/log_throttle.hpp"
+#include "synod/actors/role/diagnostics/log_throttle.hpp"
 
 namespace synod {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/state/execution.hpp"
-#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/messages/reminder.hpp"
 
 #include <map>

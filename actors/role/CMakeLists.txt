@@ -1,22 +1,8 @@
 synod_sources(synod
-  check_invariant.cpp
-  command_table.cpp
-  crash_report.cpp
   digest.cpp
   disk.cpp
-  error_handlers.cpp
-  error_text.cpp
   events.cpp
-  log_throttle.cpp
-  lost_messages.cpp
-  machine_wrapper.cpp
   progress.cpp
-  reply.cpp
-  second_stack.cpp
-  snapshot_stream.cpp
-  state_machine.cpp
-  step_observer.cpp
-  worker.cpp
 )
 synod_cold_sources(setup synod
   cluster.cpp
@@ -25,41 +11,22 @@ synod_cold_sources(setup synod
   user_table.cpp
 )
 synod_headers(synod
-  backoff.hpp
-  check_invariant.hpp
   cluster.hpp
-  command_table.hpp
   definition.hpp
   disk.hpp
   environment.hpp
-  error_handlers.hpp
   events.hpp
-  flow_control.hpp
-  log_throttle.hpp
-  loop_activity.hpp
-  machine_context.hpp
   machine_definition.hpp
-  machine_storage.hpp
-  machine_traits.hpp
-  machine_wrapper.hpp
-  never_destroyed.hpp
   options.hpp
-  peers.hpp
-  pinned.hpp
   progress.hpp
   registry.hpp
   remote_actors.hpp
-  reply.hpp
-  simulator_hooks.hpp
-  snapshot_sink.hpp
-  snapshot_source.hpp
   sockets.hpp
-  state_machine.hpp
-  state_preview.hpp
-  step_observer.hpp
   timing.hpp
-  transfer_watch.hpp
   user_table.hpp
-  worker.hpp
 )
 add_subdirectory(internal)
+add_subdirectory(diagnostics)
+add_subdirectory(flow)
+add_subdirectory(hosting)
+add_subdirectory(machine)

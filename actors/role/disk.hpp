@@ -1,7 +1,7 @@
 // The file system interface for roles.
 #pragma once
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <caf/actor.hpp>
 #include <caf/error.hpp>

@@ -4,9 +4,9 @@
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/disk.hpp"
 #include "synod/actors/role/events.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 #include "synod/actors/role/progress.hpp"
 #include "synod/actors/role/sockets.hpp"
-#include "synod/actors/role/state_machine.hpp"
 
 #include <caf/actor_clock.hpp>
 #include <caf/all.hpp>

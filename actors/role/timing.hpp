@@ -1,7 +1,7 @@
 // The times that decide about liveness.
 #pragma once
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,7 +1,7 @@
 #include "synod/actors/role/user_table.hpp"
 
-#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/digest.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 
 #include <caf/all.hpp>
 

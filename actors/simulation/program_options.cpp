@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/program_options.hpp"
 
 #include "synod/actors/node/command_line/command_line.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/view/requested_run.hpp"
 #include "synod/messages/versions.hpp"
 

@@ -1,7 +1,7 @@
 // A replicated SQLite database.
 #pragma once
 
-#include "synod/actors/role/snapshot_source.hpp"
+#include "synod/actors/role/machine/snapshot_source.hpp"
 #include "synod/actors/sqlite/options.hpp"
 
 namespace synod::sqlite {

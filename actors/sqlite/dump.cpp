@@ -1,6 +1,6 @@
 #include "synod/actors/sqlite/dump.hpp"
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/sqlite/file_system.hpp"
 #include "synod/actors/sqlite/tables.hpp"
 

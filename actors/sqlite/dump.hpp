@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/library/encoding.hpp"
-#include "synod/actors/role/snapshot_source.hpp"
+#include "synod/actors/role/machine/snapshot_source.hpp"
 #include "synod/actors/sqlite/options.hpp"
 #include "synod/actors/sqlite/schema.hpp"
 

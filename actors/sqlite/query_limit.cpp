@@ -1,6 +1,6 @@
 #include "synod/actors/sqlite/query_limit.hpp"
 
-#include "synod/actors/role/worker.hpp"
+#include "synod/actors/role/hosting/worker.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

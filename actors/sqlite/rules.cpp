@@ -1,6 +1,6 @@
 #include "synod/actors/sqlite/rules.hpp"
 
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 
 #include <algorithm>
 

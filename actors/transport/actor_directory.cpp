@@ -1,9 +1,9 @@
 #include "synod/actors/transport/actor_directory.hpp"
 
-#include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
+#include "synod/actors/role/hosting/pinned.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
-#include "synod/actors/role/pinned.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <spdlog/spdlog.h>

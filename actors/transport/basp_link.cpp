@@ -1,7 +1,7 @@
 #include "synod/actors/transport/basp_link.hpp"
 
-#include "synod/actors/role/error_text.hpp"
-#include "synod/actors/role/hosted_flag.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/hosting/hosted_flag.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
 #include "synod/actors/transport/basp_codec.hpp"
 #include "synod/actors/transport/link_broker.hpp"

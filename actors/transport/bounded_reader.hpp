@@ -1,7 +1,7 @@
 // Reads messages of other processes without trusting their sizes.
 #pragma once
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <caf/all.hpp>
 #include <caf/binary_deserializer.hpp>

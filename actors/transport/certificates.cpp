@@ -1,6 +1,6 @@
 #include "synod/actors/transport/certificates.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>

@@ -1,7 +1,7 @@
 // The frames that wait until the socket of a link has room.
 #pragma once
 
-#include "synod/actors/role/lost_messages.hpp"
+#include "synod/actors/role/hosting/lost_messages.hpp"
 #include "synod/actors/transport/link_lanes.hpp"
 
 #include <absl/container/flat_hash_set.h>

@@ -1,7 +1,7 @@
 // CAF's remote actors over the sockets of the loop.
 #pragma once
 
-#include "synod/actors/role/log_throttle.hpp"
+#include "synod/actors/role/diagnostics/log_throttle.hpp"
 #include "synod/actors/transport/basp_link.hpp"
 
 #include <absl/container/flat_hash_map.h>

@@ -1,7 +1,7 @@
 // The order in which a link sends messages. Real and simulated links share it.
 #pragma once
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <caf/fwd.hpp>
 

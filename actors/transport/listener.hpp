@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/log_throttle.hpp"
+#include "synod/actors/role/diagnostics/log_throttle.hpp"
 #include "synod/actors/transport/handshake.hpp"
 #include "synod/actors/transport/handshake_queue.hpp"
 #include "synod/actors/transport/time_budget.hpp"

@@ -1,6 +1,6 @@
 #include "synod/actors/transport/loop_clock.hpp"
 
-#include "synod/actors/role/step_observer.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 
 #include <utility>
 

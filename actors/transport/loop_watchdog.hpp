@@ -1,7 +1,7 @@
 // Reports a role that blocks the loop.
 #pragma once
 
-#include "synod/actors/role/loop_activity.hpp"
+#include "synod/actors/role/diagnostics/loop_activity.hpp"
 
 #include <chrono>
 #include <condition_variable>

@@ -1,6 +1,6 @@
 #include "synod/actors/transport/socket_server.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/certificates.hpp"
 #include "synod/actors/transport/client_handshake.hpp"
 #include "synod/actors/transport/tcp.hpp"

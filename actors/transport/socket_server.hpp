@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/log_throttle.hpp"
+#include "synod/actors/role/diagnostics/log_throttle.hpp"
 #include "synod/actors/role/sockets.hpp"
 #include "synod/actors/transport/listener.hpp"
 #include "synod/actors/transport/loop_scheduler.hpp"

@@ -1,7 +1,7 @@
 // How the client sockets limit strangers, and disconnect clients that are no longer trusted.
 #include "synod/actors/transport/socket_server.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/certificates.hpp"
 
 #include <utility>

@@ -1,6 +1,6 @@
 #include "synod/actors/transport/tcp.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <arpa/inet.h>
 #include <linux/tcp.h>

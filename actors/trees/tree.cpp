@@ -1,7 +1,7 @@
 // Part of class tree: searching, iterating and freeing.
 #include "synod/actors/trees/tree.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/trees/tree_nodes.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // Part of class tree: inserting, replacing and erasing.
-#include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/trees/tree_nodes.hpp"
 
 #include <algorithm>

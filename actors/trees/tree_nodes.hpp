@@ -1,7 +1,7 @@
 // The nodes of a `tree`. Only the classes of this folder use them.
 #pragma once
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/trees/tree.hpp"
 #include "synod/messages/varint.hpp"
 

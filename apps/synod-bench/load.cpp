@@ -1,6 +1,6 @@
 #include "load.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <netdb.h>
 #include <netinet/in.h>

@@ -5,7 +5,7 @@
 #include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/command_line/terminal_progress.hpp"
 #include "synod/actors/node/config/config_files.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/certificates.hpp"
 #include "synod/messages/versions.hpp"
 

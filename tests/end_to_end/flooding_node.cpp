@@ -3,7 +3,7 @@
 #include "synod/actors/redis/with_gateway.hpp"
 #include "synod/actors/redis/with_store.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/messages/status.hpp"
 
 namespace {

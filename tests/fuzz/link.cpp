@@ -1,5 +1,5 @@
 // Fuzzes the input of a link: the handshake of an unauthenticated peer, and the frames of a member.
-#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/actors/transport/basp_link.hpp"
 #include "synod/actors/transport/link_handshake.hpp"
 #include "synod/actors/transport/system_config.hpp"

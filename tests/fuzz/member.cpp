@@ -7,8 +7,8 @@
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/redis/with_gateway.hpp"
 #include "synod/actors/redis/with_store.hpp"
-#include "synod/actors/role/check_invariant.hpp"
 #include "synod/actors/role/definition.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <fuzzer/FuzzedDataProvider.h>

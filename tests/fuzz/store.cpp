@@ -5,7 +5,7 @@
 
 #include "synod/actors/redis/protocol/resp.hpp"
 #include "synod/actors/redis/store/machine.hpp"
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 #include <cstdlib>
 #include <cstring>

@@ -8,7 +8,7 @@
 #include "synod/actors/redis/with_gateway.hpp"
 #include "synod/actors/redis/with_store.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <spdlog/fmt/ranges.h>
 

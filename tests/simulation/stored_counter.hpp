@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/library/machine.hpp"
-#include "synod/actors/role/snapshot_source.hpp"
+#include "synod/actors/role/machine/snapshot_source.hpp"
 #include "synod/actors/simulation/hosts/simulated_worker.hpp"
 
 #include <fstream>

@@ -4,7 +4,7 @@
 #include "synod/actors/client/client.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/synod.hpp"
 
 #include <spdlog/fmt/fmt.h>

@@ -1,7 +1,7 @@
 // Calls of a state machine, for tests without a replica.
 #pragma once
 
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 namespace synod::test {
 

@@ -2,7 +2,7 @@
 #include "config_directory.hpp"
 #include "recent_log.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 #include "synod/actors/acceptor/log/log_recovery.hpp"
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <algorithm>
 

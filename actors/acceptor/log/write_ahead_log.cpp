@@ -1,6 +1,6 @@
 #include "synod/actors/acceptor/log/write_ahead_log.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/acceptor/log/log_recovery.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <deque>
 #include <memory>

@@ -5,7 +5,7 @@
 #include "synod/actors/node/members/change_requests.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/messages/facts.hpp"
 
 #include <spdlog/fmt/fmt.h>

@@ -4,7 +4,7 @@
 #include "synod/actors/node/admin/node_connection.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 namespace synod {
 

@@ -1,8 +1,8 @@
 // Writes and reads backups without a cluster, for tools that convert a state.
 #pragma once
 
+#include "synod/actors/role/machine/state_machine.hpp"
 #include "synod/actors/role/progress.hpp"
-#include "synod/actors/role/state_machine.hpp"
 
 namespace synod {
 

@@ -5,7 +5,7 @@
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <unistd.h>
 

@@ -3,8 +3,8 @@
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/error_text.hpp"
-#include "synod/actors/role/never_destroyed.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/diagnostics/never_destroyed.hpp"
 
 #include <spdlog/fmt/ranges.h>
 

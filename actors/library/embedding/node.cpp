@@ -10,8 +10,8 @@
 #include "synod/actors/node/restore/surviving_databases.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/role/crash_report.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/crash_report.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <iostream>
 

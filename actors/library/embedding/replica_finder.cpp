@@ -2,8 +2,8 @@
 
 #include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
-#include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/actors/role/internal/layout.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/actors/transport/remote_link.hpp"

@@ -1,7 +1,7 @@
 #include "synod/actors/library/roles/blocking_jobs.hpp"
 
 #include "synod/actors/library/roles/role.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 namespace synod {
 

@@ -1,6 +1,6 @@
 #include "synod/actors/library/roles/checkpointed_file.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/messages/node.capnp.h"
 

@@ -1,6 +1,6 @@
 #include "synod/actors/library/roles/decision_feed.hpp"
 
-#include "synod/actors/role/peers.hpp"
+#include "synod/actors/role/flow/peers.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
 namespace synod {

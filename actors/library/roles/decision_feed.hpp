@@ -4,7 +4,7 @@
 #include "synod/actors/library/roles/decision_order.hpp"
 #include "synod/actors/library/roles/learner.hpp"
 #include "synod/actors/library/roles/timer_queue.hpp"
-#include "synod/actors/role/flow_control.hpp"
+#include "synod/actors/role/flow/flow_control.hpp"
 
 namespace synod {
 

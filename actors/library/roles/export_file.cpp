@@ -2,7 +2,7 @@
 
 #include "synod/actors/library/roles/checkpointed_file.hpp"
 #include "synod/actors/library/roles/role_runtime.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 namespace synod {
 

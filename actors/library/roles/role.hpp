@@ -3,7 +3,7 @@
 
 #include "synod/actors/library/roles/client_connection.hpp"
 #include "synod/actors/library/typed_client.hpp"
-#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/messages/roles.hpp"
 #include "synod/messages/status.hpp"
 

@@ -1,7 +1,7 @@
 #include "synod/actors/library/roles/role_of.hpp"
 
 #include "synod/actors/library/roles/singleton.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
 
 namespace synod {

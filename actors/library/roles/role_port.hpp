@@ -4,8 +4,8 @@
 #include "synod/actors/library/roles/client_connection.hpp"
 #include "synod/actors/library/roles/role_lifecycle.hpp"
 #include "synod/actors/library/roles/timer_queue.hpp"
+#include "synod/actors/role/diagnostics/log_throttle.hpp"
 #include "synod/actors/role/environment.hpp"
-#include "synod/actors/role/log_throttle.hpp"
 
 namespace synod {
 

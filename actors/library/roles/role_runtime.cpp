@@ -1,6 +1,6 @@
 #include "synod/actors/library/roles/role_runtime.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/registry.hpp"
 
 namespace synod {

@@ -1,8 +1,8 @@
 #include "synod/actors/library/roles/singleton.hpp"
 
 #include "synod/actors/library/roles/singleton_host.hpp"
-#include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>

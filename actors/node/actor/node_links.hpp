@@ -3,7 +3,7 @@
 
 #include "synod/actors/node/actor/node_members.hpp"
 #include "synod/actors/node/links/hello_exchange.hpp"
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 namespace synod {
 

@@ -1,9 +1,9 @@
 #include "synod/actors/node/actor/node_manager.hpp"
 
 #include "synod/actors/node/health/node_report.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/environment.hpp"
-#include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 

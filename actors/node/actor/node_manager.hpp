@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/node/actor/node_health.hpp"
-#include "synod/actors/role/pinned.hpp"
+#include "synod/actors/role/hosting/pinned.hpp"
 
 namespace synod {
 

@@ -2,8 +2,8 @@
 
 #include "synod/actors/node/links/hello_exchange.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
-#include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <spdlog/fmt/ranges.h>
 #include <spdlog/spdlog.h>

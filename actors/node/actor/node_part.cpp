@@ -1,6 +1,6 @@
 #include "synod/actors/node/actor/node_part.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 namespace synod {
 

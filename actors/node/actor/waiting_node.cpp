@@ -1,8 +1,8 @@
 #include "synod/actors/node/actor/waiting_node.hpp"
 
 #include "synod/actors/node/health/node_report.hpp"
-#include "synod/actors/role/error_handlers.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 
 #include <spdlog/spdlog.h>
 

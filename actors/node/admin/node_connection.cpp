@@ -1,6 +1,6 @@
 #include "synod/actors/node/admin/node_connection.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/messages/roles.hpp"
 

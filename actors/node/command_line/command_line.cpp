@@ -1,6 +1,6 @@
 #include "synod/actors/node/command_line/command_line.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <CLI/CLI.hpp>
 #include <caf/exit_reason.hpp>

@@ -1,7 +1,7 @@
 #include "synod/actors/node/config/cluster_file.hpp"
 
 #include "synod/actors/node/config/config_files.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/tcp.hpp"
 
 // Bad input is an error here, never an abort: the library asserts on some of it in builds without NDEBUG.

@@ -1,7 +1,7 @@
 #include "synod/actors/node/config/credentials.hpp"
 
 #include "synod/actors/node/config/config_files.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <spdlog/fmt/chrono.h>
 #include <spdlog/spdlog.h>

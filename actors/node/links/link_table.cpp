@@ -1,7 +1,7 @@
 #include "synod/actors/node/links/link_table.hpp"
 
 #include "synod/actors/node/links/hello_exchange.hpp"
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 
 #include <spdlog/spdlog.h>

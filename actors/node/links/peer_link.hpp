@@ -1,8 +1,8 @@
 // The state of the connection to one peer.
 #pragma once
 
-#include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/cluster.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/actors/role/timing.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/messages/roles.hpp"

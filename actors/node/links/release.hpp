@@ -1,7 +1,7 @@
 // The versions and commands that a node's program supports.
 #pragma once
 
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 #include "synod/messages/node.capnp.h"
 
 #include <optional>

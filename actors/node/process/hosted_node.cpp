@@ -7,7 +7,7 @@
 #include "synod/actors/node/process/boot_clock.hpp"
 #include "synod/actors/node/process/memory_limits.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 #include "synod/actors/transport/bounded_reader.hpp"

@@ -1,7 +1,7 @@
 #include "synod/actors/node/process/http_port.hpp"
 
 #include "synod/actors/http/monitor_actor.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/socket_server.hpp"
 
 #include <spdlog/spdlog.h>

@@ -1,7 +1,7 @@
 #include "synod/actors/node/process/process.hpp"
 
 #include "synod/actors/node/command_line/command_line.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <caf/all.hpp>
 #include <spdlog/spdlog.h>

@@ -3,9 +3,9 @@
 #include "synod/actors/acceptor/log/log_scan.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/node/storage/stored_commands.hpp"
-#include "synod/actors/role/command_table.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

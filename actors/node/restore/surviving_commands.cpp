@@ -1,6 +1,6 @@
 #include "synod/actors/node/restore/surviving_commands.hpp"
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/operations.hpp"
 

@@ -1,7 +1,7 @@
 #include "synod/actors/node/restore/surviving_databases.hpp"
 
 #include "synod/actors/replica/snapshots/state_folder.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 namespace synod {
 

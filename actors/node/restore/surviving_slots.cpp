@@ -1,7 +1,7 @@
 #include "synod/actors/node/restore/surviving_slots.hpp"
 
-#include "synod/actors/role/error_text.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <spdlog/fmt/fmt.h>

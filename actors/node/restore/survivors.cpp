@@ -7,7 +7,7 @@
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/replica/snapshots/state_folder.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
 #include "synod/messages/operations.hpp"
 

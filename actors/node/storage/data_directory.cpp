@@ -4,7 +4,7 @@
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/node/storage/peer_identities.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/messages/log.capnp.h"
 

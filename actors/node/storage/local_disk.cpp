@@ -1,7 +1,7 @@
 #include "synod/actors/node/storage/local_disk.hpp"
 
 #include "synod/actors/node/storage/local_file.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 #include "synod/actors/node/storage/local_file.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <fcntl.h>
 #include <sys/uio.h>

@@ -1,6 +1,6 @@
 #include "synod/actors/node/storage/stored_commands.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/layout.hpp"
 
 #include <spdlog/fmt/fmt.h>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/disk.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 namespace synod {
 

@@ -1,7 +1,7 @@
 // Finds the values that the latest commands have touched.
 #pragma once
 
-#include "synod/actors/role/state_preview.hpp"
+#include "synod/actors/role/machine/state_preview.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <deque>

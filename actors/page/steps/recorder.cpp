@@ -1,7 +1,7 @@
 #include "synod/actors/page/steps/recorder_state.hpp"
 
 #include "synod/actors/leader/peer_view.hpp"
-#include "synod/actors/role/hosted_flag.hpp"
+#include "synod/actors/role/hosting/hosted_flag.hpp"
 
 #include <spdlog/fmt/ranges.h>
 

@@ -3,8 +3,8 @@
 
 #include "synod/actors/page/steps/recent_commands.hpp"
 #include "synod/actors/page/steps/recorder.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
-#include "synod/actors/role/step_observer.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -2,7 +2,7 @@
 #include "synod/actors/page/steps/recorder_state.hpp"
 
 #include "synod/actors/acceptor/acceptor.hpp"
-#include "synod/actors/role/hosted_flag.hpp"
+#include "synod/actors/role/hosting/hosted_flag.hpp"
 
 namespace synod::steps {
 

@@ -1,7 +1,7 @@
 #include "synod/actors/redis/commands/scanning.hpp"
 
 #include "synod/actors/redis/collections/members.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <deque>

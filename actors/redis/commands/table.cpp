@@ -1,6 +1,6 @@
 #include "synod/actors/redis/commands/table.hpp"
 
-#include "synod/actors/role/never_destroyed.hpp"
+#include "synod/actors/role/diagnostics/never_destroyed.hpp"
 
 namespace synod::redis {
 

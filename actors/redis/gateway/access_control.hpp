@@ -1,7 +1,7 @@
 // The users of a gateway, and the limits for clients with few rights.
 #pragma once
 
-#include "synod/actors/role/log_throttle.hpp"
+#include "synod/actors/role/diagnostics/log_throttle.hpp"
 #include "synod/actors/role/user_table.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "synod/actors/redis/gateway/gateway.hpp"
 
-#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
 #include <spdlog/spdlog.h>

@@ -5,7 +5,7 @@
 #include "synod/actors/redis/gateway/client_table.hpp"
 #include "synod/actors/redis/gateway/sentinel_port.hpp"
 #include "synod/actors/role/environment.hpp"
-#include "synod/actors/role/step_observer.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 
 #include <memory>
 #include <optional>

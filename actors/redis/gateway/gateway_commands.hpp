@@ -3,7 +3,7 @@
 
 #include "synod/actors/redis/protocol/resp.hpp"
 #include "synod/actors/redis/protocol/store_contract.hpp"
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 #include "synod/actors/role/user_table.hpp"
 
 #include <span>

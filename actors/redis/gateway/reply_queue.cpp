@@ -1,6 +1,6 @@
 #include "synod/actors/redis/gateway/reply_queue.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 #include <algorithm>
 

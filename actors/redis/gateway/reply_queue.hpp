@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/gateway/command_statistics.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <deque>
 #include <string>

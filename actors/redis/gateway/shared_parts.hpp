@@ -8,7 +8,7 @@
 #include "synod/actors/redis/gateway/status_requests.hpp"
 #include "synod/actors/redis/waiting/listeners.hpp"
 #include "synod/actors/redis/waiting/receipt_tracker.hpp"
-#include "synod/actors/role/log_throttle.hpp"
+#include "synod/actors/role/diagnostics/log_throttle.hpp"
 
 namespace synod {
 

@@ -1,7 +1,7 @@
 #include "synod/actors/redis/gateway/transaction.hpp"
 
 #include "synod/actors/redis/gateway/local_commands.hpp"
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 #include <utility>
 

@@ -1,7 +1,7 @@
 #include "synod/actors/redis/protocol/notification.hpp"
 
 #include "synod/actors/redis/protocol/packing.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 namespace synod::redis {
 

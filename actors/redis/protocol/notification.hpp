@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/protocol/store_contract.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 #include <string>
 #include <variant>

@@ -1,7 +1,7 @@
 // Redis-compatible numbers, patterns and error texts, for gateways and state machines.
 #pragma once
 
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 
 #include <cstdint>
 #include <optional>

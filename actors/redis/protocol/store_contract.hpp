@@ -1,7 +1,7 @@
 // The names and types that the gateway and the store share. A program can therefore have a gateway without the store.
 #pragma once
 
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 #include <chrono>
 

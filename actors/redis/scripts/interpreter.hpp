@@ -3,7 +3,7 @@
 
 #include "synod/actors/redis/scripts/lua_constants.hpp"
 #include "synod/actors/redis/scripts/lua_heap.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 #include <map>
 #include <memory>

@@ -2,7 +2,7 @@
 #include "synod/actors/redis/scripts/lua.hpp"
 
 #include "synod/actors/redis/store/machine.hpp"
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 #include <algorithm>
 #include <bit>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/store/entry.hpp"
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 
 namespace synod::redis {
 

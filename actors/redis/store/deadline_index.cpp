@@ -2,7 +2,7 @@
 
 #include "synod/actors/redis/protocol/packing.hpp"
 #include "synod/actors/redis/store/shards.hpp"
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/trees/tree_builder.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "synod/actors/redis/store/extended_float.hpp"
 
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 
 #include <mpfr.h>
 

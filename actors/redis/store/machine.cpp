@@ -2,8 +2,8 @@
 
 #include "synod/actors/redis/protocol/redis_text.hpp"
 #include "synod/actors/redis/store/collection.hpp"
-#include "synod/actors/role/never_destroyed.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/never_destroyed.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <array>

@@ -10,7 +10,7 @@
 #include "synod/actors/redis/store/store.hpp"
 #include "synod/actors/redis/store/store_transaction.hpp"
 #include "synod/actors/redis/store/work_budget.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 namespace synod::redis {
 

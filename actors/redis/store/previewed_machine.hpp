@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/store/machine.hpp"
-#include "synod/actors/role/state_preview.hpp"
+#include "synod/actors/role/machine/state_preview.hpp"
 
 namespace synod::redis {
 

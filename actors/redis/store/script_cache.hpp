@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/redis/collections/trees.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 namespace synod::redis {
 

@@ -1,8 +1,8 @@
 // Writes snapshots of the key-value state machine, as snapshot_format.hpp describes.
 #include "synod/actors/redis/store/machine.hpp"
 #include "synod/actors/redis/store/snapshot_format.hpp"
-#include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <deque>

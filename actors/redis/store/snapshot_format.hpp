@@ -1,7 +1,7 @@
 // The format of the key-value state machine's snapshots.
 #pragma once
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <cstdint>
 #include <string_view>

@@ -1,7 +1,7 @@
 #include "synod/actors/redis/store/store.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <xxhash.h>
 

@@ -1,7 +1,7 @@
 #include "synod/actors/redis/store/store_transaction.hpp"
 
 #include "synod/actors/redis/store/machine.hpp"
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 namespace synod::redis {
 

@@ -3,7 +3,7 @@
 
 #include "synod/actors/redis/collections/trees.hpp"
 #include "synod/actors/redis/store/store_limits.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 namespace synod::redis {
 

@@ -3,8 +3,8 @@
 
 #include "synod/actors/redis/protocol/store_contract.hpp"
 #include "synod/actors/redis/store/store_limits.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 #include <algorithm>
 #include <string>

@@ -1,6 +1,6 @@
 #include "synod/actors/redis/waiting/receipt_tracker.hpp"
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,7 +1,7 @@
 #include "synod/actors/redis/waiting/subscriptions.hpp"
 
 #include "synod/actors/redis/protocol/redis_text.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <algorithm>
 

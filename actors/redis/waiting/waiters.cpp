@@ -1,6 +1,6 @@
 #include "synod/actors/redis/waiting/waiters.hpp"
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 namespace synod {
 

@@ -3,8 +3,8 @@
 
 #include "synod/actors/replica/catch_up/learn_requests.hpp"
 #include "synod/actors/replica/catch_up/reported_votes.hpp"
-#include "synod/actors/role/backoff.hpp"
 #include "synod/actors/role/events.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 
 #include <optional>
 #include <vector>

@@ -1,8 +1,8 @@
 // The Learn requests whose replies have not arrived.
 #pragma once
 
-#include "synod/actors/role/backoff.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <map>

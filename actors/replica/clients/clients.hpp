@@ -1,7 +1,7 @@
 // Flow control from a replica to its clients.
 #pragma once
 
-#include "synod/actors/role/flow_control.hpp"
+#include "synod/actors/role/flow/flow_control.hpp"
 
 #include <caf/all.hpp>
 

@@ -1,7 +1,7 @@
 // Decides after which batches the replicas compare their states.
 #pragma once
 
-#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/messages/configuration.hpp"
 #include "synod/messages/paxos.capnp.h"
 

@@ -1,8 +1,8 @@
 // The latest notifications of a state machine.
 #pragma once
 
-#include "synod/actors/role/simulator_hooks.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 #include "synod/messages/position.hpp"
 
 #include <deque>

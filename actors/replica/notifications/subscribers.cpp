@@ -1,6 +1,6 @@
 #include "synod/actors/replica/notifications/subscribers.hpp"
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/reads/held_reads.hpp"
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/messages/operations.hpp"
 
 #include <utility>

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/reads/read_rounds.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 #include <algorithm>
 #include <iterator>

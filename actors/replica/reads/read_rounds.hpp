@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/replica/reads/held_reads.hpp"
-#include "synod/actors/role/backoff.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/actors/role/timing.hpp"
 #include "synod/messages/roles.hpp"
 #include "synod/messages/status.hpp"

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/singletons/singleton_table.hpp"
 
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

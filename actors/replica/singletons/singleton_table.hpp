@@ -1,7 +1,7 @@
 // The holders of singletons.
 #pragma once
 
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 #include "synod/messages/reserved_commands.hpp"
 #include "synod/messages/snapshot.capnp.h"
 

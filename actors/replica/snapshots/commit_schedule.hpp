@@ -1,7 +1,7 @@
 // Decides when a state machine on disk commits, and which commits allow log truncation.
 #pragma once
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/messages/ballot.hpp"
 
 #include <algorithm>

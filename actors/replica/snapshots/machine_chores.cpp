@@ -1,6 +1,6 @@
 #include "synod/actors/replica/snapshots/machine_chores.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <deque>
 

@@ -1,7 +1,7 @@
 #include "synod/actors/replica/snapshots/snapshot_copy.hpp"
 
 #include "synod/actors/replica/snapshots/snapshot_serving.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <algorithm>
 #include <utility>

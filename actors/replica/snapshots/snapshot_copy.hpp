@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/snapshots/snapshots.hpp"
-#include "synod/actors/role/backoff.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <memory>

@@ -1,8 +1,8 @@
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/internal/record_window.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <array>
 #include <utility>

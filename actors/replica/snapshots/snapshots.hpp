@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
-#include "synod/actors/role/backoff.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/flow/backoff.hpp"
 
 #include <map>
 #include <memory>

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/snapshots/state_folder.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

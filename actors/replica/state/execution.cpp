@@ -1,9 +1,9 @@
 #include "synod/actors/replica/state/execution.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/crash_report.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/crash_report.hpp"
+#include "synod/actors/role/diagnostics/loop_activity.hpp"
 #include "synod/actors/role/internal/aligned_arguments.hpp"
-#include "synod/actors/role/loop_activity.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -7,9 +7,9 @@
 #include "synod/actors/replica/state/reply_packer.hpp"
 #include "synod/actors/replica/state/session_table.hpp"
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/internal/machine_handle.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/state/kept_result.hpp"
 
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 #include <algorithm>
 

@@ -1,9 +1,9 @@
 // Runs the code that calls a state machine, so that it can pause.
 #pragma once
 
-#include "synod/actors/role/machine_storage.hpp"
-#include "synod/actors/role/second_stack.hpp"
-#include "synod/actors/role/worker.hpp"
+#include "synod/actors/role/hosting/worker.hpp"
+#include "synod/actors/role/machine/machine_storage.hpp"
+#include "synod/actors/role/machine/second_stack.hpp"
 
 #include <memory>
 #include <stdexcept>

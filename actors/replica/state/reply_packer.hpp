@@ -1,9 +1,9 @@
 // Packs the replies to consecutive commands into messages of bounded size.
 #pragma once
 
-#include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 #include "synod/messages/message.hpp"
 
 #include <algorithm>

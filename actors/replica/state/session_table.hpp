@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/state/kept_result.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/messages/client.capnp.h"
 #include "synod/messages/message.hpp"
 

@@ -1,7 +1,7 @@
 // A state machine together with its traits.
 #pragma once
 
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 namespace synod {
 

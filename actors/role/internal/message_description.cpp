@@ -1,6 +1,6 @@
 #include "synod/actors/role/internal/message_description.hpp"
 
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/operations.hpp"
 

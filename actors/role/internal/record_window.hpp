@@ -1,8 +1,8 @@
 // Buffered reading of a record file.
 #pragma once
 
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/internal/record.hpp"
-#include "synod/actors/role/simulator_hooks.hpp"
 
 #include <optional>
 #include <vector>

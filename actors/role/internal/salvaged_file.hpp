@@ -1,8 +1,8 @@
 // Reads a file that may have unreadable blocks.
 #pragma once
 
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/disk.hpp"
-#include "synod/actors/role/error_text.hpp"
 
 #include <algorithm>
 #include <set>

@@ -3,9 +3,9 @@
 
 #include "synod/actors/replica/notifications/notification_log.hpp"
 #include "synod/actors/replica/state/session_table.hpp"
-#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/internal/machine_handle.hpp"
-#include "synod/actors/role/machine_wrapper.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
+#include "synod/actors/role/machine/machine_wrapper.hpp"
 #include "synod/actors/simulation/plan/random_stream.hpp"
 #include "synod/messages/roles.hpp"
 

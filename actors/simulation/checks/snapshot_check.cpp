@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/checks/snapshot_check.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/checks/reference.hpp"
 
 namespace synod::simulation {

@@ -1,7 +1,7 @@
 // The hosts, the network and the checks of one run.
 #pragma once
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/simulation/hosts/election_check.hpp"
 #include "synod/actors/simulation/hosts/silence_check.hpp"
 #include "synod/actors/simulation/hosts/simulated_host.hpp"

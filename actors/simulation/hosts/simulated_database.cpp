@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/hosts/simulated_database.hpp"
 
 #include "synod/actors/replica/snapshots/state_folder.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/checks/reference.hpp"
 #include "synod/actors/simulation/hosts/simulated_worker.hpp"
 

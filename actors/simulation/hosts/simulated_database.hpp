@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/disk.hpp"
-#include "synod/actors/role/machine_wrapper.hpp"
+#include "synod/actors/role/machine/machine_wrapper.hpp"
 #include "synod/messages/ballot.hpp"
 
 namespace synod::simulation {

@@ -2,7 +2,7 @@
 
 #include "synod/actors/acceptor/log/log_scan.hpp"
 #include "synod/actors/node/actor/waiting_node.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/sockets.hpp"
 #include "synod/actors/simulation/hosts/simulated_database.hpp"
 #include "synod/actors/simulation/hosts/simulated_transport.hpp"

@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/hosts/simulated_restore.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/hosts/simulated_database.hpp"
 
 #include <algorithm>

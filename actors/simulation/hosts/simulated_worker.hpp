@@ -1,8 +1,8 @@
 // The worker of a state machine that may block, in virtual time.
 #pragma once
 
-#include "synod/actors/role/second_stack.hpp"
-#include "synod/actors/role/worker.hpp"
+#include "synod/actors/role/hosting/worker.hpp"
+#include "synod/actors/role/machine/second_stack.hpp"
 #include "synod/actors/simulation/world/timeline.hpp"
 
 namespace synod::simulation {

@@ -4,7 +4,7 @@
 #include "synod/actors/library/roles/export_file.hpp"
 #include "synod/actors/library/roles/singleton_host.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/hosted_flag.hpp"
+#include "synod/actors/role/hosting/hosted_flag.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 
 namespace synod::simulation {

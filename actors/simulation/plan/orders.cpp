@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/plan/orders.hpp"
 
-#include "synod/actors/role/command_table.hpp"
-#include "synod/actors/role/machine_wrapper.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
+#include "synod/actors/role/machine/machine_wrapper.hpp"
 
 #include <sstream>
 #include <utility>

@@ -1,7 +1,7 @@
 // Two releases of any state machine, for testing upgrades and comparisons of states.
 #pragma once
 
-#include "synod/actors/role/state_machine.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
 
 #include <memory>
 

@@ -2,9 +2,9 @@
 
 #include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
-#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 #include "synod/actors/transport/link_lanes.hpp"
 

@@ -1,7 +1,7 @@
 // The values of the `shrinkable` limits in a run.
 #pragma once
 
-#include "synod/actors/role/simulator_hooks.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <cstdint>
 #include <utility>

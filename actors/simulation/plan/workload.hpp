@@ -3,7 +3,7 @@
 
 #include "synod/actors/library/machine.hpp"
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/machine_context.hpp"
+#include "synod/actors/role/machine/machine_context.hpp"
 #include "synod/actors/role/machine_definition.hpp"
 #include "synod/actors/simulation/plan/random_stream.hpp"
 

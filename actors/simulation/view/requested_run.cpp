@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/view/requested_run.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/runs/shrink.hpp"
 
 #include <charconv>

@@ -5,7 +5,7 @@
 #include "synod/actors/node/logging/logging.hpp"
 #include "synod/actors/page/page_json.hpp"
 #include "synod/actors/page/static_page.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/view/requested_run.hpp"
 #include "synod/actors/transport/socket_server.hpp"
 #include "synod/actors/transport/system_config.hpp"

@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/workloads/workload_client.hpp"
 
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 
 #include <algorithm>

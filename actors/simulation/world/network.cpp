@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/world/network.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 // Virtual time and the deterministic scheduler.
 #pragma once
 
+#include "synod/actors/role/diagnostics/loop_activity.hpp"
 #include "synod/actors/role/internal/freeze_detector.hpp"
-#include "synod/actors/role/loop_activity.hpp"
 #include "synod/actors/simulation/plan/random_stream.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -3,7 +3,7 @@
 #include "synod/actors/node/health/cluster_status.hpp"
 #include "synod/actors/redis/with_store.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/machine_wrapper.hpp"
+#include "synod/actors/role/machine/machine_wrapper.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

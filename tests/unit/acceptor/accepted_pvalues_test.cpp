@@ -1,7 +1,7 @@
 #include "harness.hpp"
 
 #include "synod/actors/acceptor/accepted_pvalues.hpp"
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 #include <doctest/doctest.h>
 

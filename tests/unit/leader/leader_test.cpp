@@ -1,7 +1,7 @@
 #include "explain_slot.hpp"
 #include "leader/leader_fixture.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <doctest/doctest.h>

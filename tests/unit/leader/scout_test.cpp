@@ -1,6 +1,6 @@
 #include "leader/leader_fixture.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/messages/operations.hpp"
 
 #include <doctest/doctest.h>

@@ -4,8 +4,8 @@
 
 #include "library/releases.hpp"
 
-#include "synod/actors/role/command_table.hpp"
 #include "synod/actors/role/definition.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 #include "synod/actors/simulation/checks/history.hpp"
 
 #include <doctest/doctest.h>

@@ -1,11 +1,11 @@
 #include "machine_calls.hpp"
-#include "synod/actors/role/snapshot_stream.hpp"
+#include "synod/actors/role/machine/snapshot_stream.hpp"
 
 #include "synod/actors/library/machine.hpp"
 #include "synod/actors/library/map.hpp"
 #include "synod/actors/role/definition.hpp"
 
-#include "synod/actors/role/machine_wrapper.hpp"
+#include "synod/actors/role/machine/machine_wrapper.hpp"
 
 #include <doctest/doctest.h>
 

@@ -3,7 +3,7 @@
 
 #include "synod/actors/replica/batch_stamps.hpp"
 
-#include "synod/actors/role/machine_wrapper.hpp"
+#include "synod/actors/role/machine/machine_wrapper.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 #include "explain_slot.hpp"
 #include "replica/replica_fixture.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 namespace synod::replica_test {
 

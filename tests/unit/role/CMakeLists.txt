@@ -1,17 +1,10 @@
 synod_sources(unit-tests
-  backoff_test.cpp
-  check_invariant_test.cpp
-  command_table_test.cpp
-  error_handlers_test.cpp
-  error_text_test.cpp
   events_test.cpp
-  flow_control_test.cpp
-  log_throttle_test.cpp
-  peers_test.cpp
   progress_test.cpp
-  second_stack_test.cpp
-  transfer_watch_test.cpp
   user_table_test.cpp
-  worker_test.cpp
 )
 add_subdirectory(internal)
+add_subdirectory(diagnostics)
+add_subdirectory(flow)
+add_subdirectory(hosting)
+add_subdirectory(machine)

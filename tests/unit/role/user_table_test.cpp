@@ -1,6 +1,6 @@
 #include "synod/actors/role/user_table.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <doctest/doctest.h>
 

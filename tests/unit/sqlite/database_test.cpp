@@ -1,4 +1,4 @@
-#include "synod/actors/role/machine_context.hpp"
+#include "synod/actors/role/machine/machine_context.hpp"
 #include "synod/actors/sqlite/database.hpp"
 #include "temporary_directory.hpp"
 

@@ -1,6 +1,6 @@
 #include "synod/actors/transport/connector.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/link_handshake.hpp"
 #include "synod/actors/transport/listener.hpp"
 #include "synod/actors/transport/remote_link.hpp"

@@ -1,7 +1,7 @@
 // Actor systems that play the processes of a cluster, and connections between them.
 #pragma once
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/remote_link.hpp"
 #include "synod/actors/transport/system_config.hpp"
 #include "synod/actors/transport/tcp.hpp"

@@ -2,7 +2,7 @@
 
 #include "harness.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
 
 #include <doctest/doctest.h>

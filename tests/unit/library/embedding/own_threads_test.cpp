@@ -2,7 +2,7 @@
 #include "library/embedding/embedded_fixture.hpp"
 
 #include "synod/actors/library/roles/role_of.hpp"
-#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 
 #include <doctest/doctest.h>
 

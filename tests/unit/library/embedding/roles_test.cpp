@@ -4,7 +4,7 @@
 #include "with_redis.hpp"
 
 #include "synod/actors/library/roles/role_of.hpp"
-#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 #include "synod/actors/library/roles/checkpointed_file.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>

@@ -6,7 +6,7 @@
 #include "with_redis.hpp"
 
 #include "synod/actors/node/config/cluster_file.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 #include "synod/role.hpp"
 

@@ -2,7 +2,7 @@
 #include "temporary_directory.hpp"
 
 #include "synod/actors/node/config/cluster_file.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "with_redis.hpp"
 
 #include <doctest/doctest.h>

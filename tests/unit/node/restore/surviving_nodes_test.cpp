@@ -1,6 +1,6 @@
 #include "synod/actors/node/restore/surviving_nodes.hpp"
 
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <doctest/doctest.h>
 

@@ -3,8 +3,8 @@
 #include "harness.hpp"
 
 #include "synod/actors/page/steps/recorder.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
-#include "synod/actors/role/step_observer.hpp"
 
 #include <doctest/doctest.h>
 

@@ -3,7 +3,7 @@
 #include "synod/actors/redis/gateway/gateway_role.hpp"
 #include "synod/actors/redis/gateway/local_commands.hpp"
 #include "synod/actors/redis/store/machine.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <doctest/doctest.h>
 

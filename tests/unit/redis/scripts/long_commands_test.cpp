@@ -3,7 +3,7 @@
 #include "scripts_fixture.hpp"
 
 #include "synod/actors/redis/collections/members.hpp"
-#include "synod/actors/role/second_stack.hpp"
+#include "synod/actors/role/machine/second_stack.hpp"
 
 #include <doctest/doctest.h>
 

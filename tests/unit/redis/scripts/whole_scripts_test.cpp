@@ -2,7 +2,7 @@
 #include "machine_calls.hpp"
 #include "scripts_fixture.hpp"
 
-#include "synod/actors/role/second_stack.hpp"
+#include "synod/actors/role/machine/second_stack.hpp"
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 #include "machine_calls.hpp"
 #include "redis/store/key_value_fixture.hpp"
 
-#include "synod/actors/role/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 #include <doctest/doctest.h>
 

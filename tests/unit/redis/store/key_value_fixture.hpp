@@ -4,7 +4,7 @@
 #include "machine_calls.hpp"
 #include "synod/actors/redis/protocol/resp.hpp"
 #include "synod/actors/redis/store/machine.hpp"
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 
 #include <string>
 #include <string_view>

@@ -1,10 +1,10 @@
 #include "harness.hpp"
 #include "machine_calls.hpp"
 #include "replica/fresh_state.hpp"
-#include "synod/actors/role/machine_wrapper.hpp"
+#include "synod/actors/role/machine/machine_wrapper.hpp"
 
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>

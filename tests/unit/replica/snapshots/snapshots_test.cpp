@@ -4,7 +4,7 @@
 #include "test_environment.hpp"
 
 #include "synod/actors/replica/snapshots/state_loader.hpp"
-#include "synod/actors/role/error_text.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>

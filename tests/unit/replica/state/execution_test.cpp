@@ -2,8 +2,8 @@
 #include "replica/fresh_state.hpp"
 
 #include "synod/actors/client/operation_buffer.hpp"
-#include "synod/actors/role/check_invariant.hpp"
-#include "synod/actors/role/command_table.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/machine/command_table.hpp"
 #include "synod/actors/simulation/checks/history.hpp"
 
 #include <doctest/doctest.h>

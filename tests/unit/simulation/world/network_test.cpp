@@ -1,7 +1,7 @@
 // Users' roles in the simulator.
 #include "synod/actors/library/roles/role_of.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/error_handlers.hpp"
+#include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/actors/simulation/plan/workload.hpp"
 #include "synod/actors/simulation/runs/run.hpp"
 #include "with_redis.hpp"

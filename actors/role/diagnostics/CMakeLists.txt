@@ -1,0 +1,13 @@
+synod_sources(synod
+  check_invariant.cpp
+  crash_report.cpp
+  error_text.cpp
+  log_throttle.cpp
+)
+synod_headers(synod
+  check_invariant.hpp
+  log_throttle.hpp
+  loop_activity.hpp
+  never_destroyed.hpp
+  simulator_hooks.hpp
+)

@@ -1,0 +1,6 @@
+synod_headers(synod
+  backoff.hpp
+  flow_control.hpp
+  peers.hpp
+  transfer_watch.hpp
+)

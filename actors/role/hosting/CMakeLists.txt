@@ -1,0 +1,12 @@
+synod_sources(synod
+  error_handlers.cpp
+  lost_messages.cpp
+  step_observer.cpp
+  worker.cpp
+)
+synod_headers(synod
+  error_handlers.hpp
+  pinned.hpp
+  step_observer.hpp
+  worker.hpp
+)

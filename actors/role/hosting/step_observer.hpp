@@ -1,0 +1,90 @@
+// Lets one object per thread follow every step of the roles.
+#pragma once
+
+#include "synod/actors/role/diagnostics/loop_activity.hpp"
+#include "synod/actors/role/hosting/pinned.hpp"
+
+#include <caf/mailbox_element.hpp>
+#include <caf/scheduled_actor.hpp>
+
+#include <utility>
+
+namespace synod {
+
+/// Receives the steps of the `observed` actors that run in its thread. A step handles one message, or creates the behavior.
+/// The arguments are valid only during a call. The functions must not throw, send messages or change an actor.
+class step_observer {
+public:
+  /// The observer of this thread, or null. Without one, each message costs two tests of this pointer.
+  static constinit inline thread_local step_observer* current = nullptr;
+
+  /// Called before the constructor of the actor's own class, so its virtual functions are not usable yet.
+  virtual void on_spawn(caf::scheduled_actor& spawned) = 0;
+  /// Called in the thread of the sender. The address of `element` identifies the message until its step.
+  virtual void on_enqueue(const caf::scheduled_actor& to, const caf::mailbox_element& element) = 0;
+  /// `element` is null for the first step, which creates the behavior.
+  virtual void begin_step(caf::scheduled_actor& self, caf::mailbox_element* element) = 0;
+  /// Called also if the step has thrown an exception.
+  virtual void end_step(caf::scheduled_actor& self) = 0;
+
+protected:
+  ~step_observer() = default;
+};
+
+/// Fails the request if a role has sent it through a `caf::scoped_actor`, whose wait would never end. Returns whether it did.
+/// `response` is the id that the requester waits for.
+bool refuse_wait(caf::abstract_actor& requester, caf::message_id response);
+
+/// Reports the steps of an actor to `step_observer::current`, and its name to `loop_activity`. `Base` is an event-based actor,
+/// such as `acceptor_actor::base`.
+template <class Base>
+class observed : public pinned<Base> {
+public:
+  template <class... Ts>
+  explicit observed(caf::actor_config& config, Ts&&... args) : pinned<Base>{config, std::forward<Ts>(args)...} {
+    if (auto* observer = step_observer::current) [[unlikely]]
+      observer->on_spawn(*this);
+  }
+
+  using pinned<Base>::enqueue;
+  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override {
+    if (element->mid.is_request() && element->sender && refuse_wait(*element->sender->get(), element->mid.response_id()))
+      [[unlikely]]
+      return;
+    if (auto* observer = step_observer::current) [[unlikely]]
+      observer->on_enqueue(*this, *element);
+    pinned<Base>::enqueue(std::move(element), unit);
+  }
+
+  caf::resumable::resume_result resume(caf::execution_unit* unit, size_t max_messages) override {
+    loop_activity::turn running{this->name()};
+    return Base::resume(unit, max_messages);
+  }
+
+  void initialize() override {
+    observed_step step{*this, nullptr};
+    Base::initialize();
+  }
+
+  caf::invoke_message_result consume(caf::mailbox_element& element) override {
+    observed_step step{*this, &element};
+    return Base::consume(element);
+  }
+
+private:
+  struct observed_step {
+    observed_step(caf::scheduled_actor& actor, caf::mailbox_element* element) : self{actor} {
+      if (observer) [[unlikely]]
+        observer->begin_step(self, element);
+    }
+    ~observed_step() {
+      if (observer) [[unlikely]]
+        observer->end_step(self);
+    }
+
+    caf::scheduled_actor& self;
+    step_observer* observer = step_observer::current;
+  };
+};
+
+} // namespace synod

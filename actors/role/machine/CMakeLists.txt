@@ -1,0 +1,20 @@
+synod_sources(synod
+  command_table.cpp
+  machine_wrapper.cpp
+  reply.cpp
+  second_stack.cpp
+  snapshot_stream.cpp
+  state_machine.cpp
+)
+synod_headers(synod
+  command_table.hpp
+  machine_context.hpp
+  machine_storage.hpp
+  machine_traits.hpp
+  machine_wrapper.hpp
+  reply.hpp
+  snapshot_sink.hpp
+  snapshot_source.hpp
+  state_machine.hpp
+  state_preview.hpp
+)

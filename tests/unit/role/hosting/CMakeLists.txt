@@ -1,0 +1,4 @@
+synod_sources(unit-tests
+  error_handlers_test.cpp
+  worker_test.cpp
+)
