@@ -70,7 +70,7 @@ stage_rocksdb() {
 }
 
 stage_package() {
-  build release installed-files && rm -rf build/package && bash -ec "$(tests/tools/documented-commands config/README.md Installing)" \
+  build release installed-files && rm -rf build/package && bash -ec "$(tests/tools/documented-commands config/manual/start/operating.md Installing)" \
     && tests/package/check build/package/*.deb
 }
 
@@ -86,7 +86,7 @@ stage_containers() { tests/package/check-containers; }
 
 stage_archive() {
   build release installed-files && rm -rf build/archive || return
-  SYNOD_OPTIMIZE=ON bash -ec "$(tests/tools/documented-commands config/README.md 'Building the archive')" || return
+  SYNOD_OPTIMIZE=ON bash -ec "$(tests/tools/documented-commands config/manual/start/operating.md 'Building the archive')" || return
   tests/package/check-archive build/archive/*.tar.gz trixie || return
   cmake -B build/optimized -DSYNOD_TESTS=ON >/dev/null && cmake --build build/optimized --parallel "$compilers" --target samples \
     && build/optimized/bin/samples check tests/samples

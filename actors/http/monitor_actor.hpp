@@ -26,9 +26,9 @@ enum class trusted_clients {
   all,      ///< for a port that a container publishes on its host's loopback
 };
 
-/// Answers the requests to one HTTP port, for one node or for all nodes of synod-dev. config/operations/monitoring.md describes
-/// the paths. The actor runs before its nodes do, so that /livez answers during a long start. It asks the node actors for their
-/// health and status. Only the page's source sends requests to other hosts.
+/// Answers the requests to one HTTP port, for one node or for all nodes of synod-dev. config/manual/operators/monitoring.md
+/// describes the paths. The actor runs before its nodes do, so that /livez answers during a long start. It asks the node actors
+/// for their health and status. Only the page's source sends requests to other hosts.
 ///
 /// Bounds: those of `server`. The status is gathered at most once per `scrape_interval`, for up to `max_waiting_scrapes`
 /// requests, and `max_scrapes_of_host` of one host. Further requests get the status 429.

@@ -1,4 +1,4 @@
-// The files of the page, from static/. README.md describes the page.
+// The files of the page, from static/. config/manual/start/web-ui.md describes them.
 #pragma once
 
 #include "synod/actors/http/page_source.hpp"

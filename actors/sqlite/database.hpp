@@ -19,8 +19,8 @@ namespace synod::sqlite {
 /// for a write that SQLite has not committed.
 ///
 /// `random()` and `'now'` come from the `step`. Statements that could make replicas differ throw `sql_error`.
-/// apps/examples/sqlite.md lists them, and what remains your responsibility: `ORDER BY`, `'localtime'`, and the cost of a
-/// statement.
+/// config/manual/developers/sqlite.md lists them, and what remains your responsibility: `ORDER BY`, `'localtime'`, and the cost
+/// of a statement.
 ///
 /// Bounds: a value, a row and the result of a statement each have at most 64 MiB.
 class database {

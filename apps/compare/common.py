@@ -15,6 +15,7 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
+SPEED_PAGE = os.path.join(ROOT, "config/manual/explanations/speed")  # with .md or .svg
 sys.path.append(os.path.join(ROOT, "tests/rig"))
 from cluster import BIN, Cluster, free_ports
 
@@ -147,14 +148,14 @@ def markdown_table(head, rows):
     return "".join("| %s |\n" % " | ".join(row) if row else "|---" * len(head) + "|\n" for row in [head, None, *rows])
 
 
-def write_readme(folder, marker, text):
-    """Replaces the text between the two comments with this marker in the folder's README.md."""
-    path = os.path.join(folder, "README.md")
+def write_table(marker, text):
+    """Replaces the text between the two comments with this marker in the manual."""
+    path = SPEED_PAGE + ".md"
     with open(path) as file:
-        readme = file.read()
+        page = file.read()
     opening, closing = "<!-- %s: begin -->\n" % marker, "<!-- %s: end -->\n" % marker
-    begin, end = readme.find(opening), readme.find(closing)
+    begin, end = page.find(opening), page.find(closing)
     if begin < 0 or end < begin:
         sys.exit("%s lacks the %s markers that enclose the table" % (path, marker))
     with open(path, "w") as file:
-        file.write(readme[:begin + len(opening)] + text + readme[end:])
+        file.write(page[:begin + len(opening)] + text + page[end:])

@@ -39,16 +39,16 @@ if(SYNOD_APPS)
   # The manual's table of contents lists the pages. They keep their folders, so that the links between them work.
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS config/manual/README.md)
   file(READ config/manual/README.md contents)
-  string(REGEX MATCHALL "\\.\\./[^()#]+\\.md" listed_pages "${contents}")
+  string(REGEX MATCHALL "[a-z./][^()# ]+\\.md" listed_pages "${contents}")
   list(TRANSFORM listed_pages PREPEND config/manual/)
-  foreach(page ${listed_pages} config/manual/README.md actors/page/page.png apps/compare/compare.svg config/debian/changelog
+  foreach(page ${listed_pages} config/manual/README.md config/manual/start/web-ui.png config/manual/explanations/speed.svg config/debian/changelog
       config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf config/gateway-only.conf)
     cmake_path(NORMAL_PATH page)
     cmake_path(GET page PARENT_PATH folder)
     install(FILES ${page} DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
   endforeach()
   install(DIRECTORY config/container config/helm config/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
-  install(DIRECTORY apps/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/synod PATTERN *.md EXCLUDE PATTERN .clang-format EXCLUDE PATTERN build EXCLUDE)
+  install(DIRECTORY apps/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/synod PATTERN .clang-format EXCLUDE PATTERN build EXCLUDE)
 
   # Man pages are generated from --help.
   find_program(HELP2MAN help2man)

@@ -1,4 +1,4 @@
-# Three nodes on one host, each with its own container and volume. README.md has the commands.
+# Three nodes on one host, each with its own container and volume. config/manual/operators/containers.md has the commands.
 name: synod
 
 x-container: &container

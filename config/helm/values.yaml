@@ -1,4 +1,4 @@
-# config/operations/kubernetes.md has the procedures.
+# config/manual/operators/kubernetes.md has the procedures.
 
 image:
   repository: localhost/synod

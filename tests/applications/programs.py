@@ -20,7 +20,7 @@ def install(packages):
 
 def documented_code(title):
     """Returns the first block of code in this section of the page for applications."""
-    page = (ROOT / "actors/redis/applications.md").read_text()
+    page = (ROOT / "config/manual/developers/applications.md").read_text()
     return re.search(r"^#+ %s\n.*?^```\w+\n(.*?)^```" % re.escape(title), page, re.M | re.S).group(1)
 
 

@@ -34,7 +34,7 @@ def test_each_alert_has_an_action_and_passes_its_test():
 
 
 def test_each_alert_links_to_its_own_section_of_the_runbook():
-    page = "config/operations/runbook.md"
+    page = "config/manual/operators/runbook.md"
     sections = re.findall(r"^### (Synod\w+)\n\n[^#\s]", (EXAMPLES.parents[1] / page).read_text(), re.M)
     rules = [rule.split("\n", 1) for rule in (EXAMPLES / "alerts.yml").read_text().split("- alert: ")[1:]]
     assert sections and sections == [name for name, _ in rules], "each alert has a section with a text"

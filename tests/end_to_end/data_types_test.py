@@ -31,7 +31,7 @@ def cluster(serving):
 @pytest.mark.main_use
 def test_all_commands_are_documented_and_compared(cluster):
     names = {row[0].decode().upper() for row in cluster.client("a")("COMMAND")}
-    page = (pathlib.Path(__file__).resolve().parents[2] / "actors/redis/README.md").read_text()
+    page = (pathlib.Path(__file__).resolve().parents[2] / "config/manual/reference/commands.md").read_text()
     table = "".join(line for line in page.split("\n## Commands\n")[1].split("\n## ")[0].splitlines() if line.startswith("|"))
     listed = {name.split()[0] for name in re.findall(r"`([^`]+)`", re.sub(r"\(.*?\)", "", table))}
     assert names == listed, "COMMAND and the documentation differ in %s" % sorted(names ^ listed)

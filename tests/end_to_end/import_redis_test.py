@@ -18,7 +18,7 @@ from redis_server import REDIS_SERVER, RedisServer
 from secure_cluster import PASSWORD, SecureCluster, run
 
 CTL = os.path.abspath(os.path.join(BIN, "synod-ctl"))
-PAGE = pathlib.Path(CONFIG, "operations/import.md").read_text()
+PAGE = pathlib.Path(CONFIG, "manual/operators/import.md").read_text()
 PLAIN_EXAMPLE, FOLLOW_EXAMPLE, SENTINEL_EXAMPLE, DUMP_EXAMPLE, TLS_EXAMPLE, LEAVING_EXAMPLE = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
 BINARY = bytes(range(256))
 SECOND_PAGE = b"LRANGE\r\n$4\r\nlong\r\n$2\r\n16\r\n"  # of the list "long"

@@ -81,7 +81,7 @@ def test_apps_run_runs_the_documented_container_commands(system, imitate, engine
     imitate(system)
     system.add_engine(engine)
     assert system.run("apps/run") == 0 and "runs in a container" in system.output
-    documented = re.findall(r"^docker (.*)", (ROOT / "config/container/README.md").read_text(), re.M)[:2]
+    documented = re.findall(r"^docker (.*)", (ROOT / "config/manual/operators/containers.md").read_text(), re.M)[:2]
     assert system.engine_calls == [engine + " " + command for command in documented]
 
 

@@ -1,4 +1,4 @@
-"""Roles can be placed on nodes freely. Runs each cluster file that config/operations/placement.md describes.
+"""Roles can be placed on nodes freely. Runs each cluster file that config/manual/operators/placement.md describes.
 
 Also checks that clients on all nodes cause no slot collisions, that a connection sees its own writes in order, and that nothing
 is acknowledged without a majority."""

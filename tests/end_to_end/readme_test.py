@@ -16,12 +16,12 @@ from cluster import BIN, CONFIG, Cluster
 from isolation import own_network
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-OPERATIONS, APPLICATIONS, EXAMPLE = "config/README.md", "actors/redis/README.md", "apps/examples/README.md"
+OPERATIONS, APPLICATIONS, EXAMPLE = "config/manual/start/operating.md", "config/manual/reference/commands.md", "config/manual/start/library-tutorial.md"
 RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
-    "config/operations/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
-GUARANTEES = "config/guarantees.md"
-KUBERNETES = "config/operations/kubernetes.md"
-CONTAINERS = "config/container/README.md"
+    "config/manual/operators/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
+GUARANTEES = "config/manual/reference/guarantees.md"
+KUBERNETES = "config/manual/operators/kubernetes.md"
+CONTAINERS = "config/manual/operators/containers.md"
 CONTENTS = "config/manual/README.md"
 PAGES = [CONTENTS, *(os.path.normpath("config/manual/" + link) for link in re.findall(r"^- \[.*?\]\((.*?\.md)\)", (ROOT / CONTENTS).read_text(), re.M))]
 
@@ -38,12 +38,12 @@ covered = {
     (BACKUP, "Daily backups"),  # tests/package/check-service
     (BACKUP, "Restoring with the package"),  # tests/package/check-service
     (MEMBERS, "With the package"),  # tests/package/check-service
-    ("config/operations/import.md", "Importing from Redis"),  # tests/end_to_end/import_redis_test.py
-    ("config/operations/import.md", "Passwords and TLS"),  # tests/end_to_end/import_redis_test.py
-    ("config/operations/import.md", "Leaving Synod"),  # tests/end_to_end/import_redis_test.py
-    ("config/operations/import.md", "Moving while applications write"),  # tests/end_to_end/import_follow_test.py
-    ("config/operations/import.md", "Sentinels"),  # tests/end_to_end/import_follow_test.py
-    ("config/operations/import.md", "From a dump.rdb"),  # tests/end_to_end/import_follow_test.py
+    ("config/manual/operators/import.md", "Importing from Redis"),  # tests/end_to_end/import_redis_test.py
+    ("config/manual/operators/import.md", "Passwords and TLS"),  # tests/end_to_end/import_redis_test.py
+    ("config/manual/operators/import.md", "Leaving Synod"),  # tests/end_to_end/import_redis_test.py
+    ("config/manual/operators/import.md", "Moving while applications write"),  # tests/end_to_end/import_follow_test.py
+    ("config/manual/operators/import.md", "Sentinels"),  # tests/end_to_end/import_follow_test.py
+    ("config/manual/operators/import.md", "From a dump.rdb"),  # tests/end_to_end/import_follow_test.py
     (OPERATIONS, "The archive"),  # tests/package/check-archive
     (OPERATIONS, "Building the archive"),  # the stage `archive` of tests/run
     (OPERATIONS, "Installing"),  # the stage `package` of tests/run
@@ -52,13 +52,13 @@ covered = {
     (EXAMPLE, "Simulating faults"),  # tests/end_to_end/installed
     (EXAMPLE, "Redis clients for the counter"),  # tests/end_to_end/installed
     (EXAMPLE, "Running the ticket office"),  # tests/end_to_end/installed
-    ("apps/examples/roles.md", "A first role"),  # tests/end_to_end/installed
-    ("apps/examples/roles.md", "A role with a port"),  # tests/end_to_end/installed
-    ("apps/examples/roles.md", "Running the scheduler"),  # tests/end_to_end/installed
+    ("config/manual/developers/role-tutorial.md", "A first role"),  # tests/end_to_end/installed
+    ("config/manual/developers/role-tutorial.md", "A role with a port"),  # tests/end_to_end/installed
+    ("config/manual/developers/role-tutorial.md", "Running the scheduler"),  # tests/end_to_end/installed
     (EXAMPLE, "The bank"),  # tests/package/check and tests/end_to_end/installed
-    ("apps/examples/sqlite.md", "Three nodes"),  # tests/end_to_end/installed
-    ("apps/examples/sqlite.md", "Migrations"),  # tests/end_to_end/installed
-    ("apps/examples/sqlite.md", "Moving a file in and out"),  # tests/end_to_end/installed
+    ("config/manual/developers/sqlite.md", "Three nodes"),  # tests/end_to_end/installed
+    ("config/manual/developers/sqlite.md", "Migrations"),  # tests/end_to_end/installed
+    ("config/manual/developers/sqlite.md", "Moving a file in and out"),  # tests/end_to_end/installed
     (EXAMPLE, "Examples on disk"),  # tests/end_to_end/installed, in the stage `rocksdb` of tests/run
     (EXAMPLE, "Installing from source"),  # tests/end_to_end/installed
     ("tests/README.md", "Unit tests"),  # tests/end_to_end/installed
@@ -86,7 +86,7 @@ def commands(page, *titles):
 commands(KUBERNETES, *sections(KUBERNETES))  # tests/kubernetes/chart_test.py checks that it follows each section.
 SECURITY_TITLES = "The secret", "Users", "TLS for clients"
 FIRST_SESSION = commands("README.md", "A first session")
-MEASURE_LOAD = commands("apps/compare/README.md", "Measuring your own load")
+MEASURE_LOAD = commands("config/manual/explanations/speed.md", "Measuring your own load")
 RESTORE_SURVIVOR = commands(BACKUP, "After losing a majority of disks")
 REPAIR_REPLICA = commands(RUNBOOK, "Replicas that differ")
 START_NODES = commands(OPERATIONS, "Starting nodes")
@@ -99,8 +99,8 @@ UNDO_FLUSH = commands(RUNBOOK, "Undoing a flush")
 CHANGE_MEMBERS = commands(MEMBERS, "Changing members")
 SECURE = commands(SECURITY, *SECURITY_TITLES)
 SIMULATE = commands("tests/README.md", "The simulator", "Scenarios")
-VIEW = commands("actors/page/README.md", "A simulated cluster")
-EXPORT = commands("actors/page/README.md", "Exporting a run")
+VIEW = commands("config/manual/start/web-ui.md", "A simulated cluster")
+EXPORT = commands("config/manual/start/web-ui.md", "Exporting a run")
 
 
 def run(folder, *scripts):
@@ -293,7 +293,7 @@ def test_the_tutorial_quotes_the_files_of_the_counter(title, file, language):
     ("A learner", "bank/auditor.cpp", "cpp")])
 def test_the_role_tutorial_quotes_the_examples(title, file, language):
     source = (ROOT / "apps/examples" / file).read_text()
-    assert {block in source for block in blocks("apps/examples/roles.md", title, language=language)} == {True}
+    assert {block in source for block in blocks("config/manual/developers/role-tutorial.md", title, language=language)} == {True}
 
 
 @pytest.mark.main_use
@@ -304,10 +304,10 @@ def test_the_role_in_the_readme_is_that_of_the_example():
 @pytest.mark.main_use
 def test_the_database_in_the_readme_is_that_of_the_guide():
     shown = blocks("README.md", "A replicated counter", language="cpp")[2]
-    assert set(shown.splitlines()) <= set(blocks("apps/examples/sqlite.md", "The commands", language="cpp")[0].splitlines())
+    assert set(shown.splitlines()) <= set(blocks("config/manual/developers/sqlite.md", "The commands", language="cpp")[0].splitlines())
 
 
 @pytest.mark.main_use
 def test_the_actor_and_the_coroutine_of_the_guide_are_those_of_a_unit_test():
     source = (ROOT / "tests/unit/library/embedding/own_threads_test.cpp").read_text()
-    assert [block in source for block in blocks("apps/examples/reference.md", "Your own actors and coroutines", language="cpp")] == [True, True]
+    assert [block in source for block in blocks("config/manual/reference/library.md", "Your own actors and coroutines", language="cpp")] == [True, True]

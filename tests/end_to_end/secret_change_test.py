@@ -1,4 +1,4 @@
-"""The three steps of config/operations/security.md change the secret while one node is down, and exclude that node. Then a rolling restart."""
+"""The three steps of config/manual/operators/security.md change the secret while one node is down, and exclude that node. Then a rolling restart."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""The procedures of config/operations/kubernetes.md, as printed, while a client with Sentinel settings writes."""
+"""The procedures of config/manual/operators/kubernetes.md, as printed, while a client with Sentinel settings writes."""
 
 import base64
 import contextlib
@@ -18,7 +18,7 @@ import redis
 import redis.sentinel
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGE = "config/operations/kubernetes.md"
+PAGE = "config/manual/operators/kubernetes.md"
 CHANGE = re.search(r"^change\(\).*\n", (ROOT / PAGE).read_text(), re.M)[0]
 PATIENCE = 300  # seconds
 

@@ -1,4 +1,4 @@
-"""The image under Podman, and the commands of config/container/README.md as printed."""
+"""The image under Podman, and the commands of config/manual/operators/containers.md as printed."""
 
 import base64
 import contextlib
@@ -38,7 +38,7 @@ def shell(commands):
     return done.stdout.strip()
 
 
-def documented(title, page="config/container/README.md"):
+def documented(title, page="config/manual/operators/containers.md"):
     return shell("tests/tools/documented-commands %s '%s'" % (page, title))
 
 

@@ -1,4 +1,4 @@
-// Makes the README's picture from a scenario: build/page/picture.png. Copy it to actors/page/page.png after a change of the page.
+// Makes the README's picture from a scenario: build/page/picture.png. Copy it to config/manual/start/web-ui.png after a change of the page.
 // The picture looks best with the package fonts-inter.
 import { browser, pressUntil, start, withPage } from "./browser.mjs";
 

@@ -22,8 +22,8 @@ struct requested_run {
 /// Returns the scenario in which a cluster of 1 to 7 nodes only starts.
 const scenario& sandbox(unsigned nodes);
 
-/// Reads the parameters scenario, seed, nodes, mutant, and do1, do2, ... (actors/page/README.md). Without a scenario, returns
-/// `given`. Returns an `invalid_input` error for a wrong parameter.
+/// Reads the parameters scenario, seed, nodes, mutant, and do1, do2, ... (config/manual/start/web-ui.md). Without a scenario,
+/// returns `given`. Returns an `invalid_input` error for a wrong parameter.
 caf::expected<requested_run> parse_run(const std::map<std::string, std::string>& parameters, const run_options& given,
                                        std::span<const scenario> stories);
 

@@ -1,4 +1,4 @@
-// A program that has its own actor system or coroutines. apps/examples/reference.md prints `cashier` and `awaitable`.
+// A program that has its own actor system or coroutines. config/manual/reference/library.md prints `cashier` and `awaitable`.
 #include "library/embedding/embedded_fixture.hpp"
 
 #include "synod/actors/library/roles/role_of.hpp"
