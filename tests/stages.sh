@@ -1,9 +1,9 @@
 # shellcheck shell=bash
 # The function stage_NAME runs a stage of stages.txt. tests/run calls it in a subshell, in the top directory.
-compilers="$(config/build-jobs)" || exit 2
+compilers="$(config/scripts/build-jobs)" || exit 2
 
 build() { # PRESET [TARGET ...]
-  SYNOD_WERROR="${SYNOD_WERROR:-OFF}" config/build "$@" && return
+  SYNOD_WERROR="${SYNOD_WERROR:-OFF}" config/scripts/build "$@" && return
   [ $? -ne 3 ] || suggest_container
   return 1
 }
@@ -33,7 +33,7 @@ run_ctest() { ctest --preset "$1" --parallel "$(nproc)" "${@:2}"; } # PRESET [OP
 enter_npm_folder() { # FOLDER [DEBIAN_PACKAGE ...]
   local packages="${*:2}"
   command -v npm >/dev/null || packages+=" nodejs npm" # Debian's packages would conflict with another Node.js.
-  mkdir -p "build/$1" && echo "$packages" >"build/$1/packages.txt" && config/install-packages "build/$1/packages.txt" \
+  mkdir -p "build/$1" && echo "$packages" >"build/$1/packages.txt" && config/scripts/install-packages "build/$1/packages.txt" \
     && cp "tests/$1/package.json" "build/$1" && cd "build/$1" && npm install --no-audit --no-fund
 }
 
@@ -65,7 +65,7 @@ stage_installed() { build release installed-files && ctest --preset release --te
 stage_examples() { build release installed-files unit-tests regression-sim && tests/end_to_end/installed "$PWD" "$PWD/build/release" --extended; }
 
 stage_rocksdb() {
-  build release installed-files && echo librocksdb-dev >build/rocksdb-packages.txt && config/install-packages build/rocksdb-packages.txt \
+  build release installed-files && echo librocksdb-dev >build/rocksdb-packages.txt && config/scripts/install-packages build/rocksdb-packages.txt \
     && tests/end_to_end/installed "$PWD" "$PWD/build/release" --on-disk
 }
 
@@ -199,10 +199,10 @@ stage_flaky() {
 
 # Runs once, before the given stages.
 prepare_stages() { # STAGE ...
-  config/install-packages config/debian-packages.txt config/debian-packages-tests.txt || { suggest_container; return 1; }
+  config/scripts/install-packages config/scripts/debian-packages.txt config/scripts/debian-packages-tests.txt || { suggest_container; return 1; }
   # Earlier stages often wait for timeouts and downloads. The longest build uses that time, if the memory suffices for two builds.
   early_build=
-  if [[ " ${*:2} " == *" asan "* && "$(config/build-jobs $((2 * compilers)))" -eq $((2 * compilers)) ]]; then
+  if [[ " ${*:2} " == *" asan "* && "$(config/scripts/build-jobs $((2 * compilers)))" -eq $((2 * compilers)) ]]; then
     mkdir -p build
     (trap - INT && renice -n 19 -p $BASHPID >/dev/null && build_asan) >build/asan.log 2>&1 &
     early_build=$!

@@ -28,7 +28,7 @@ def version():
 def install():
     """Installs the missing packages of debian-packages.txt, and provides the server and the load program."""
     BUILD.mkdir(parents=True, exist_ok=True)
-    if subprocess.run([os.path.join(ROOT, "config/install-packages"), os.path.join(HERE, "debian-packages.txt")], stdout=sys.stderr).returncode != 0:
+    if subprocess.run([os.path.join(ROOT, "config/scripts/install-packages"), os.path.join(HERE, "debian-packages.txt")], stdout=sys.stderr).returncode != 0:
         sys.exit("the packages for etcd's client cannot be installed")
     if not os.path.exists(server()):
         unpack_server()

@@ -41,13 +41,12 @@ if(SYNOD_APPS)
   file(READ config/manual/README.md contents)
   string(REGEX MATCHALL "[a-z./][^()# ]+\\.md" listed_pages "${contents}")
   list(TRANSFORM listed_pages PREPEND config/manual/)
-  foreach(page ${listed_pages} config/manual/README.md config/manual/start/web-ui.png config/manual/explanations/speed.svg config/debian/changelog
-      config/three-nodes.conf config/separate-acceptors.conf config/witness.conf config/read-replica.conf config/gateway-only.conf)
+  foreach(page ${listed_pages} config/manual/README.md config/manual/start/web-ui.png config/manual/explanations/speed.svg config/debian/changelog)
     cmake_path(NORMAL_PATH page)
     cmake_path(GET page PARENT_PATH folder)
     install(FILES ${page} DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
   endforeach()
-  install(DIRECTORY config/container config/helm config/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
+  install(DIRECTORY config/clusters config/container config/helm config/monitoring DESTINATION ${CMAKE_INSTALL_DOCDIR}/config)
   install(DIRECTORY apps/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/synod PATTERN .clang-format EXCLUDE PATTERN build EXCLUDE)
 
   # Man pages are generated from --help.
@@ -64,7 +63,7 @@ if(SYNOD_APPS)
     add_dependencies(installed-files man)
     install(FILES ${pages} DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
   else()
-    message(STATUS "skipping man pages: help2man is missing (config/install-packages installs it)")
+    message(STATUS "skipping man pages: help2man is missing (config/scripts/install-packages installs it)")
   endif()
 
   # The package targets the Debian release on which it is built.

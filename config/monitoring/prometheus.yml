@@ -1,4 +1,4 @@
-# Scrapes the nodes of config/three-nodes.conf: prometheus --config.file=prometheus.yml
+# Scrapes the nodes of config/clusters/three-nodes.conf: prometheus --config.file=prometheus.yml
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

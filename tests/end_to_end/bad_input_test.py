@@ -49,7 +49,7 @@ def cluster(request, serving):
 
 @pytest.mark.main_use
 def test_bad_options_are_refused():
-    conf = os.path.join(CONFIG, "three-nodes.conf")
+    conf = os.path.join(CONFIG, "clusters/three-nodes.conf")
     refused(2, "--config-file is required")
     refused(2, "--nope", "--config-file=" + conf, "--node=a", "--data-dir=/tmp/none", "--nope")
     refused(2, "unknown node 'z'", "--config-file=" + conf, "--node=z", "--data-dir=/tmp/none")

@@ -18,12 +18,12 @@ class System:
 
     def __init__(self, top):
         self.top, self.environment = top, {"PATH": str(top / "bin")}
-        for name in "apps", "bin", "config", "tests":
+        for name in "apps", "bin", "config", "config/scripts", "tests":
             (top / name).mkdir(parents=True)
-        for pattern in "apps/run", "config/build*", "config/*-packages*", "tests/run", "tests/stages.*":
+        for pattern in "apps/run", "config/scripts/build*", "config/scripts/*-packages*", "tests/run", "tests/stages.*":
             for file in ROOT.glob(pattern):
                 shutil.copy(file, top / file.relative_to(ROOT))
-        self.packages = top / "config/debian-packages.txt"
+        self.packages = top / "config/scripts/debian-packages.txt"
         tools = "bash c++ cat dirname env flock grep id mkdir mktemp nproc realpath rm sed true".split()
         for program in tools + re.findall(r" # (\w.*)", self.packages.read_text()):
             (top / "bin" / program).symlink_to(shutil.which(program))

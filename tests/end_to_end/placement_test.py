@@ -18,7 +18,7 @@ class Example(Cluster):
     """The cluster of an example file, on free ports."""
 
     def __init__(self, name):
-        text = pathlib.Path(CONFIG, name).read_text()
+        text = pathlib.Path(CONFIG, "clusters", name).read_text()
         nodes = tomllib.loads(text)["node"]
         super().__init__({node["name"]: node["roles"] for node in nodes})
         for node in nodes:

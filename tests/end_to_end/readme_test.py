@@ -147,7 +147,7 @@ def folder(start, scratch):
         start(own_network())
     except PermissionError:
         fcntl.flock(start(open(__file__)), fcntl.LOCK_EX)  # Without root, these cases run one at a time.
-    shutil.copy(os.path.join(CONFIG, "three-nodes.conf"), scratch + "/cluster.conf")
+    shutil.copy(os.path.join(CONFIG, "clusters/three-nodes.conf"), scratch + "/cluster.conf")
     return scratch
 
 

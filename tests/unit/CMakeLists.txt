@@ -16,7 +16,7 @@ if(TARGET synod_sqlite)
   synod_folders(sqlite sqlite)
   target_link_libraries(unit-tests PRIVATE synod_sqlite)
 endif()
-set_source_files_properties(main.cpp PROPERTIES COMPILE_DEFINITIONS SYNOD_CONFIG_DIRECTORY="${PROJECT_SOURCE_DIR}/config"
+set_source_files_properties(main.cpp PROPERTIES COMPILE_DEFINITIONS SYNOD_CONFIG_DIRECTORY="${PROJECT_SOURCE_DIR}/config/clusters"
   SKIP_PRECOMPILE_HEADERS ON)
 target_include_directories(unit-tests PRIVATE . .. ${PROJECT_SOURCE_DIR}/apps)
 target_link_libraries(unit-tests PRIVATE synod_simulation synod_control nlohmann_json::nlohmann_json synod_store doctest::doctest)
