@@ -48,7 +48,7 @@ struct Identity {
   cluster @1 :Text;
   node @2 :Text;
   id @3 :UInt32;             # the random id of the node, and so of this directory; used in votes, ballots and messages
-  clusterId @4 :UInt64;      # 0 until the node has founded or found its cluster; never changes afterwards
+  clusterId @4 :UInt64;      # 0 until the node has bootstrapped or found its cluster; never changes afterwards
   requiredEntries @5 :List(Text); # the directory's entries at the last start; the directory is incomplete if one is missing
   sharedSettings @6 :Text;   # one per line
   state @7 :State;

@@ -12,7 +12,7 @@ enum Standing {
   # Whether the roles of a node run, or why the node waits (admission.hpp).
   running @0;
   empty @1;                  # the node has no data
-  emptyMayNotFound @2;       # likewise, but it has belonged to a cluster, or neither may-found nor synod-ctl init permits one
+  emptyMayNotBootstrap @2;       # likewise, but it has belonged to a cluster, or neither auto-bootstrap nor synod-ctl init permits one
   unusable @3;               # the data directory is an older copy, is incomplete, or belongs to a removed node
 }
 
@@ -24,7 +24,7 @@ struct Hello {
   node @2 :Text;
   roles @3 :List(Text);      # role names, in the order of the handles
   refusal @4 :Text;          # why the sender refuses the receiver; empty otherwise
-  clusterId @5 :UInt64;      # random, from the founding or a restore; 0 while the sender has no cluster
+  clusterId @5 :UInt64;      # random, from the bootstrap or a restore; 0 while the sender has no cluster
   sharedSettings @6 :Text;   # the settings that must be equal on all nodes, one per line
   known @7 :Log.KnownNodes;  # the other nodes' data directories, as the sender knows them
   accepts @8 :Bool;          # the sender has checked the receiver's Hello and accepts it; the handles are attached
@@ -65,7 +65,7 @@ struct Change {
     removeNode @1 :Text;
     moveLeader @2 :Void;     # make the receiver's leader active; does not change the configuration
     raiseVersion @3 :Void;   # use the newest version that all replicas support; does not change the configuration
-    found @7 :Void;          # permit an empty node to found a cluster with its peers, for a few seconds
+    bootstrap @7 :Void;      # permit an empty node to bootstrap a cluster with its peers, for a few seconds
     releaseEngine @8 :Void;  # refuse writes, so that replicas can restart with another version of their engine
   }
   isDryRun @4 :Bool;         # with `apply`: only describe the changes

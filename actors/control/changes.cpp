@@ -140,19 +140,19 @@ bool has_roles(const node_report& report) {
   return report.status && report.status->getStanding() == schema::Standing::RUNNING;
 }
 
-/// Permits the founding if all nodes answer. Returns what is missing.
-std::string permit_founding(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
+/// Permits the bootstrap if all nodes answer. Returns what is missing.
+std::string permit_bootstrap(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
   for (auto& report : reports)
     if (!report.status)
-      return fmt::format("a founding needs all nodes, but node {} at {} is unreachable: {}", report.node.name,
+      return fmt::format("a bootstrap needs all nodes, but node {} at {} is unreachable: {}", report.node.name,
                          to_string(report.node.address), report.problem);
   builder<schema::Change> built;
-  built->setFound();
+  built->setBootstrap();
   auto permission = built.finish();
-  std::string missing = "the founder does not answer";
+  std::string missing = "the bootstrap node does not answer";
   for (auto& report : reports)
     if (auto state = node_connection{self, file, report.node.address}.ask(permission);
-        state && report.node.name == file.founder().name)
+        state && report.node.name == file.bootstrap_node().name)
       missing = fmt::format("node {} is {}", report.node.name, state->getText().cStr());
   return missing;
 }
@@ -161,7 +161,7 @@ std::string permit_founding(caf::scoped_actor& self, const cluster& file, const 
 
 int init_cluster(const cluster& file, seconds patience, bool json) {
   using outcome = schema::ChangeState::Outcome;
-  constexpr seconds quiet_time{2}; // A founding usually takes less.
+  constexpr seconds quiet_time{2}; // A bootstrap usually takes less.
   system_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
@@ -180,8 +180,8 @@ int init_cluster(const cluster& file, seconds patience, bool json) {
       auto reads = [](auto& report) { return has_roles(report) && report.status->getHealth().getNoReads().size() == 0; };
       auto writes = [](auto& report) { return has_roles(report) && report.status->getHealth().getNoWrites().size() == 0; };
       if (has_permitted ? std::ranges::all_of(reports, writes) : std::ranges::any_of(reports, reads))
-        return print_outcome(outcome::DONE,
-                             "cluster '" + file.name + (has_permitted ? "' is founded" : "' exists; nothing was changed"), json);
+        return print_outcome(
+          outcome::DONE, "cluster '" + file.name + (has_permitted ? "' is bootstrapped" : "' exists; nothing was changed"), json);
       auto unready = std::ranges::find_if_not(reports, writes);
       auto& name = (unready == reports.end() ? member : unready)->node.name;
       auto missing =
@@ -197,7 +197,7 @@ int init_cluster(const cluster& file, seconds patience, bool json) {
                                + " has belonged to a cluster, and init needs empty data directories on all "
                                  "nodes; see synod-ctl status",
                              json);
-    auto missing = wait_for(permit_founding(self, file, reports));
+    auto missing = wait_for(permit_bootstrap(self, file, reports));
     has_permitted |= all_reached(reports);
     if (is_late)
       return print_outcome(outcome::WAITS, missing, json);

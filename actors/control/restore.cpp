@@ -33,7 +33,7 @@ struct local_tools {
 };
 
 void print_created(const fs::path& directory, const cluster& file, const std::string& source) {
-  std::cout << fmt::format("{}: node {} of cluster '{}' was restored from {}\n", directory.string(), file.founder().name,
+  std::cout << fmt::format("{}: node {} of cluster '{}' was restored from {}\n", directory.string(), file.bootstrap_node().name,
                            file.name, source);
   if (file.nodes.size() > 1)
     std::cout << "It is the only member. Start it, start the other nodes with empty data directories, and run synod-ctl apply.\n"
@@ -109,7 +109,7 @@ int restore_backup(const registry& known, const cluster& file, const fs::path& b
   auto& info = restored->info;
   if (json)
     std::cout << json_text(
-      nlohmann::json{{"node", file.founder().name}, {"directory", directory.string()}, {"slot_out", info.slot_out}})
+      nlohmann::json{{"node", file.bootstrap_node().name}, {"directory", directory.string()}, {"slot_out", info.slot_out}})
               << std::endl;
   else
     print_created(
@@ -139,7 +139,7 @@ int restore_survivors(const registry& known, const cluster& file, const survivor
   });
   local.shown.clear();
   if (created)
-    summary.update({{"node", file.founder().name}, {"directory", directory.string()}});
+    summary.update({{"node", file.bootstrap_node().name}, {"directory", directory.string()}});
   if (json && !summary.is_null()) // A program needs the gaps that have stopped the restore.
     std::cout << json_text(summary) << std::endl;
   if (!created)

@@ -86,7 +86,7 @@ int show_directory(const synod::registry& known, const std::string& directory, b
 /// `paths`: a backup or data directories, then the directory to create.
 int restore_from(const synod::registry& known, const synod::cluster& config, const std::string& node,
                  const std::vector<std::string>& paths, synod::survivor_options& options, bool json) {
-  auto& first = config.founder();
+  auto& first = config.bootstrap_node();
   if (!node.empty() && node != first.name)
     return synod::bad_arguments("restore creates only node '" + first.name
                                 + "', the first of the cluster file; start the other "
@@ -154,9 +154,10 @@ int run(const synod::registry& known, int argc, char** argv) {
   std::string config_file = "/etc/synod/cluster.conf", node, directory, file, name;
   bool json = false;
   uint64_t slot = 0;
-  CLI::App app{"Founds and inspects a Synod cluster, verifies data directories, makes and restores backups, imports a Redis, and "
-               "changes the members.",
-               "synod-ctl"};
+  CLI::App app{
+    "Bootstraps and inspects a Synod cluster, verifies data directories, makes and restores backups, imports a Redis, and "
+    "changes the members.",
+    "synod-ctl"};
   auto* config_option =
     app.add_option("--config-file", config_file, "The cluster file (not for verify, make-secret and hash-password)")
       ->capture_default_str();
@@ -168,7 +169,7 @@ int run(const synod::registry& known, int argc, char** argv) {
   auto with_tables = false;
   status->add_flag("--tables", with_tables, "Also prints the figures of each role");
   auto* init =
-    app.add_subcommand("init", "Founds a new, empty cluster; start all nodes of the cluster file first; changes nothing "
+    app.add_subcommand("init", "Bootstraps a new, empty cluster; start all nodes of the cluster file first; changes nothing "
                                "if the cluster exists");
   int64_t init_seconds = 60;
   init->add_option("--timeout", init_seconds, "Gives up after this many seconds")

@@ -68,7 +68,7 @@ node_set cluster::nodes_with(const std::string& role) const {
   return found;
 }
 
-const node_description& cluster::founder() const {
+const node_description& cluster::bootstrap_node() const {
   return *std::ranges::find_if(nodes, &node_description::has_paxos_role);
 }
 

@@ -70,7 +70,7 @@ struct tls_files {
 };
 
 /// A validated cluster file (read by node/process/cluster_file.hpp), plus the membership known when the node started. Node names
-/// and ids are unique. The order of nodes only determines the `founder`.
+/// and ids are unique. The order of nodes only determines the `bootstrap_node`.
 struct cluster {
   std::string name;
   std::vector<node_description> nodes;
@@ -86,10 +86,10 @@ struct cluster {
   bool self_healing = true;                            ///< false: only an operator replaces a member or its data directory
   /// The minimum time between two automatic replacements of one name.
   std::chrono::milliseconds healing_interval = std::chrono::minutes{10};
-  bool may_found = false;     ///< empty nodes may form a new cluster without synod-ctl init
-  std::filesystem::path path; ///< of the cluster file; empty if there is none
+  bool auto_bootstrap = false; ///< empty nodes may form a new cluster without synod-ctl init
+  std::filesystem::path path;  ///< of the cluster file; empty if there is none
 
-  uint64_t id = 0; ///< random, from the founding or a restore; 0 in a cluster file
+  uint64_t id = 0; ///< random, from the bootstrap or a restore; 0 in a cluster file
   /// The configurations that the node knew when it started. Empty in a cluster file.
   configurations decided;
   /// The cluster's first configuration, for use when `decided` is set. Empty if this node joined later and must get its state
@@ -107,8 +107,8 @@ struct cluster {
   /// Returns the node, or null if the cluster has no such node.
   const node_description* find(node_id id) const;
   const node_description* find(const std::string& node) const;
-  /// Returns the first node with a Paxos role. Only this node creates a cluster, by founding or from a restore.
-  const node_description& founder() const;
+  /// Returns the first node with a Paxos role. Only this node creates a cluster, by bootstrapping or from a restore.
+  const node_description& bootstrap_node() const;
   /// Throws `std::out_of_range` if the role is not registered.
   const option_values& options_of(const std::string& role) const { return role_options.at(role); }
   timing times() const {

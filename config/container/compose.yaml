@@ -19,7 +19,7 @@ x-config: &config {type: volume, source: config, target: /etc/synod, read_only: 
 services:
   a:
     <<: *node
-    # Founds the cluster once. The marker has a volume of its own, so that nodes wait if they lose their data.
+    # Bootstraps the cluster once. The marker has a volume of its own, so that nodes wait if they lose their data.
     command:
       - bash
       - -c
@@ -70,4 +70,5 @@ services:
         ]
         END
 
+# The volume "founded" keeps its name, or an existing deployment would run init again.
 volumes: {config: {}, founded: {}, data-a: {}, data-b: {}, data-c: {}}

@@ -18,7 +18,7 @@ sentinel: false        # true: gateways also answer Sentinel's commands at port 
 
 # At the installation, a Job runs synod-ctl init. Upgrades never do, so losing all claims causes an outage instead of an empty store.
 # helm template always renders an installation. With that command, as in Argo CD, set this to false once the cluster exists.
-mayFound: true
+autoBootstrap: true
 
 secret: ""             # an existing Secret with the keys "secret" and "users"; default: the name of the release
 tls:

@@ -237,7 +237,7 @@ def test_a_restored_node_and_its_old_cluster_refuse_each_other(cluster, path):
     shutil.rmtree(cluster.data("a"))
     succeeds("--config-file=" + cluster.config, "restore", path, cluster.data("a"))
     cluster.start("a")
-    wait_until(lambda: cluster.logged("b", "founded or restored separately"), "node b refuses node a", 60)
+    wait_until(lambda: cluster.logged("b", "bootstrapped or restored separately"), "node b refuses node a", 60)
     assert "different-clusters" in cluster.problems()
     refused("more than one cluster", "--config-file=" + cluster.config, "backup", path + ".second")
 

@@ -135,7 +135,7 @@ def test_with_port_zero_a_program_prints_the_port_that_it_has_chosen():
     with tempfile.TemporaryDirectory() as scratch:
         config = os.path.join(scratch, "cluster.conf")
         with open(config, "w") as f:
-            f.write('cluster = "one"\nmay-found = true\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nresp = "localhost:0"\n' % first[0])
+            f.write('cluster = "one"\nauto-bootstrap = true\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nresp = "localhost:0"\n' % first[0])
             f.write('roles = ["replica", "leader", "acceptor", "gateway"]\n')
         for program, extra, pattern in (("synod-node", ["--node=a"], r"ready node=a resp=127\.0\.0\.1:(\d+)\n"),
                                      ("synod-dev", [], r"redis-cli -h 127\.0\.0\.1 -p (\d+) set greeting hello\n")):

@@ -122,7 +122,7 @@ def test_a_waiting_node_notifies_the_service_manager_and_a_piped_backup_is_resto
             os.rename(cluster.data(name), cluster.data(name + ".old"))
         manager = ServiceManager(cluster, "a")
         cluster.launch("a")
-        for state in "READY=1", "found the cluster; node b at", "WATCHDOG=1":
+        for state in "READY=1", "bootstrap the cluster; node b at", "WATCHDOG=1":
             manager.wait_for(state)
         assert cluster.terminate("a") == 0, "a waiting node does not stop cleanly"
         ctl("--config-file=" + cluster.config, "restore", backup, cluster.data("a"))

@@ -77,7 +77,7 @@ class FirstTwo(Cluster):
 
     def __enter__(self):
         try:
-            self.launch_for_founding("b", self.layout)
+            self.launch_for_bootstrap("b", self.layout)
             self.start(*(name for name in self.layout if name != "b"))
             self.kill("b")
             self.wait_for_service(["a", "c"])

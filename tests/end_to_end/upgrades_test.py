@@ -85,7 +85,7 @@ def test_nodes_can_go_back_until_the_version_is_raised():
 def test_a_new_cluster_has_the_newest_version_although_a_node_is_down():
     cluster = orders_cluster("222")
     cluster.layout = {name: cluster.layout[name] for name in "ab"}
-    cluster.launch_for_founding("c", "abc")
+    cluster.launch_for_bootstrap("c", "abc")
     with cluster:
         cluster.wait_for_service("ab")
         assert reply(cluster, "a", "ORDER", 7) == 7, "a new cluster has the newest version"

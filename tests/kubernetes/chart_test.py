@@ -127,7 +127,7 @@ def test_each_procedure_of_the_page_is_followed():
 
 @pytest.mark.parametrize("values, reason", [
     ("replica=3", "replica"), ("replicas=0", "replicas"), ("memory=2G", "memory"), ("memory=64Mi", "at least"),
-    ("config.http-tls=true", "tls.secret"), ("config.may-found=true", "mayFound"), ("restore.survivors={synod-3}", "found synod-3")])
+    ("config.http-tls=true", "tls.secret"), ("config.auto-bootstrap=true", "autoBootstrap"), ("restore.survivors={synod-3}", "found synod-3")])
 def test_wrong_values_are_refused(values, reason):
     assert reason in shell("! helm template synod config/helm --set '%s' 2>&1" % values)
 

@@ -87,7 +87,7 @@ def test_all_programs_run_without_root_on_a_read_only_file_system():
     ("synod-sim", "--view", "Ctrl-C stops")])
 def test_a_server_stops_cleanly_as_process_1(tmp_path, program, options, started):
     file = tmp_path / "cluster.conf"
-    file.write_text('cluster = "one"\nmay-found = true\nnode = [{name = "a", address = "127.0.0.1:7301", roles = ["replica", "leader", "acceptor"]}]')
+    file.write_text('cluster = "one"\nauto-bootstrap = true\nnode = [{name = "a", address = "127.0.0.1:7301", roles = ["replica", "leader", "acceptor"]}]')
     file.chmod(0o644)
     shell("docker run --detach --name one --read-only --read-only-tmpfs=false --network none --volume %s:/cluster.conf:ro "
           "--entrypoint %s localhost/synod %s" % (file, program, options))

@@ -125,7 +125,7 @@ test("the page shows a lost connection, and then the next process", async () => 
 
 test("synod-node shows the health of all nodes and a slot's history, but no keys and no controls", async () => {
   const port = await freePorts(), folder = mkdtempSync("nodes-"), names = ["a", "b", "c"];
-  writeFileSync(`${folder}/cluster.conf`, `cluster = "test"\nmay-found = true\n${names.map((name, i) => `[[node]]\nname = "${name}"\naddress = "127.0.0.1:${port + i}"
+  writeFileSync(`${folder}/cluster.conf`, `cluster = "test"\nauto-bootstrap = true\n${names.map((name, i) => `[[node]]\nname = "${name}"\naddress = "127.0.0.1:${port + i}"
 resp = "127.0.0.1:${port + 3 + i}"\nhttp = "127.0.0.1:${port + 6 + i}"\nroles = ["replica", "leader", "acceptor", "gateway"]\n`).join("")}`);
   const nodes = await Promise.all(names.map((name) =>
     start("synod-node", [`--config-file=${folder}/cluster.conf`, `--node=${name}`, `--data-dir=${folder}/${name}`], /ready node/)));

@@ -206,7 +206,7 @@ class Client:
 class Cluster:
     """One process per node, on free loopback ports. `layout` maps node names to roles."""
 
-    may_found = True  # False: the cluster needs synod-ctl init
+    auto_bootstrap = True  # False: the cluster needs synod-ctl init
     base_environment = NO_HOST_POLICY  # additional environment variables of all nodes
 
     def __init__(self, layout=None, extra="", program="synod-node", state_machine=None, top="", secret=None, has_http=False,
@@ -258,7 +258,7 @@ class Cluster:
     def write_config(self, path, nodes):
         """Writes a cluster file with these nodes. Nodes that are not in the layout get every role."""
         with open(path, "w") as f:
-            f.write(self.top + 'cluster = "%s"\n' % self.cluster_name + ("may-found = true\n" if self.may_found else ""))
+            f.write(self.top + 'cluster = "%s"\n' % self.cluster_name + ("auto-bootstrap = true\n" if self.auto_bootstrap else ""))
             if self.state_machine:
                 f.write('state-machine = "%s"\n' % self.state_machine)
             for each in nodes:
@@ -311,8 +311,8 @@ class Cluster:
             self.processes[name] = subprocess.Popen([*args, *options], stdout=subprocess.PIPE, stderr=self.stderr.get(name, log),
                                                     text=True, env={**os.environ, **self.base_environment, **self.environment.get(name, {})})
 
-    def launch_for_founding(self, name, nodes):
-        """The node answers the founder, but starts no role, because its own file has wrong addresses for the other `nodes`."""
+    def launch_for_bootstrap(self, name, nodes):
+        """The node answers the bootstrap node, but starts no role, because its own file has wrong addresses for the other `nodes`."""
         right = self.address
         self.address = {**dict(zip(nodes, free_ports(len(nodes)))), name: right[name]}
         self.write_config(self.config + ".blind", nodes)

@@ -114,7 +114,7 @@ cluster embedding::without_ports(size_t size, const std::vector<std::string>& ro
       fmt::format("[[node]]\nname = \"{}\"\naddress = \"127.0.0.1:{}\"\nroles = [\"replica\", \"leader\", \"acceptor\"{}]\n",
                   static_cast<char>('a' + i), i + 1, roles.empty() ? "" : fmt::format(", \"{}\"", fmt::join(roles, "\", \"")));
   auto config = checked(parse_cluster(text, "the settings of the cluster", *known_));
-  config.may_found = true;
+  config.auto_bootstrap = true;
   for (auto& node : config.nodes)
     node.address.port = 0;
   return config;

@@ -10,25 +10,25 @@ namespace synod {
 
 namespace {
 
-/// Returns the cluster of any node that has one. Otherwise applies the rule for founding, without a network.
-found_cluster cluster_of_nodes(const std::map<std::string, startup>& nodes, const cluster& file) {
+/// Returns the cluster of any node that has one. Otherwise applies the rule for bootstrapping, without a network.
+initial_cluster cluster_of_nodes(const std::map<std::string, startup>& nodes, const cluster& file) {
   for (auto& [name, node] : nodes)
     if (!node.must_wait())
       return {node.config()->id, node.members().all(), shared_settings_of(*node.config())};
-  auto founder = nodes.at(file.founder().name).rule();
+  auto bootstrap_node = nodes.at(file.bootstrap_node().name).rule();
   admission::answers all;
-  for (auto& other : founder.peers())
+  for (auto& other : bootstrap_node.peers())
     all[other.name] = {nodes.at(other.name).rule().hello()};
   for (int round = 0; round < 2; ++round)
-    if (auto founded = founder.on_poll(all))
-      return *founded;
-  throw start_error{"cannot found the cluster: " + founder.reason(), true};
+    if (auto bootstrapped = bootstrap_node.on_poll(all))
+      return *bootstrapped;
+  throw start_error{"cannot bootstrap the cluster: " + bootstrap_node.reason(), true};
 }
 
 } // namespace
 
 void prepare_directories(cluster& file, const std::filesystem::path& parent) {
-  file.may_found = true; // synod-ctl init could not reach these nodes.
+  file.auto_bootstrap = true; // synod-ctl init could not reach these nodes.
   local_disk files;
   std::deque<directory_lock> locks;
   std::map<std::string, startup> nodes;

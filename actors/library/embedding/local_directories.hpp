@@ -1,4 +1,4 @@
-// Founds a cluster whose nodes all run in one process.
+// Bootstraps a cluster whose nodes all run in one process.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"

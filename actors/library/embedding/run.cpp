@@ -56,7 +56,7 @@ std::string describe_options(const registry& known) {
   std::string text = "Options of the cluster file, with their defaults:\n"
                      "drain-time = \"2s\"  # after SIGTERM, a node is unready and keeps serving for this time; without the key "
                      "http, the default is 0\n"
-                     "may-found = false  # empty nodes found a new cluster without synod-ctl init; only for trials\n"
+                     "auto-bootstrap = false  # empty nodes bootstrap a new cluster without synod-ctl init; only for trials\n"
                      "self-healing = true  # a node with an empty or outdated data directory becomes a member again by itself\n"
                      "healing-interval = \"10min\"  # least time between two such replacements of one node\n"
                      "http-tls = false  # the HTTP ports use the certificate of [resp-tls]\n"

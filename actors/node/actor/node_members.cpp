@@ -142,7 +142,7 @@ void node_members::describe(schema::NodeStatus::Builder status, status_entries& 
   entries.problem("file-differs", is_member && is_file_current && difference,
                   "on this node, " + difference.value_or("")
                     + (lacks_member
-                         ? "; update the file on every host, or a node could found a second cluster after losing its disk"
+                         ? "; update the file on every host, or a node could bootstrap a second cluster after losing its disk"
                          : "; start the new nodes and run synod-ctl apply, or delete them from the file"));
 }
 

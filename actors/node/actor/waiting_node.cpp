@@ -49,12 +49,12 @@ public:
 private:
   static constexpr std::chrono::seconds reply_timeout{3};
   static constexpr std::chrono::seconds repeat_warning_after{60};
-  /// A permission that outlived synod-ctl init could found a cluster much later, when other nodes have lost their volumes.
+  /// A permission that outlived synod-ctl init could bootstrap a cluster much later, when other nodes have lost their volumes.
   static constexpr std::chrono::seconds permission_lifetime{5};
 
   message<schema::ChangeState> on_change(schema::Change::Reader requested) {
-    if (requested.isFound()) {
-      rule_.permit_founding(true);
+    if (requested.isBootstrap()) {
+      rule_.permit_bootstrap(true);
       permitted_until_ = clock().now() + permission_lifetime;
     }
     builder<schema::ChangeState> waits;
@@ -62,7 +62,7 @@ private:
     return waits.finish();
   }
 
-  void expire_permission() { rule_.permit_founding(clock().now() < permitted_until_); }
+  void expire_permission() { rule_.permit_bootstrap(clock().now() < permitted_until_); }
 
   void poll() {
     if (connectors_.empty())

@@ -12,7 +12,7 @@ struct waiting_options {
   link_table::transport links;
   environment_ptr host;
   service_hooks service;
-  std::function<void(const found_cluster&)> on_found; ///< called at most once; the caller then stops the actor
+  std::function<void(const initial_cluster&)> on_found; ///< called at most once; the caller then stops the actor
 };
 
 /// Spawns an actor that polls the peers of `rule`, all at once, with pauses of up to half a second. In place of the node actor,

@@ -107,9 +107,9 @@ private:
   bool is_node_key(const std::string& key) const { return std::ranges::count(node_keys_, key) > 0; }
 
   void read_document(const toml::table& document) {
-    std::vector<std::string> tables{"cluster",          "allow-plain-traffic", "secret-file", "users-file", "[resp-tls]",
-                                    "http-tls",         "metrics-open",        "may-found",   "drain-time", "self-healing",
-                                    "healing-interval", "state-machine",       "node"};
+    std::vector<std::string> tables{
+      "cluster",        "allow-plain-traffic", "secret-file",  "users-file",       "[resp-tls]",    "http-tls", "metrics-open",
+      "auto-bootstrap", "drain-time",          "self-healing", "healing-interval", "state-machine", "node"};
     for (auto& [name, role] : known_.roles()) {
       tables.push_back("[" + name + "]");
       result_.role_options.emplace(name, option_values{role.options});
@@ -122,8 +122,10 @@ private:
         result_.allow_plain_traffic = flag(value, name);
       else if (name == "http-tls")
         result_.http_tls = flag(value, name);
+      else if (name == "auto-bootstrap")
+        result_.auto_bootstrap = flag(value, name);
       else if (name == "may-found")
-        result_.may_found = flag(value, name);
+        refuse(key.source(), "key 'may-found' has a new name: expected 'auto-bootstrap'");
       else if (name == "metrics-open")
         result_.metrics_open = flag(value, name);
       else if (name == "drain-time")

@@ -54,7 +54,7 @@ std::optional<cluster_problem> different_clusters(reports_ref reports) {
     return std::nullopt;
   return cluster_problem{
     "different-clusters", "",
-    fmt::format("nodes {} and {} belong to different clusters, because they were founded or restored separately; "
+    fmt::format("nodes {} and {} belong to different clusters, because they were bootstrapped or restored separately; "
                 "keep one cluster, and let the other nodes join it with empty data directories",
                 first->node.name, other->node.name)};
 }
@@ -167,7 +167,7 @@ void add_member_problems(std::vector<cluster_problem>& all, reports_ref reports)
                    nodes_text(lost))});
 }
 
-/// Before the founding, the first node's reason names every node that is absent or differs.
+/// Before the bootstrap, the first node's reason names every node that is absent or differs.
 void keep_first_wait(std::vector<cluster_problem>& all, reports_ref reports) {
   auto first = std::ranges::find(all, "waiting", &cluster_problem::code);
   if (first != all.end() && std::ranges::all_of(reports, [](auto& report) { return report.cluster_id == 0; }))

@@ -27,14 +27,14 @@ message<schema::Hello> admission::hello() const {
   builder<schema::Hello> built;
   write_sender(own_.file, self(), *built);
   write_roles(self().roles, *built);
-  built->setSharedSettings(founding_terms_of(own_.file));
-  built->setStanding(own_.defect ? Standing::UNUSABLE : may_found() ? Standing::EMPTY : Standing::EMPTY_MAY_NOT_FOUND);
+  built->setSharedSettings(bootstrap_terms_of(own_.file));
+  built->setStanding(own_.defect ? Standing::UNUSABLE : may_bootstrap() ? Standing::EMPTY : Standing::EMPTY_MAY_NOT_BOOTSTRAP);
   return built.finish();
 }
 
-std::optional<found_cluster> admission::on_poll(const answers& all) {
-  if (may_found() && !names_cluster(all))
-    return try_to_found(all);
+std::optional<initial_cluster> admission::on_poll(const answers& all) {
+  if (may_bootstrap() && !names_cluster(all))
+    return try_to_bootstrap(all);
   round_ = {};
   first_round_ = {};
   return try_to_join(all);
@@ -55,21 +55,21 @@ std::vector<message<schema::Hello>> admission::select(const answers& all, peer_c
   return passed;
 }
 
-// -- founding -----------------------------------------------------------------
+// -- bootstrapping -----------------------------------------------------------------
 
 std::optional<std::string> admission::check_empty(schema::Hello::Reader hello) const {
   if (hello.getStanding() != schema::Standing::EMPTY)
-    return "it founds a cluster only with synod-ctl init";
-  return check_settings(founding_terms_of(own_.file), hello);
+    return "it bootstraps a cluster only with synod-ctl init";
+  return check_settings(bootstrap_terms_of(own_.file), hello);
 }
 
-std::optional<found_cluster> admission::try_to_found(const answers& all) {
-  auto& founder = own_.file.founder().name;
-  auto empty =
-    select(all, &admission::check_empty, "waiting for all nodes to start, so that node " + founder + " can found the cluster");
-  if (founder != own_.name) {
+std::optional<initial_cluster> admission::try_to_bootstrap(const answers& all) {
+  auto& bootstrap_node = own_.file.bootstrap_node().name;
+  auto empty = select(all, &admission::check_empty,
+                      "waiting for all nodes to start, so that node " + bootstrap_node + " can bootstrap the cluster");
+  if (bootstrap_node != own_.name) {
     if (waits_for_.empty())
-      waits_for_ = {founder};
+      waits_for_ = {bootstrap_node};
     return std::nullopt;
   }
   for (auto& hello : empty) {
@@ -84,9 +84,9 @@ std::optional<found_cluster> admission::try_to_found(const answers& all) {
     first_round_ = std::exchange(round_, {});
     return std::nullopt;
   }
-  auto founded = own_.file;
+  auto bootstrapped = own_.file;
   node_set ids;
-  for (auto& node : founded.nodes) {
+  for (auto& node : bootstrapped.nodes) {
     if (auto found = round_.find(node.name); found != round_.end())
       node = {node.name, found->second.id, {found->second.host, found->second.port}, {}, found->second.roles};
     if (!ids.insert(node.id)) {
@@ -95,7 +95,7 @@ std::optional<found_cluster> admission::try_to_found(const answers& all) {
       return std::nullopt;
     }
   }
-  return found_cluster{own_.random | 1, founded.members(), shared_settings_of(founded)};
+  return initial_cluster{own_.random | 1, bootstrapped.members(), shared_settings_of(bootstrapped)};
 }
 
 // -- joining ------------------------------------------------------------------
@@ -141,14 +141,14 @@ std::optional<std::string> admission::check_serving(schema::Hello::Reader hello,
   return std::nullopt;
 }
 
-std::optional<found_cluster> admission::try_to_join(const answers& all) {
+std::optional<initial_cluster> admission::try_to_join(const answers& all) {
   auto running = select(all, &admission::check_running,
                         own_.defect ? "waiting for a majority that serves without its data (" + *own_.defect + ")"
                                     : "waiting for a running node of the cluster, because its data directory is empty");
   if (running.empty()) {
     reason_ += is_new() && !names_cluster(all)
                  ? ". If the cluster had data, start the nodes with their volumes, or run synod-ctl "
-                   "restore. To found a new, empty cluster, run synod-ctl init"
+                   "restore. To bootstrap a new, empty cluster, run synod-ctl init"
                  : ". Start the nodes that have their data; if a majority has lost it, run synod-ctl restore";
     return std::nullopt;
   }
@@ -166,8 +166,8 @@ std::optional<found_cluster> admission::try_to_join(const answers& all) {
   auto is_id_used = !own_.defect && std::ranges::any_of(all, [this](auto& entry) {
     return entries_of(entry.second.hello->getKnown()).contains(self().id);
   });
-  return found_cluster{best->getClusterId(), configurations_of(best->getConfigurations()), best->getSharedSettings().cStr(),
-                       is_id_used};
+  return initial_cluster{best->getClusterId(), configurations_of(best->getConfigurations()), best->getSharedSettings().cStr(),
+                         is_id_used};
 }
 
 } // namespace synod

@@ -7,8 +7,8 @@
 
 namespace synod {
 
-/// The cluster that a node has founded or found. The node is a member if `members` lists its id, and otherwise a joiner.
-struct found_cluster {
+/// The cluster that a node has bootstrapped or found. The node is a member if `members` lists its id, and otherwise a joiner.
+struct initial_cluster {
   uint64_t id = 0;
   configurations members;
   std::string shared_settings;
@@ -18,9 +18,10 @@ struct found_cluster {
 /// Judges the answers of the other Paxos nodes of the cluster file. Sends and stores nothing.
 ///
 /// - An empty node enters the cluster of any peer that has one.
-/// - The file's first Paxos node founds a cluster once all others have answered "empty" in two rounds, with the same ids. They
+/// - The file's first Paxos node bootstraps a cluster once all others have answered "empty" in two rounds, with the same ids.
+/// They
 ///   were then all empty at one moment. After a single round, or with a majority, another cluster may exist.
-///   A node answers "empty" only with may-found, or while synod-ctl init permits it, because its volume may just be missing.
+///   A node answers "empty" only with auto-bootstrap, or while synod-ctl init permits it, because its volume may just be missing.
 /// - A node with an unusable directory never answers "empty". It enters its own cluster again once a member serves without it.
 class admission {
 public:
@@ -50,10 +51,10 @@ public:
   /// Returns whether the node has never belonged to a cluster, as far as its directory shows.
   bool is_new() const { return own_.file.id == 0 && !own_.defect; }
   /// Gives or withdraws the permission of synod-ctl init.
-  void permit_founding(bool is_permitted) { is_permitted_ = is_permitted; }
+  void permit_bootstrap(bool is_permitted) { is_permitted_ = is_permitted; }
 
   /// Returns the cluster to enter, or `nullopt` if the node must wait. The requests must have been sent after the previous call.
-  std::optional<found_cluster> on_poll(const answers& all);
+  std::optional<initial_cluster> on_poll(const answers& all);
 
   /// Returns the awaited nodes, the reason, and what the operator can do.
   const std::string& reason() const { return reason_; }
@@ -64,9 +65,9 @@ public:
 private:
   using peer_check = std::optional<std::string> (admission::*)(schema::Hello::Reader) const;
 
-  bool may_found() const { return is_new() && (own_.file.may_found || is_permitted_); }
-  std::optional<found_cluster> try_to_found(const answers& all);
-  std::optional<found_cluster> try_to_join(const answers& all);
+  bool may_bootstrap() const { return is_new() && (own_.file.auto_bootstrap || is_permitted_); }
+  std::optional<initial_cluster> try_to_bootstrap(const answers& all);
+  std::optional<initial_cluster> try_to_join(const answers& all);
   std::vector<message<schema::Hello>> select(const answers& all, peer_check check, std::string goal);
   std::optional<std::string> check_empty(schema::Hello::Reader hello) const;
   std::optional<std::string> check_running(schema::Hello::Reader hello) const;

@@ -100,7 +100,7 @@ std::optional<std::string> hello_exchange::check(schema::Hello::Reader hello) co
   if (hello.getCluster() != config_->name.c_str())
     return fmt::format("the peer belongs to cluster '{}', expected '{}'", hello.getCluster().cStr(), config_->name);
   if (hello.getClusterId() != config_->id)
-    return fmt::format("the nodes belong to different clusters, which were founded or restored separately: local={:016x} "
+    return fmt::format("the nodes belong to different clusters, which were bootstrapped or restored separately: local={:016x} "
                        "peer={:016x}; keep one cluster, and start the nodes of the other with empty data directories",
                        config_->id, hello.getClusterId());
   if (auto problem = check_members(hello))

@@ -119,7 +119,7 @@ private:
 };
 
 change_step change_answer::make() {
-  if (request_.isFound())
+  if (request_.isBootstrap())
     finish(outcome::DONE, "the cluster exists");
   else if (request_.isMoveLeader())
     move_leader();

@@ -249,7 +249,7 @@ std::optional<endpoint> hosted_node::clients_at(const std::string& key) const {
 
 // -- starting -------------------------------------------------------------------
 
-caf::error hosted_node::start(std::function<void(const found_cluster&)> on_found) {
+caf::error hosted_node::start(std::function<void(const initial_cluster&)> on_found) {
   auto& start = environment_->start;
   loop_scheduler::of(options_.system).on_warning([log = options_.log](const std::string& what) { log->warn("{}", what); });
   if (auto problem = claim())
@@ -272,7 +272,7 @@ bool hosted_node::is_waiting() const {
   return environment_->start.must_wait();
 }
 
-caf::error hosted_node::enter(const found_cluster& found) {
+caf::error hosted_node::enter(const initial_cluster& found) {
   peer_listener_->close();
   auto entered = environment_->start;
   if (auto defect = entered.defect())

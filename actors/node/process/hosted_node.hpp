@@ -42,10 +42,10 @@ public:
 
   /// Opens the data directory, and starts the roles and the node actor. If the node must wait for its cluster, `on_found` is
   /// later called in the loop instead. After an error, only `stop` may be called.
-  caf::error start(std::function<void(const found_cluster&)> on_found);
+  caf::error start(std::function<void(const initial_cluster&)> on_found);
   bool is_waiting() const;
   /// Ends the wait: stores the cluster, and starts and publishes the roles.
-  caf::error enter(const found_cluster& found);
+  caf::error enter(const initial_cluster& found);
   /// Lets other nodes, and synod-ctl, connect.
   caf::error publish();
   /// Waits until the replica has loaded its state. Call it after `publish`, so that the other roles take part meanwhile.

@@ -189,7 +189,7 @@ caf::error process::publish() {
   return caf::none;
 }
 
-void process::end_wait(std::optional<found_cluster> found) {
+void process::end_wait(std::optional<initial_cluster> found) {
   std::call_once(wait_end_, [&] { found_.set_value(std::move(found)); });
 }
 

@@ -83,7 +83,7 @@ private:
   void halt(const std::string& why);
   void note_spawned(const caf::actor& spawned);
   std::unique_ptr<hosted_node> make_node(startup prepared, bool connects);
-  void end_wait(std::optional<found_cluster> found);
+  void end_wait(std::optional<initial_cluster> found);
   void enter_cluster();
   void announce_to_http(const hosted_node& changed);
   caf::error introduce(const std::function<bool(const hosted_node&)>& is_new);
@@ -99,7 +99,7 @@ private:
   std::mutex halt_mutex_;                    // for the next two members
   std::vector<caf::weak_actor_ptr> spawned_; // roles and node actors
   bool has_failed_ = false;
-  std::promise<std::optional<found_cluster>> found_; // `nullopt` if the process stops first
+  std::promise<std::optional<initial_cluster>> found_; // `nullopt` if the process stops first
   std::once_flag wait_end_;
   std::thread starter_; // waits for `found_`
   system_config system_config_{known_};

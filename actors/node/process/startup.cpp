@@ -109,11 +109,11 @@ caf::error startup::open(disk& files, const std::function<node_id()>& draw_id, u
   next_id_ = defect() ? draw_id() : id_;
   if (!must_wait() || !rule().peers().empty())
     return caf::none;
-  auto founded = rule().on_poll({});
-  return founded ? enter(files, *founded) : caf::error{};
+  auto bootstrapped = rule().on_poll({});
+  return bootstrapped ? enter(files, *bootstrapped) : caf::error{};
 }
 
-caf::error startup::enter(disk& files, const found_cluster& found) {
+caf::error startup::enter(disk& files, const initial_cluster& found) {
   if (auto problem = defect() ? directory_.set_aside(files, next_id_, self().roles) : caf::error{})
     return problem;
   if (found.is_id_used)

@@ -37,7 +37,7 @@ public:
 
   /// Reads the ids, the members and the first values of options. Writes no file, so the caller needs no lock.
   caf::error load(disk& files);
-  /// Calls `load`, and gives an empty directory its id. A node without peers founds its cluster at once, if it may. `random`
+  /// Calls `load`, and gives an empty directory its id. A node without peers bootstraps its cluster at once, if it may. `random`
   /// becomes the id of a new cluster.
   caf::error open(disk& files, const std::function<node_id()>& draw_id, uint64_t random);
 
@@ -45,7 +45,7 @@ public:
   bool must_wait() const { return directory_.is_empty() || defect(); }
   admission rule() const { return admission{{*file_, name_, random_, defect(), members_.has_left()}}; }
   /// Sets unusable data aside, and stores the cluster.
-  caf::error enter(disk& files, const found_cluster& found);
+  caf::error enter(disk& files, const initial_cluster& found);
   /// Returns why no role may use the directory, or `nullopt`.
   std::optional<std::string> defect() const;
   /// Returns the id with which the node's Paxos roles will run, after `open`.

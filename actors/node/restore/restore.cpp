@@ -70,7 +70,7 @@ caf::error check_empty(disk& files, const fs::path& directory) {
 caf::error write_directory(const restore_tools& tools, const fs::path& directory, const cluster& config,
                            const initial_state& from) {
   auto& files = tools.files;
-  auto& self = config.founder();
+  auto& self = config.bootstrap_node();
   if (has_only_waited(files, directory)) // Otherwise an interrupted restore would look like an empty directory.
     for (auto& failure : {files.remove(directory / data_directory::identity_file), files.sync_directory(directory)})
       if (failure)
@@ -117,7 +117,7 @@ caf::expected<replicated_state> read_state(const restore_tools& tools, const fs:
 cluster restored_cluster(const restore_tools& tools, const cluster& file) {
   auto config = file;
   config.id = tools.random() | 1;
-  config.nodes = {file.founder()};
+  config.nodes = {file.bootstrap_node()};
   config.nodes.front().id = static_cast<node_id>(tools.random() | 1);
   return config;
 }

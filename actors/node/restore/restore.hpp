@@ -33,7 +33,7 @@ caf::expected<snapshot_description> restore_from_backup(const restore_tools& too
                                                         const std::filesystem::path& backup,
                                                         const std::filesystem::path& directory);
 
-/// Returns a cluster with new ids, whose only member is the founder of `file`. That node must have the three Paxos roles.
+/// Returns a cluster with new ids, whose only member is the bootstrap node of `file`. That node must have the three Paxos roles.
 cluster restored_cluster(const restore_tools& tools, const cluster& file);
 
 /// Returns an error if the directory exists and contains anything except `lost+found` and the identity of a node that has never

@@ -20,7 +20,7 @@ bool is_removed(node_id id, std::span<const surviving_node> nodes) {
 /// Returns why two directories belong to different clusters, or `nullopt` if nothing shows that.
 std::optional<std::string> check_pair(const surviving_node& a, const surviving_node& b) {
   if (a.cluster_id != b.cluster_id && a.cluster_id != 0 && b.cluster_id != 0)
-    return "they were founded or restored separately";
+    return "they were bootstrapped or restored separately";
   if (contradict(a.members.all(), b.members.all())) // Clones have the same cluster id.
     return fmt::format("configuration {} conflicts with configuration {}", a.members.number(), b.members.number());
   return std::nullopt;

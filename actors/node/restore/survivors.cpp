@@ -92,7 +92,7 @@ public:
     if (auto lost = slots_.end() - first - slots_.size(); lost > max_lost_slots)
       return runtime_failure(fmt::format("cannot restore: {} slots are lost, and the limit is {}", lost, max_lost_slots));
     auto config = restored_cluster(tools_, file_);
-    restored_log_options log{config.founder().id, 0, first, options_.failed_slots, state_.sessions};
+    restored_log_options log{config.bootstrap_node().id, 0, first, options_.failed_slots, state_.sessions};
     auto decided = [&](const restore_context::append& append) {
       return write_restored_log(slots_, pieces_, log, append, tools_.progress_of("writing the accepted slots"));
     };

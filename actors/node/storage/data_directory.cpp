@@ -103,7 +103,7 @@ caf::error data_directory::read_identity(disk& files) {
   id_ = known.getId();
   cluster_id_ = known.getClusterId();
   shared_settings_ = known.getSharedSettings().cStr();
-  if (state_ == state::EMPTY && known.getRequiredEntries().size() > 0) // Such a directory must never count for a founding.
+  if (state_ == state::EMPTY && known.getRequiredEntries().size() > 0) // Such a directory must never count for a bootstrap.
     return damaged_message(path_ / identity_file);
   for (auto name : known.getRequiredEntries())
     required_entries_.emplace(name.cStr());

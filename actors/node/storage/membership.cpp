@@ -37,7 +37,7 @@ caf::error membership::read(disk& files, const std::filesystem::path& directory,
     return found.error();
   if ((*found)->getClusterId() != cluster_id)
     return invalid_input(directory.string()
-                         + ": the files 'identity' and 'configurations' belong to clusters that were founded or restored "
+                         + ": the files 'identity' and 'configurations' belong to clusters that were bootstrapped or restored "
                            "separately; put the right file back. Only if a majority runs, you can instead start the node with an "
                            "empty data directory");
   auto reported = configurations_of((*found)->getLast());

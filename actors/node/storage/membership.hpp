@@ -26,7 +26,7 @@ public:
   /// files. Blocks.
   static bool has_left(disk& files, const std::filesystem::path& directory);
 
-  /// Starts with the configurations from the founding, a restore or a peer.
+  /// Starts with the configurations from the bootstrap, a restore or a peer.
   void begin(const configurations& reported, node_id self);
 
   bool empty() const { return all_.empty(); }

@@ -80,9 +80,9 @@ std::string shared_settings_of(const cluster& config) {
   return joined(all_lines(config));
 }
 
-std::string founding_terms_of(const cluster& file) {
+std::string bootstrap_terms_of(const cluster& file) {
   auto lines = all_lines(file);
-  lines.insert("the first node is " + file.founder().name);
+  lines.insert("the first node is " + file.bootstrap_node().name);
   for (auto& node : file.nodes)
     for (auto* role : {"acceptor", "leader", "replica"})
       if (node.has(role))

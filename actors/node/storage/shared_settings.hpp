@@ -19,9 +19,9 @@ namespace synod {
 /// - A restarted acceptor must honour every lease that it may have granted.
 std::string shared_settings_of(const cluster& config);
 
-/// Returns the settings, the founder, and the Paxos roles of all nodes, in the same form. Addresses may differ between cluster
-/// files, because a node may have different addresses in different networks.
-std::string founding_terms_of(const cluster& file);
+/// Returns the settings, the bootstrap node, and the Paxos roles of all nodes, in the same form. Addresses may differ between
+/// cluster files, because a node may have different addresses in different networks.
+std::string bootstrap_terms_of(const cluster& file);
 
 /// Returns the name of the state machine.
 std::string machine_in(const std::string& shared_settings);

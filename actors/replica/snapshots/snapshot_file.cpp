@@ -239,7 +239,8 @@ std::optional<slot_number> snapshot_slot(const std::string& name) {
 }
 
 caf::error other_cluster_error(const fs::path& path) {
-  return runtime_failure(path.string() + ": belongs to a cluster that was founded or restored separately; move this file away");
+  return runtime_failure(path.string()
+                         + ": belongs to a cluster that was bootstrapped or restored separately; move this file away");
 }
 
 caf::expected<snapshot_info> read_snapshot_header(disk& files, const fs::path& path, const snapshot_origin& origin) {

@@ -236,7 +236,7 @@ bool simulated_host::survives(const caf::error& problem) {
 
 void simulated_host::wait_for_cluster(std::optional<uint64_t> operations) {
   // A real process continues with the directory as `startup::enter` has read it again. A restart has the same effect.
-  auto enter = [this, operations, process = main_.process](const found_cluster& found) {
+  auto enter = [this, operations, process = main_.process](const initial_cluster& found) {
     if (!alive_ || main_.process != process)
       return;
     context_.tracer.record(context_.time.now(), "{} ENTERS cluster {:016x}", name(), found.id);
@@ -250,7 +250,7 @@ void simulated_host::wait_for_cluster(std::optional<uint64_t> operations) {
   };
   if (context_.enter_together)
     context_.enter_together->push_back(enter);
-  auto on_found = [this, enter](const found_cluster& found) {
+  auto on_found = [this, enter](const initial_cluster& found) {
     auto all = std::exchange(context_.enter_together, std::nullopt);
     if (!all)
       all.emplace(1, enter);
@@ -317,7 +317,7 @@ caf::error simulated_host::start_roles() {
     context_.checks->on_id(index_, id_);
     check_database();
     if (auto first = std::exchange(context_.cluster_id, start_->config()->id); first != 0 && first != context_.cluster_id)
-      context_.checks->fail("founding", fmt::format("node {} belongs to a second cluster", name()));
+      context_.checks->fail("bootstrap", fmt::format("node {} belongs to a second cluster", name()));
   }
   if (recorder())
     recorder()->on_start(name(), description().roles);

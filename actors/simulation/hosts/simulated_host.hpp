@@ -34,8 +34,8 @@ struct run_context {
   uint64_t processes = 0;               ///< number of node and client processes started so far
   std::vector<simulated_host*> hosts{}; ///< including those for clones
   uint64_t cluster_id = 0;              ///< of the first node whose roles have started
-  /// If set, waiting hosts add a function here, and all enter the cluster together with its founder.
-  std::optional<std::vector<std::function<void(const found_cluster&)>>> enter_together{};
+  /// If set, waiting hosts add a function here, and all enter the cluster together with its bootstrap node.
+  std::optional<std::vector<std::function<void(const initial_cluster&)>>> enter_together{};
 };
 
 /// A host that runs the real roles and the real node actor. Its process can be killed and restarted; its disk and clocks persist.

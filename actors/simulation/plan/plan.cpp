@@ -170,7 +170,7 @@ std::string write_ports(const registry& known, const std::vector<std::string>& r
 
 std::string write_cluster(random_stream& random, const plan& plan, const registry& known,
                           const std::vector<std::vector<std::string>>& nodes) {
-  std::string text = "cluster = \"simulated\"\nmay-found = true\n";
+  std::string text = "cluster = \"simulated\"\nauto-bootstrap = true\n";
   auto add_option = [&](const char* what, auto value, const char* unit = "") {
     auto quote = *unit ? "\"" : "";
     text += fmt::format("{} = {}{}{}{}\n", what, quote, value, unit, quote);

@@ -88,7 +88,7 @@ public:
     traffic.check_total();
     run_for(nemesis_->start_outage());
     nemesis_->stop();
-    wait_for_founding();
+    wait_for_bootstrap();
     check_recovery();
     if (data_types_)
       data_types_->finish();
@@ -186,10 +186,10 @@ private:
     return std::all_of(clients_.begin(), clients_.end(), [](auto& client) { return client->describe_pending().empty(); });
   }
 
-  void wait_for_founding() {
+  void wait_for_bootstrap() {
     auto has_entered = [this](auto& host) { return drawn.joins(host->index()) || host->has_left() || !host->members().empty(); };
     if (!run_until(time.now() + liveness_limit, [&] { return std::ranges::all_of(hosts, has_entered); }))
-      checks->fail("liveness", "all nodes run without faults, but have not founded the cluster");
+      checks->fail("liveness", "all nodes run without faults, but have not bootstrapped the cluster");
   }
 
   void wait_until_idle(const char* what) {

@@ -21,7 +21,7 @@ plan plan_of_scenario(const run_options& options, const registry& known) {
     return std::make_shared<const cluster>(std::move(file));
   };
   fixed.cluster_file =
-    fmt::format("cluster = \"scenario\"\nmay-found = true\n[acceptor]\nsegment-size = \"64KiB\"\n{}\n", shape.options);
+    fmt::format("cluster = \"scenario\"\nauto-bootstrap = true\n[acceptor]\nsegment-size = \"64KiB\"\n{}\n", shape.options);
   for (unsigned i = 0; i < members + fixed.idle_hosts; ++i) {
     if (i == members)
       fixed.initial_config = parse();

@@ -42,7 +42,7 @@ void scripted_cluster::run_script(void (*script)(scripted_cluster&)) try {
   for (auto& started : world_.hosts)
     if (world_.drawn.options.story->cluster.is_running)
       started->start();
-  wait_until("the cluster is founded", patience,
+  wait_until("the cluster is bootstrapped", patience,
              [this] { return std::ranges::none_of(world_.hosts, &simulated_host::is_waiting); });
   context.enter_together.reset();
   for (node i = 0; i < world_.hosts.size(); ++i)

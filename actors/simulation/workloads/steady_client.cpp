@@ -43,10 +43,11 @@ void steady_client::start() {
 void steady_client::probe_replicas() {
   if (finished_)
     return;
-  // The founding needs all nodes, including those with faults.
-  auto is_founded = std::ranges::all_of(context_.drawn.spared, [this](auto node) { return context_.hosts[node]->has_roles(); });
+  // The bootstrap needs all nodes, including those with faults.
+  auto is_bootstrapped =
+    std::ranges::all_of(context_.drawn.spared, [this](auto node) { return context_.hosts[node]->has_roles(); });
   for (auto& [node, probe] : probes_) {
-    if (!is_founded || !context_.drawn.spares(node))
+    if (!is_bootstrapped || !context_.drawn.spares(node))
       continue;
     if (probe.number == 0) {
       start_probe(probe);

@@ -1,4 +1,4 @@
-{{/* Founds the cluster. A post-install hook would run only after helm --wait has seen ready nodes.
+{{/* Bootstraps the cluster. A post-install hook would run only after helm --wait has seen ready nodes.
 A rollback to the first revision creates the Job again, so it acts only for an hour after the installation. */}}
 {{- define "synod.init" -}}
 template:
@@ -12,6 +12,6 @@ template:
         command: [sh, -c, 'while [ $(date +%s) -lt $1 ] && ! "$0" init; do sleep 2; done', {{ quote .Values.image.control }}, {{ add (unixEpoch now) 3600 | quote }}]
 {{- end }}
 
-{{- if and .Release.IsInstall .Values.mayFound (not (include "synod.restoredNode" .)) }}
+{{- if and .Release.IsInstall .Values.autoBootstrap (not (include "synod.restoredNode" .)) }}
 {{ include "synod.job" (list . "init" (include "synod.init" .)) }}
 {{- end }}

@@ -52,7 +52,7 @@ void stop_unannounced(caf::message& content) {
 // -- nodes that wait for their cluster ------------------------------------------
 
 void keep_id_in_memory(waiting_options& options) {
-  if (options.rule.self().name == options.rule.own().file.founder().name)
+  if (options.rule.self().name == options.rule.own().file.bootstrap_node().name)
     return;
   std::ignore = options.host->files().remove(options.host->data_directory() / "identity");
   std::ignore = options.host->files().sync_directory(options.host->data_directory());
@@ -64,9 +64,9 @@ void set_aside_without_majority(waiting_options& options) {
   options.rule = admission{own};
 }
 
-void found_without_permission(waiting_options& options) {
+void bootstrap_without_permission(waiting_options& options) {
   auto own = options.rule.own();
-  own.file.may_found = true;
+  own.file.auto_bootstrap = true;
   options.rule = admission{own};
 }
 
@@ -80,11 +80,11 @@ mutant waiting_mutant(const char* name, const char* what, const char* found_by, 
 std::vector<mutant> wrong_nodes() {
   return {
     waiting_mutant("keeps-id-in-memory", "an empty node draws a new id at each start", "scenario", keep_id_in_memory,
-                   "founding-survives-power-cuts"),
+                   "bootstrap-survives-power-cuts"),
     waiting_mutant("sets-aside-without-majority", "a node sets its data aside as soon as any peer runs", "scenario",
                    set_aside_without_majority, "unusable-directories-stay"),
-    waiting_mutant("founds-without-init", "empty nodes found a cluster without synod-ctl init", "founding",
-                   found_without_permission, "founding-is-explicit"),
+    waiting_mutant("bootstraps-without-init", "empty nodes bootstrap a cluster without synod-ctl init", "bootstrap",
+                   bootstrap_without_permission, "bootstrap-is-explicit"),
     {"admits-clones", "a node admits a member whatever address it announces", "identities", {}, nullptr, ignore_addresses},
     {"keeps-evidence-private",
      "a node does not pass on the starts and records that it has seen",

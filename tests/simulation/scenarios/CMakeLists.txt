@@ -3,7 +3,7 @@ synod_sources(scenarios
   damage_scenarios.cpp
   expiry_scenarios.cpp
   failover_scenarios.cpp
-  founding_scenarios.cpp
+  bootstrap_scenarios.cpp
   health_scenarios.cpp
   lag_scenarios.cpp
   library_client.cpp

@@ -134,7 +134,7 @@ void leader_needs_snapshot(scripted_cluster& cluster) {
   lead_while_fetching(cluster, nodes);
 }
 
-// Unlike a founder, a later member has no state at all without its snapshots. Operators remove them after a quarantine.
+// Unlike an initial member, a later member has no state at all without its snapshots. Operators remove them after a quarantine.
 void leader_has_no_state(scripted_cluster& cluster) {
   auto nodes = cluster.nodes();
   auto& host = cluster.host(nodes.passive);

@@ -80,8 +80,8 @@ void opening_is_hidden(scripted_cluster& cluster) {
   cluster.expect(cluster.start(restored), "GET n", "1000");
 }
 
-/// Founds a second cluster with the same names, and returns its node a.
-scripted_cluster::node found_twin(scripted_cluster& cluster) {
+/// Bootstraps a second cluster with the same names, and returns its node a.
+scripted_cluster::node bootstrap_twin(scripted_cluster& cluster) {
   std::vector<scripted_cluster::node> twins;
   for (auto node : {a, b, c}) {
     twins.push_back(cluster.clone(node, clone_file::staging));
@@ -90,13 +90,13 @@ scripted_cluster::node found_twin(scripted_cluster& cluster) {
   }
   for (auto node : twins)
     cluster.start(node);
-  cluster.wait_until("the twins found a cluster", 2s, [&] { return cluster.host(twins[0]).has_roles(); });
+  cluster.wait_until("the twins bootstrap a cluster", 2s, [&] { return cluster.host(twins[0]).has_roles(); });
   cluster.expect(twins[0], "SET key other", "OK");
   return twins[0];
 }
 
 void two_clusters_with_one_name(scripted_cluster& cluster) {
-  auto twin = found_twin(cluster);
+  auto twin = bootstrap_twin(cluster);
   auto blended = cluster.restore({survivor(cluster, c), survivor(cluster, twin)}, true);
   cluster.check(contains(blended.refusal.value_or(""), "belongs to a different cluster") && blended.created.empty(),
                 "the restore refuses the directories");
@@ -105,7 +105,7 @@ void two_clusters_with_one_name(scripted_cluster& cluster) {
 /// Stops node a, and overwrites its files whose paths contain `part` with those of a twin that has decided more slots.
 void copy_from_twin(scripted_cluster& cluster, const std::string& part) {
   cluster.expect(a, "SET key own", "OK");
-  auto twin = found_twin(cluster);
+  auto twin = bootstrap_twin(cluster);
   count(cluster, twin, 1, 200);
   cluster.kill(a);
   auto mixed = cluster.host(a).disk().copy();
@@ -120,14 +120,15 @@ void expect_refused_start(scripted_cluster& cluster) {
   cluster.start(a);
   cluster.wait(5s);
   cluster.expect(b, "GET key", "own");
-  cluster.check(contains(cluster.host(a).exit_reason(), "founded or restored separately"), "node a exits, and says why");
+  cluster.check(contains(cluster.host(a).exit_reason(), "bootstrapped or restored separately"), "node a exits, and says why");
 }
 
 void snapshot_is_foreign(scripted_cluster& cluster) {
   copy_from_twin(cluster, ".snapshot");
   auto report = cluster.restore({survivor(cluster, a), survivor(cluster, b)}, false).report;
   cluster.check(report.slot_out < 100 && report.gaps.empty(), "a restore skips the snapshot");
-  cluster.check(!report.warnings.empty() && contains(report.warnings[0], "founded or restored separately"), "the restore warns");
+  cluster.check(!report.warnings.empty() && contains(report.warnings[0], "bootstrapped or restored separately"),
+                "the restore warns");
   expect_refused_start(cluster);
 }
 
@@ -135,7 +136,7 @@ void log_is_foreign(scripted_cluster& cluster) {
   copy_from_twin(cluster, "/acceptor/");
   expect_refused_start(cluster);
   auto restored = cluster.restore({survivor(cluster, a), survivor(cluster, b)}, true);
-  cluster.check(contains(restored.refusal.value_or(""), "founded or restored separately"), "a restore refuses the log");
+  cluster.check(contains(restored.refusal.value_or(""), "bootstrapped or restored separately"), "a restore refuses the log");
 }
 
 void members_are_foreign(scripted_cluster& cluster) {
@@ -143,7 +144,7 @@ void members_are_foreign(scripted_cluster& cluster) {
   expect_refused_start(cluster);
   auto restored = cluster.restore({survivor(cluster, a), survivor(cluster, b)}, false);
   auto& warnings = restored.report.warnings;
-  cluster.check(!warnings.empty() && contains(warnings[0], "founded or restored separately"), "a restore warns");
+  cluster.check(!warnings.empty() && contains(warnings[0], "bootstrapped or restored separately"), "a restore warns");
   cluster.check(!restored.refusal && restored.report.has_majority, "the restore uses both logs, and the members of node b");
 }
 

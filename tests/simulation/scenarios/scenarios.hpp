@@ -13,7 +13,7 @@ std::span<const scenario> cut_scenarios();
 std::span<const scenario> damage_scenarios();
 std::span<const scenario> expiry_scenarios();
 std::span<const scenario> failover_scenarios();
-std::span<const scenario> founding_scenarios();
+std::span<const scenario> bootstrap_scenarios();
 std::span<const scenario> health_scenarios();
 std::span<const scenario> lag_scenarios();
 std::span<const scenario> limit_scenarios();

@@ -64,7 +64,7 @@ void play(void (*script)(scripted_cluster&), duration time_per_chunk = 200ms) {
     fixed.options.story = &story;
     fixed.options.seed = 1 + holder;
     fixed.cluster_file =
-      "cluster = \"test\"\nmay-found = true\nstate-machine.name = \"large\"\n[acceptor]\nsegment-size = \"64KiB\"\n"
+      "cluster = \"test\"\nauto-bootstrap = true\nstate-machine.name = \"large\"\n[acceptor]\nsegment-size = \"64KiB\"\n"
       "[replica]\nsnapshot-after = \"128KiB\"\ncompare-interval = \"0s\"\n";
     for (unsigned i = 0; i < 5; ++i)
       fixed.cluster_file += fmt::format("[[node]]\nname = \"{}\"\naddress = \"127.0.0.1:{}\"\nresp = \"{}\"\n"

@@ -170,7 +170,7 @@ TEST_CASE("a run uses the given numbers of nodes and clients and the given fault
 }
 
 TEST_CASE(
-  "without faults, all outcomes are known and nodes restart only for the founding, the final read and one trial of ok-to-stop") {
+  "without faults, all outcomes are known and nodes restart only for the bootstrap, the final read and one trial of ok-to-stop") {
   auto options = seed(5);
   options.faults.reset();
   auto x = run(options, test::with_redis());

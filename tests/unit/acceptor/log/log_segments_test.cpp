@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(fixture, "a new segment has the requested size and contains ze
 TEST_CASE_FIXTURE(fixture, "a segment without a cluster id belongs to no cluster") {
   log_segments own{{"/log", "test", "a", 8192, 0, false, uint64_t{7} << 32}};
   message<schema::SegmentStart> start{segments.start_of(1, 8192)};
-  CHECK(to_string(own.check_start(*start, 1, 8192)).find("founded or restored separately") != std::string::npos);
+  CHECK(to_string(own.check_start(*start, 1, 8192)).find("bootstrapped or restored separately") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(fixture, "errors for a wrong version or node name the found and the expected value") {

@@ -22,7 +22,7 @@ node_status status_when(const basic_member& asked, const std::function<bool(cons
 
 } // namespace
 
-TEST_CASE("the status of a node follows the founding and the loss of a peer") {
+TEST_CASE("the status of a node follows the bootstrap and the loss of a peer") {
   cluster_on_ports cluster{"ab"};
   node a{counting, cluster.options("a")};
   auto waiting = a.status();
@@ -44,7 +44,7 @@ TEST_CASE("a program adds the new node of its cluster file, and removes it again
   auto first = cluster.options("a");
   first.client.timeout = patience;
   first.config_file += ".first";
-  std::ofstream{first.config_file} << "cluster = 'test'\nmay-found = true\n[[node]]\nname = 'a'\naddress = '127.0.0.1:"
+  std::ofstream{first.config_file} << "cluster = 'test'\nauto-bootstrap = true\n[[node]]\nname = 'a'\naddress = '127.0.0.1:"
                                    << cluster.ports[0] << "'\nroles = ['replica', 'leader', 'acceptor']\n";
   node a{counting, first};
   a.client().call(add{5}).get();

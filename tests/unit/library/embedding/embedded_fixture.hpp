@@ -75,7 +75,7 @@ private:
 struct cluster_on_ports {
   explicit cluster_on_ports(const std::string& names, const std::string& more_roles = "") {
     std::ofstream out{file};
-    out << "cluster = \"test\"\nmay-found = true\n";
+    out << "cluster = \"test\"\nauto-bootstrap = true\n";
     std::vector<int> sockets;
     for (auto name : names) {
       auto free = listen_at({"127.0.0.1", 0}, 1).value();

@@ -26,7 +26,7 @@ TEST_CASE("three nodes run in one process next to another actor system, and serv
   for (size_t i = 0; i < 3; ++i)
     nodes[i].emplace(counting, cluster.options(std::string(1, "abc"[i])));
   auto outside = connect(cluster.file, counting);
-  for (auto& started : nodes) // The founder must not stop before the others know the cluster.
+  for (auto& started : nodes) // The bootstrap node must not stop before the others know the cluster.
     started->client().call(value{}, patience).get();
   auto changes = outside.subscribe<changed>();
   int64_t total = 0;
@@ -45,11 +45,11 @@ TEST_CASE("three nodes run in one process next to another actor system, and serv
   CHECK((handler.sa_handler == SIG_DFL || handler.sa_handler == SIG_IGN));
 }
 
-TEST_CASE("a node is constructed before the founding, its calls wait, and it can stop meanwhile") {
+TEST_CASE("a node is constructed before the bootstrap, its calls wait, and it can stop meanwhile") {
   cluster_on_ports cluster{"ab"};
   std::optional<node<counter>> a{std::in_place, counting, cluster.options("a")};
   auto abandoned = a->client().call(value{}, patience);
-  CHECK(cluster.log->awaits("can found the cluster; node b at"));
+  CHECK(cluster.log->awaits("can bootstrap the cluster; node b at"));
   a.reset();
   CHECK_THROWS_AS(abandoned.get(), stopped);
   a.emplace(counting, cluster.options("a"));

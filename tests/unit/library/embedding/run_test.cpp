@@ -31,7 +31,7 @@ struct fixture {
     REQUIRE(::pipe(ready_pipe.data()) == 0);
     auto free = listen_at({"127.0.0.1", 0}, 1).value();
     ::close(free.socket);
-    std::ofstream{scratch.path() / "cluster.conf"} << "cluster = \"test\"\nmay-found = true\n[[node]]\nname = \"a\"\n"
+    std::ofstream{scratch.path() / "cluster.conf"} << "cluster = \"test\"\nauto-bootstrap = true\n[[node]]\nname = \"a\"\n"
                                                    << "address = \"127.0.0.1:" << free.bound.port << "\"\n"
                                                    << "roles = [\"replica\", \"leader\", \"acceptor\", \"odd\"]\n";
   }

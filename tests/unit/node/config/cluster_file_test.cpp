@@ -330,4 +330,10 @@ TEST_CASE("the key resp needs the role gateway") {
   CHECK_ERROR(replaced(valid, ", \"gateway\"", ""), "key 'resp': expected also the role 'gateway' on node 'a'");
 }
 
+TEST_CASE("the error for a renamed key has the new name") {
+  auto refused = parse_cluster("may-found = true\n" + valid, "file.conf", test::with_redis());
+  REQUIRE(!refused);
+  CHECK(to_string(refused.error()).find("has a new name: expected 'auto-bootstrap'") != std::string::npos);
+}
+
 } // namespace synod::cluster_file_test

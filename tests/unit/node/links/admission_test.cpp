@@ -28,7 +28,7 @@ struct fixture {
 
   cluster file = [] {
     auto made = dev_cluster(3, 7101, test::with_redis());
-    made.may_found = true;
+    made.auto_bootstrap = true;
     return made;
   }();
   admission subject{{file, "a", 77}};
@@ -38,31 +38,31 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "the founder needs two rounds with the same ids, and stores the announced addresses") {
+TEST_CASE_FIXTURE(fixture, "the bootstrap node needs two rounds with the same ids, and stores the announced addresses") {
   CHECK_FALSE(subject.on_poll(both_empty()));
   file.nodes[1].id = 22;
   file.nodes[1].address.host = "elsewhere";
   CHECK_FALSE(subject.on_poll(both_empty()));
-  auto founded = subject.on_poll(both_empty());
-  REQUIRE(founded);
-  CHECK(founded->id == 77);
-  CHECK(founded->members == file.members());
+  auto bootstrapped = subject.on_poll(both_empty());
+  REQUIRE(bootstrapped);
+  CHECK(bootstrapped->id == 77);
+  CHECK(bootstrapped->members == file.members());
 }
 
-TEST_CASE_FIXTURE(fixture, "without may-found, a founding needs the permission on every node") {
+TEST_CASE_FIXTURE(fixture, "without auto-bootstrap, a bootstrap needs the permission on every node") {
   auto permitted = both_empty();
-  file.may_found = false;
+  file.auto_bootstrap = false;
   subject = admission{{file, "a", 77}};
-  auto founds = [&](const admission::answers& all) { return subject.on_poll(all) || subject.on_poll(all); };
-  CHECK_FALSE(founds(permitted));
+  auto bootstraps = [&](const admission::answers& all) { return subject.on_poll(all) || subject.on_poll(all); };
+  CHECK_FALSE(bootstraps(permitted));
   CHECK(subject.reason().ends_with("run synod-ctl init"));
-  subject.permit_founding(true);
-  CHECK_FALSE(founds(both_empty()));
-  CHECK(founds(permitted));
+  subject.permit_bootstrap(true);
+  CHECK_FALSE(bootstraps(both_empty()));
+  CHECK(bootstraps(permitted));
   file.id = 5; // The node has set its data aside.
   subject = admission{{file, "a", 77}};
-  subject.permit_founding(true);
-  CHECK_FALSE(founds(permitted));
+  subject.permit_bootstrap(true);
+  CHECK_FALSE(bootstraps(permitted));
 }
 
 TEST_CASE_FIXTURE(fixture, "different settings and equal ids found nothing, and are reported") {

@@ -110,7 +110,7 @@ TEST_CASE("a node with another cluster, other settings or a member's id is refus
   side a{"a"};
   CHECK(has(a.refusal_for({"b", changed([](cluster& config) { config.name = "other"; })}), "cluster 'other'"));
   CHECK(has(a.refusal_for({"b", changed([](cluster& config) { config.state_machine = "bank"; })}), "the cluster files differ"));
-  CHECK(has(a.refusal_for({"b", changed([](cluster& config) { config.id = 1; })}), "founded or restored separately"));
+  CHECK(has(a.refusal_for({"b", changed([](cluster& config) { config.id = 1; })}), "bootstrapped or restored separately"));
   CHECK(has(a.refusal_for({"z", changed([](cluster& config) { config.nodes[1].name = "z"; })}), "belongs to another node"));
   CHECK(has(a.refusal_for(a), "belongs to another node"));
 }

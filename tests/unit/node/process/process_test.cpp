@@ -23,7 +23,7 @@ struct fixture {
   int start(std::function<caf::expected<caf::actor>(const role_context&)> spawn) {
     known.add(role_definition{"broken", "does not start", {}, std::move(spawn)});
     auto config = parse_cluster(R"(cluster = "test"
-may-found = true
+auto-bootstrap = true
 [[node]]
 name = "a"
 address = "127.0.0.1:7301"

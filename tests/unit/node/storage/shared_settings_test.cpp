@@ -19,7 +19,7 @@ cluster three() {
   return *read;
 }
 
-std::string difference_by(void (*change)(cluster&), std::string (*of)(const cluster&) = founding_terms_of) {
+std::string difference_by(void (*change)(cluster&), std::string (*of)(const cluster&) = bootstrap_terms_of) {
   auto other = three();
   change(other);
   auto differs = disagreement(of(three()), of(other));

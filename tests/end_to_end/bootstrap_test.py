@@ -46,7 +46,7 @@ def test_a_new_cluster_waits_for_all_nodes_and_for_equal_files(cluster):
     wipe(cluster, "abc")
     for name in "ab":
         cluster.launch(name)
-    absent = "found the cluster; node c at 127.0.0.1:%d" % cluster.address["c"]
+    absent = "bootstrap the cluster; node c at 127.0.0.1:%d" % cluster.address["c"]
     wait_for_log(cluster, "a", absent)
     wait_for_problem(cluster, "waiting", absent)
     cluster.write_config(cluster.config + ".two", "ac")
@@ -67,7 +67,7 @@ def test_two_new_nodes_join_a_single_node_that_has_data(serving):
     cluster.write_config(cluster.config, "bca")
     for name in "bc":
         cluster.launch(name)
-    wait_for_log(cluster, "b", "found the cluster; node a at")
+    wait_for_log(cluster, "b", "bootstrap the cluster; node a at")
     cluster.start("a")
     cluster.wait_for_service()
     assert cluster.client("b")("SET", "lock", "second", "NX") is None, "the lock has two holders"
@@ -86,7 +86,7 @@ def test_two_wiped_nodes_serve_nothing_until_the_survivor_is_restored(cluster):
     wipe(cluster, "ab")
     for name in "ab":
         cluster.launch(name)
-    wait_for_log(cluster, "a", "found the cluster; node c at")
+    wait_for_log(cluster, "a", "bootstrap the cluster; node c at")
     cluster.start("c")
     wait_for_problem(cluster, "data-lost", "synod-ctl restore")
     for name in "abc":
@@ -102,9 +102,9 @@ def test_two_wiped_nodes_serve_nothing_until_the_survivor_is_restored(cluster):
 
 
 class Explicit(Cluster):
-    """A cluster with the default of may-found."""
+    """A cluster with the default of auto-bootstrap."""
 
-    may_found = False
+    auto_bootstrap = False
 
     def __enter__(self):
         for name in self.layout:
@@ -114,16 +114,16 @@ class Explicit(Cluster):
 
 @pytest.mark.main_use
 @pytest.mark.parametrize("names", ["a", "abc"])
-def test_init_founds_once_and_nodes_without_their_volumes_wait(start, names):
+def test_init_bootstraps_once_and_nodes_without_their_volumes_wait(start, names):
     cluster = start(Explicit({name: EVERY_ROLE for name in names}))
-    assert "is founded" in change(cluster, "init")
+    assert "is bootstrapped" in change(cluster, "init")
     cluster.client("a")("SET", "key", "value")
     assert "nothing was changed" in change(cluster, "init")
     change(cluster, "backup", cluster.dir + "/backup")
     wipe(cluster, names)
     for name in names:
         cluster.launch(name)
-    wait_for_problem(cluster, "waiting", "with their volumes, or run synod-ctl restore. To found a new, empty cluster, run synod-ctl init")
+    wait_for_problem(cluster, "waiting", "with their volumes, or run synod-ctl restore. To bootstrap a new, empty cluster, run synod-ctl init")
     cluster.kill("a")
     refused(cluster, "node a at", "init", "--timeout=1")
     change(cluster, "restore", cluster.dir + "/backup", cluster.data("a"))
@@ -186,7 +186,7 @@ def test_a_shortened_file_heals(cluster, shortened):
     expect_healing(cluster, "c")
 
 
-def test_copies_from_before_the_founding_count_as_wiped(start):
+def test_copies_from_before_the_bootstrap_count_as_wiped(start):
     cluster = start(Cluster())
     for name in "abc":
         wipe(cluster, name)

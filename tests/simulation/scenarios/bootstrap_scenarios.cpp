@@ -1,11 +1,11 @@
-// Scenarios about nodes that start with empty or unusable data directories. The check "founding" fails if a second cluster
+// Scenarios about nodes that start with empty or unusable data directories. The check "bootstrap" fails if a second cluster
 // starts.
 #include "simulation/scenarios/scenarios.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {
 
-namespace founding_stories {
+namespace bootstrap_stories {
 
 using namespace std::chrono_literals;
 using node = scripted_cluster::node;
@@ -63,9 +63,9 @@ void start_with_power_cuts(scripted_cluster& cluster, node victim) {
   }
 }
 
-// -- founding -------------------------------------------------------------------
+// -- bootstrapping -------------------------------------------------------------------
 
-void founding_needs_all_nodes(scripted_cluster& cluster) {
+void bootstrap_needs_all_nodes(scripted_cluster& cluster) {
   restart(cluster, {a, b});
   expect_waiting(cluster, {a, b});
   for (auto one : {a, b}) {
@@ -81,7 +81,7 @@ void founding_needs_all_nodes(scripted_cluster& cluster) {
   cluster.expect(c, "SET key value", "OK");
 }
 
-void founding_survives_power_cuts(scripted_cluster& cluster) {
+void bootstrap_survives_power_cuts(scripted_cluster& cluster) {
   restart(cluster, {b, c});
   start_with_power_cuts(cluster, a);
   cluster.cut_power(b);
@@ -96,7 +96,7 @@ void founding_survives_power_cuts(scripted_cluster& cluster) {
 }
 
 // Each poll waits for c, so the answers that a and b have from each other are outdated when they are judged.
-void founding_with_late_answers(scripted_cluster& cluster) {
+void bootstrap_with_late_answers(scripted_cluster& cluster) {
   for (auto one : {a, b})
     cluster.set_latency(one, c, 100ms);
   restart(cluster, {a, b, c});
@@ -104,13 +104,13 @@ void founding_with_late_answers(scripted_cluster& cluster) {
   cluster.expect(b, "SET key value", "OK");
 }
 
-void founder_without_replica(scripted_cluster& cluster) {
+void bootstrap_node_without_replica(scripted_cluster& cluster) {
   for (auto one : {a, b, c})
     edit_file(cluster, one, [](auto& file) { std::ranges::reverse(file.nodes); });
   cluster.set_latency(5ms);
   restart(cluster, {a, b, c});
   await_roles(cluster, {c}, 5s);
-  cluster.check(cluster.host(a).is_waiting() && cluster.host(b).is_waiting(), "only the witness has founded");
+  cluster.check(cluster.host(a).is_waiting() && cluster.host(b).is_waiting(), "only the witness has bootstrapped");
   await_roles(cluster, {a, b}, 5s);
   cluster.expect(a, "SET key value", "OK");
 }
@@ -166,17 +166,17 @@ void majority_is_wiped(scripted_cluster& cluster) {
 }
 
 /// Sends the request of synod-ctl init.
-void permit_founding(scripted_cluster& cluster, std::initializer_list<node> nodes) {
+void permit_bootstrap(scripted_cluster& cluster, std::initializer_list<node> nodes) {
   builder<schema::Change> built;
-  built->setFound();
+  built->setBootstrap();
   auto permission = built.finish();
   for (auto one : nodes)
     cluster.host(one).ask(caf::make_message(permission), [](const caf::message&) {});
 }
 
-void founding_is_explicit(scripted_cluster& cluster) {
+void bootstrap_is_explicit(scripted_cluster& cluster) {
   for (auto one : {a, b, c})
-    edit_file(cluster, one, [](auto& file) { file.may_found = false; });
+    edit_file(cluster, one, [](auto& file) { file.auto_bootstrap = false; });
   for (auto one : {a, b, c})
     cluster.kill(one);
   wipe(cluster, {a, b, c});
@@ -184,11 +184,11 @@ void founding_is_explicit(scripted_cluster& cluster) {
   for (auto* way_out : {"volumes", "synod-ctl restore", "synod-ctl init"})
     expect_problem(cluster, c, way_out);
   for (auto one : {a, b, c}) { // Each permission expires before the next one.
-    permit_founding(cluster, {one});
+    permit_bootstrap(cluster, {one});
     expect_waiting(cluster, {a, b, c});
   }
   cluster.allow_lost_writes();
-  permit_founding(cluster, {a, b, c});
+  permit_bootstrap(cluster, {a, b, c});
   await_roles(cluster, {a, b, c});
   cluster.expect(c, "GET started", "(nil)");
 }
@@ -285,24 +285,24 @@ void volume_returns(scripted_cluster& cluster) {
 }
 
 constexpr scenario all[] = {
-  {"founding-needs-all-nodes",
+  {"bootstrap-needs-all-nodes",
    "a new cluster waits for all its nodes, and for equal cluster files",
-   founding_needs_all_nodes,
+   bootstrap_needs_all_nodes,
    {.is_running = false}},
-  {"founding-survives-power-cuts",
-   "a power cut at any write does not block the founding",
-   founding_survives_power_cuts,
+  {"bootstrap-survives-power-cuts",
+   "a power cut at any write does not block the bootstrap",
+   bootstrap_survives_power_cuts,
    {.is_running = false}},
-  {"founding-with-late-answers", "late answers lead to one cluster", founding_with_late_answers, {.is_running = false}},
-  {"founder-without-replica",
-   "a witness founds the cluster if it is the first node of the file",
-   founder_without_replica,
+  {"bootstrap-with-late-answers", "late answers lead to one cluster", bootstrap_with_late_answers, {.is_running = false}},
+  {"bootstrap-node-without-replica",
+   "a witness bootstraps the cluster if it is the first node of the file",
+   bootstrap_node_without_replica,
    {.full_nodes = 2, .witnesses = 1, .is_running = false}},
-  {"cluster-evades-one-round", "nodes that were empty at different times found no cluster", cluster_evades_one_round},
+  {"cluster-evades-one-round", "nodes that were empty at different times bootstrap no cluster", cluster_evades_one_round},
   {"new-nodes-join", "two new nodes in the file of a single node join its cluster", new_nodes_join, {.full_nodes = 1}},
   {"majority-is-wiped", "two wiped nodes of three serve nothing, and report the way to a restore", majority_is_wiped},
-  {"founding-is-explicit", "nodes that have all lost their volumes wait, until synod-ctl init permits a new cluster",
-   founding_is_explicit},
+  {"bootstrap-is-explicit", "nodes that have all lost their volumes wait, until synod-ctl init permits a new cluster",
+   bootstrap_is_explicit},
   {"empty-gateway", "a node with only a gateway needs no data directory of an earlier start", empty_gateway, {.gateways = 1}},
   {"older-copy-is-set-aside", "an older copy is set aside once a majority serves without it", older_copy_is_set_aside},
   {"moving-survives-power-cuts", "an incomplete directory is set aside intact, despite power cuts", moving_survives_power_cuts},
@@ -315,10 +315,10 @@ constexpr scenario all[] = {
    {.full_nodes = 2, .witnesses = 1}},
 };
 
-} // namespace founding_stories
+} // namespace bootstrap_stories
 
-std::span<const scenario> founding_scenarios() {
-  return founding_stories::all;
+std::span<const scenario> bootstrap_scenarios() {
+  return bootstrap_stories::all;
 }
 
 } // namespace synod::simulation
