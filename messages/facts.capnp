@@ -1,4 +1,4 @@
-# The parts of a RoleStatus (node.capnp) that code reads: synod-ctl, the page and other gateways.
+# The parts of a RoleStatus (node.capnp) that code reads: synod-ctl, the web UI and other gateways.
 @0xa41c7be2905d63f8;
 
 using Cxx = import "/capnp/c++.capnp";

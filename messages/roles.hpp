@@ -190,7 +190,7 @@ CAF_ADD_ATOM(synod, synod, follow_atom, "follow")       // learner to replica
 CAF_ADD_ATOM(synod, synod, status_atom, "status")
 CAF_ADD_ATOM(synod, synod, explain_atom, "explain")
 CAF_ADD_ATOM(synod, synod, health_atom, "health")
-CAF_ADD_ATOM(synod, synod, peers_atom, "peers")       // the page to its node
+CAF_ADD_ATOM(synod, synod, peers_atom, "peers")       // the web UI to its node
 CAF_ADD_ATOM(synod, synod, record_atom, "record")     // node to its acceptor
 CAF_ADD_ATOM(synod, synod, loaded_atom, "loaded")     // a starting node to its replica
 CAF_ADD_ATOM(synod, synod, lead_atom, "lead")         // node to its leader: start an election

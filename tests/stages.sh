@@ -120,11 +120,11 @@ stage_separate() {
   ninja -t commands synod-dev synod-node synod-ctl synod-bench synod-sim | grep -- ' -c ' | grep --invert-match -- -emit-pch | sed 's/$/ -fsyntax-only/' | xargs --delimiter='\n' --max-args=1 --max-procs="$(nproc)" bash -c
 }
 
-stage_page() {
+stage_web-ui() {
   local source=$PWD
-  build release synod-dev synod-node synod-ctl synod-sim find-mutants && enter_npm_folder page chromium || return
+  build release synod-dev synod-node synod-ctl synod-sim find-mutants && enter_npm_folder web_ui chromium || return
   export SYNOD_BIN="$source/build/release/bin"
-  node "$source/tests/page/all.mjs" && node "$source/tests/page/picture.mjs"
+  node "$source/tests/web_ui/all.mjs" && node "$source/tests/web_ui/picture.mjs"
 }
 
 stage_applications() {

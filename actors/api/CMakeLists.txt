@@ -8,7 +8,7 @@ function(synod_public_headers target)
 endfunction()
 
 synod_public_headers(synod role state_machine synod)
-foreach(name control gateway page simulation sqlite store)
+foreach(name control gateway simulation sqlite store web_ui)
   if(TARGET synod_${name})
     synod_public_headers(synod_${name} ${name})
   endif()

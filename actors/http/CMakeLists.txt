@@ -1,6 +1,6 @@
 synod_sources(synod
   metrics_text.cpp
   monitor_actor.cpp
-  monitor_page.cpp
+  monitor_web_ui.cpp
   server.cpp
 )

@@ -95,10 +95,10 @@ void monitor_actor::on_request(uint64_t client, const http::request& received) {
   if (options_.nodes.empty() || (!is_probe && path != "/metrics"))
     return server_.respond(
       client,
-      plain_response(404, options_.nodes.empty() ? "not found; this port serves the page at /"
+      plain_response(404, options_.nodes.empty() ? "not found; this port serves the web UI at /"
                           : options_.page
                             ? "not found; this port serves /, /livez, /readyz and /metrics"
-                            : "not found; this port serves /livez, /readyz and /metrics; synod::with_page adds the page"));
+                            : "not found; this port serves /livez, /readyz and /metrics; synod::with_web_ui adds the web UI"));
   // OPTIONS is the default method of HAProxy's checks.
   if (received.method != "GET" && received.method != "HEAD" && !(is_probe && received.method == "OPTIONS"))
     return server_.respond(client, plain_response(405, "expected GET or HEAD", "Allow: GET, HEAD\r\n"));
@@ -171,7 +171,7 @@ void monitor_actor::start_checks() {
         auto found = healths.find(name);
         std::string reason = !started_.contains(name) ? "starting: the node reads its data directory"
                              : started_.at(name)      ? "stopping: the node does not answer"
-                                                      : "stopped: start the node on the page";
+                                                      : "stopped: start the node in the web UI";
         if (found != healths.end())
           reason = why_unready(*found->second, check.for_writes);
         if (reason.empty())
@@ -213,7 +213,7 @@ std::optional<response> monitor_actor::check_login(uint64_t client, const http::
   ++failed_logins_;
   auto cause = login ? "user=" + login->user + " lacks the right monitor" : "the user name or the password is wrong";
   warnings_.log(cause,
-                fmt::format("refused a request for the {}: {}; address={}", received.path == "/metrics" ? "metrics" : "page",
+                fmt::format("refused a request for the {}: {}; address={}", received.path == "/metrics" ? "metrics" : "web UI",
                             cause, received.remote),
                 clock().now());
   auto refusal = login ? plain_response(403, "this user lacks the right monitor") : challenge;

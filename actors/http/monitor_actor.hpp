@@ -1,4 +1,4 @@
-// The actor behind an HTTP port: health checks, metrics and the page.
+// The actor behind an HTTP port: health checks, metrics and the web UI.
 #pragma once
 
 #include "synod/actors/http/page_source.hpp"
@@ -19,7 +19,7 @@ class logger;
 
 namespace synod::http {
 
-/// The clients that get the page and the metrics without a login.
+/// The clients that get the web UI and the metrics without a login.
 enum class trusted_clients {
   none,
   loopback, ///< only for a port that listens on loopback: a sidecar proxy gives all clients of other ports a loopback address
@@ -28,7 +28,7 @@ enum class trusted_clients {
 
 /// Answers the requests to one HTTP port, for one node or for all nodes of synod-dev. config/manual/operators/monitoring.md
 /// describes the paths. The actor runs before its nodes do, so that /livez answers during a long start. It asks the node actors
-/// for their health and status. Only the page's source sends requests to other hosts.
+/// for their health and status. Only the web UI's source sends requests to other hosts.
 ///
 /// Bounds: those of `server`. The status is gathered at most once per `scrape_interval`, for up to `max_waiting_scrapes`
 /// requests, and `max_scrapes_of_host` of one host. Further requests get the status 429.
@@ -44,7 +44,7 @@ public:
     std::function<std::shared_ptr<const user_table>()> users; ///< may return null
     std::shared_ptr<spdlog::logger> log;
     std::function<void(const std::string& why)> fatal; ///< exits the process
-    std::shared_ptr<page_source> page{};               ///< null: the port has no page
+    std::shared_ptr<page_source> page{};               ///< null: the port has no web UI
     trusted_clients trusted = trusted_clients::none;
   };
 
@@ -88,7 +88,7 @@ private:
   void ask_nodes(const names& nodes, Request question, std::function<void(const std::map<std::string, message<Schema>>&)> then);
   message<schema::RoleStatus> status() const;
 
-  // monitor_page.cpp
+  // monitor_web_ui.cpp
   static std::string random_token();
   void on_page_request(uint64_t client, const http::request& received);
   std::optional<http::response> check_viewer(uint64_t client, const http::request& received);

@@ -1,4 +1,4 @@
-// The interface through which an HTTP port serves a page. actors/page/ implements it.
+// The interface through which an HTTP port serves a page. actors/web_ui/ implements it.
 #pragma once
 
 #include "synod/actors/http/server.hpp"
@@ -25,9 +25,9 @@ public:
 
   /// Returns the file for a path such as "/" or "/main.js", or `nullopt` if there is none.
   virtual std::optional<response> file(std::string_view path) const = 0;
-  /// Returns a JSON object that describes this source for the page.
+  /// Returns a JSON object that describes this source for the web UI.
   virtual std::string about() const = 0;
-  /// Answers a request below /data/, from a viewer that may see the page. Calls `respond` once, now or in a later handler.
+  /// Answers a request below /data/, from a viewer that may see the web UI. Calls `respond` once, now or in a later handler.
   virtual void serve(const context& port, const request& received, const responder& respond) = 0;
   /// Called twice per second.
   virtual void on_tick(const context&) {}

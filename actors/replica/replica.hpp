@@ -83,7 +83,7 @@ public:
   void on_exit() override;
   const char* name() const override { return "replica"; }
 
-  /// Read access for the page and for the simulator's invariant checks.
+  /// Read access for the web UI and for the simulator's invariant checks.
   struct parts_view {
     const options& limits;
     const request_table& requests;

@@ -21,7 +21,7 @@ struct registry::content {
   std::map<std::string, actor_type_definition> actor_types;
   std::vector<void (*)(caf::actor_system_config&)> message_types;
   std::string default_machine = cluster{}.state_machine;
-  std::shared_ptr<const page_factory> page;
+  std::shared_ptr<const web_ui_factory> web_ui;
   reader_factory database_reader = nullptr;
   bool accepts_unknown = false;
 };
@@ -73,12 +73,12 @@ const std::string& registry::default_machine() const {
   return content_->default_machine;
 }
 
-void registry::set_page(std::shared_ptr<const page_factory> page) {
-  content_->page = std::move(page);
+void registry::set_web_ui(std::shared_ptr<const web_ui_factory> web_ui) {
+  content_->web_ui = std::move(web_ui);
 }
 
-const page_factory* registry::page() const {
-  return content_->page.get();
+const web_ui_factory* registry::web_ui() const {
+  return content_->web_ui.get();
 }
 
 void registry::set_database_reader(reader_factory make) {

@@ -13,7 +13,7 @@ class actor_system_config;
 namespace synod {
 
 class basic_machine;
-class page_factory;
+class web_ui_factory;
 class state_machine;
 struct actor_type_definition;
 struct role_definition;
@@ -53,9 +53,9 @@ public:
   void set_default_machine(std::string name);
   const std::string& default_machine() const;
 
-  /// For `with_page`. Without a page, which is the default, HTTP ports serve only health and metrics.
-  void set_page(std::shared_ptr<const page_factory> page);
-  const page_factory* page() const;
+  /// For `with_web_ui`. Without the web UI, which is the default, HTTP ports serve only health and metrics.
+  void set_web_ui(std::shared_ptr<const web_ui_factory> web_ui);
+  const web_ui_factory* web_ui() const;
 
   /// Creates a state machine that can open and export the database in a folder, or returns null for another kind of database.
   using reader_factory = std::unique_ptr<state_machine> (*)(const std::filesystem::path& folder);

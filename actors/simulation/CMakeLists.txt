@@ -1,6 +1,6 @@
 # The simulator is a library, so that tests and users can run it with their own roles.
 synod_library(simulation)
-target_link_libraries(synod_simulation PUBLIC synod_gateway synod_page PRIVATE synod::xxhash $<BUILD_INTERFACE:CLI11::CLI11>)
+target_link_libraries(synod_simulation PUBLIC synod_gateway synod_web_ui PRIVATE synod::xxhash $<BUILD_INTERFACE:CLI11::CLI11>)
 
 synod_cold_sources(program synod_simulation
   program_options.cpp

@@ -50,9 +50,9 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   app
     .add_flag(
       "--view", views,
-      "Serve a page on which you send commands, inject faults and choose scenarios. With --seed, it shows that run instead")
+      "Serve a web UI on which you send commands, inject faults and choose scenarios. With --seed, it shows that run instead")
     ->excludes("--trace", "--export", "--runs");
-  app.add_option("--http-port", http_port, "Port of the page")->needs("--view")->capture_default_str();
+  app.add_option("--http-port", http_port, "Port of the web UI")->needs("--view")->capture_default_str();
   app.add_flag("--marks", prints_marks, "Print how many runs have reached each rare state that the sources mark")
     ->excludes("--trace", "--export", "--view");
   app.add_option("--jobs", jobs, "Number of parallel runs")->check(CLI::Range(1, 1024))->capture_default_str();
@@ -82,7 +82,7 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   if (auto count = simulator_hooks::all<simulator_hooks::mark>().size(); prints_marks && count > max_marks)
     return invalid_input(fmt::format("this program has {} marks, and --marks counts at most {}", count, max_marks));
   if (views && stories.size() > 1)
-    return invalid_input("--view takes at most one scenario; the page has a menu of all");
+    return invalid_input("--view takes at most one scenario; the web UI has a menu of all");
   if (views && stories.empty() && !options.user_workload
       && seed->count() + app.count("--clients") + app.count("--faults") + app.count("--virtual-seconds") == 0)
     options.story = &sandbox(nodes > 0 ? nodes : 3);

@@ -14,13 +14,13 @@ namespace synod::simulation {
 
 struct program_options {
   run_options first_run;                        ///< each further run uses the next seed
-  std::span<const scenario> known_stories = {}; ///< for --scenario and the page
+  std::span<const scenario> known_stories = {}; ///< for --scenario and the web UI
   uint64_t runs = 1;
   unsigned jobs = 1;                         ///< number of parallel runs
   std::string trace_file = {};               ///< empty: no trace
   std::vector<const scenario*> stories = {}; ///< empty: random runs
   std::string export_file = {};              ///< empty: no page is written
-  bool views = false;                        ///< serve the page
+  bool views = false;                        ///< serve the web UI
   uint16_t http_port = 7110;
   bool prints_marks = false;
 };

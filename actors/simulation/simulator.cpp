@@ -2,7 +2,6 @@
 
 #include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/process/built_in.hpp"
-#include "synod/actors/page/static_page.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
 #include "synod/actors/simulation/program_options.hpp"
@@ -10,6 +9,7 @@
 #include "synod/actors/simulation/runs/shrink.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/view/view.hpp"
+#include "synod/actors/web_ui/static_page.hpp"
 
 #include <sys/resource.h>
 

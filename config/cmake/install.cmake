@@ -1,7 +1,7 @@
 # Rules for `cmake --install` and for the Debian package (`cpack`).
 include(CMakePackageConfigHelpers)
 set(package_directory ${CMAKE_INSTALL_LIBDIR}/cmake/synod)
-set(libraries synod_messages synod synod_control synod_gateway synod_page synod_simulation)
+set(libraries synod_messages synod synod_control synod_gateway synod_web_ui synod_simulation)
 set(programs synod-ctl)
 if(TARGET synod_sqlite)
   list(APPEND libraries synod_sqlite)

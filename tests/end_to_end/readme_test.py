@@ -191,7 +191,7 @@ def test_the_examples_for_applications_print_what_the_page_shows(folder):
 def test_the_commands_for_monitoring_backups_and_disasters_work(folder):
     restore, start = RESTORE_SURVIVOR[0].splitlines()
     compare, repair = REPAIR_REPLICA
-    # Node c may have connected late and missed slots. The page then advises --past-gaps.
+    # Node c may have connected late and missed slots. The web UI then advises --past-gaps.
     accepted = "until synod-ctl --config-file=cluster.conf --node=c --json status | grep '\"highest slot\": *[1-9]'; do %s; done" % wait_for(7201)
     # `status` fails while a disk write takes over 1 s.
     inspect = [re.sub(r"(?m)^synod-ctl .* status$", r"until \g<0>; do :; done", block) for block in INSPECT]

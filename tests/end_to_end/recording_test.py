@@ -70,7 +70,7 @@ def test_a_long_run_keeps_its_latest_records():
 
 def test_a_failure_ends_the_records():
     found = run("--run", "forgets-ballot", "--seed=1", "--runs=50", program="find-mutants").stdout
-    assert "add --view or --export=" in found, "the report does not mention the page: %s" % found
+    assert "add --view or --export=" in found, "the report does not mention the web UI: %s" % found
     options = re.search(r"To repeat it: +synod-sim (.*)", found)[1].split()
     last = export("--run", "forgets-ballot", *options, program="find-mutants", status=1)["frames"][-1]
     assert last["kind"] == "broken" and last["text"].startswith("A1: "), "the last frame: %s" % last

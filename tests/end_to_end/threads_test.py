@@ -115,7 +115,7 @@ def test_the_worker_of_a_database_has_no_data_race():
 
 
 def test_synod_dev_has_no_data_race_under_load():
-    port = free_ports(4)[1]  # The page uses the port before this one.
+    port = free_ports(4)[1]  # The web UI uses the port before this one.
     dev = subprocess.Popen([os.path.join(BIN, "synod-dev"), "--resp-port=%d" % port], stdout=subprocess.PIPE, text=True)
     try:
         for line in dev.stdout:

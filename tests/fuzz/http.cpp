@@ -27,7 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!port.clients->closed.contains(id) || (bytes.find_first_not_of("\r\n") != bytes.npos && !output.starts_with("HTTP/1.1 ")))
     std::abort(); // Everything but empty lines gets a response, and then the connection ends.
   if (!is_local && (has(output, "synod_build_info") || has(output, "\"token\"")) && !has(bytes, "c2NyYXBlcjpzZWNyZX"))
-    std::abort(); // The metrics and the page need the password.
+    std::abort(); // The metrics and the web UI need the password.
   port.clients->sent.clear();
   port.clients->closed.clear();
   port.clients->reading.clear();

@@ -4,6 +4,6 @@ const globals = require("globals");
 module.exports = [
   js.configs.recommended,
   { rules: { "no-unused-vars": ["error", { ignoreRestSiblings: true }] } },
-  { files: ["actors/page/**", "tests/page/**"], languageOptions: { globals: globals.browser } },
+  { files: ["actors/web_ui/**", "tests/web_ui/**"], languageOptions: { globals: globals.browser } },
   { files: ["apps/**", "tests/**"], languageOptions: { globals: globals.node } },
 ];

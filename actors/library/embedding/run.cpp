@@ -288,7 +288,7 @@ void print_dev_banner(const registry& known, const process& running, const clust
       }
   if (auto address = http ? (config.http_tls ? "https://" : "http://") + to_string(*http) : ""; http)
     std::cout << "  health and metrics: " << address << "/readyz, " << address << "/metrics\n"
-              << (known.page() ? "Watch Paxos at work: " + address + "\n" : "");
+              << (known.web_ui() ? "Watch Paxos at work: " + address + "\n" : "");
   if (first)
     std::cout << "Try: redis-cli -h " << first->host << " -p " << first->port
               << (config.state_machine == "key-value" ? " set greeting hello\n" : " command list\n");

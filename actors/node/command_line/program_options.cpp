@@ -17,7 +17,7 @@ void add_log_options(CLI::App& app, common_program_options& options) {
       "--log-level", options.log_level,
       "Minimum level of the log on standard error. info shows starts, stops and elections; debug adds each message that a role "
       "ignores, refuses or "
-      "delays, with the reason, and each change of a role's state; in synod-dev, trace adds the steps that the page shows")
+      "delays, with the reason, and each change of a role's state; in synod-dev, trace adds the steps that the web UI shows")
     ->check(CLI::IsMember({"trace", "debug", "info", "warn", "error", "off"}))
     ->capture_default_str();
   app.add_flag("--log-json", options.log_json, "Log one JSON object per line");
@@ -72,13 +72,15 @@ caf::error parse_options(dev_program_options& options, int argc, char** argv) {
     ->check(CLI::Range(1, 65527))
     ->capture_default_str();
   app
-    .add_option("--http-port", options.http_port,
-                "Port for the page, and for the health checks and metrics of all nodes (default: one below the first Redis port)")
+    .add_option(
+      "--http-port", options.http_port,
+      "Port for the web UI, and for the health checks and metrics of all nodes (default: one below the first Redis port)")
     ->check(CLI::Range(0, 65535));
   app.add_option("--config-file", options.config_file, "Run the nodes of this cluster file (default: every node has every role)");
-  app.add_flag("--in-container", options.in_container,
-               "The Redis ports and the page listen on every address, and the page needs no login. Publish these ports only on "
-               "the host's loopback, with the same numbers");
+  app.add_flag(
+    "--in-container", options.in_container,
+    "The Redis ports and the web UI listen on every address, and the web UI needs no login. Publish these ports only on "
+    "the host's loopback, with the same numbers");
   options.log_level = "warn"; // A healthy start shows only the banner.
   add_common(app, options);
   return parse_command_line(app, argc, argv);

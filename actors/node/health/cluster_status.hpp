@@ -1,4 +1,4 @@
-// The conclusions from the status of all nodes, for synod-ctl status and the page.
+// The conclusions from the status of all nodes, for synod-ctl status and the web UI.
 #pragma once
 
 #include "synod/actors/node/health/node_report.hpp"

@@ -1,4 +1,4 @@
-// The history of a slot, merged from the answers of all nodes, for synod-ctl explain and the page.
+// The history of a slot, merged from the answers of all nodes, for synod-ctl explain and the web UI.
 #pragma once
 
 #include "synod/actors/node/health/node_report.hpp"

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/node/config/credentials.hpp"
-#include "synod/actors/node/process/page_factory.hpp"
 #include "synod/actors/node/process/startup.hpp"
+#include "synod/actors/node/process/web_ui_factory.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/transport/listener.hpp"

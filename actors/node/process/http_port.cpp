@@ -39,9 +39,10 @@ caf::expected<http_port> open_http_port(caf::actor_system& system, const cluster
   auto trusted = is_loopback(clients->bound().host) ? http::trusted_clients::loopback : http::trusted_clients::none;
   if (options.waives_login) {
     trusted = http::trusted_clients::all;
-    options.log->warn("the page needs no login, so everybody who reaches this port can read the data and stop nodes; publish it "
-                      "only on the host's loopback; address={}",
-                      to_string(clients->bound()));
+    options.log->warn(
+      "the web UI needs no login, so everybody who reaches this port can read the data and stop nodes; publish it "
+      "only on the host's loopback; address={}",
+      to_string(clients->bound()));
   }
   if (trusted == http::trusted_clients::none && !config.metrics_open && (config.users_file.empty() || !accepts_passwords))
     options.log->warn(

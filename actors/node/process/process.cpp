@@ -87,7 +87,7 @@ caf::error process::load_credentials(const std::string& node, bool connects) {
   if (credentials_)
     return caf::none;
   auto needs_users = false, needs_certificate = !connects && config_->http_tls;
-  // With open metrics, only the page needs the users, so a node without clients may lack their file.
+  // With open metrics, only the web UI needs the users, so a node without clients may lack their file.
   auto has_http_logins = !config_->metrics_open || ::access(config_->users_file.c_str(), R_OK) == 0;
   for (auto& hosted : config_->nodes) {
     if (connects && hosted.name != node)
@@ -113,8 +113,8 @@ caf::expected<endpoint> process::open_http(const endpoint& where, const std::vec
     return problem;
   auto log = options_.make_log(nodes.front());
   auto fatal = [this, log](const std::string& why) { fail(*log, why, exit_status::failed); };
-  if (!page && known_.page())
-    page = known_.page()->for_one_node(config_);
+  if (!page && known_.web_ui())
+    page = known_.web_ui()->for_one_node(config_);
   auto port = open_http_port(system_, *config_, *credentials_,
                              {where, nodes, open_files_of_node(connects), log, fatal, page, waives_login});
   if (!port)
@@ -131,12 +131,12 @@ caf::expected<endpoint> process::open_dev_http(uint16_t port, bool in_container)
   std::vector<std::string> names;
   for (auto& node : config_->nodes)
     names.push_back(node.name);
-  page_factory::observing_page page;
-  if (known_.page())
-    page = known_.page()->for_all_nodes(config_, loop_scheduler::of(system_),
-                                        {[this](auto& node, bool runs) { return set_running(node, runs); },
-                                         [this](auto& node, auto& key) { return clients_at(node, key); }},
-                                        options_.make_log("steps"));
+  web_ui_factory::observing_page page;
+  if (known_.web_ui())
+    page = known_.web_ui()->for_all_nodes(config_, loop_scheduler::of(system_),
+                                          {[this](auto& node, bool runs) { return set_running(node, runs); },
+                                           [this](auto& node, auto& key) { return clients_at(node, key); }},
+                                          options_.make_log("steps"));
   observer_ = page.observer;
   return open_http({in_container ? "0.0.0.0" : "127.0.0.1", port}, names, false, page.source, in_container);
 }
@@ -169,7 +169,7 @@ caf::error process::start(startup prepared, bool connects) {
   return caf::none;
 }
 
-/// A node's own port gets all nodes of the process too, so that its page shows the whole cluster.
+/// A node's own port gets all nodes of the process too, so that its web UI shows the whole cluster.
 void process::announce_to_http(const hosted_node& changed) {
   for (auto& [address, port] : http_ports_)
     caf::anon_send(port.actor, caf::add_atom_v, changed.self().name, changed.actor());

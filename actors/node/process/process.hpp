@@ -41,8 +41,8 @@ public:
   /// the node may have to wait for its cluster. A thread then starts the roles later, and treats an error as fatal.
   caf::error start(startup prepared, bool connects);
 
-  /// Opens a port on loopback for all nodes, with `page_factory::for_all_nodes`. Call it before `start`. The process must then
-  /// never be destroyed, because the page's threads use it. With `in_container`, the port listens on every address, and
+  /// Opens a port on loopback for all nodes, with `web_ui_factory::for_all_nodes`. Call it before `start`. The process must then
+  /// never be destroyed, because the web UI's threads use it. With `in_container`, the port listens on every address, and
   /// needs no login.
   caf::expected<endpoint> open_dev_http(uint16_t port, bool in_container);
 

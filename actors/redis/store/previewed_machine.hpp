@@ -1,4 +1,4 @@
-// The store, with values for the page.
+// The store, with values for the web UI.
 #pragma once
 
 #include "synod/actors/redis/store/machine.hpp"

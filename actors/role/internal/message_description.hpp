@@ -1,4 +1,4 @@
-// Describes messages for people: in the trace, on the page, and in `synod-ctl explain`.
+// Describes messages for people: in the trace, in the web UI, and in `synod-ctl explain`.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -44,7 +44,7 @@ inline constexpr size_t max_explained_name_bytes = 24;
 /// Returns a short hash and the first command, such as "#d58b SET greeting hello".
 std::string value_text(schema::Batch::Reader value);
 
-/// Returns `text` with each ballot in the form of the page: "<1,3.2>" becomes "1c". `names` is a cluster or a configuration.
+/// Returns `text` with each ballot in the form of the web UI: "<1,3.2>" becomes "1c". `names` is a cluster or a configuration.
 template <class Names>
 std::string with_short_ballots(const std::string& text, const Names* names) {
   std::string result;

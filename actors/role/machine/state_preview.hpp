@@ -1,4 +1,4 @@
-// Lets the page show a part of a replica's state.
+// Lets the web UI show a part of a replica's state.
 #pragma once
 
 #include "synod/messages/operations.hpp"

@@ -1,4 +1,4 @@
-// Three roles with a deliberate bug, which the page can switch on. tests/simulation has many more.
+// Three roles with a deliberate bug, which the web UI can switch on. tests/simulation has many more.
 #pragma once
 
 #include "synod/actors/role/definition.hpp"

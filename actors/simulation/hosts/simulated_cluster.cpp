@@ -1,8 +1,8 @@
 #include "synod/actors/simulation/hosts/simulated_cluster.hpp"
 
-#include "synod/actors/page/page_json.hpp"
 #include "synod/actors/simulation/hosts/simulated_database.hpp"
 #include "synod/actors/simulation/hosts/user_roles.hpp"
+#include "synod/actors/web_ui/page_json.hpp"
 
 #include <stdexcept>
 

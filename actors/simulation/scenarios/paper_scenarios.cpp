@@ -1,4 +1,4 @@
-// The scenarios that explain the paper. The page's menu offers them first.
+// The scenarios that explain the paper. The web UI's menu offers them first.
 #include "synod/actors/simulation/scenarios/scenario.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
@@ -123,7 +123,7 @@ void fourth_member(scripted_cluster& cluster) {
   cluster.check(cluster.host(0).members().is_member(cluster.host(added).id()), "the other nodes know the new member");
 }
 
-// -- the tour "Why Paxos?", which tests/page/tour_runs.mjs records ----------------
+// -- the tour "Why Paxos?", which tests/web_ui/tour_runs.mjs records ----------------
 
 /// Nodes a and b have the replicas. Nodes c, d and e have the leaders and acceptors.
 constexpr scenario_cluster tour_cluster{.full_nodes = 2, .witnesses = 3, .full_nodes_vote = false, .full_nodes_lead = false};

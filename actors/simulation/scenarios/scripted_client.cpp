@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/scenarios/scripted_client.hpp"
 
-#include "synod/actors/page/reply_text.hpp"
+#include "synod/actors/web_ui/reply_text.hpp"
 
 namespace synod::simulation {
 

@@ -1,7 +1,7 @@
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
-#include "synod/actors/page/reply_text.hpp"
 #include "synod/actors/simulation/scenarios/scenario.hpp"
+#include "synod/actors/web_ui/reply_text.hpp"
 
 #include <algorithm>
 

@@ -44,7 +44,7 @@ void scripted_cluster::start_branch() {
 
 /// Runs after the script has ended. The checks of the invariants continue.
 void scripted_cluster::follow_interventions() {
-  if (is_taken_over()) // The page does not show clones, and a clone may replace a node that the viewer stops.
+  if (is_taken_over()) // The web UI does not show clones, and a clone may replace a node that the viewer stops.
     for (auto& copy : world_.clones)
       copy->stop(simulated_host::stop_mode::kill);
   auto wait_for = [this, end = now() + max_time_with_interventions](auto holds) {

@@ -3,12 +3,12 @@
 #include "synod/actors/http/monitor_actor.hpp"
 #include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/logging/logging.hpp"
-#include "synod/actors/page/page_json.hpp"
-#include "synod/actors/page/static_page.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/view/requested_run.hpp"
 #include "synod/actors/transport/socket_server.hpp"
 #include "synod/actors/transport/system_config.hpp"
+#include "synod/actors/web_ui/page_json.hpp"
+#include "synod/actors/web_ui/static_page.hpp"
 
 #include <signal.h>
 #include <unistd.h>

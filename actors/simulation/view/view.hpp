@@ -5,8 +5,8 @@
 
 namespace synod::simulation {
 
-/// Serves the page on loopback until SIGINT or SIGTERM. The page opens on `first`, and offers `stories`. Returns an exit status
-/// only if the port cannot be used.
+/// Serves the web UI on loopback until SIGINT or SIGTERM. The web UI opens on `first`, and offers `stories`. Returns an exit
+/// status only if the port cannot be used.
 int serve_view(const run_options& first, const registry& known, std::span<const scenario> stories, uint16_t port);
 
 } // namespace synod::simulation

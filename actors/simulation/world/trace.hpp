@@ -1,9 +1,9 @@
 // The trace of a run, in the paper's terms.
 #pragma once
 
-#include "synod/actors/page/steps/recorder.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
 #include "synod/actors/simulation/plan/random_stream.hpp"
+#include "synod/actors/web_ui/steps/recorder.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -3,12 +3,12 @@
 
 #include <synod/control.hpp>
 #include <synod/gateway.hpp>
-#include <synod/page.hpp>
+#include <synod/web_ui.hpp>
 
 #include <string_view>
 
 int main(int argc, char** argv) {
-  auto known = synod::with_page(synod::with_gateway());
+  auto known = synod::with_web_ui(synod::with_gateway());
   bank::add_machine(known);
   bank::add_auditor(known);
   bank::add_offices(known);

@@ -7,7 +7,7 @@ find_package(synod REQUIRED)
 function(add_program name run)
   add_executable(${name} canary.cpp)
   target_compile_definitions(${name} PRIVATE RUN=${run})
-  target_link_libraries(${name} PRIVATE synod::gateway synod::page synod::simulation synod::store)
+  target_link_libraries(${name} PRIVATE synod::gateway synod::web_ui synod::simulation synod::store)
 endfunction()
 
 add_program(canary-dev run_dev)

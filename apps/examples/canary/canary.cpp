@@ -1,5 +1,5 @@
 #include <synod/gateway.hpp>
-#include <synod/page.hpp>
+#include <synod/web_ui.hpp>
 #include <synod/role.hpp>
 #include <synod/simulation.hpp>
 #include <synod/store.hpp>
@@ -17,7 +17,7 @@ struct canary : synod::role<> {
 };
 
 int main(int argc, char** argv) {
-  auto known = synod::with_page(synod::with_gateway(synod::with_store()));
+  auto known = synod::with_web_ui(synod::with_gateway(synod::with_store()));
   known.add(synod::role_of<canary>("canary", "measures a write each second"));
   return synod::RUN(known, argc, argv); // run_dev, run_node or simulation::run_simulator
 }

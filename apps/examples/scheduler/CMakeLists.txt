@@ -11,7 +11,7 @@ add_executable(scheduler main.cpp)
 target_link_libraries(scheduler PRIVATE jobs)
 
 add_executable(scheduler-dev dev.cpp)
-target_link_libraries(scheduler-dev PRIVATE jobs synod::page)
+target_link_libraries(scheduler-dev PRIVATE jobs synod::web_ui)
 
 add_executable(submit submit.cpp)
 target_link_libraries(submit PRIVATE synod::synod)

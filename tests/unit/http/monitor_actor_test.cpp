@@ -44,7 +44,7 @@ TEST_CASE_FIXTURE(fixture, "another host needs the right monitor for the metrics
   CHECK(response_to(send("/metrics", "[::ffff:127.0.0.1]:1")).starts_with("200 "));
 }
 
-TEST_CASE_FIXTURE(fixture, "on loopback, the page refuses foreign names and foreign origins") {
+TEST_CASE_FIXTURE(fixture, "on loopback, the web UI refuses foreign names and foreign origins") {
   auto status_of = [&](const std::string& headers) {
     return response_to(send("/data/about", "127.0.0.1:1", headers)).substr(0, 3);
   };
@@ -56,7 +56,7 @@ TEST_CASE_FIXTURE(fixture, "on loopback, the page refuses foreign names and fore
     CHECK(status_of(fmt::format("Host: localhost:7100\r\nOrigin: {}\r\n", origin)) == "403");
 }
 
-TEST_CASE_FIXTURE(fixture, "the page has a content security policy, and its data needs the token") {
+TEST_CASE_FIXTURE(fixture, "the web UI has a content security policy, and its data needs the token") {
   const std::string host = "Host: localhost\r\n";
   auto client = send("/", "127.0.0.1:1", host);
   CHECK(clients->take(client).find("Content-Security-Policy: default-src 'none'; script-src 'self';") != std::string::npos);
@@ -67,7 +67,7 @@ TEST_CASE_FIXTURE(fixture, "the page has a content security policy, and its data
     CHECK(response_to(send("/data/act", "127.0.0.1:1", host + "Synod-Token: " + wrong + "\r\n")).starts_with("403 "));
 }
 
-TEST_CASE("another host needs the right monitor for the page, also if the metrics are open") {
+TEST_CASE("another host needs the right monitor for the web UI, also if the metrics are open") {
   fixture port{true, true};
   CHECK(port.response_to(port.send("/metrics", other_host)).starts_with("200 "));
   for (auto* path : {"/", "/main.js", "/data/about", "/data/frames"})

@@ -5,7 +5,7 @@
 #include "test_sockets.hpp"
 
 #include "synod/actors/http/monitor_actor.hpp"
-#include "synod/actors/page/static_page.hpp"
+#include "synod/actors/web_ui/static_page.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/logger.h>

@@ -1,9 +1,0 @@
-// Runs all tests of the page with one browser.
-import { after } from "node:test";
-import { browser } from "./browser.mjs";
-import "./cluster_test.mjs";
-import "./exported_test.mjs";
-import "./simulator_test.mjs";
-import "./tour_test.mjs";
-
-after(() => browser.close());
