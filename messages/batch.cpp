@@ -21,7 +21,7 @@ bool has_client_requests(schema::Batch::Reader value) {
   return false;
 }
 
-bool is_change_of_members(schema::Batch::Reader value) {
+bool is_membership_change(schema::Batch::Reader value) {
   return value.getRequests().size() > 0 && !has_client_requests(value);
 }
 

@@ -31,7 +31,7 @@ bool same_value(schema::Batch::Reader a, schema::Batch::Reader b);
 /// Returns whether the batch opens a session or has commands.
 bool has_client_requests(schema::Batch::Reader value);
 /// Returns whether the batch has a new configuration and nothing else.
-bool is_change_of_members(schema::Batch::Reader value);
+bool is_membership_change(schema::Batch::Reader value);
 
 /// Copies a request from a batch into a separate message.
 message<schema::Request> copy_of(schema::Request::Reader source);

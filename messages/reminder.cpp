@@ -12,7 +12,7 @@ message<schema::Reminder> reminder_of(const message<schema::Pvalue>& pvalue, uin
   name.setSlot(pvalue->getSlot());
   name.setConfiguration(pvalue->getConfiguration());
   name.setBytes(static_cast<uint32_t>(pvalue.size_bytes()));
-  name.setChangesMembers(is_change_of_members(pvalue->getValue()));
+  name.setChangesMembers(is_membership_change(pvalue->getValue()));
   return reminder.finish();
 }
 

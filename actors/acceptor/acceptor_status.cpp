@@ -95,7 +95,7 @@ message<schema::RoleStatus> acceptor::status() const {
              fmt::format("the log of this node is damaged, and may have lost votes up to slot {}; keep all nodes running until "
                          "it has repaired itself, and check the disk",
                          facts.getDoubtedSlot()))
-    .problem("truncation-waits", !awaited.empty(),
+    .problem("truncation-blocked", !awaited.empty(),
              "the log of this node grows, because truncation waits for a snapshot of replica " + awaited
                + "; start that node, give it disk space, or replace it")
     .problem("disk-full", disk_space_.full(),

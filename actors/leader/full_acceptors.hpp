@@ -14,7 +14,7 @@ namespace synod {
 /// If the other acceptors form a quorum, the leader skips the full ones. If a quorum needs full acceptors, the leader accepts
 /// no requests of clients. Two kinds of slots are still decided, using the acceptors' disk reserve:
 /// - Slots in flight and holes, because a replica answers a read only after it has performed the highest accepted slot.
-/// - A change of members and the WINDOW slots after it, because log truncation may wait for a replica that must be replaced.
+/// - A membership change and the WINDOW slots after it, because log truncation may wait for a replica that must be replaced.
 class full_acceptors {
 public:
   using time_point = backoff::time_point;

@@ -83,7 +83,7 @@ leader::behavior_type leader::make_behavior() {
 // Roles hold handles of each other. Release them, or the reference cycles keep all roles alive.
 void leader::on_exit() {
   step_down();
-  finish_handover();
+  finish_transfer();
   peers_ = empty_peer_view(options_);
   leaders_.clear();
   acks_.take();
@@ -103,7 +103,7 @@ void leader::on_propose(const message<schema::Pvalue>& proposal, uint64_t ack_of
   note_progress_of_proposer(*leading, *proposal);
   if (leading->decided.contains(slot) || leading->proposals.contains(slot))
     return events_.ignored("propose", "the slot is already decided or in flight", {{"slot", slot}});
-  if (auto reason = cannot_propose_now(*leading, slot, proposal->getConfiguration(), is_change_of_members(proposal->getValue())))
+  if (auto reason = cannot_propose_now(*leading, slot, proposal->getConfiguration(), is_membership_change(proposal->getValue())))
     return events_.ignored("propose", *reason, {{"slot", slot}, {"decided_below", leading->decided.below()}});
   transfer_.on_proposal(running_time());
   start_commander(*leading, slot, storable_value(*leading, proposal));
@@ -160,7 +160,7 @@ void leader::note_progress_of_proposer(active& leading, schema::Pvalue::Reader p
     leading.decided.insert_below(proposal.getDecidedBelow()); // R2: the proposer has performed all lower slots.
 }
 
-// The acceptors' reserve is only for changes of members. The replica proposes the displaced requests again later.
+// The acceptors' reserve is only for membership changes. The replica proposes the displaced requests again later.
 message<schema::Pvalue> leader::storable_value(const active& leading, const message<schema::Pvalue>& proposal) const {
   auto is_displaced = !leading.blocking.empty() && has_client_requests(proposal->getValue());
   mark_rare<"leader: displaces requests while disks are full">(is_displaced);

@@ -66,7 +66,7 @@ public:
   // -- setup ------------------------------------------------------------------
 
   /// A stopping node waits this long for the reply to `close_atom`.
-  static constexpr std::chrono::seconds max_handover_time{1};
+  static constexpr std::chrono::seconds max_leadership_transfer_time{1};
 
   leader(caf::actor_config& config, environment_ptr environment, options settings);
 
@@ -212,7 +212,7 @@ private:
   void on_lead();
   bool accepts_request_to_lead() const;
   caf::result<caf::ok_atom> on_retire();
-  void finish_handover();
+  void finish_transfer();
   void send_pings();
   message<schema::Ping> make_ping();
   void on_ping(schema::Ping::Reader ping);
@@ -278,7 +278,7 @@ private:
   time_point next_pings_{};
   bool deferred_timer_set_ = false; // a timer for `send_deferred` is running
   pending_acks acks_;               // for received proposals
-  caf::typed_response_promise<caf::ok_atom> handover_;
+  caf::typed_response_promise<caf::ok_atom> transfer_reply_;
   uint64_t scouts_ = 0;
   uint64_t decisions_ = 0;
   latency_histogram commander_times_;

@@ -164,19 +164,20 @@ caf::result<caf::ok_atom> leader::on_retire() {
   // A candidate's p1a may have preempted the active leader, so a candidate first finishes its election.
   if (std::holds_alternative<passive>(state_) || leaders_.empty())
     return caf::ok_atom::value;
-  environment_->log().info("leader hands over, because this node is stopping; ballot={}", elections_.name_of(ballot_));
-  handover_ = make_response_promise<caf::ok_atom>();
+  environment_->log().info("leader starts a leadership transfer, because this node is stopping; ballot={}",
+                           elections_.name_of(ballot_));
+  transfer_reply_ = make_response_promise<caf::ok_atom>();
   if (leads()) {
     next_pings_ = running_time() + options_.times.ping_interval; // Delays the next request to take over.
     ask_to_lead(elections_.successor(leaders_.nodes(), running_time()));
   }
-  return handover_;
+  return transfer_reply_;
 }
 
 // The successor may need this node's acceptor, so the node stays until the successor is active.
-void leader::finish_handover() {
-  if (handover_.pending())
-    handover_.deliver(caf::ok_atom::value);
+void leader::finish_transfer() {
+  if (transfer_reply_.pending())
+    transfer_reply_.deliver(caf::ok_atom::value);
 }
 
 // -- pings --------------------------------------------------------------------
@@ -209,7 +210,7 @@ void leader::on_ping(schema::Ping::Reader ping) {
     // The sender has won an election. A leader that still watched the previous ballot would start another one.
     if (std::holds_alternative<passive>(state_))
       detector_.on_higher_ballot(reported, running_time());
-    finish_handover();
+    finish_transfer();
   }
   if (ping.getWasPlanned())
     detector_.on_planned(reported);
@@ -246,7 +247,7 @@ void leader::on_pong(const message<schema::Pong>& pong) {
   clock_.on_report(pong->getClusterTime(), clock().now());
   auto winner = elections_.on_pong(*pong, leaders_.nodes(), running_time());
   if (winner && (!is_candidate() || *winner > ballot_))
-    finish_handover();
+    finish_transfer();
   skip_decided(pong->getDecidedBelow());
 }
 

@@ -133,7 +133,7 @@ void leader::on_leader_peer(const typed_peer<leader_actor>& change) {
   detector_.on_disconnected(change.node, leaders_.nodes(), running_time());
   seek_election();
   if (leaders_.empty())
-    finish_handover();
+    finish_transfer();
 }
 
 void leader::update_peers(peer_view_ptr view, open_requests unanswered) {

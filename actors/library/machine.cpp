@@ -213,7 +213,7 @@ private:
   } catch (const command_error& refusal) {
     result.error(refusal_text(refusal));
     return false;
-  } catch (const second_stack::abandoned&) {
+  } catch (const fiber::abandoned&) {
     throw;
   } catch (...) {
     if (!entry.is_read || !at)

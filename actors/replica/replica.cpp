@@ -141,7 +141,7 @@ void replica::perform_decided() {
   auto before = slot_out();
   while (decisions_.has(slot_out())) {
     auto now = clock().now();
-    snapshots_.run_chores(now);
+    snapshots_.run_background_tasks(now);
     if (cannot_perform_now(now))
       break; // The next ack, tick or installed snapshot resumes the loop.
     auto decided = decisions_.at(slot_out());
@@ -403,7 +403,8 @@ std::optional<std::string_view> replica::cannot_perform_now(time_point now) cons
 }
 
 /// Returns whether this replica waits for something that other replicas need not wait for. It must then keep proposing, and must
-/// let its leader hand over once the window is full. Otherwise one slow query or hung disk would stop the whole cluster.
+/// let its leader transfer its leadership once the window is full. Otherwise one slow query or hung disk would stop the whole
+/// cluster.
 bool replica::is_blocked() const {
   auto& tasks = execution_->tasks();
   return (execution_->is_paused() && (tasks.has_worker() || tasks.paused() == execution::task::query))

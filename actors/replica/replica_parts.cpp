@@ -298,7 +298,7 @@ void replica::on_state_digest(const message<schema::StateDigest>& report) {
 
 replica_condition::facts replica::condition_facts(time_point now) const {
   auto& tasks = execution_->tasks();
-  auto is_saving = snapshots_.files().delays_writes() || tasks.paused() == execution::task::chore;
+  auto is_saving = snapshots_.files().delays_writes() || tasks.paused() == execution::task::background;
   auto is_in_task = execution_->is_paused() && !is_saving;
   return {.slot_out = slot_out(),
           .received_below =
@@ -568,7 +568,7 @@ void replica::resume_work() {
     return yield(std::chrono::nanoseconds{std::min(work, max_work) / 16});
   }
   execution_->begin_turn();
-  execution_->resume_query_or_chore();
+  execution_->resume_query_or_background_task();
   snapshots_.resume_install();
   serve_reads();
   reads_.answer_all_held();

@@ -30,7 +30,7 @@ void replica_snapshots::start() {
 }
 
 void replica_snapshots::stop(bool is_clean) {
-  service_.stop_chores(is_clean);
+  service_.stop_background_tasks(is_clean);
   loader_.cancel();
   if (started_.pending())
     started_.deliver(caf::make_error(caf::sec::request_receiver_down));
@@ -169,7 +169,7 @@ void replica_snapshots::install_snapshot() {
   auto& tasks = parts_.performed.tasks();
   if (tasks.has_worker()) { // Only the worker may end a snapshot of the old state.
     files_.give_up(clock().now());
-    service_.run_chores(clock().now());
+    service_.run_background_tasks(clock().now());
   }
   is_install_due_ = tasks.has_worker() ? parts_.performed.is_paused() : tasks.paused() == execution::task::query;
   if (is_install_due_)

@@ -84,7 +84,7 @@ public:
   /// See `snapshot_service` for these five functions.
   void performed(uint64_t bytes, uint64_t work) { service_.performed(bytes, work); }
   void want_durable(slot_number below) { service_.want_durable(below); }
-  void run_chores(time_point now) { service_.run_chores(now); }
+  void run_background_tasks(time_point now) { service_.run_background_tasks(now); }
   bool update_hold(bool has_proposals, time_point now) { return service_.update_hold(has_proposals, now); }
   void on_comparison_proposed(slot_number slot) { service_.on_comparison_proposed(slot); }
 

@@ -26,7 +26,7 @@ public:
   /// Returns the name of the other node, or an empty string for a tool or a client. It is only a claim until the handshake is
   /// complete.
   virtual std::string other_node() const { return {}; }
-  /// Hands over the connection after a complete handshake. This object must not be used afterwards.
+  /// Returns the connection after a complete handshake. This object must not be used afterwards.
   virtual peer_connection finish(int socket) = 0;
 };
 

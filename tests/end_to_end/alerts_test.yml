@@ -198,7 +198,7 @@ tests:
   - name: SynodProblem
     interval: 1m
     input_series:
-      - {series: 'synod_problem{job="synod",node="a",code="truncation-waits"}', values: 0+0x9 1+0x200}
+      - {series: 'synod_problem{job="synod",node="a",code="truncation-blocked"}', values: 0+0x9 1+0x200}
     promql_expr_test:
       - {expr: *firing, eval_time: 14m, exp_samples: []}
       - {expr: *firing, eval_time: 15m, exp_samples: [{labels: '{alertname="SynodProblem"}', value: 1}]}

@@ -1,4 +1,4 @@
-"""A leader that gets SIGTERM hands over before it stops, and no write fails.
+"""A leader that gets SIGTERM transfers its leadership before it stops, and no write fails.
 
 With --measure, prints the longest wait for a write in each of 40 failovers after SIGKILL and after SIGTERM."""
 
@@ -43,7 +43,7 @@ def test_a_leader_hands_over_before_it_stops_and_no_write_fails(cluster):
     def stop(node):
         assert cluster.terminate(node) == 0, "the leader does not stop cleanly"
     longest_wait(cluster, stop)
-    assert any(cluster.logged(node, "transfers its leadership") for node in "abc"), "the leader has not handed over"
+    assert any(cluster.logged(node, "transfers its leadership") for node in "abc"), "the leader has not transferred its leadership"
 
 
 @pytest.mark.measurement

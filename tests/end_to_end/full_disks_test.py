@@ -243,7 +243,7 @@ def test_replacing_a_lost_replica_frees_the_disks_that_the_logs_have_filled(moun
     cluster = serving(SmallDisks("%dMiB" % (RESERVE >> 20), {"a": EVERY_ROLE, "b": EVERY_ROLE, "w": ["acceptor"]}))
     client = cluster.client("a", timeout=30)
     cluster.kill("b")
-    wait_until(lambda: "snapshot of replica b;" in cluster.problems().get("truncation-waits", ""), "status names the replica", 60)
+    wait_until(lambda: "snapshot of replica b;" in cluster.problems().get("truncation-blocked", ""), "status names the replica", 60)
     assert "disk-full" not in cluster.problems(), "the warning must come before a disk is full"
     written = 0
     while not (reply := try_set(client, "key", "%-100000d" % (written + 1))).startswith("DISKFULL"):

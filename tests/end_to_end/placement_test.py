@@ -55,7 +55,7 @@ def test_a_witness_votes_and_stores_only_a_log():
         cluster.kill("a")
         cluster.wait_for_service("b")
         assert cluster.client("b")("INCR", "n") == 2, "one full node and the witness must be a majority"
-        wait_until(lambda: "snapshot of replica a;" in cluster.problems().get("truncation-waits", ""), "status names the replica", 60)
+        wait_until(lambda: "snapshot of replica a;" in cluster.problems().get("truncation-blocked", ""), "status names the replica", 60)
         cluster.start("a")
         wait_until(lambda: not cluster.problems(), "the problem disappears", 60)
         assert sorted(os.listdir(cluster.data("a"))) == sorted(os.listdir(cluster.data("w")) + ["replica"]), "a witness stores only a log"

@@ -55,7 +55,7 @@ def test_chosen_values_equal_those_of_the_checks():
         assert len(checked) > 5 and not differing, "seed %d: these of %d slots differ: %s" % (seed, len(checked), differing)
 
 
-def test_acceptors_follow_a_change_of_members():
+def test_acceptors_follow_a_membership_change():
     frames = export("--scenario=lost-disk-is-replaced", "--seed=1", program="regression-sim")["frames"]
     sets = [value for frame in frames for _, value in changes_of(frame, "cluster")]
     assert sets[0] == ["a", "b", "c"] and len(sets[-1]) == 3 and sets[-1] != sets[0], "the acceptors: %s" % sets

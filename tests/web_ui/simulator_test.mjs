@@ -93,8 +93,8 @@ test("the menu offers the stories", () => withView("menu", "", async (page) => {
     await playUntil(page, expected.shift());
     for (const step of expected) await pressUntil(page, "ArrowRight", step);
   }
-  await choose(page, "Scenarios", 'a:has-text("A change of members")');
-  await awaitText(page, "#source", "A change of members");
+  await choose(page, "Scenarios", 'a:has-text("A membership change")');
+  await awaitText(page, "#source", "A membership change");
   await pressUntil(page, "Shift+ArrowRight", /operator runs synod-ctl apply d/);
   for (const step of [/proposes configuration 1/, /d is a member/]) await pressUntil(page, "ArrowRight", step);
   await page.getByRole("button", { name: "Scenarios" }).click();

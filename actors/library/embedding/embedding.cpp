@@ -180,10 +180,10 @@ void embedding::wait() {
 }
 
 void embedding::stop() {
-  constexpr std::chrono::seconds handover_time{3};
+  constexpr std::chrono::seconds leadership_transfer_time{3};
   check_may_wait("node::stop");
   stop_singletons({});
-  stop_singletons(handover_time); // A function may wait for a callback, which runs only when the roles stop.
+  stop_singletons(leadership_transfer_time); // A function may wait for a callback, which runs only when the roles stop.
   is_stopping_ = true;
   {
     std::lock_guard stopping{process_mutex_};

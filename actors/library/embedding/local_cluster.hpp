@@ -25,8 +25,9 @@ public:
 
   size_t size() const { return names_.size(); }
 
-  /// Stops a node as a crash would: it hands nothing over, and keeps its data. Its clients fail until the node starts again, and
-  /// its tenures expire. Does nothing if the node is stopped. Throws `std::out_of_range` for a wrong index.
+  /// Stops a node as a crash would: it transfers neither leadership nor singletons, and keeps its data. Its clients fail until
+  /// the node starts again, and its tenures expire. Does nothing if the node is stopped. Throws `std::out_of_range` for a wrong
+  /// index.
   void stop(size_t index) { set_running(index, false); }
   /// Starts a stopped node with its data. Throws `start_error`.
   void start(size_t index) { set_running(index, true); }

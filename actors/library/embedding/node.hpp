@@ -73,7 +73,7 @@ class basic_member {
 public:
   const std::string& name() const { return name_; }
 
-  /// See `basic_client::singleton`. A clean stop of the node also stops the singleton, and hands it over at once.
+  /// See `basic_client::singleton`. A clean stop of the node also stops the singleton, and another node takes over at once.
   template <class Function>
   running_singleton singleton(std::string name, singleton_options options, Function run) const {
     return typed_client<>{backend(), nullptr}.singleton(std::move(name), options, std::move(run));
@@ -116,7 +116,7 @@ public:
 
   /// Waits until another thread has called `stop`, or until an operator has removed the node. Throws `error` after a fatal error.
   void wait() const;
-  /// Hands over singletons and the leadership, waits up to a second for running writes, and releases ports and the data
+  /// Transfers singletons and the leadership, waits up to a second for running writes, and releases ports and the data
   /// directory. Returns after the functions of singletons have returned. Later calls do nothing. Throws `std::logic_error` in the
   /// loop's thread.
   void stop();

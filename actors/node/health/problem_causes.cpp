@@ -20,12 +20,12 @@ bool explains(const cluster_problem& cause, const cluster_problem& effect) {
   if (cause.code == "no-space-for-snapshot")
     return has_code(effect, {"replacing", "replica-behind", "disk-full"}) && effect.node == cause.node;
   if (cause.code == "replica-loading")
-    return has_code(effect, {"no-leader", "truncation-waits", "awaiting-snapshots"});
+    return has_code(effect, {"no-leader", "truncation-blocked", "awaiting-snapshots"});
   if (cause.code == "machine-stalled")
     return has_code(effect, {"replica-behind", "replica-busy", "not-performed"}) && concerns(effect, cause.node);
   if (cause.code == "replica-busy")
     return has_code(effect, {"replica-behind", "not-performed"});
-  if (effect.code == "truncation-waits" && cause.code == "awaiting-snapshots")
+  if (effect.code == "truncation-blocked" && cause.code == "awaiting-snapshots")
     return true;
   if (cause.code == "older-copy-voted" && has_code(effect, {"node-refused", "not-replaced", "waiting"}))
     return true;
@@ -42,10 +42,10 @@ bool explains(const cluster_problem& cause, const cluster_problem& effect) {
   auto stops_service = is_absent || has_code(cause, {"slot-blocked", "state-lost", "disk-silent"});
   if (has_code(effect, {"no-majority", "no-leader", "not-performed"}))
     return stops_service || cause.code == "no-majority";
-  if (effect.code == "truncation-waits")
+  if (effect.code == "truncation-blocked")
     return is_absent || has_code(cause, {"disk-full", "replica-quarantined"});
   if (effect.code == "replica-behind")
-    return (stops_service || has_code(cause, {"snapshots-in-vain", "replica-quarantined", "release-too-old"}))
+    return (stops_service || has_code(cause, {"snapshot-loop", "replica-quarantined", "release-too-old"}))
            && (cause.node.empty() || concerns(cause, effect.node));
   if (has_code(effect, {"not-connected", "node-refused"}))
     return (lacks_data && concerns(effect, cause.node))
@@ -63,7 +63,7 @@ bool repeats(const cluster_problem& first, const cluster_problem& second) {
   if (!first.peer.empty())
     return concerns(second, first.node);
   return first.text == second.text
-         || has_code(first, {"no-leader", "store-full", "states-differ", "file-differs", "truncation-waits", "slot-blocked",
+         || has_code(first, {"no-leader", "store-full", "states-differ", "file-differs", "truncation-blocked", "slot-blocked",
                              "replica-busy", "script-at-limit", "script-near-limit"});
 }
 

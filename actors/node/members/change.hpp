@@ -1,4 +1,4 @@
-// Plans changes of members, and computes their configurations. Sends and proposes nothing.
+// Plans membership changes, and computes their configurations. Sends and proposes nothing.
 #pragma once
 
 #include "synod/messages/configuration.hpp"

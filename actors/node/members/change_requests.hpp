@@ -1,4 +1,4 @@
-// Both sides of a request of synod-ctl, and the checks before every change of members.
+// Both sides of a request of synod-ctl, and the checks before every membership change.
 #pragma once
 
 #include "synod/actors/node/health/link_watch.hpp"

@@ -482,10 +482,12 @@ void hosted_node::announce_stop() {
   caf::anon_send(actor_, stopping_atom_v, self().id);
 }
 
-void hosted_node::hand_over() {
+void hosted_node::transfer_leadership() {
   auto warn = [this](const caf::error&) { log().warn("no other leader has taken over in time; stopping anyway"); };
   if (caf::scoped_actor asker{options_.system}; find_role(roles_, "leader"))
-    asker->request(caf::actor_cast<leader_actor>(find_role(roles_, "leader")), leader::max_handover_time, caf::close_atom::value)
+    asker
+      ->request(caf::actor_cast<leader_actor>(find_role(roles_, "leader")), leader::max_leadership_transfer_time,
+                caf::close_atom::value)
       .receive([](caf::ok_atom) {}, warn);
 }
 

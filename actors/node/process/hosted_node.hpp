@@ -60,7 +60,7 @@ public:
   /// Makes the node unready.
   void announce_stop();
   /// Lets another node lead. Otherwise the other nodes would have to treat the stop as a crash.
-  void hand_over();
+  void transfer_leadership();
   /// Returns the roles that must finish their work before the others stop.
   std::vector<caf::actor> draining_roles() const;
   /// Starts to stop the actors, so that several nodes can stop together.

@@ -353,7 +353,7 @@ bool process::stop() {
     if (node->actor())
       node->log().info("shutting down");
   if (nodes_.size() == 1 && is_running)
-    nodes_.front()->hand_over();
+    nodes_.front()->transfer_leadership();
   drain_roles();
   for (auto& [address, port] : std::exchange(http_ports_, {}))
     caf::anon_send_exit(port.actor, caf::exit_reason::user_shutdown);

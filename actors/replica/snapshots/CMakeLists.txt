@@ -1,5 +1,5 @@
 synod_sources(synod
-  machine_chores.cpp
+  background_tasks.cpp
   snapshot_copy.cpp
   snapshot_fetcher.cpp
   snapshot_file.cpp

@@ -108,7 +108,7 @@ void snapshot_fetcher::describe(status_entries& to) const {
     .problem("no-space-for-snapshot", copy_.lacks_space(),
              "the disk of this node has no space for the snapshot that its replica needs; enlarge the disk, or move the folder "
              "'previous' out of the data directory if it exists")
-    .problem("snapshots-in-vain", copy_.repeated_installs() >= max_repeated_installs,
+    .problem("snapshot-loop", copy_.repeated_installs() >= max_repeated_installs,
              fmt::format("the replica of this node has fetched {} snapshots without catching up; raise snapshot-rate of "
                          "[replica], or spare-limit of [acceptor]",
                          copy_.repeated_installs()));

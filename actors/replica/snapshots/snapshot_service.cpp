@@ -22,25 +22,25 @@ snapshot_service::snapshot_service(environment& host, snapshots& local, executio
     origin_{settings.origin},
     local_{local},
     serving_{host.files(), here_, settings.chunk_bytes},
-    chores_{state, settings.folder, settings.after_bytes} {}
+    background_{state, settings.folder, settings.after_bytes} {}
 
 // -- durable slots ------------------------------------------------------------
 
 void snapshot_service::performed(uint64_t bytes, uint64_t work) {
-  has_storage() ? chores_.performed(bytes, work) : local_.performed(bytes, work);
+  has_storage() ? background_.performed(bytes, work) : local_.performed(bytes, work);
 }
 
 void snapshot_service::want_durable(slot_number slot_out) {
-  has_storage() ? chores_.want_point(slot_out) : local_.want(slot_out);
+  has_storage() ? background_.want_point(slot_out) : local_.want(slot_out);
 }
 
 retention_points snapshot_service::points() const {
-  return has_storage() ? chores_.latest_commit().points
+  return has_storage() ? background_.latest_commit().points
                        : retention_points{local_.durable_below(), std::max<slot_number>(1, restart_slot())};
 }
 
 slot_number snapshot_service::restart_slot() const {
-  return has_storage() ? chores_.latest_commit().slot_out : local_.latest() ? local_.latest()->slot_out : 0;
+  return has_storage() ? background_.latest_commit().slot_out : local_.latest() ? local_.latest()->slot_out : 0;
 }
 
 // -- taking -------------------------------------------------------------------
@@ -58,7 +58,7 @@ bool snapshot_service::update_hold(bool has_proposals, time_point now) {
 
 std::optional<disk_work> snapshot_service::next_write(time_point now) {
   if (comparison_.is_quarantined()) {
-    chores_.run(now); // Without commits, the open transaction would grow forever.
+    background_.run(now); // Without commits, the open transaction would grow forever.
     return std::nullopt;
   }
   if (execution_.has_state()) // An old file may be the only usable one.
@@ -66,7 +66,7 @@ std::optional<disk_work> snapshot_service::next_write(time_point now) {
   mark_rare<"replica: a snapshot is due within a batch">(execution_.is_in_batch() && is_due(now));
   if (is_due(now) && !hold_.is_draining() && !execution_.is_in_batch() && !execution_.is_paused())
     begin_snapshot(now);
-  chores_.run(now);
+  background_.run(now);
   if (local_.exceeds_memory_limit()) {
     host_.log().warn("replica: snapshot aborted: the state changes faster than the disk writes; retrying with "
                      "more memory: held_bytes={}",
@@ -74,14 +74,14 @@ std::optional<disk_work> snapshot_service::next_write(time_point now) {
     mark_rare<"replica: aborts a snapshot that holds too much memory">();
     local_.give_up_for_memory(now);
   }
-  auto work = local_.next_work(chores_.has_output());
-  chores_.run(now); // The state machine produces the next chunk while the disk writes this one.
+  auto work = local_.next_work(background_.has_output());
+  background_.run(now); // The state machine produces the next chunk while the disk writes this one.
   return work;
 }
 
 void snapshot_service::begin_snapshot(time_point now) {
   auto token = std::max<uint64_t>(1, host_.random());
-  local_.begin(execution_.begin_snapshot<state_snapshot>(origin_, token, chores_.begin_snapshot()), state_bytes(), now);
+  local_.begin(execution_.begin_snapshot<state_snapshot>(origin_, token, background_.begin_snapshot()), state_bytes(), now);
   events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested",
                   {{"slot_out", execution_.slot_out()}});
   if (local_.is_exporting())
@@ -124,7 +124,7 @@ message<schema::Durable> snapshot_service::take_report(snapshot_fetcher::needed_
   // An export is useless without the log after it, and its receiver may wait for minutes before it learns the slot.
   durable->setKeepFrom(exported != 0 && (needed.keep_from == 0 || exported < needed.keep_from) ? exported : needed.keep_from);
   durable->setCannotSnapshot((local_.has_failed() && !has_storage()) || comparison_.is_quarantined());
-  durable->setDatabaseBytes(chores_.latest_commit().folder_bytes);
+  durable->setDatabaseBytes(background_.latest_commit().folder_bytes);
   return durable.finish();
 }
 
@@ -160,7 +160,7 @@ message<schema::SnapshotChunk> snapshot_service::on_read(const caf::strong_actor
 }
 
 void snapshot_service::describe(status_entries& to) const {
-  chores_.describe(to);
+  background_.describe(to);
   to.gauge("durable below", points().older, "All lower slots are in two snapshots, or before a database's two retention points")
     .counter("snapshots taken", local_.taken(), "Completed snapshots")
     .counter("snapshots damaged", local_.damaged(), "Snapshots that were unusable at the start or during a transfer")

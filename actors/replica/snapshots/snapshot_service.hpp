@@ -1,7 +1,7 @@
 // Takes and serves the snapshots of a replica.
 #pragma once
 
-#include "synod/actors/replica/snapshots/machine_chores.hpp"
+#include "synod/actors/replica/snapshots/background_tasks.hpp"
 #include "synod/actors/replica/snapshots/snapshot_fetcher.hpp"
 #include "synod/actors/replica/snapshots/snapshot_serving.hpp"
 #include "synod/actors/replica/snapshots/write_hold.hpp"
@@ -9,7 +9,7 @@
 
 namespace synod {
 
-/// Connects `snapshots`, `snapshot_serving`, `write_hold` and `machine_chores` with the replicated state, and builds their
+/// Connects `snapshots`, `snapshot_serving`, `write_hold` and `background_tasks` with the replicated state, and builds their
 /// messages: SnapshotChunk and Durable. The caller submits the returned disk jobs, and reports their results.
 ///
 /// A quarantined replica neither takes nor serves snapshots. Its files stay as they are, because the operator may find
@@ -41,14 +41,14 @@ public:
   /// Returns the slot_out from which a restart would continue, or 0 if nothing is stored.
   slot_number restart_slot() const;
   /// Returns the size of the latest snapshot, or of the database.
-  uint64_t state_bytes() const { return has_storage() ? chores_.latest_commit().folder_bytes : local_.latest_bytes(); }
-  bool has_storage() const { return chores_.has_storage(); }
+  uint64_t state_bytes() const { return has_storage() ? background_.latest_commit().folder_bytes : local_.latest_bytes(); }
+  bool has_storage() const { return background_.has_storage(); }
 
-  /// See `machine_chores` for these four functions.
-  void run_chores(time_point now) { chores_.run(now); }
-  void stop_chores(bool should_commit) { chores_.stop(should_commit); }
-  void on_loaded(const stored_commit& commit) { chores_.on_loaded(commit); }
-  status_entries machine_description() const { return chores_.description(); }
+  /// See `background_tasks` for these four functions.
+  void run_background_tasks(time_point now) { background_.run(now); }
+  void stop_background_tasks(bool should_commit) { background_.stop(should_commit); }
+  void on_loaded(const stored_commit& commit) { background_.on_loaded(commit); }
+  status_entries machine_description() const { return background_.description(); }
 
   /// Updates the `write_hold`, and returns `holds_writes()`. `has_proposals`: this replica has proposals in flight.
   bool update_hold(bool has_proposals, time_point now);
@@ -91,7 +91,7 @@ private:
   bool may_delay_writes_ = execution_.state().machine.traits().snapshots_may_delay_writes;
   write_hold hold_;
   snapshot_serving serving_;
-  machine_chores chores_;
+  background_tasks background_;
   time_point next_report_{};
   std::array<slot_number, 3> reported_{}; // at the last report: `below`, slots of the fetched snapshot and of the first export
 };

@@ -131,28 +131,28 @@ void execution::call_machine(Call call) const {
   tasks_.has_worker() ? tasks_.call(std::ref(call), state_.machine.traits().storage) : call();
 }
 
-void execution::start_chore(std::function<void(replicated_state&)> blocking, std::function<void()> then) {
-  tasks_.start(task::chore, [this, blocking = std::move(blocking), then = std::move(then)] {
+void execution::start_background_task(std::function<void(replicated_state&)> blocking, std::function<void()> then) {
+  tasks_.start(task::background, [this, blocking = std::move(blocking), then = std::move(then)] {
     call_machine([&] { blocking(state_); });
     then();
   });
 }
 
-void execution::run_last_chore(std::function<void(replicated_state&)> blocking) try {
-  start_chore(std::move(blocking), [] {});
+void execution::run_last_background_task(std::function<void(replicated_state&)> blocking) try {
+  start_background_task(std::move(blocking), [] {});
   tasks_.finish();
 } catch (...) { // The log has all that a failed commit lacks.
 }
 
-void execution::resume_query_or_chore() {
+void execution::resume_query_or_background_task() {
   auto paused = tasks_.paused();
   if (paused == task::none || paused == task::batch || tasks_.is_blocked())
     return;
   take_time(); // Other actors have run since the pause.
   had_long_query_ |= paused == task::query;
-  if (had_long_query_) // Otherwise queries and chores could alternate, and leave no turn for batches.
+  if (had_long_query_) // Otherwise queries and background tasks could alternate, and leave no turn for batches.
     read_work_ = std::max(read_work_, work_per_turn);
-  had_long_chore_ = paused == task::chore;
+  had_long_background_task_ = paused == task::background;
   tasks_.resume();
 }
 
@@ -530,7 +530,7 @@ void execution::query_machine(arguments command, reply result) const {
     throw;
   } catch (const storage_error&) {
     throw;
-  } catch (const second_stack::abandoned&) {
+  } catch (const fiber::abandoned&) {
     throw;
   } catch (...) { // If this process stopped, the client would repeat the query at the next replica.
     fail_command(command, result, taken);

@@ -60,7 +60,7 @@ struct replicated_state {
 /// `std::bad_alloc`, `std::system_error` and non-standard exceptions propagate instead, because they may occur on one host only.
 /// A query changes nothing, so each of its exceptions becomes an error reply. A `storage_error` always propagates.
 ///
-/// Batches, queries and chores are tasks, of which one runs or is paused at a time (`machine_tasks`). They take turns.
+/// Batches, queries and background work are tasks, of which one runs or is paused at a time (`machine_tasks`). They take turns.
 class execution final : private notification_sink {
 public:
   using task = machine_tasks::kind;
@@ -113,11 +113,11 @@ public:
   /// Allows `machine_work::work_per_turn` for batches, and the same for reads.
   void begin_turn() {
     batch_work_ = read_work_ = 0;
-    had_long_chore_ = false;
+    had_long_background_task_ = false;
   }
   bool can_perform() const { return batch_work_ < work_per_turn; }
   bool can_read() const { return read_work_ < work_per_turn && !is_in_batch() && !is_paused() && has_state(); }
-  bool has_turn_for_chores() const { return !had_long_chore_; }
+  bool has_turn_for_background_tasks() const { return !had_long_background_task_; }
   /// Returns the work by which batches and reads have exceeded their turn, and forgets it. The turn stays used up.
   uint64_t take_excess_work();
   /// Returns the work of the batch that was completed last.
@@ -126,11 +126,12 @@ public:
   /// Runs a function that calls `answer`, as a task. Requires `can_read`.
   void start_queries(std::function<void()> answer_some) { tasks_.start(task::query, std::move(answer_some)); }
   /// Runs `blocking` in the worker, and then `then`. Only the latter may use the replica's other data. Requires `!is_paused()`.
-  void start_chore(std::function<void(replicated_state&)> blocking, std::function<void()> then);
-  /// Runs a last chore, and waits for it. Ignores its exceptions.
-  void run_last_chore(std::function<void(replicated_state&)> blocking);
-  /// Continues a paused query or chore, unless it is blocked. The turn of its kind ends, so that the other kinds run too.
-  void resume_query_or_chore();
+  void start_background_task(std::function<void(replicated_state&)> blocking, std::function<void()> then);
+  /// Runs a last background task, and waits for it. Ignores its exceptions.
+  void run_last_background_task(std::function<void(replicated_state&)> blocking);
+  /// Continues a paused query or background task, unless it is blocked. The turn of its kind ends, so that the other kinds run
+  /// too.
+  void resume_query_or_background_task();
 
   /// Answers a query's operations from index `first` on, while flow control and `can_read` allow. Returns the index of the first
   /// unanswered operation. A query that reads key versions is answered completely, so that versions and values come from the same
@@ -248,8 +249,8 @@ private:
   mutable uint64_t query_seed_ = 0;
   uint64_t failed_writes_ = 0;
   slot_number replaced_slot_out_ = 1;
-  bool had_long_chore_ = false; // in this turn
-  bool had_long_query_ = false; // since the latest batch
+  bool had_long_background_task_ = false; // in this turn
+  bool had_long_query_ = false;           // since the latest batch
   const std::function<void(std::string_view)> warn_from_worker_ = [this](auto text) {
     tasks_.enter_for([&] { on_warning(text); });
   };

@@ -52,7 +52,7 @@ void machine_tasks::call(const std::function<void()>& blocking, const machine_st
     on_damage_(failure->text);
   worker_->enter();
   if (is_abandoned_)
-    throw second_stack::abandoned{};
+    throw fiber::abandoned{};
   if (failure && failure->is_damage)
     throw storage_error{"the database is damaged: " + failure->text + "; the next start fetches the state of another replica"};
   if (failure)

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/role/hosting/worker.hpp"
+#include "synod/actors/role/machine/fiber.hpp"
 #include "synod/actors/role/machine/machine_storage.hpp"
-#include "synod/actors/role/machine/second_stack.hpp"
 
 #include <memory>
 #include <stdexcept>
@@ -16,7 +16,7 @@ public:
   using std::runtime_error::runtime_error;
 };
 
-/// Runs one task at a time. Normally, tasks run on a second stack, and the state machine pauses them. If it may block, they run
+/// Runs one task at a time. Normally, tasks run on a fiber, and the state machine pauses them. If it may block, they run
 /// in a `worker`, which pauses them by force. The replica's thread then never calls the state machine.
 class machine_tasks {
 public:
@@ -24,7 +24,7 @@ public:
     none,
     batch,
     query,
-    chore, ///< any other call of a state machine that may block
+    background, ///< any other call of a state machine that may block
   };
 
   ~machine_tasks() { abandon(); }
@@ -60,7 +60,7 @@ public:
 private:
   std::function<void(const std::string&)> on_damage_;
   std::unique_ptr<worker> worker_;
-  second_stack stack_;
+  fiber stack_;
   kind kind_ = kind::none;
   uint64_t started_ = 0;
   bool is_blocked_ = false;

@@ -2,7 +2,7 @@ synod_sources(synod
   command_table.cpp
   machine_wrapper.cpp
   reply.cpp
-  second_stack.cpp
+  fiber.cpp
   snapshot_stream.cpp
   state_machine.cpp
 )

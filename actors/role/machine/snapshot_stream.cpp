@@ -24,7 +24,7 @@ void snapshot_stream::advance() {
 
 void snapshot_stream::count_work(size_t bytes) {
   if (work_ += bytes; work_ >= step_bytes)
-    second_stack::pause();
+    fiber::pause();
 }
 
 void snapshot_stream::push(piece added) {

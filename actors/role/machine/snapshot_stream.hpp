@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
-#include "synod/actors/role/machine/second_stack.hpp"
+#include "synod/actors/role/machine/fiber.hpp"
 #include "synod/actors/role/machine/snapshot_sink.hpp"
 #include "synod/actors/role/machine/state_machine.hpp"
 
@@ -56,7 +56,7 @@ private:
   size_t work_ = 0; // since the last pause
   std::string current_;
   std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> hash_{XXH3_createState(), XXH3_freeState}; // ignores chunk boundaries
-  second_stack stack_; // Comes last, because the paused function refers to the other members.
+  fiber stack_; // Comes last, because the paused function refers to the other members.
 };
 
 /// Passes all chunks to `write` without a pause.

@@ -33,7 +33,7 @@ void machine_context::warn(std::string_view text) const {
 }
 
 void machine_context::pause(std::string_view activity) {
-  second_stack::pause(activity);
+  fiber::pause(activity);
 }
 
 position machine_context::emit(std::string_view content) {

@@ -344,21 +344,21 @@ void nemesis::stop_node(uint32_t node, simulated_host::stop_mode how, duration l
   });
 }
 
-/// Stops a node for `length` as SIGTERM does: its leader hands over first.
+/// Stops a node for `length` as SIGTERM does: its leader transfers its leadership first.
 void nemesis::terminate(uint32_t node, duration length) {
   auto& host = *hosts_[node];
   if (host.alive())
-    await_handover(node, host.starts(), host.retire(), context_.time.now() + leader::max_handover_time, length);
+    await_transfer(node, host.starts(), host.retire(), context_.time.now() + leader::max_leadership_transfer_time, length);
 }
 
 /// Continues after the faults have stopped, because a process whose leader has retired must not keep running.
-void nemesis::await_handover(uint32_t node, uint32_t start, const std::shared_ptr<const bool>& is_done, duration deadline,
+void nemesis::await_transfer(uint32_t node, uint32_t start, const std::shared_ptr<const bool>& is_done, duration deadline,
                              duration length) {
   auto& host = *hosts_[node];
   if (!host.alive() || host.starts() != start)
     return; // Another fault has stopped the process.
   if (!*is_done && context_.time.now() < deadline)
-    return context_.time.after(milliseconds{2}, [=, this] { await_handover(node, start, is_done, deadline, length); });
+    return context_.time.after(milliseconds{2}, [=, this] { await_transfer(node, start, is_done, deadline, length); });
   host.stop(simulated_host::stop_mode::clean);
   stopped_ ? start_node(node) : later(length, [this, node] { start_node(node); });
 }

@@ -65,7 +65,7 @@ private:
   void power_cut(random_stream& random, uint32_t node);
   void stop_node(uint32_t node, simulated_host::stop_mode how, duration length);
   void terminate(uint32_t node, duration length);
-  void await_handover(uint32_t node, uint32_t start, const std::shared_ptr<const bool>& is_done, duration deadline,
+  void await_transfer(uint32_t node, uint32_t start, const std::shared_ptr<const bool>& is_done, duration deadline,
                       duration length);
 
   // nemesis_bandwidth.cpp

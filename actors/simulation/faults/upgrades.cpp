@@ -31,7 +31,7 @@ void upgrades::send_order(random_stream& random) {
 
 void upgrades::try_release(random_stream& random) {
   auto& chosen = *hosts_[random.below(hosts_.size())];
-  // A change of members could remove the replica that prevents the version from rising.
+  // A membership change could remove the replica that prevents the version from rising.
   auto prevents_raise = chosen.has("replica") && !chosen.installed->is_later && !context_.drawn.has(fault::members);
   if (prevents_raise && random.below(4) == 0)
     raise_ = change_command::run(context_, "raise-version");

@@ -108,8 +108,8 @@ public:
   void announce_stop();
   /// Lets the gateway answer the commands that it has read, and exit.
   void stop_gateway();
-  /// Announces the stop, and asks the local leader and the user's singletons to hand over, as a process does before a clean stop.
-  /// The result becomes true when it has replied.
+  /// Announces the stop, and asks the local leader and the user's singletons to let other nodes take over, as a process does
+  /// before a clean stop. The result becomes true when it has replied.
   std::shared_ptr<const bool> retire();
   /// Pauses or resumes the process.
   void pause(bool on);

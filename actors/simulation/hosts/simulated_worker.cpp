@@ -59,7 +59,7 @@ void simulated_worker::wait(duration length) {
   if (length == duration{0} || is_finishing_ || std::current_exception() || std::uncaught_exceptions() > 0)
     return;
   wait_ = length;
-  second_stack::pause();
+  fiber::pause();
 }
 
 } // namespace synod::simulation

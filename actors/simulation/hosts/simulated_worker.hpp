@@ -2,12 +2,12 @@
 #pragma once
 
 #include "synod/actors/role/hosting/worker.hpp"
-#include "synod/actors/role/machine/second_stack.hpp"
+#include "synod/actors/role/machine/fiber.hpp"
 #include "synod/actors/simulation/world/timeline.hpp"
 
 namespace synod::simulation {
 
-/// Runs tasks on a second stack, and pauses them at the end of a blocking call. A real thread and its owner interleave only at
+/// Runs tasks on a fiber, and pauses them at the end of a blocking call. A real thread and its owner interleave only at
 /// such points, so a seed can explore their orders.
 class simulated_worker final : public worker {
 public:
@@ -40,7 +40,7 @@ private:
   std::optional<duration> wait_;                                                        // of the pause that has just started
   std::shared_ptr<simulated_worker*> self_ = std::make_shared<simulated_worker*>(this); // for timers
   bool is_finishing_ = false;
-  second_stack stack_;
+  fiber stack_;
 };
 
 } // namespace synod::simulation

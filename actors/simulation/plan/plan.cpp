@@ -29,7 +29,7 @@ const std::array<fault_description, fault_count>& fault_descriptions() {
     {"cut", "a link is temporarily blocked in one or both directions; connections break"},
     {"partition", "nodes split into two groups, isolated or connected through a single node"},
     {"flap", "a link fails and recovers many times in a row"},
-    {"kill", "processes are killed, or stopped after a handover, and started again"},
+    {"kill", "processes are killed, or stopped after a leadership transfer, and started again"},
     {"power", "one host or all hosts lose power; unsynced data may be lost"},
     {"torn", "any subset of the unsynced writes survives a power cut"},
     {"stall", "a disk is temporarily slow"},

@@ -142,7 +142,7 @@ void scripted_cluster::expect(node at, const std::string& command, const std::st
 
 void scripted_cluster::terminate(node victim) {
   auto is_retired = host(victim).retire();
-  run_until(now() + leader::max_handover_time, [&] { return *is_retired; });
+  run_until(now() + leader::max_leadership_transfer_time, [&] { return *is_retired; });
   stop(victim, simulated_host::stop_mode::clean);
 }
 

@@ -6,7 +6,7 @@ import { source } from "./sources.js";
 const featured = {
   "first-write": "A first write", "two-proposals-for-one-slot": "Two replicas propose for one slot", "majority-freezes": "A majority freezes",
   "duelling-leaders": "Duelling leaders", "value-survives-its-leader": "A value survives its leader", 
-  "chosen-value-stays-chosen": "A chosen value stays chosen", "replica-catches-up": "A replica catches up", "fourth-member": "A change of members",
+  "chosen-value-stays-chosen": "A chosen value stays chosen", "replica-catches-up": "A replica catches up", "fourth-member": "A membership change",
 };
 const button = (label, action, node = "", argument = "") => html`<button data-act="${action}:${node}:${argument}">${label}</button>`;
 export const titleOf = (scenario) => Object.hasOwn(featured, scenario) ? featured[scenario] : scenario === "sandbox" ? "Your own cluster" : scenario;

@@ -131,7 +131,7 @@ const stories = {
     const { sender, text, slots: [slot], lostSlot } = frame, what = `${capital(nameOf(sender))} proposes ${commandOf(text)} for slot ${slot}`;
     const rival = [...table("children").values()].find((child) => child.slot === slot) ?? table("chosen").get(String(slot));
     if (changesOf(frame, "children").length > 0)
-      return [`${what}.`, commandOf(text).startsWith("configuration") ? "A change of members is a value like any other. It applies WINDOW slots later, so all nodes agree on the acceptors of each slot."
+      return [`${what}.`, commandOf(text).startsWith("configuration") ? "A membership change is a value like any other. It applies WINDOW slots later, so all nodes agree on the acceptors of each slot."
         : lostSlot ? `Another command has won slot ${lostSlot}, so the replica tries again. All replicas will perform both commands in this order.`
         : "The leader spawns a commander, whose only task is to get this value accepted by a majority."];
     if (rival && commandOf(rival.value) === commandOf(text)) return [`${what} again.`, "It has received no decision. The leader has this proposal already."];
@@ -180,7 +180,7 @@ const stories = {
   "highest": ({ sender, to }) => [`${capital(nameOf(sender))} reports its highest slot to ${to}.`, `The read needs ${majority()} of ${voters().length} answers.`],
   "query replies": ({ sender, text }) => [`${capital(nameOf(sender))} answers the read${text ? ` with ${text}` : ""}.`, "The answer reflects every write that was acknowledged before the read started."],
   "ping": ({ sender, to }) => sender && [`${capital(sender)} pings ${to}.`, "Leaders watch each other. A long silence of the active leader starts an election."],
-  "take over": ({ sender, to }) => sender && [`${capital(sender)} asks ${to} to take over.`, "The sender hands its leadership over, or cannot reach the active leader."],
+  "take over": ({ sender, to }) => sender && [`${capital(sender)} asks ${to} to take over.`, "The sender transfers its leadership, or cannot reach the active leader."],
   "pong": ({ sender, to }) => [`${capital(nameOf(sender))} answers the ping of ${to}.`, "While the active leader answers, the others stay passive."],
   "leading": ({ sender, to }) => [`${capital(nameOf(sender))} reports its progress to ${to}.`, "The replica learns who leads and which slots are decided."],
   "heartbeat": ({ sender, to }) => [`${capital(nameOf(sender))} sends a heartbeat to ${to}.`, "Heartbeats overtake large values, so a slow leader is not taken for a dead one."],

@@ -17,7 +17,7 @@ int main(int argc, char** argv) try {
   std::cout << "ready node=" << node.name() << std::endl;
   int received = 0;
   sigwait(&stops, &received);
-  return 0; // The destructor hands the singleton over.
+  return 0; // The destructor releases the singleton.
 } catch (const synod::start_error& why) {
   std::cerr << "error: " << why.what() << std::endl;
   return why.is_bad_input() ? 2 : 1;

@@ -237,13 +237,13 @@ struct doubts_every_ballot {
   }
 };
 
-/// Drops a proposed change of members while the latest p2b reports a full disk.
+/// Drops a proposed membership change while the latest p2b reports a full disk.
 struct blocks_changes_on_full_disks {
   std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
     if (auto* p2b = part<message<schema::P2b>>(content))
       is_full = (*p2b)->getFull();
     auto* proposal = part<message<schema::Pvalue>>(content, 1);
-    return is_full && proposal && is_change_of_members((*proposal)->getValue()) ? std::nullopt : std::optional{content};
+    return is_full && proposal && is_membership_change((*proposal)->getValue()) ? std::nullopt : std::optional{content};
   }
   bool is_full = false;
 };
@@ -315,7 +315,7 @@ std::vector<mutant> wrong_leaders() {
      with_options([](auto& item) { item.leasing.length *= 4; }), "cut,partition,duel"},
     {"two-commanders", "a leader has two commanders for one ballot and slot", "C1", with_filter<with_two_commanders>},
     {.name = "keeps-the-reserve",
-     .what = "a leader decides no change of members while disks are full",
+     .what = "a leader decides no membership change while disks are full",
      .found_by = "scenario",
      .role = with_filter<blocks_changes_on_full_disks>,
      .scenario = "replacement-on-full-disks"},

@@ -306,7 +306,7 @@ constexpr scenario all_limit_scenarios[] = {
    leader_of_five_is_killed,
    {.full_nodes = 5}},
   {"leader-freezes", "writes resume within 850 ms after the leader has frozen", leader_freezes},
-  {"stop-during-election", "a candidate that gets SIGTERM hands over too", stop_during_election},
+  {"stop-during-election", "a candidate that gets SIGTERM transfers its leadership too", stop_during_election},
   {"all-nodes-are-stopped", "a stopping leader waits for no successor once the other nodes have stopped", all_nodes_are_stopped},
   {"all-nodes-restart", "writes resume within 150 ms after all nodes were killed and started", all_nodes_restart},
   {"majority-returns", "writes resume within 2.1 s after a second node has returned", majority_returns},

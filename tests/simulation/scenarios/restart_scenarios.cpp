@@ -165,7 +165,8 @@ void successor_is_removed(scripted_cluster& cluster) {
   cluster.kill(b);
   cluster.wait_until("c takes over", 2s, [&] { return cluster.host(c).inspect().leads(); });
   cluster.expect(d, "SET key value", "OK", 1s);
-  cluster.check(!cluster.host(a).has_left() && !cluster.host(c).inspect().leads(), "a still runs, and c has handed over");
+  cluster.check(!cluster.host(a).has_left() && !cluster.host(c).inspect().leads(),
+                "a still runs, and c has transferred its leadership");
 }
 
 // -- which nodes count as survivors -------------------------------------------
@@ -346,10 +347,12 @@ constexpr scenario all[] = {
   {"all-nodes-load", "after a restart of all nodes, the first loaded replica serves", all_nodes_load, with_snapshots},
   {"frees-state-before-loading", "a lagging replica gives up its state before it loads a fetched one", frees_state_before_loading,
    with_snapshots},
-  {"leader-needs-snapshot", "a leader whose replica needs a snapshot hands over within 1 s, even if it lacks few slots",
+  {"leader-needs-snapshot",
+   "a leader whose replica needs a snapshot transfers its leadership within 1 s, even if it lacks few slots",
    leader_needs_snapshot, with_slow_fetches},
-  {"leader-has-no-state", "a leader whose replica has no state hands over within 1 s", leader_has_no_state, with_slow_fetches},
-  {"successor-is-removed", "a lagging leader hands over to a member within 1 s, although a removed node still runs",
+  {"leader-has-no-state", "a leader whose replica has no state transfers its leadership within 1 s", leader_has_no_state,
+   with_slow_fetches},
+  {"successor-is-removed", "a lagging leader transfers its leadership to a member within 1 s, although a removed node still runs",
    successor_is_removed, with_slow_fetches},
   {"new-member-needs-snapshots", "status and ok-to-stop count a wiped node only when it can replace another one",
    new_member_needs_snapshots},

@@ -180,7 +180,7 @@ constexpr scenario all_sentinel_scenarios[] = {
   {"master-follows-leader", "SENTINEL names the node of the leader", master_follows_leader},
   {"unready-node-dismisses-clients", "a node that is cut off closes all connections within 2.2 s, without error replies",
    unready_node_dismisses_clients},
-  {"sentinels-follow-members", "SENTINEL follows changes of members within a second", sentinels_follow_members},
+  {"sentinels-follow-members", "SENTINEL follows membership changes within a second", sentinels_follow_members},
   {"gateway-prefers-near-replica",
    "a gateway-only node moves to the nearest replica within 3 s and without an error, unless that replica lags",
    gateway_prefers_near_replica,

@@ -249,7 +249,7 @@ void one_link_trickles(scripted_cluster& cluster) {
   expect_elections(cluster, 0);
 }
 
-// In some runs, the leader hands over to the node that still lacks the large value.
+// In some runs, the leader transfers its leadership to the node that still lacks the large value.
 void lease_holder_lags(scripted_cluster& cluster) {
   auto [leader, lagging, other] = cluster.nodes();
   for (auto from : {leader, other})

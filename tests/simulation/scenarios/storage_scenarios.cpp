@@ -254,7 +254,7 @@ void slow_select(scripted_cluster& cluster) {
   slow = cluster.send(leader, "scan 6000");
   keep_writing(cluster, other, 6500ms, 1s);
   cluster.check(cluster.reply_to(slow) == "0" && hooks.scans == 2, "it runs once on the leader's node too");
-  cluster.check(cluster.elections() <= 1, "the leader hands over at most once");
+  cluster.check(cluster.elections() <= 1, "the leader transfers its leadership at most once");
   wait_until_caught_up(cluster, leader, 5s);
 }
 
@@ -319,7 +319,7 @@ void hung_leader_bounds_memory(scripted_cluster& cluster) {
   hooks.hangs = [] { return false; };
   for (int i = 0; i < 20; ++i)
     cluster.expect(other, set_command("key", 1'000'000), "OK");
-  cluster.check(cluster.nodes().leader != leader, "the leader hands over when its replica holds waiting-limit");
+  cluster.check(cluster.nodes().leader != leader, "the leader transfers its leadership when its replica holds waiting-limit");
 }
 
 // The leader has no replica, and has chosen the first one as the proposer.

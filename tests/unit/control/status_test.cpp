@@ -128,7 +128,7 @@ TEST_CASE("status states each cause and what to do, and omits the consequences")
 
 TEST_CASE("a node that is cut off is one problem") {
   auto found = problems_of(
-    {reached("a", 1, {leader(leader_state::ACTIVE, 1000), replica(1000)}, {{"c", "down"}}, {{"truncation-waits", "x"}}),
+    {reached("a", 1, {leader(leader_state::ACTIVE, 1000), replica(1000)}, {{"c", "down"}}, {{"truncation-blocked", "x"}}),
      reached("b", 2, {replica(1000)}, {{"c", "down"}}),
      reached("c", 3, {replica(1)}, {{"a", "down"}, {"b", "down"}}, {{"no-majority", "y"}})},
     256);

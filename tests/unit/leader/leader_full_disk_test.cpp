@@ -84,7 +84,7 @@ TEST_CASE_FIXTURE(fixture, "if no quorum has disk space, no new slot starts and 
   }
 }
 
-TEST_CASE_FIXTURE(fixture, "if no quorum has disk space, a change of members is decided, and holes get no requests of clients") {
+TEST_CASE_FIXTURE(fixture, "if no quorum has disk space, a membership change is decided, and holes get no requests of clients") {
   auto proposal = [this](slot_number slot, bool has_change, bool has_open) {
     builder<schema::Pvalue> built;
     write(mine, built->initBallot());

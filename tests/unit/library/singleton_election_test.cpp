@@ -94,7 +94,7 @@ TEST_CASE_FIXTURE(fixture, "a renewal after the candidate's last read defeats it
   CHECK(table.is_current("job", "500"));
 }
 
-TEST_CASE_FIXTURE(fixture, "a clean stop hands over within one poll, after the work has finished") {
+TEST_CASE_FIXTURE(fixture, "a clean stop transfers the singleton within one poll, after the work has finished") {
   run(1s, {&a, &b});
   a.stop();
   run(200ms, {&a, &b});

@@ -122,7 +122,7 @@ TEST_CASE("a write pauses while a snapshot reads the state") {
   while (subject->traits().work->background_step()) {
   }
   REQUIRE(source->delays_writes()); // The buffer is bounded.
-  second_stack stack;
+  fiber stack;
   stack.start([&] { change(*subject, "2"); });
   stack.resume();
   REQUIRE(stack.is_paused());

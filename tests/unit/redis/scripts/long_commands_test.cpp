@@ -3,7 +3,7 @@
 #include "scripts_fixture.hpp"
 
 #include "synod/actors/redis/collections/members.hpp"
-#include "synod/actors/role/machine/second_stack.hpp"
+#include "synod/actors/role/machine/fiber.hpp"
 
 #include <doctest/doctest.h>
 
@@ -97,7 +97,7 @@ TEST_CASE_FIXTURE(fixture, "the reply and the memory of a long command stay limi
 
 TEST_CASE_FIXTURE(fixture, "a snapshot that continues within a long command has the earlier state") {
   fill();
-  second_stack stack;
+  fiber stack;
   for (auto line : std::initializer_list<std::pair<std::string, std::string>>{
          {"ZUNIONSTORE other 2 ranked set", ":20000"},
          {"ZREMRANGEBYRANK ranked 5000 14999", ":10000"},

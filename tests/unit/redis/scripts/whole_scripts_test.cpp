@@ -2,7 +2,7 @@
 #include "machine_calls.hpp"
 #include "scripts_fixture.hpp"
 
-#include "synod/actors/role/machine/second_stack.hpp"
+#include "synod/actors/role/machine/fiber.hpp"
 
 #include <doctest/doctest.h>
 
@@ -164,7 +164,7 @@ TEST_CASE_FIXTURE(fixture, "a transaction may change, rename and delete values t
 
 TEST_CASE("the scripts of two replicas in one thread pause in turn, also while they are undone") {
   fixture replicas[2];
-  second_stack stacks[2];
+  fiber stacks[2];
   std::string results[2];
   auto locale = uselocale({});
   for (int i : {0, 1})

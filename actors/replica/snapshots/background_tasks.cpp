@@ -1,4 +1,4 @@
-#include "synod/actors/replica/snapshots/machine_chores.hpp"
+#include "synod/actors/replica/snapshots/background_tasks.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
@@ -18,7 +18,7 @@ status_entries description_of(const state_machine& machine) {
 }
 
 /// The results of some calls of `snapshot_source::next`, and the state of the source afterwards.
-struct machine_chores::step {
+struct background_tasks::step {
   std::deque<std::string> chunks;
   bool is_pending = false; // after the chunks
   bool is_last = false;
@@ -44,7 +44,7 @@ struct machine_chores::step {
   }
 };
 
-class machine_chores::relay final : public snapshot_source {
+class background_tasks::relay final : public snapshot_source {
 public:
   output next() override {
     if (latest->chunks.empty())
@@ -63,7 +63,7 @@ private:
   std::string current_;
 };
 
-std::unique_ptr<snapshot_source> machine_chores::begin_snapshot() {
+std::unique_ptr<snapshot_source> background_tasks::begin_snapshot() {
   if (!has_worker())
     return nullptr;
   auto source = std::make_unique<relay>();
@@ -72,20 +72,20 @@ std::unique_ptr<snapshot_source> machine_chores::begin_snapshot() {
   return source;
 }
 
-bool machine_chores::has_output() const {
+bool background_tasks::has_output() const {
   auto latest = latest_step_.lock();
   return !latest || latest->has_output();
 }
 
-void machine_chores::run(time_point now) {
-  if (has_output() || (execution_.is_paused() && execution_.tasks().paused() == execution::task::chore))
+void background_tasks::run(time_point now) {
+  if (has_output() || (execution_.is_paused() && execution_.tasks().paused() == execution::task::background))
     step_due_since_ = now;
   while (has_worker() && execution_.has_state() && !execution_.is_paused() && start_next(now)) {
   }
 }
 
-/// Returns false if no chore is due. The first three cannot wait for a turn, because they must precede the next batch.
-bool machine_chores::start_next(time_point now) {
+/// Returns false if no background task is due. The first three cannot wait for a turn, because they must precede the next batch.
+bool background_tasks::start_next(time_point now) {
   auto slot_out = execution_.slot_out();
   is_snapshot_new_ &= !latest_step_.expired();
   if (auto delay = commits_.max_delay(slot_out); delay && !commit_deadline_)
@@ -93,12 +93,12 @@ bool machine_chores::start_next(time_point now) {
   auto needs_commit = commits_.is_due(slot_out) || (commit_deadline_ && now >= *commit_deadline_)
                       || (is_snapshot_new_ && commits_.has_changes(slot_out));
   if (has_source_ && (latest_step_.expired() || is_snapshot_new_)) {
-    execution_.start_chore([this](auto&) { source_.reset(); }, [this] { has_source_ = false; });
+    execution_.start_background_task([this](auto&) { source_.reset(); }, [this] { has_source_ = false; });
   } else if (has_storage_ && needs_commit && !execution_.is_in_batch()) { // S2
     start_commit();
-  } else if (is_snapshot_new_ || (!has_output() && execution_.has_turn_for_chores())) {
+  } else if (is_snapshot_new_ || (!has_output() && execution_.has_turn_for_background_tasks())) {
     start_step(now - std::exchange(step_due_since_, now));
-  } else if (now >= next_description_ && execution_.has_turn_for_chores()) {
+  } else if (now >= next_description_ && execution_.has_turn_for_background_tasks()) {
     next_description_ = now + describe_interval;
     start_describing();
   } else {
@@ -107,18 +107,18 @@ bool machine_chores::start_next(time_point now) {
   return true;
 }
 
-void machine_chores::start_commit() {
+void background_tasks::start_commit() {
   commit_deadline_.reset();
   auto done = std::make_shared<stored_commit>();
   auto points = commits_.next_points(execution_.slot_out());
-  execution_.start_chore([this, done, points](auto& state) { *done = folder_->commit(state, points); },
-                         [this, done] {
-                           commits_.on_committed(*done);
-                           ++commit_count_;
-                         });
+  execution_.start_background_task([this, done, points](auto& state) { *done = folder_->commit(state, points); },
+                                   [this, done] {
+                                     commits_.on_committed(*done);
+                                     ++commit_count_;
+                                   });
 }
 
-void machine_chores::start_step(time_point::duration waited) {
+void background_tasks::start_step(time_point::duration waited) {
   auto done = std::make_shared<step>();
   auto is_first = std::exchange(is_snapshot_new_, false);
   auto wanted_bytes =
@@ -130,37 +130,37 @@ void machine_chores::start_step(time_point::duration waited) {
     if (done->is_last)
       source_.reset();
   };
-  execution_.start_chore(take_step, [this, done, to = latest_step_] {
+  execution_.start_background_task(take_step, [this, done, to = latest_step_] {
     has_source_ = !done->is_last;
     if (auto latest = to.lock())
       *latest = std::move(*done);
   });
 }
 
-void machine_chores::start_describing() {
+void background_tasks::start_describing() {
   auto entries = std::make_shared<status_entries>();
-  execution_.start_chore([entries](auto& state) { *entries = description_of(*state.machine); },
-                         [this, entries] { description_ = std::move(*entries); });
+  execution_.start_background_task([entries](auto& state) { *entries = description_of(*state.machine); },
+                                   [this, entries] { description_ = std::move(*entries); });
 }
 
 // The last commit saves only a short replay, but lets other tools see all data in the folder of a stopped node.
-void machine_chores::stop(bool should_commit) {
+void background_tasks::stop(bool should_commit) {
   if (!has_worker() || !execution_.has_state())
     return;
   auto slot_out = execution_.slot_out();
   if (has_storage_ && should_commit && commits_.has_changes(slot_out) && !execution_.is_in_batch())
-    execution_.run_last_chore([this, points = commits_.next_points(slot_out)](replicated_state& state) {
+    execution_.run_last_background_task([this, points = commits_.next_points(slot_out)](replicated_state& state) {
       if (!state.machine.traits().storage->failure()) // S2
         folder_->commit(state, points);
     });
-  execution_.run_last_chore([this](replicated_state& state) {
+  execution_.run_last_background_task([this](replicated_state& state) {
     source_.reset();
     if (has_storage_)
       state.machine.traits().storage->close();
   });
 }
 
-void machine_chores::describe(status_entries& to) const {
+void background_tasks::describe(status_entries& to) const {
   if (has_storage_)
     to.gauge("committed below", latest_commit().slot_out, "The database has all lower slots; a restart replays the others")
       .counter("commits", commit_count_, "Commits of the database")

@@ -10,19 +10,19 @@ namespace synod {
 status_entries description_of(const state_machine& machine);
 
 /// The replica's thread never calls a state machine that may block. Its commits, the steps of its snapshots and its `describe`
-/// are therefore *chores*, which the worker runs between batches and queries. This class keeps their results for the replica.
-/// It does nothing if the state machine does not block.
+/// are therefore *background tasks*, which the worker runs between batches and queries. This class keeps their results for the
+/// replica. It does nothing if the state machine does not block.
 ///
 /// Bound: `max_step_bytes` and two chunks of a snapshot.
-class machine_chores {
+class background_tasks {
 public:
   using time_point = caf::actor_clock::time_point;
 
   /// `state` must outlive this object. A state on disk needs `folder`. See `commit_schedule` for `after_bytes`.
-  machine_chores(execution& state, std::optional<state_folder> folder, uint64_t after_bytes)
+  background_tasks(execution& state, std::optional<state_folder> folder, uint64_t after_bytes)
     : execution_{state}, folder_{std::move(folder)}, commits_{after_bytes} {}
 
-  /// Runs the chores that are due, until one pauses. Call it before each batch, and periodically.
+  /// Runs the background tasks that are due, until one pauses. Call it before each batch, and periodically.
   void run(time_point now);
   /// Ends the use of the state machine, and waits for that. Requires that no task is paused.
   void stop(bool should_commit);

@@ -12,7 +12,7 @@ namespace synod {
 /// also within a C library. A thread would add two wake-ups to each write, and the simulator could not control it.
 ///
 /// Bound: `stack_bytes` of addresses, which all tasks reuse. An overflow stops the process.
-class second_stack {
+class fiber {
 public:
   static constexpr size_t stack_bytes = 8u << 20; ///< as for a thread
 
@@ -20,8 +20,8 @@ public:
   struct abandoned {};
 
   /// Throws `std::bad_alloc`.
-  second_stack();
-  ~second_stack();
+  fiber();
+  ~fiber();
 
   /// Runs `task` until it returns or pauses, and passes its exceptions on. Requires that no task is paused.
   void start(std::function<void()> task);

@@ -1,18 +1,18 @@
-#include "synod/actors/role/machine/second_stack.hpp"
+#include "synod/actors/role/machine/fiber.hpp"
 
 #include <doctest/doctest.h>
 
 #include <stdexcept>
 #include <string>
 
-using synod::second_stack;
+using synod::fiber;
 
 TEST_CASE("two tasks of one thread continue where they have paused") {
   std::string steps;
-  second_stack a, b;
+  fiber a, b;
   auto task = [&](char first, char second) {
     steps += first;
-    second_stack::pause();
+    fiber::pause();
     steps += second;
   };
   a.start([&] { task('a', 'A'); });
@@ -25,14 +25,14 @@ TEST_CASE("two tasks of one thread continue where they have paused") {
 }
 
 TEST_CASE("a task's exception reaches the caller, and an abandoned task destroys its objects") {
-  second_stack stack;
+  fiber stack;
   CHECK_THROWS_AS(stack.start([] { throw std::length_error{"test"}; }), std::length_error);
   std::weak_ptr<int> observer;
   stack.start([&] {
     auto owned = std::make_shared<int>();
     observer = owned;
     while (true)
-      second_stack::pause();
+      fiber::pause();
   });
   CHECK_FALSE(observer.expired());
   stack.abandon();
@@ -41,9 +41,9 @@ TEST_CASE("a task's exception reaches the caller, and an abandoned task destroys
 }
 
 TEST_CASE("a finished task releases what it has captured") {
-  synod::second_stack stack;
+  synod::fiber stack;
   auto captured = std::make_shared<int>();
-  stack.start([captured] { synod::second_stack::pause(); });
+  stack.start([captured] { synod::fiber::pause(); });
   CHECK(captured.use_count() == 2);
   stack.resume();
   CHECK(captured.use_count() == 1);

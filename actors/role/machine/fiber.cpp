@@ -1,4 +1,4 @@
-#include "synod/actors/role/machine/second_stack.hpp"
+#include "synod/actors/role/machine/fiber.hpp"
 
 #include <boost/context/fiber.hpp>
 #include <boost/context/protected_fixedsize_stack.hpp>
@@ -19,12 +19,12 @@ namespace synod {
 
 namespace {
 
-constinit thread_local second_stack* running_stack = nullptr;
+constinit thread_local fiber* running_fiber = nullptr;
 
 } // namespace
 
 /// Switches between the two stacks. All members describe the stack that does not run.
-class second_stack::contexts {
+class fiber::contexts {
 public:
   /// Each `swap` on the first stack calls `run` on the second one, or returns from a `swap` within `run`.
   explicit contexts(const std::function<void()>& run) {
@@ -32,7 +32,10 @@ public:
     auto stack = allocator.allocate();
     bottom_ = static_cast<char*>(stack.sp) - stack.size;
     bytes_ = stack.size;
-    other_ = {std::allocator_arg, {stack.sp, stack.size, stack}, decltype(allocator){allocator}, [this, run](fiber&& first) {
+    other_ = {std::allocator_arg,
+              {stack.sp, stack.size, stack},
+              decltype(allocator){allocator},
+              [this, run](boost::context::fiber&& first) {
                 other_ = std::move(first);
                 for (after_switch(nullptr); !is_ending_; swap())
                   run();
@@ -57,8 +60,6 @@ public:
   }
 
 private:
-  using fiber = boost::context::fiber;
-
   void before_switch(void** frames) {
     if (__sanitizer_start_switch_fiber)
       __sanitizer_start_switch_fiber(frames, bottom_, bytes_);
@@ -70,35 +71,35 @@ private:
       __tsan_switch_to_fiber(std::exchange(tsan_fiber_, __tsan_get_current_fiber()), 0);
   }
 
-  fiber other_;
+  boost::context::fiber other_;
   const void* bottom_ = nullptr;
   size_t bytes_ = 0;
   void* tsan_fiber_ = __tsan_create_fiber ? __tsan_create_fiber(0) : nullptr;
   bool is_ending_ = false;
 };
 
-second_stack::second_stack() : contexts_{std::make_unique<contexts>([this] { run_task(); })} {}
+fiber::fiber() : contexts_{std::make_unique<contexts>([this] { run_task(); })} {}
 
-second_stack::~second_stack() {
+fiber::~fiber() {
   abandon();
 }
 
-void second_stack::start(std::function<void()> task) {
+void fiber::start(std::function<void()> task) {
   task_ = std::move(task);
   is_abandoned_ = false;
   resume();
 }
 
-void second_stack::resume() {
+void fiber::resume() {
   is_paused_ = false;
-  auto* outer = std::exchange(running_stack, this);
+  auto* outer = std::exchange(running_fiber, this);
   contexts_->swap();
-  running_stack = outer;
+  running_fiber = outer;
   if (failure_)
     std::rethrow_exception(std::exchange(failure_, nullptr));
 }
 
-void second_stack::run_task() {
+void fiber::run_task() {
   try {
     std::exchange(task_, nullptr)(); // A finished task must not keep an actor alive, which may refer to the owner.
   } catch (...) {
@@ -107,14 +108,14 @@ void second_stack::run_task() {
   }
 }
 
-void second_stack::abandon() {
+void fiber::abandon() {
   is_abandoned_ = true;
   while (is_paused_) // The task may catch the exception and pause again.
     resume();
 }
 
-void second_stack::pause(std::string_view activity) {
-  auto* self = running_stack;
+void fiber::pause(std::string_view activity) {
+  auto* self = running_fiber;
   if (!self)
     return;
   self->activity_ = activity;
