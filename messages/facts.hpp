@@ -33,7 +33,7 @@ inline std::string digest_format_text(schema::ReplicaFacts::Comparison::Reader c
 /// Returns why clients should avoid the node, as /readyz reports it, or an empty text if the node is ready.
 inline std::string why_unready(schema::Health::Reader health, bool for_writes = false) {
   auto reason = for_writes ? health.getNoWrites() : health.getNoReads();
-  return (reason.size() > 0 ? reason : health.getRoleObstacle()).cStr();
+  return (reason.size() > 0 ? reason : health.getUnreadyReason()).cStr();
 }
 
 } // namespace synod

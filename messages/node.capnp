@@ -147,7 +147,7 @@ struct Health {
   lastLeader @14 :UInt32;    # the node of the highest ballot that is known to be adopted, or 0
   round @15 :ProbeRound;     # the round that has just ended; not set in a report between two rounds
   acceptQuorum @16 :UInt8;   # how many acceptors have synced a write when it is acknowledged
-  roleObstacle @17 :Text;    # why a role keeps clients away from the node, or empty; Paxos is not affected
+  unreadyReason @17 :Text;   # why a role keeps clients away from the node, or empty; Paxos is not affected
   lostNodes @18 :List(UInt32); # with an open but lost link; a replica that catches up does not wait for them
   crashes @19 :UInt32;       # the node's crashes in a row, while it is in a crash loop (crash_count.hpp); otherwise 0
   slotOut @20 :UInt64;       # of this node's replica; 0 if the node has none, or the replica has no state

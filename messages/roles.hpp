@@ -58,11 +58,11 @@ struct peer {
   }
 };
 
-/// A role to its node, whose handle arrives as a `peer`. The node is unready while the latest report of any role has an obstacle.
+/// A role to its node, whose handle arrives as a `peer`. The node is unready while the latest report of any role has a reason.
 /// Never serialized.
 struct role_readiness {
   std::string role;
-  std::string obstacle; ///< why the role cannot serve, for /readyz; empty if the role is ready
+  std::string unready_reason; ///< why the role cannot serve, for /readyz; empty if the role is ready
 };
 
 /// For each slot, the pvalue with the highest ballot (pmax).

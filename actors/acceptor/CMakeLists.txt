@@ -3,7 +3,7 @@ synod_sources(synod
   acceptor.cpp
   acceptor_disk.cpp
   acceptor_leaders.cpp
-  acceptor_obstacles.cpp
+  acceptor_withholding.cpp
   acceptor_replicas.cpp
   acceptor_role.cpp
   acceptor_status.cpp

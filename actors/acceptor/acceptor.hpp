@@ -100,7 +100,7 @@ private:
   };
 
   /// Why a ballot that is high enough gets no promise or vote.
-  enum class obstacle {
+  enum class withhold_reason {
     lease,        ///< another leader holds a lease
     full_disk,    ///< the log has no space for the record
     invalid_slot, ///< slot 0; slots start at 1
@@ -115,15 +115,15 @@ private:
   record_number store(const message<schema::Pvalue>& pvalue, ballot requested);
   void refuse(const vote_request& p2a, const char* reason);
 
-  // -- retransmissions and obstacles (acceptor_obstacles.cpp)
+  // -- retransmissions and withheld votes (acceptor_withholding.cpp)
 
   /// Returns the log record of an earlier vote for this ballot and slot, or `nullopt` if the vote is new.
   std::optional<record_number> earlier_vote(const vote_request& p2a) const;
   void repeat_vote(const vote_request& p2a, record_number record);
-  std::optional<obstacle> cannot_promise_now(ballot requested) const;
-  std::optional<obstacle> cannot_vote_now(const vote_request& p2a, size_t pvalue_bytes) const;
-  void withhold_promise(const message<schema::P1a>& request, const caf::strong_actor_ptr& from, obstacle reason);
-  void withhold_vote(const vote_request& p2a, obstacle reason);
+  std::optional<withhold_reason> cannot_promise_now(ballot requested) const;
+  std::optional<withhold_reason> cannot_vote_now(const vote_request& p2a, size_t pvalue_bytes) const;
+  void withhold_promise(const message<schema::P1a>& request, const caf::strong_actor_ptr& from, withhold_reason reason);
+  void withhold_vote(const vote_request& p2a, withhold_reason reason);
 
   // -- reminders, heartbeats and the pre-vote (acceptor_leaders.cpp)
 
@@ -137,7 +137,7 @@ private:
   void release_pre_vote();
   void send_pre_vote(const leader_support::question& question);
 
-  // -- leases (acceptor_obstacles.cpp)
+  // -- leases (acceptor_withholding.cpp)
 
   /// A ballot that waits for another leader's lease to end.
   struct blocked_ballot {

@@ -22,30 +22,30 @@ void acceptor::repeat_vote(const vote_request& p2a, record_number record) {
     replies_.accept_again(leader_, p2a.requested, p2a.slot, p2a.ack_offset, record);
 }
 
-std::optional<acceptor::obstacle> acceptor::cannot_promise_now(ballot requested) const {
+std::optional<acceptor::withhold_reason> acceptor::cannot_promise_now(ballot requested) const {
   if (requested == ballot_)
     return std::nullopt; // Already promised.
   if (!has_space_for_promise())
-    return obstacle::full_disk;
+    return withhold_reason::full_disk;
   if (lease_forbids(requested))
-    return obstacle::lease;
+    return withhold_reason::lease;
   return std::nullopt;
 }
 
-std::optional<acceptor::obstacle> acceptor::cannot_vote_now(const vote_request& p2a, size_t pvalue_bytes) const {
+std::optional<acceptor::withhold_reason> acceptor::cannot_vote_now(const vote_request& p2a, size_t pvalue_bytes) const {
   if (p2a.requested > ballot_ && lease_forbids(p2a.requested)) // A vote implies a promise.
-    return obstacle::lease;
+    return withhold_reason::lease;
   if (p2a.slot == 0)
-    return obstacle::invalid_slot;
+    return withhold_reason::invalid_slot;
   auto fits =
     is_truncated(p2a.slot) ? has_space_for_promise() : log_->has_space(record_kind::pvalue, pvalue_bytes, disk_space_.full());
-  return fits ? std::nullopt : std::optional{obstacle::full_disk};
+  return fits ? std::nullopt : std::optional{withhold_reason::full_disk};
 }
 
-void acceptor::withhold_promise(const message<schema::P1a>& request, const caf::strong_actor_ptr& from, obstacle reason) {
+void acceptor::withhold_promise(const message<schema::P1a>& request, const caf::strong_actor_ptr& from, withhold_reason reason) {
   auto requested = ballot_of(request->getBallot());
-  mark_rare<"acceptor: delays a promise for a lease">(reason == obstacle::lease);
-  if (reason == obstacle::full_disk)
+  mark_rare<"acceptor: delays a promise for a lease">(reason == withhold_reason::lease);
+  if (reason == withhold_reason::full_disk)
     events_.ignored("p1a", "the disk is full", {{"ballot", requested}});
   else if (wait_for_lease({requested, request, from}))
     events_.delayed("p1a", "another leader holds a lease", {{"ballot", requested}, {"lease", lease_.holder()}});
@@ -54,22 +54,22 @@ void acceptor::withhold_promise(const message<schema::P1a>& request, const caf::
                     {{"ballot", requested}, {"waiting", blocked_->requested}});
 }
 
-/// Acknowledges the bytes of the p2a without voting. The leader sends reminders until the obstacle is gone.
-void acceptor::withhold_vote(const vote_request& p2a, obstacle reason) {
+/// Acknowledges the bytes of the p2a without voting. The leader sends reminders until the acceptor can vote.
+void acceptor::withhold_vote(const vote_request& p2a, withhold_reason reason) {
   switch (reason) {
-    case obstacle::lease:
+    case withhold_reason::lease:
       events_.refused("p2a", "another leader holds a lease",
                       {{"slot", p2a.slot}, {"ballot", p2a.requested}, {"lease", lease_.holder()}});
       replies_.decline(current_sender(), p2a.ack_offset);
       wait_for_lease({p2a.requested, {}, {}});
       break;
-    case obstacle::full_disk:
+    case withhold_reason::full_disk:
       mark_rare<"acceptor: has no space for a pvalue">();
       events_.refused("p2a", "the disk is full", {{"slot", p2a.slot}, {"ballot", p2a.requested}});
       leader_ = current_sender();
       replies_.decline(leader_, p2a.ack_offset);
       break;
-    case obstacle::invalid_slot:
+    case withhold_reason::invalid_slot:
       leader_ = current_sender();
       refuse(p2a, "slots start at 1");
       break;

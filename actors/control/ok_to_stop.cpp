@@ -37,7 +37,7 @@ std::optional<std::string> why_always_needed(const std::string& name, const std:
 int ok_to_stop(const cluster& file, const std::string& name, std::chrono::seconds patience, bool json) {
   constexpr std::chrono::milliseconds pause{250};
   auto deadline = std::chrono::steady_clock::now() + patience;
-  std::optional<std::string> obstacle;
+  std::optional<std::string> refusal;
   for (;; std::this_thread::sleep_for(pause)) {
     auto reports = ask_nodes(file, {});
     if (!file.find(name) && std::none_of(reports.begin(), reports.end(), [&](auto& report) { return report.node.name == name; }))
@@ -46,22 +46,22 @@ int ok_to_stop(const cluster& file, const std::string& name, std::chrono::second
     for (auto& report : reports)
       if (report.status)
         reached.push_back(report.status);
-    auto before = std::exchange(obstacle, why_not_stop(name, reached));
-    auto lasting = obstacle ? why_always_needed(name, reports, client_roles(reached)) : std::nullopt;
+    auto before = std::exchange(refusal, why_not_stop(name, reached));
+    auto lasting = refusal ? why_always_needed(name, reports, client_roles(reached)) : std::nullopt;
     if (lasting)
-      *obstacle += "; " + *lasting;
-    if (!obstacle || lasting || std::chrono::steady_clock::now() >= deadline)
+      *refusal += "; " + *lasting;
+    if (!refusal || lasting || std::chrono::steady_clock::now() >= deadline)
       break;
-    if (obstacle != before)
-      std::cerr << "waiting: " << *obstacle << std::endl;
+    if (refusal != before)
+      std::cerr << "waiting: " << *refusal << std::endl;
   }
   if (json)
-    std::cout << json_text(nlohmann::json{{"node", name}, {"ok", !obstacle}, {"reason", obstacle.value_or("")}}) << std::endl;
-  else if (obstacle)
-    std::cout << "node " << name << " must not stop now: " << *obstacle << std::endl;
+    std::cout << json_text(nlohmann::json{{"node", name}, {"ok", !refusal}, {"reason", refusal.value_or("")}}) << std::endl;
+  else if (refusal)
+    std::cout << "node " << name << " must not stop now: " << *refusal << std::endl;
   else
     std::cout << "node " << name << " may stop" << std::endl;
-  return obstacle ? exit_status::failed : exit_status::clean;
+  return refusal ? exit_status::failed : exit_status::clean;
 }
 
 } // namespace synod::ctl

@@ -37,7 +37,7 @@ public:
   struct options {
     std::string cluster;
     std::vector<std::string> nodes; ///< announce each start and stop: `caf::add_atom`, the name, the node actor or null
-    size_t max_logins = 64;         ///< connections that have logged in; further ones stay strangers
+    size_t max_logins = 64;         ///< connections that have logged in; further ones stay unauthenticated
     size_t max_connections = 320;   ///< the limit that the sockets apply, for the metrics
     bool metrics_open = false;      ///< clients need no login for the metrics
     bool accepts_passwords = false; ///< the port is encrypted, or the network is trusted

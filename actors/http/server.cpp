@@ -74,7 +74,7 @@ server::connection* server::find(uint64_t id) {
 
 bool server::on_connect(uint64_t id, std::string remote, std::string, std::string&) {
   clients_.emplace(id, connection{std::move(remote), now_() + request_timeout});
-  transport_.set_stranger(id, true);
+  transport_.set_unauthenticated(id, true);
   return true;
 }
 
@@ -153,7 +153,7 @@ bool server::start_request(uint64_t id, connection& client) {
     client.input.erase(0, used);
     client.omits_body = head.method() == beast::verb::head;
     client.is_last = !head.keep_alive() || head.version() < 11 || ++client.requests >= max_requests
-                     || (!client.is_trusted && client.received_bytes >= max_stranger_bytes);
+                     || (!client.is_trusted && client.received_bytes >= max_unauthenticated_bytes);
     client.awaits_response = true;
     client.deadline = now_() + request_timeout;
     on_request_(id, received);
@@ -189,7 +189,7 @@ void server::respond(uint64_t id, const response& reply) {
 void server::trust(uint64_t id) {
   auto trusted = std::count_if(clients_.begin(), clients_.end(), [](auto& entry) { return entry.second.is_trusted; });
   if (auto* client = find(id); client && static_cast<size_t>(trusted) < max_trusted_ && !std::exchange(client->is_trusted, true))
-    transport_.set_stranger(id, false);
+    transport_.set_unauthenticated(id, false);
 }
 
 void server::on_tick() {

@@ -38,9 +38,9 @@ inline response plain_response(unsigned status, const std::string& line, std::st
 /// status, and ends its connection. Requests have no body.
 ///
 /// Bounds: a request has at most `max_header_bytes`. It must arrive within `request_timeout`, and its response must be read
-/// within that time. A connection ends after `max_requests`, or when it has been idle for `idle_timeout`. Clients are strangers
-/// for the sockets, which limit their number, memory and processor time, until `trust` is called. At most `max_trusted` are
-/// trusted.
+/// within that time. A connection ends after `max_requests`, or when it has been idle for `idle_timeout`. Clients are
+/// unauthenticated for the sockets, which limit their number, memory and processor time, until `trust` is called. At most
+/// `max_trusted` are trusted.
 class server : private socket_handler {
 public:
   using time_point = std::chrono::steady_clock::time_point;
@@ -49,7 +49,7 @@ public:
 
   static constexpr size_t max_header_bytes = 8u << 10;
   static constexpr size_t max_requests = 100;
-  static constexpr size_t max_stranger_bytes = 16u << 10; ///< of all requests; the sockets end the input at twice as much
+  static constexpr size_t max_unauthenticated_bytes = 16u << 10; ///< of all requests; the sockets end the input at twice as much
   static constexpr std::chrono::seconds request_timeout{10};
   static constexpr std::chrono::seconds idle_timeout{75};
   static constexpr std::chrono::seconds linger_time{1}; ///< for the client to close after the last response
@@ -59,7 +59,7 @@ public:
 
   /// Does nothing if the client has disconnected.
   void respond(uint64_t client, const response& reply);
-  /// Exempts a client that has logged in from the limits for strangers.
+  /// Exempts a client that has logged in from the limits for unauthenticated clients.
   void trust(uint64_t client);
   /// Applies the time limits. Call it about twice per second.
   void on_tick();

@@ -47,7 +47,7 @@ void failure_detector::on_pong(schema::Pong::Reader pong, time_point now) {
     return;
   if (pong.getFitness() == schema::Fitness::FIT)
     on_contact(reported, now);
-  is_stalled_ = pong.getFitness() == schema::Fitness::STALLED;
+  watched_is_stalled_ = pong.getFitness() == schema::Fitness::STALLED;
 }
 
 void failure_detector::on_bytes(node_id node, time_point start) {
@@ -57,7 +57,7 @@ void failure_detector::on_bytes(node_id node, time_point start) {
 
 void failure_detector::watch(ballot highest, time_point now) {
   watched_ = std::max(highest, watched_.value_or(ballot{}));
-  is_stalled_ = false;
+  watched_is_stalled_ = false;
   deadline_ = now + timeout_ + jitter();
   max_deadline_ = now + times_.role_silence();
   turn_.reset();
@@ -90,7 +90,7 @@ void failure_detector::on_disconnected(node_id node, const node_set& connected, 
   auto rank = std::count_if(connected.begin(), connected.end(), [this](auto other) { return other < self_; });
   turn_ = turn_.value_or(now + rank * times_.ping_interval);
   alive_until_ = now;
-  is_stalled_ = false;
+  watched_is_stalled_ = false;
 }
 
 failure_detector::milliseconds failure_detector::jitter() {

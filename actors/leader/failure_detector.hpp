@@ -37,7 +37,7 @@ public:
   /// Returns whether the watched leader was fit a moment ago, and its connection is not closed.
   bool watched_is_alive(time_point now) const { return now < alive_until_; }
   /// Returns whether the watched leader's latest pong has reported a lack of progress.
-  bool watched_is_stalled() const { return is_stalled_; }
+  bool watched_is_stalled() const { return watched_is_stalled_; }
   /// Returns the time since the last contact with a fit leader, or since the start.
   milliseconds silence(time_point now) const { return std::chrono::floor<milliseconds>(now - last_contact_); }
   milliseconds timeout() const { return timeout_; }
@@ -75,7 +75,7 @@ private:
   std::pair<ballot, milliseconds> last_growth_{}; // the ballot that last increased the timeout, and the previous timeout
 
   std::optional<ballot> watched_;
-  bool is_stalled_ = false;
+  bool watched_is_stalled_ = false;
   time_point last_contact_{};
   time_point alive_until_{};
   time_point deadline_{};

@@ -34,13 +34,13 @@ node_set leader_deadlines::answering(const peer_view& view, time_point now) cons
 schema::Fitness leader_deadlines::assess(const peer_view& view, const task& work, time_point now) {
   auto nodes = answering(view, now);
   if (view.replicas.empty() || !view.members.promised(work.first_slot, work.end_slot, nodes)) {
-    excused_at_ = now; // A quorum that returns needs time for the waiting work.
+    deadline_start_ = now; // A quorum that returns needs time for the waiting work.
     return schema::Fitness::ISOLATED;
   }
-  return work.since && is_stalled(view, nodes, work, now) ? schema::Fitness::STALLED : schema::Fitness::FIT;
+  return work.since && has_missed_deadline(view, nodes, work, now) ? schema::Fitness::STALLED : schema::Fitness::FIT;
 }
 
-bool leader_deadlines::is_stalled(const peer_view& view, const node_set& answering, const task& work, time_point now) {
+bool leader_deadlines::has_missed_deadline(const peer_view& view, const node_set& answering, const task& work, time_point now) {
   if (std::exchange(progress_at_, *work.since) != *work.since)
     max_bytes_ = 0;
   node_set possibly_fast; // Another leader may reach the acceptors that do not answer here.
@@ -56,8 +56,8 @@ bool leader_deadlines::is_stalled(const peer_view& view, const node_set& answeri
       std::max(max_bytes_, work.is_phase_1 ? state.p1b_bytes : view.acceptors.find(node)->flow->unacknowledged_bytes());
   }
   if (!view.members.promised(work.first_slot, work.end_slot, possibly_fast))
-    excused_at_ = now;
-  return now - std::max(progress_at_, excused_at_) > (work.timeout + timing::allowance(max_bytes_)) * (1 << work.doublings);
+    deadline_start_ = now;
+  return now - std::max(progress_at_, deadline_start_) > (work.timeout + timing::allowance(max_bytes_)) * (1 << work.doublings);
 }
 
 } // namespace synod

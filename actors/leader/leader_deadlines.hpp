@@ -56,13 +56,13 @@ private:
     time_point bytes_at{};
   };
 
-  bool is_stalled(const peer_view& view, const node_set& answering, const task& work, time_point now);
+  bool has_missed_deadline(const peer_view& view, const node_set& answering, const task& work, time_point now);
 
   timing times_;
   std::map<node_id, acceptor_state> acceptors_;
   time_point progress_at_{};
-  time_point excused_at_{}; // when the leader last lacked contact, or disks last blocked every quorum
-  uint64_t max_bytes_ = 0;  // in flight to or from one acceptor, since `progress_at_`
+  time_point deadline_start_{}; // when the leader last lacked contact, or disks last blocked every quorum
+  uint64_t max_bytes_ = 0;      // in flight to or from one acceptor, since `progress_at_`
 };
 
 } // namespace synod

@@ -51,7 +51,7 @@ public:
   milliseconds observed_lag(slot_number slot_out) const { return time_ahead(fronts_, slot_out); }
   /// Returns for how long one task has run or a received decision has waited, or `nullopt` if that is less than `max_lag`.
   std::optional<milliseconds> busy_time(slot_number slot_out) const;
-  bool is_stalled() const { return blocked_time_ >= max_blocked_time; }
+  bool is_machine_stalled() const { return blocked_time_ >= max_blocked_time; }
 
 private:
   using slot_history = std::deque<slot_number>; // one slot for each round, the latest first

@@ -87,7 +87,7 @@ void replica::on_awaiting(const message<schema::Awaiting>& awaiting) {
     return events_.ignored("Awaiting", "it has no sender");
   auto is_working = waits_for_turn() || snapshots_.service().holds_writes() || is_blocked()
                     || transfer_watch::is_large(transit_bytes(awaiting->getBytes(), clock().now()));
-  reads_.on_awaiting(*awaiting, client, is_working && !redirects_clients(clock().now()), condition_.is_stalled());
+  reads_.on_awaiting(*awaiting, client, is_working && !redirects_clients(clock().now()), condition_.is_machine_stalled());
   send_replies();
 }
 
@@ -305,8 +305,8 @@ replica_condition::facts replica::condition_facts(time_point now) const {
             decisions_.has(slot_out()) && !is_saving && execution_->has_state() ? decisions_.all().rbegin()->first + 1 : 0,
           .task = is_in_task ? std::optional{execution_->commands_performed() + tasks.started()} : std::nullopt,
           .waits_for_snapshot = is_saving,
-          .is_working =
-            is_saving || is_in_task || (execution_->is_timed() && execution_->is_in_batch()) || transfers_.excuses_delay(now),
+          .is_working = is_saving || is_in_task || (execution_->is_timed() && execution_->is_in_batch())
+                        || transfers_.is_in_grace_period(now),
           .is_blocked = tasks.is_blocked(),
           .needs_snapshot =
             execution_->has_state() ? snapshots_.fetcher().is_wanted() && gap().missing() > 0 : !snapshots_.loader().is_loading(),
@@ -345,7 +345,7 @@ std::string replica::stall_text() const {
 
 /// Returns the end of a sentence about a long task, or an empty text unless that task is a command.
 std::string replica::endless_command_advice() const {
-  auto is_long = condition_.is_stalled() || condition_.busy_time(slot_out()) >= replica_condition::max_blocked_time;
+  auto is_long = condition_.is_machine_stalled() || condition_.busy_time(slot_out()) >= replica_condition::max_blocked_time;
   if (!is_long || execution_->tasks().paused() != execution::task::batch)
     return "";
   return "; give a large command such as a migration time to finish; " + fail_slot_advice(slot_out());
@@ -473,7 +473,7 @@ message<schema::Performed> replica::progress_report() const {
 void replica::use_worker() {
   auto on_entered = [this](const caf::error&) {
     execution_->on_worker_entered();
-    if (condition_.is_stalled())
+    if (condition_.is_machine_stalled())
       environment_->log().info("replica: the state machine has returned; this node serves clients again");
     condition_.on_call_returned();
     yield();

@@ -44,7 +44,7 @@ message<schema::RoleStatus> replica::status() const {
                          condition_.observed_lag(slot_out()) / std::chrono::seconds{1}, gap().missing()))
     .problem("replica-busy", condition_.busy_time(slot_out()).has_value(),
              "at the replica of this node, " + busy_text() + "; stop the clients that send them" + endless_command_advice())
-    .problem("machine-stalled", condition_.is_stalled(),
+    .problem("machine-stalled", condition_.is_machine_stalled(),
              "the state machine of this node " + stall_text() + endless_command_advice()
                + "; if other replicas work, check this node's disk, and restart the node");
   all.flag("refuses writes", leader_.refuses_writes(clock().now()), "Whether too many acceptors have full disks")

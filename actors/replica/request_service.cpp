@@ -40,13 +40,13 @@ request_service::admission request_service::add(const request& request, const ca
 /// The table also sees a request that cannot be accepted: it recognizes repetitions, and remembers refusals.
 request_service::admission request_service::admit(const request& request, const caf::strong_actor_ptr& client,
                                                   bool next_cids_known, time_point now) {
-  auto obstacle = cannot_accept_now(request, client, now);
+  auto why_not = cannot_accept_now(request, client, now);
   auto queued_before = table_.queued();
-  auto added = table_.add(request, client, !obstacle, next_cids_known);
+  auto added = table_.add(request, client, !why_not, next_cids_known);
   if (added == request_table::outcome::taken)
     return table_.queued() == queued_before ? admission::early : admission::queued;
   if (added == request_table::outcome::refused)
-    refuse(request, client, obstacle.value_or(table_.refusal_reason()), now);
+    refuse(request, client, why_not.value_or(table_.refusal_reason()), now);
   else if (request->isOpen() && (leader_.refuses_writes(now) || awaits_acceptor()))
     refuse(request, client, "the cluster has stopped accepting writes since the first attempt", now);
   else

@@ -59,10 +59,10 @@ public:
   /// closes its side; call `close` if that takes too long. Closing a socket with unread input would reset it, and the client
   /// could lose replies.
   virtual void finish(uint64_t id) { close(id); }
-  /// Marks a client as a stranger from `on_connect` until it has logged in. Strangers may send only 32 KiB, and they share a
-  /// budget of memory and processor time. They have no timeout, but the oldest of too many is closed.
-  /// Marking a stranger again allows a further 32 KiB.
-  virtual void set_stranger(uint64_t /*id*/, bool /*is_stranger*/) {}
+  /// Marks a client as unauthenticated from `on_connect` until it has logged in. Unauthenticated clients may send only 32 KiB,
+  /// and they share a budget of memory and processor time. They have no timeout, but the oldest of too many is closed. Marking a
+  /// client again allows a further 32 KiB.
+  virtual void set_unauthenticated(uint64_t /*id*/, bool /*is_unauthenticated*/) {}
   /// Requests a call of `on_turn_end` after the other ready actors have run, so that replies can be sent together.
   virtual void end_turn_soon() = 0;
 };

@@ -1,4 +1,4 @@
-// The order in which the connections of strangers are served and evicted.
+// The order in which the connections of unauthenticated peers are served and evicted.
 #pragma once
 
 #include <chrono>

@@ -97,7 +97,7 @@ struct link_handshake::callbacks {
     return use_key(tls, session);
   }
 
-  /// Runs before any cryptography, so that a stranger costs little.
+  /// Runs before any cryptography, so that an unauthenticated peer costs little.
   static int check_identity(SSL* tls, int* alert, void*) {
     auto& self = of(tls);
     auto refuse = [&](int with) {

@@ -57,7 +57,7 @@ private:
 
   tls_side side_;
   options options_;
-  std::unique_ptr<tls_stream> tls_; // null until a stranger has sent something that may be TLS
+  std::unique_ptr<tls_stream> tls_; // null until an unauthenticated peer has sent something that may be TLS
   cluster_keys::key key_{};
   std::string identity_;     // sent by the connecting side
   std::string introduction_; // received from the accepting side

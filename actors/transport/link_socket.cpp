@@ -154,7 +154,7 @@ void link_socket::on_timer() {
     return end("the secret of this link was deleted from the secret-file");
   if (++silent_heartbeats_ * heartbeat > max_silence)
     return end("nothing was received for " + std::to_string(max_silence.count()) + " s");
-  if (is_stalled()) {
+  if (has_timed_out()) {
     drop_unsent(descriptor()); // Otherwise a suspended process would later read requests that have already failed.
     return end("the peer's host acknowledged no bytes for " + std::to_string(max_unacknowledged.count()) + " s");
   }
@@ -171,7 +171,7 @@ int link_socket::descriptor() const {
 /// Returns whether the peer's host has acknowledged nothing for `max_unacknowledged`. Counts timer ticks, because time during
 /// which this process was suspended says nothing about the other host. The kernel's limit, TCP_USER_TIMEOUT, counts from the
 /// first lost packet that is still missing, so it would end connections that are only slow.
-bool link_socket::is_stalled() {
+bool link_socket::has_timed_out() {
   auto now = acknowledged_on(descriptor());
   auto progress = now.bytes != std::exchange(acknowledged_, now.bytes) || now.all;
   unacknowledged_heartbeats_ = progress ? 0 : unacknowledged_heartbeats_ + 1;

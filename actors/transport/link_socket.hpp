@@ -88,7 +88,7 @@ private:
   void write_output(bool must_wake_loop);
   void on_written(int status);
   int descriptor() const;
-  bool is_stalled();
+  bool has_timed_out();
   uv_buf_t read_buffer();
   void reserve_input();
   void on_read(ssize_t size);

@@ -27,8 +27,8 @@ class logger;
 
 namespace synod {
 
-/// Serves one port, for nodes or for clients, until a connection's handshake is complete. Uses its own thread, so that strangers
-/// cannot delay the roles. Refusals are only logged, because a stranger can claim any name.
+/// Serves one port, for nodes or for clients, until a connection's handshake is complete. Uses its own thread, so that
+/// unauthenticated peers cannot delay the roles. Refusals are only logged, because an unauthenticated peer can claim any name.
 ///
 /// Bounds: at most `max_pending` handshakes are incomplete, each for `timeout`. Further connections wait in the kernel's backlog.
 ///

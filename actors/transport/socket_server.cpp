@@ -104,7 +104,7 @@ void socket_server::begin() {
 }
 
 void socket_server::on_polled() {
-  strangers_time_ = {};
+  unauthenticated_time_ = {};
   ++turn_;
   read_budget_bytes_ = turn_bytes;
   serves_only_deferred_ = std::exchange(has_deferred_, false);
@@ -184,8 +184,8 @@ void socket_server::adopt(peer_connection arrived, const listener::arrival& reco
     return discard(connection);
   }
   accepted_.emplace(connection.id, &connection);
-  connection.is_stranger = true; // A refused connection is charged too.
-  stranger_timer timer{connection};
+  connection.is_unauthenticated = true; // A refused connection is charged too.
+  unauthenticated_timer timer{connection};
   uv_tcp_keepalive(&connection.socket, 1, keepalive_seconds);
   if (auto expiry = connection.tls ? expiry_of_peer(*connection.tls) : std::nullopt) {
     connection.verified_with = connection.tls->context();
@@ -201,12 +201,12 @@ void socket_server::adopt(peer_connection arrived, const listener::arrival& reco
   events_ = events;
   if (connection.closing)
     return;
-  if (!strangers_.contains(connection.id))
-    set_stranger(connection.id, false);
+  if (!unauthenticated_.contains(connection.id))
+    set_unauthenticated(connection.id, false);
   start_reading(connection);
   if (connection.tls) // The first command may have arrived with the handshake.
     decrypt(connection, {});
-  evict_strangers();
+  evict_unauthenticated();
 }
 
 void socket_server::discard(accepted_socket& connection) {
@@ -233,8 +233,8 @@ void socket_server::start_reading(accepted_socket& connection) {
 /// Returns the buffer for a read, or an empty buffer to defer it. The kernel reports ready sockets in a stable order, so the turn
 /// after a deferral serves only deferred clients. Otherwise the last clients would starve.
 uv_buf_t socket_server::read_buffer(accepted_socket& connection) {
-  if (connection.is_stranger) { // Strangers cannot starve each other, because each can send only a little.
-    auto size = strangers_time_ < stranger_time_per_turn ? stranger_bytes - connection.counted_bytes : 0;
+  if (connection.is_unauthenticated) { // Unauthenticated clients cannot starve each other, because each can send only a little.
+    auto size = unauthenticated_time_ < unauthenticated_time_per_turn ? unauthenticated_bytes - connection.counted_bytes : 0;
     return uv_buf_init(buffer_.data(), static_cast<unsigned>(size));
   }
   if (read_budget_bytes_ == 0 || (serves_only_deferred_ && !connection.is_deferred) || connection.last_read_turn == turn_) {
@@ -249,15 +249,15 @@ uv_buf_t socket_server::read_buffer(accepted_socket& connection) {
 void socket_server::on_read(accepted_socket& connection, ssize_t size, const uv_buf_t& buffer) {
   if (size == 0 || size == UV_ENOBUFS) // UV_ENOBUFS means that the read was deferred.
     return;
-  stranger_timer timer{connection};
+  unauthenticated_timer timer{connection};
   if (size > 0) {
     read_budget_bytes_ -= std::min(read_budget_bytes_, static_cast<size_t>(size));
     if (connection.tls && !connection.is_finishing)
       decrypt(connection, {buffer.base, static_cast<size_t>(size)});
     else if (events_ && !connection.is_finishing)
       events_->on_bytes(connection.id, {buffer.base, static_cast<size_t>(size)});
-    if (connection.is_stranger && !connection.closing)
-      count_stranger_input(connection, static_cast<size_t>(size));
+    if (connection.is_unauthenticated && !connection.closing)
+      count_unauthenticated_input(connection, static_cast<size_t>(size));
   } else if (size == UV_EOF) {
     end(connection);
   } else {
@@ -310,7 +310,7 @@ void socket_server::send(uint64_t id, std::string& bytes) {
   if (found == accepted_.end() || bytes.empty())
     return bytes.clear();
   auto& connection = *found->second;
-  stranger_timer timer{connection};
+  unauthenticated_timer timer{connection};
   if (!connection.tls)
     return write(connection, bytes);
   if (!connection.tls->write(std::exchange(bytes, {})))
@@ -398,9 +398,9 @@ void socket_server::close(uint64_t id) {
     return;
   auto* connection = found->second;
   accepted_.erase(found);
-  stranger_timer timer{*connection};
-  forget_stranger(*connection);
-  if (connection->is_stranger)
+  unauthenticated_timer timer{*connection};
+  forget_unauthenticated(*connection);
+  if (connection->is_unauthenticated)
     listener_.on_failed();
   connection->closing = true;
   if (!connection->is_finishing)

@@ -34,11 +34,13 @@ namespace synod {
 /// Bounds: one turn reads `turn_bytes` in total and `read_bytes` per client. Clients whose read was deferred come first in the
 /// next turn. So clients cannot starve the roles or each other.
 ///
-/// Bounds for strangers, which are clients without a login (socket_server_trust.cpp):
-/// - Each may send `stranger_bytes`, in `stranger_records` TLS records. Its input then ends.
-/// - Together they get `stranger_time_per_turn`. Their time is charged to the listener's budget, which slows new connections.
-/// - Together they may hold `all_strangers_bytes` of input, and the free part of `max_clients` plus `spare_sockets_for` sockets,
-///   but at most `max_strangers`. Above that, the oldest stranger of the host with the most is closed.
+/// Bounds for unauthenticated clients (socket_server_trust.cpp):
+/// - Each may send `unauthenticated_bytes`, in `unauthenticated_records` TLS records. Its input then ends.
+/// - Together they get `unauthenticated_time_per_turn`. Their time is charged to the listener's budget, which slows new
+/// connections.
+/// - Together they may hold `all_unauthenticated_bytes` of input, and the free part of `max_clients` plus `spare_sockets_for`
+/// sockets,
+///   but at most `max_unauthenticated`. Above that, the oldest unauthenticated client of the host with the most is closed.
 ///
 /// A client whose certificate has expired or is no longer trusted is disconnected.
 class socket_server : public sockets, public loop_handler, public std::enable_shared_from_this<socket_server> {
@@ -46,14 +48,14 @@ public:
   static constexpr size_t turn_bytes = 256u << 10;
   static constexpr size_t read_bytes = 64u << 10;
   static constexpr std::chrono::seconds handshake_timeout{30};
-  static constexpr size_t stranger_bytes = 32u << 10;
-  static constexpr size_t stranger_records = 128;
-  static constexpr std::chrono::microseconds stranger_time_per_turn{500};
-  static constexpr size_t all_strangers_bytes = 16u << 20;
-  static constexpr size_t max_strangers = 8192;
+  static constexpr size_t unauthenticated_bytes = 32u << 10;
+  static constexpr size_t unauthenticated_records = 128;
+  static constexpr std::chrono::microseconds unauthenticated_time_per_turn{500};
+  static constexpr size_t all_unauthenticated_bytes = 16u << 20;
+  static constexpr size_t max_unauthenticated = 8192;
 
   /// Both functions take the number of open files that the node may have.
-  static size_t spare_sockets_for(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 8, 4, max_strangers); }
+  static size_t spare_sockets_for(uint64_t open_files) { return std::clamp<uint64_t>(open_files / 8, 4, max_unauthenticated); }
   /// Returns how many sockets may be in their handshake or on their way to the loop.
   static size_t max_arriving_for(uint64_t open_files) {
     return listener::max_pending_for(open_files) + max_in_transit_for(open_files);
@@ -66,7 +68,7 @@ public:
 
   /// `system` must have a `loop_scheduler`.
   static std::shared_ptr<socket_server> make(caf::actor_system& system, std::shared_ptr<spdlog::logger> log, tls_source tls = {},
-                                             uint64_t open_files = UINT64_MAX, size_t max_clients = max_strangers,
+                                             uint64_t open_files = UINT64_MAX, size_t max_clients = max_unauthenticated,
                                              port_kind kind = port_kind::client) {
     return std::shared_ptr<socket_server>{
       new socket_server{system, std::move(log), std::move(tls), open_files, max_clients, kind}};
@@ -86,7 +88,7 @@ public:
   void read(uint64_t id, bool on) override;
   void close(uint64_t id) override;
   void finish(uint64_t id) override;
-  void set_stranger(uint64_t id, bool is_stranger) override;
+  void set_unauthenticated(uint64_t id, bool is_unauthenticated) override;
   void end_turn_soon() override { turn_ends_soon_ = true; }
 
 private:
@@ -103,19 +105,20 @@ private:
     size_t unsent = 0;
     uint64_t last_read_turn = 0;
     bool is_deferred = false; // a read was deferred to a later turn
-    bool is_stranger = false;
-    size_t counted_bytes = 0;    // received from a stranger
+    bool is_unauthenticated = false;
+    size_t counted_bytes = 0;    // received from an unauthenticated client
     tls_context verified_with{}; // null: the client has no certificate
     std::chrono::sys_seconds verified_until{};
   };
 
-  /// Charges the time of its scope to the budget, if the connection is still a stranger at the end. Nested timers do nothing.
-  class stranger_timer {
+  /// Charges the time of its scope to the budget, if the connection is still unauthenticated at the end. Nested timers do
+  /// nothing.
+  class unauthenticated_timer {
   public:
-    explicit stranger_timer(accepted_socket& connection);
-    ~stranger_timer();
-    stranger_timer(const stranger_timer&) = delete;
-    stranger_timer& operator=(const stranger_timer&) = delete;
+    explicit unauthenticated_timer(accepted_socket& connection);
+    ~unauthenticated_timer();
+    unauthenticated_timer(const unauthenticated_timer&) = delete;
+    unauthenticated_timer& operator=(const unauthenticated_timer&) = delete;
 
   private:
     accepted_socket& connection_;
@@ -145,9 +148,9 @@ private:
   void close_with_warning(accepted_socket& connection, const std::string& why);
 
   // socket_server_trust.cpp
-  void count_stranger_input(accepted_socket& connection, size_t bytes);
-  void forget_stranger(accepted_socket& connection);
-  void evict_strangers();
+  void count_unauthenticated_input(accepted_socket& connection, size_t bytes);
+  void forget_unauthenticated(accepted_socket& connection);
+  void evict_unauthenticated();
   void check_later(std::chrono::milliseconds delay);
   void check_certificates();
   bool verify(accepted_socket& connection, const tls_context& context);
@@ -171,10 +174,10 @@ private:
   bool serves_only_deferred_ = false;     // the previous turn has deferred a read
 
   size_t max_sockets_;
-  handshake_queue eviction_order_;            // of the strangers
-  std::map<uint64_t, size_t> strangers_;      // received bytes by id
-  size_t strangers_bytes_ = 0;                // their sum
-  std::chrono::nanoseconds strangers_time_{}; // in this turn
+  handshake_queue eviction_order_;                  // of the unauthenticated clients
+  std::map<uint64_t, size_t> unauthenticated_;      // received bytes by id
+  size_t unauthenticated_total_bytes_ = 0;          // their sum
+  std::chrono::nanoseconds unauthenticated_time_{}; // in this turn
   bool is_timing_ = false;
   std::vector<uint64_t> unverified_; // clients whose certificates must be verified again
 

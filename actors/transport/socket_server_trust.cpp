@@ -1,4 +1,4 @@
-// How the client sockets limit strangers, and disconnect clients that are no longer trusted.
+// How the client sockets limit unauthenticated clients, and disconnect clients that are no longer trusted.
 #include "synod/actors/transport/socket_server.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
@@ -10,66 +10,68 @@ namespace synod {
 
 namespace {
 
-constexpr size_t min_counted_read_bytes = 128; // limits the number of a stranger's reads
+constexpr size_t min_counted_read_bytes = 128; // limits the number of an unauthenticated client's reads
 constexpr std::chrono::milliseconds certificate_check_interval{500};
 constexpr std::chrono::milliseconds verification_slice{2}, verification_pause{8};
 
 } // namespace
 
-socket_server::stranger_timer::stranger_timer(accepted_socket& connection) : connection_{connection} {
-  if (connection.is_stranger && !std::exchange(connection.owner->is_timing_, true))
+socket_server::unauthenticated_timer::unauthenticated_timer(accepted_socket& connection) : connection_{connection} {
+  if (connection.is_unauthenticated && !std::exchange(connection.owner->is_timing_, true))
     started_ = thread_time();
 }
 
 /// A closed connection still exists here, because libuv releases it in a later callback.
-socket_server::stranger_timer::~stranger_timer() {
+socket_server::unauthenticated_timer::~unauthenticated_timer() {
   if (!started_)
     return;
   auto& server = *connection_.owner;
   server.is_timing_ = false;
-  if (!connection_.is_stranger)
+  if (!connection_.is_unauthenticated)
     return;
   auto used = thread_time() - *started_;
   connection_.record.cost += used;
-  server.strangers_time_ += used;
+  server.unauthenticated_time_ += used;
   server.listener_.budget().charge(used, std::chrono::steady_clock::now());
 }
 
-void socket_server::set_stranger(uint64_t id, bool is_stranger) {
+void socket_server::set_unauthenticated(uint64_t id, bool is_unauthenticated) {
   auto found = accepted_.find(id);
   if (found == accepted_.end())
     return;
   auto& connection = *found->second;
-  forget_stranger(connection);
-  connection.is_stranger = is_stranger;
+  forget_unauthenticated(connection);
+  connection.is_unauthenticated = is_unauthenticated;
   if (connection.tls)
-    is_stranger ? connection.tls->limit_records(stranger_records) : connection.tls->unlimit_records();
-  if (!is_stranger)
+    is_unauthenticated ? connection.tls->limit_records(unauthenticated_records) : connection.tls->unlimit_records();
+  if (!is_unauthenticated)
     return listener_.on_proved({connection.record.from, std::exchange(connection.record.cost, {})});
-  strangers_[id] = connection.counted_bytes = 0;
-  // During a flood, the listener passes new clients on first. They must not count as older than the strangers that they overtook.
+  unauthenticated_[id] = connection.counted_bytes = 0;
+  // During a flood, the listener passes new clients on first. They must not count as older than the unauthenticated clients that
+  // they overtook.
   eviction_order_.add(id, connection.record.from.host, connection.record.accepted_at);
 }
 
-void socket_server::count_stranger_input(accepted_socket& connection, size_t bytes) {
-  strangers_.at(connection.id) += bytes;
-  strangers_bytes_ += bytes;
+void socket_server::count_unauthenticated_input(accepted_socket& connection, size_t bytes) {
+  unauthenticated_.at(connection.id) += bytes;
+  unauthenticated_total_bytes_ += bytes;
   connection.counted_bytes += std::max(bytes, min_counted_read_bytes);
-  if (connection.counted_bytes >= stranger_bytes && !connection.ended)
+  if (connection.counted_bytes >= unauthenticated_bytes && !connection.ended)
     end(connection); // The client still gets the errors for its complete commands.
-  evict_strangers();
+  evict_unauthenticated();
 }
 
-void socket_server::forget_stranger(accepted_socket& connection) {
-  if (auto forgotten = strangers_.extract(connection.id)) {
-    strangers_bytes_ -= forgotten.mapped();
+void socket_server::forget_unauthenticated(accepted_socket& connection) {
+  if (auto forgotten = unauthenticated_.extract(connection.id)) {
+    unauthenticated_total_bytes_ -= forgotten.mapped();
     eviction_order_.remove(connection.id);
   }
 }
 
-void socket_server::evict_strangers() {
-  while (!strangers_.empty()
-         && (accepted_.size() > max_sockets_ || strangers_.size() > max_strangers || strangers_bytes_ > all_strangers_bytes))
+void socket_server::evict_unauthenticated() {
+  while (!unauthenticated_.empty()
+         && (accepted_.size() > max_sockets_ || unauthenticated_.size() > max_unauthenticated
+             || unauthenticated_total_bytes_ > all_unauthenticated_bytes))
     close_with_warning(*accepted_.at(eviction_order_.next_victim()), "it is the oldest of too many clients without a login");
 }
 

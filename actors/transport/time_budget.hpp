@@ -1,4 +1,4 @@
-// Limits the processor time that strangers may use.
+// Limits the processor time that unauthenticated peers may use.
 #pragma once
 
 #include <algorithm>
@@ -16,8 +16,8 @@ inline std::chrono::nanoseconds thread_time() {
 }
 
 /// A token bucket for measured processor time: one part in `share` of one processor, after a burst. Work for a connection is
-/// charged at once, and refunded when the connection has proved who it is. So only strangers use the budget up. Safe to use from
-/// any thread.
+/// charged at once, and refunded when the connection has proved who it is. So only unauthenticated peers use the budget up. Safe
+/// to use from any thread.
 class time_budget {
 public:
   using clock = std::chrono::steady_clock;
@@ -33,7 +33,7 @@ public:
   }
   void refund(std::chrono::nanoseconds used, clock::time_point now) { charge(-used, now); }
 
-  /// Returns how long work for strangers must pause. The result is zero while the budget lasts.
+  /// Returns how long work for unauthenticated peers must pause. The result is zero while the budget lasts.
   clock::duration pause(clock::time_point now) const {
     std::lock_guard guard{mutex_};
     return std::max(paid_at_, now) - now;

@@ -158,7 +158,8 @@ bool tls_stream::needs_input(int result) {
   return false;
 }
 
-/// OpenSSL would allocate up to 128 KiB for the length that a stranger announces. Returns true if the handshake may start.
+/// OpenSSL would allocate up to 128 KiB for the length that an unauthenticated peer announces. Returns true if the handshake may
+/// start.
 bool tls_stream::check_hello_size() {
   auto number = [this](size_t at, size_t size) {
     size_t value = 0;

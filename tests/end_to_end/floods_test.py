@@ -1,4 +1,4 @@
-"""Floods of strangers on all ports cause no election, a restarted member rejoins, and a new client can log in.
+"""Floods of unauthenticated clients on all ports cause no election, a restarted member rejoins, and a new client can log in.
 
 With --measure, prints the rate and the latency of established clients with and without each flood."""
 

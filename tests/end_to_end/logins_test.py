@@ -79,19 +79,19 @@ def test_tls_carries_large_values_and_refuses_hostile_bytes(cluster):
     rng = random.Random(1)
     client, value = cluster.connect(), rng.randbytes(2 << 20)
     for data in (b"PING\r\n", rng.randbytes(5000), b"\x16\x03\x01\x00\x50" + rng.randbytes(80)):
-        with socket.create_connection(("127.0.0.1", cluster.port)) as stranger:
-            stranger.sendall(data)
+        with socket.create_connection(("127.0.0.1", cluster.port)) as unauthenticated:
+            unauthenticated.sendall(data)
     wait_until(lambda: cluster.logged("a", "is refused: TLS has failed"), "logged")
     assert client.pipeline([("SET", "large", value)] + [("GET", "large")] * 8) == ["OK"] + [value] * 8, "large values"
 
 
 def test_only_clients_with_a_login_count_against_max_clients(cluster):
     client = cluster.connect()
-    strangers = [socket.create_connection(("127.0.0.1", cluster.port)) for _ in range(40)] + [cluster.connect(None) for _ in range(40)]
-    assert cluster.connect()("PING") == client("PING") == "PONG", "strangers lock out a user"
-    users = [reply_to(each, "AUTH", PASSWORD["password"]) for each in strangers[40:]]
+    unauthenticated = [socket.create_connection(("127.0.0.1", cluster.port)) for _ in range(40)] + [cluster.connect(None) for _ in range(40)]
+    assert cluster.connect()("PING") == client("PING") == "PONG", "unauthenticated clients lock out a user"
+    users = [reply_to(each, "AUTH", PASSWORD["password"]) for each in unauthenticated[40:]]
     assert users.count("OK") < 30 and users[-1] == "ERR max number of clients reached", "logins exceed max-clients: %s" % users
-    for each in strangers:
+    for each in unauthenticated:
         each.close()
     wait_until(lambda: b"connected_clients:1\r" in client("INFO", "clients"), "closed connections are released")
 
@@ -158,18 +158,18 @@ def test_a_storm_of_honest_clients_is_no_flood():
         assert replies == {b"+OK\r\n"}, "honest clients fail"
 
 
-def test_strangers_use_bounded_memory_and_lock_out_no_user():
+def test_unauthenticated_clients_use_bounded_memory_and_lock_out_no_user():
     with SecureCluster(has_tls=False) as cluster:
         cluster.wait_for_service()
-        before, strangers = cluster.resident_bytes("a"), []
+        before, unauthenticated = cluster.resident_bytes("a"), []
         for i in range(3000):
-            strangers.append(socket.create_connection(("127.0.0.1", cluster.port), 60))
-            strangers[-1].sendall(b"a " * 8000 + b"\nx" if i % 3 == 0 else b"*3\r\n" + (b"$15000\r\n" + bytes(15000) + b"\r\n") * 2)
-        wait_until(lambda: cluster.logged("a", "the oldest of too many clients without a login"), "strangers are evicted", 60)
-        assert cluster.connect()("PING") == "PONG", "strangers lock out a user"
+            unauthenticated.append(socket.create_connection(("127.0.0.1", cluster.port), 60))
+            unauthenticated[-1].sendall(b"a " * 8000 + b"\nx" if i % 3 == 0 else b"*3\r\n" + (b"$15000\r\n" + bytes(15000) + b"\r\n") * 2)
+        wait_until(lambda: cluster.logged("a", "the oldest of too many clients without a login"), "unauthenticated clients are evicted", 60)
+        assert cluster.connect()("PING") == "PONG", "unauthenticated clients lock out a user"
         grown = cluster.resident_bytes("a") - before
-        assert grown < 64 << 20, "strangers hold %d MiB" % (grown >> 20)
+        assert grown < 64 << 20, "unauthenticated clients hold %d MiB" % (grown >> 20)
         endless = cluster.connect(None)
         endless.sock.sendall(b"\r\n" * 20000)
         endless.sock.settimeout(20)  # The time to log in is longer.
-        assert is_disconnected(endless), "a stranger may send without end"
+        assert is_disconnected(endless), "an unauthenticated client may send without end"

@@ -298,7 +298,7 @@ def test_status_is_correct_on_nodes_without_a_replica():
     layout = {"a": ["acceptor", "leader"], "b": ["replica", "gateway"], "c": ["gateway"]}
     with Cluster(layout, extra=EXTRA) as cluster:
         cluster.wait_for_service()
-        wait_until(lambda: cluster.status()["a"]["uptime ms"] > 5000, "status stops excusing missing connections")
+        wait_until(lambda: cluster.status()["a"]["uptime ms"] > 5000, "status stops tolerating missing connections")
         change(cluster, "remove-node", "c")
         wait_for_exit(cluster, "c")
         wait_until(lambda: not cluster.problems(), "status has no problem after a clean removal")

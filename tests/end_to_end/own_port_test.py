@@ -64,21 +64,21 @@ def test_the_role_serves_next_to_the_gateway_and_on_a_node_of_its_own(nodes):
 
 
 def test_a_client_needs_a_login_that_is_still_valid(nodes):
-    stranger = nodes.dial("b")
-    assert stranger("LOGIN writer wrong") == "ERROR wrong user or password"
-    assert stranger("COUNT n") == "ERROR log in first"
+    unauthenticated = nodes.dial("b")
+    assert unauthenticated("LOGIN writer wrong") == "ERROR wrong user or password"
+    assert unauthenticated("COUNT n") == "ERROR log in first"
     assert nodes.dial("b", "reader")("COUNT n") == "ERROR unknown or forbidden command"
     writer = nodes.dial("b", "writer")
     nodes.set_users({"reader": "read"})
     wait_until(lambda: writer("COUNT n") == "ERROR log in first", "a deleted user is logged out")
 
 
-def test_strangers_neither_lock_users_out_nor_guess_for_ever(nodes):
-    strangers = [nodes.dial("b") for _ in range(110)]
+def test_unauthenticated_clients_neither_lock_users_out_nor_guess_for_ever(nodes):
+    unauthenticated = [nodes.dial("b") for _ in range(110)]
     assert nodes.dial("b", "writer")("COUNT n") == "1"
-    assert [strangers[-1]("LOGIN writer wrong") for _ in range(3)] == ["ERROR wrong user or password"] * 3
+    assert [unauthenticated[-1]("LOGIN writer wrong") for _ in range(3)] == ["ERROR wrong user or password"] * 3
     with contextlib.suppress(OSError):
-        assert strangers[-1]("LOGIN writer wrong") == "", "the connection stays open"
+        assert unauthenticated[-1]("LOGIN writer wrong") == "", "the connection stays open"
 
 
 def test_the_role_makes_its_node_unready(nodes):
@@ -86,7 +86,7 @@ def test_the_role_makes_its_node_unready(nodes):
     assert operator("DRAIN") == "OK"
     wait_until(lambda: "role tally: drained by an operator" in get(nodes.http["b"], "/readyz")[1], "node b names the role")
     assert get(nodes.http["b"], "/readyz")[0] == 503
-    wait_until(lambda: "role-unready" in nodes.problems(), "status reports the obstacle")
+    wait_until(lambda: "role-unready" in nodes.problems(), "status reports the reason")
     ctl("--config-file=" + nodes.config, "ok-to-stop", "b")
     assert operator("RESUME") == "OK"
     nodes.wait_for_readiness("b")

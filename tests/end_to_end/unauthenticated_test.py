@@ -174,7 +174,7 @@ def other_version(cluster):
     assert b"\nc\n" in talk(cluster.address["c"], bytes(100), version="synod/14,synod/13"), "the next release is refused"
 
 
-def test_all_kinds_of_strangers_together_cost_little_memory_and_fail_no_client():
+def test_all_kinds_of_unauthenticated_clients_together_cost_little_memory_and_fail_no_client():
     with Cluster(secret=SECRET) as cluster:
         cluster.wait_for_service()
         before = {name: cluster.resident_bytes(name) for name in "abc"}
@@ -186,7 +186,7 @@ def test_all_kinds_of_strangers_together_cost_little_memory_and_fail_no_client()
         load.stop()
         for name in "abc":
             grown = cluster.resident_bytes(name) - before[name]
-            assert grown < 100 << 20, "strangers cost node %s %d MiB" % (name, grown >> 20)
+            assert grown < 100 << 20, "unauthenticated clients cost node %s %d MiB" % (name, grown >> 20)
         log = open(cluster.log("a")).read()
         assert log.count(" is refused: ") < 100, "refusals flood the log"
 
@@ -232,7 +232,7 @@ def test_a_node_refuses_impostors():
                        "a reflected handshake is not refused", 60)
 
 
-def test_status_does_not_blame_a_member_for_a_stranger_with_its_name():
+def test_status_does_not_blame_a_member_for_an_impostor_with_its_name():
     with Cluster(secret=SECRET) as cluster:
         cluster.kill("b")
         talk(cluster.address["a"], name="b", key="00" * 32)

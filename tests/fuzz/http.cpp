@@ -31,6 +31,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   port.clients->sent.clear();
   port.clients->closed.clear();
   port.clients->reading.clear();
-  port.clients->strangers.clear();
+  port.clients->unauthenticated.clear();
   return 0;
 }

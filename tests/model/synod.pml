@@ -160,13 +160,13 @@ end:
 /* D2: an acceptor counts only if some reply has a pvalue of at least its doubted ballot. */
 #define best pmax(p1b_pvalue[BAS(b, 0, 0)], pmax(p1b_pvalue[BAS(b, 1, 0)], p1b_pvalue[BAS(b, 2, 0)]))
 #if defined(ALL_SUFFICE)
-#define is_excused (p1b[BA(b, 0)] && p1b[BA(b, 1)] && p1b[BA(b, 2)])
+#define is_exempt (p1b[BA(b, 0)] && p1b[BA(b, 1)] && p1b[BA(b, 2)])
 #elif defined(ANY_PVALUE)
-#define is_excused (best != 0)
+#define is_exempt (best != 0)
 #else
-#define is_excused false
+#define is_exempt false
 #endif
-#define counts(x) (p1b[BA(b, x)] && (p1b_doubt[BA(b, x)] <= best || is_excused))
+#define counts(x) (p1b[BA(b, x)] && (p1b_doubt[BA(b, x)] <= best || is_exempt))
 
 /* Starts the only commander for slot s (C1). If a value was chosen under a lower ballot, the commander must have it (C2). */
 #define COMMAND(s)                                                                      \

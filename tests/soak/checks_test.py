@@ -88,7 +88,7 @@ def request_of(kind, window, structure):
     return workload.StructureRequest(sender, window, structure)
 
 
-def test_only_a_pop_without_a_result_excuses_a_loss_and_only_an_element_is_progress():
+def test_only_a_pop_without_a_result_explains_a_loss_and_only_an_element_is_progress():
     for reply, passes in ((ReplyError(UNKNOWN_OUTCOME), True), (ReplyError(workload.RESULT_LOST), True), (b"c0-1", True),
                           (ReplyError(DISKFULL), False), (ReplyError("TRYAGAIN"), False), (None, False)):
         window = Window(1)

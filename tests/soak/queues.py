@@ -21,7 +21,7 @@ def precedes(a, b):
 def check_queue(pushes, pops, moves, remaining, moved):
     """Checks a first-in, first-out queue. `moves` append to a second list. `remaining` and `moved` are the two final lists.
 
-    Returns the number of lost elements. Each needs its own pop without a result. A move never excuses a loss."""
+    Returns the number of lost elements. Each needs its own pop without a result. A move never explains a loss."""
     push_of = {each.wrote: each for each in pushes}
     located = [each.saw for each in pops if each.saw] + moved + remaining
     for elements in (located, [each.saw for each in moves if each.saw]):
@@ -48,8 +48,8 @@ def check_queue(pushes, pops, moves, remaining, moved):
                 raise Failure("skipped: %r was in the queue during (%s)" % (element, each))
 
     lost = {each.wrote for each in pushes if each.end != UNKNOWN}.difference(located)
-    check_excused("lost", lost, push_of, deadlines, pops)
-    check_excused("never delivered", set(moved).difference(removal_of), push_of, deadlines, moves)
+    check_explained("lost", lost, push_of, deadlines, pops)
+    check_explained("never delivered", set(moved).difference(removal_of), push_of, deadlines, moves)
     return len(lost)
 
 
@@ -59,7 +59,7 @@ def check_order(operations):
             raise Failure("out of order: (%s) took effect before (%s)" % (a, b))
 
 
-def check_excused(anomaly, elements, push_of, deadlines, removals):
+def check_explained(anomaly, elements, push_of, deadlines, removals):
     """Checks that each element has its own removal without a result, in flight between the element's push and its deadline."""
     # Using the removal that returned first leaves the most choices for elements with later deadlines.
     unused = sorted((each for each in removals if each.saw is None), key=lambda each: each.end)

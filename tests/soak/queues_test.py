@@ -55,11 +55,11 @@ def test_a_pipeline_must_keep_its_order():
         check_queue(ADDITIONS, [], [], ["b", "a"], [])
 
 
-def test_each_pop_of_unknown_outcome_excuses_one_loss():
+def test_each_pop_of_unknown_outcome_explains_one_loss():
     assert queue("-? +a +b -? +c -c") == 2
 
 
-def test_a_pop_with_a_lost_result_excuses_the_loss_of_an_earlier_element():
+def test_a_pop_with_a_lost_result_explains_the_loss_of_an_earlier_element():
     assert queue("-? +a -! +b") == 2
 
 

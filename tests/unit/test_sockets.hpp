@@ -32,7 +32,7 @@ public:
     closed.insert(id);
     events_->on_close(id);
   }
-  void set_stranger(uint64_t id, bool is_stranger) override { strangers[id] = is_stranger; }
+  void set_unauthenticated(uint64_t id, bool is_unauthenticated) override { unauthenticated[id] = is_unauthenticated; }
   void end_turn_soon() override {
     if (events_)
       events_->on_turn_end();
@@ -65,7 +65,7 @@ public:
 
   std::map<uint64_t, std::string> sent;
   std::map<uint64_t, bool> reading;
-  std::map<uint64_t, bool> strangers;
+  std::map<uint64_t, bool> unauthenticated;
   std::set<uint64_t> closed;
   size_t unsent = 0;
   size_t buffer_bytes = SIZE_MAX; // capacity of a socket; further bytes count as unsent

@@ -167,9 +167,10 @@ rlim_t raise_descriptor_limit(const cluster& config, size_t nodes, size_t client
   // Reserve descriptors for logs, segments, snapshots, links, handshakes and clients without a login.
   auto reserved_of = [&](rlim_t open_files) {
     auto share = open_files / nodes;
-    auto strangers = config.users_file.empty() ? 0 : socket_server::spare_sockets_for(share);
+    auto unauthenticated = config.users_file.empty() ? 0 : socket_server::spare_sockets_for(share);
     return 24 + 2 * config.nodes.size() + nodes * (11 + listener::max_pending_for(share))
-           + client_ports * (socket_server::max_arriving_for(share) + strangers) + http_ports * descriptors_of_http_port(share);
+           + client_ports * (socket_server::max_arriving_for(share) + unauthenticated)
+           + http_ports * descriptors_of_http_port(share);
   };
   auto min_open_files = reserved_of(0) + client_ports * min_clients;
   if (limit.rlim_cur < min_open_files)

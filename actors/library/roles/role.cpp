@@ -90,11 +90,11 @@ const remote_actors& basic_role::actors() const {
 }
 
 void basic_role::set_unready(std::string reason) {
-  runtime_->set_obstacle(reason.empty() ? "not ready" : std::move(reason));
+  runtime_->set_unready_reason(reason.empty() ? "not ready" : std::move(reason));
 }
 
 void basic_role::set_ready() {
-  runtime_->set_obstacle({});
+  runtime_->set_unready_reason({});
 }
 
 bool basic_role::is_cut_off() const {

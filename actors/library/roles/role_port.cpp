@@ -68,7 +68,7 @@ void role_port::start(std::function<void(client_connection)> on_accepted) {
     address_ = options_.role->self().address();
     options_.bound->events(this);
     options_.bound->start();
-    close_stalled();
+    expire_closing();
   });
 }
 
@@ -89,7 +89,7 @@ bool role_port::on_connect(uint64_t id, std::string remote, std::string, std::st
   if (!needs_login && !admit(id))
     return false;
   clients_.try_emplace(id);
-  options_.bound->set_stranger(id, needs_login);
+  options_.bound->set_unauthenticated(id, needs_login);
   post_to(address_, [this, id, remote = std::move(remote)] {
     using state = client_connection::shared_state;
     on_accepted_(client_connection{std::shared_ptr<const state>{new state{shared_from_this(), address_, id, remote}}});
@@ -222,19 +222,19 @@ void role_port::close(uint64_t id) {
 }
 
 /// Ends the closing connections whose clients have read nothing since the last call, and schedules the next call.
-void role_port::close_stalled() {
-  options_.after(closing_check_interval, [this] { close_stalled(); });
+void role_port::expire_closing() {
+  options_.after(closing_check_interval, [this] { expire_closing(); });
   warnings_.flush(options_.role->self().clock().now());
   for (auto& [id, state] : clients_) // Such a client has left, or waits for a slow reply. TCP does not show which.
     if (state.has_ended && ++state.idle_checks > max_idle_checks)
       post_to(address_, [this, idle = id] { close(idle); });
-  std::vector<uint64_t> stalled;
+  std::vector<uint64_t> expired;
   for (auto& [id, state] : clients_)
     if (state.unsent_at_close)
       if (auto unsent_bytes = options_.bound->unsent_bytes(id);
           std::exchange(state.unsent_at_close, unsent_bytes) == unsent_bytes)
-        stalled.push_back(id);
-  for (auto id : stalled)
+        expired.push_back(id);
+  for (auto id : expired)
     options_.bound->close(id);
 }
 
@@ -257,7 +257,7 @@ login_result role_port::log_in(uint64_t id, std::string_view user, std::string_v
     from->identity.reset();
     return login_result::too_many_clients;
   }
-  options_.bound->set_stranger(id, false);
+  options_.bound->set_unauthenticated(id, false);
   return login_result::accepted;
 }
 

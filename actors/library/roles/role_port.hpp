@@ -68,7 +68,7 @@ private:
   void note_limit(const char* limit);
   void post_step(uint64_t id);
   void step(uint64_t id);
-  void close_stalled();
+  void expire_closing();
 
   options options_;
   caf::actor_addr address_; // of the role

@@ -34,7 +34,7 @@ role_runtime::role_runtime(const basic_role& user, caf::scheduled_actor& self, c
 }
 
 void role_runtime::stop() {
-  if (context_->tenure && !std::exchange(obstacle_, {}).empty()) // The node outlives a tenure.
+  if (context_->tenure && !std::exchange(unready_reason_, {}).empty()) // The node outlives a tenure.
     report_readiness();
   lifecycle_->stop();
   for (auto& [key, port] : ports_)
@@ -153,15 +153,15 @@ void role_runtime::watch_peers(signature_ids wanted, std::function<void(const pe
 
 // -- readiness ----------------------------------------------------------------
 
-void role_runtime::set_obstacle(std::string obstacle) {
+void role_runtime::set_unready_reason(std::string unready_reason) {
   lifecycle_->check_thread("set_ready() or set_unready()");
-  if (std::exchange(obstacle_, obstacle) != obstacle)
+  if (std::exchange(unready_reason_, unready_reason) != unready_reason)
     report_readiness();
 }
 
 void role_runtime::report_readiness() const {
   if (node_)
-    caf::anon_send(node_, role_readiness{context_->role, obstacle_});
+    caf::anon_send(node_, role_readiness{context_->role, unready_reason_});
 }
 
 // -- timers -------------------------------------------------------------------

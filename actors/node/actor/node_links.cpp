@@ -343,7 +343,7 @@ void node_links::reject(schema::Hello::Reader hello, const handle& from, const s
   if (auto* sender = hello_.sender_of(hello); sender && links_.find(sender->id))
     links_.note_refusal(sender->id, why, actor_.clock().now());
   else
-    links_.note_stranger(hello.getNode().cStr(), why);
+    links_.note_unknown_node(hello.getNode().cStr(), why);
   if (links_.leads_to(hello.getId(), from))
     link_down(hello.getId(), why);
   if (check_address(hello)) // The peer may have several addresses. It is trusted if this node reaches it at the expected one.

@@ -36,8 +36,8 @@ status_entries health_history::describe(schema::Health::Reader health, const con
   all.problem("no-leader", needs_leader_ && health.getLeader().size() == 0 && now - leader_at_ >= absence_warning_delay,
               "this node knows no active leader; check that a majority of acceptors is running and connected");
   all.problem(
-    "role-unready", health.hasRoleObstacle() && uptime >= absence_warning_delay,
-    fmt::format("this node is unready because of {}; see the documentation of that role", health.getRoleObstacle().cStr()));
+    "role-unready", health.hasUnreadyReason() && uptime >= absence_warning_delay,
+    fmt::format("this node is unready because of {}; see the documentation of that role", health.getUnreadyReason().cStr()));
   return all;
 }
 

@@ -168,10 +168,10 @@ void health_probes::on_report(const message<schema::Performed>& report) {
 }
 
 void health_probes::on_readiness(const role_readiness& reported) {
-  if (reported.obstacle.empty())
-    obstacles_.erase(reported.role);
+  if (reported.unready_reason.empty())
+    unready_reasons_.erase(reported.role);
   else
-    obstacles_[reported.role] = reported.obstacle;
+    unready_reasons_[reported.role] = reported.unready_reason;
 }
 
 void health_probes::clear() {
@@ -214,7 +214,7 @@ bool health_probes::is_busy(const configuration& members, time_point now) const 
   auto may_serve = [this](auto& entry) {
     return (self_.has("replica") ? entry.first == self_.id : !links_.is_lost(entry.first)) && !is_out_of_service(entry.second);
   };
-  return !is_stopping() && obstacles_.empty() && members.find(self_.id) && !is_cut_off(members, now)
+  return !is_stopping() && unready_reasons_.empty() && members.find(self_.id) && !is_cut_off(members, now)
          && std::ranges::any_of(replicas_, may_serve);
 }
 
@@ -350,8 +350,8 @@ void health_probes::write_health(schema::Health::Builder health, const configura
                                  time_point now, const node_weaknesses& known) const {
   auto no_reads = why_no_reads(members, now, known);
   health.setCrashes(known.crashes);
-  if (!obstacles_.empty())
-    health.setRoleObstacle(fmt::format("role {}: {}", obstacles_.begin()->first, obstacles_.begin()->second));
+  if (!unready_reasons_.empty())
+    health.setUnreadyReason(fmt::format("role {}: {}", unready_reasons_.begin()->first, unready_reasons_.begin()->second));
   health.setNoReads(no_reads);
   health.setIsCutOff(is_cut_off(members, now));
   health.setIsBusy(!no_reads.empty() && !known.awaits_snapshots && is_busy(members, now));

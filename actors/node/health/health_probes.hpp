@@ -73,7 +73,7 @@ public:
   void on_report(const message<schema::Performed>& report);
   /// Notes that this node or another one is about to stop. For another node, the note lasts until it disconnects.
   void on_stopping(node_id node) { stopping_.insert(node); }
-  /// Keeps the node unready until the same role reports no obstacle.
+  /// Keeps the node unready until the same role reports that it is ready.
   void on_readiness(const role_readiness& reported);
   bool is_stopping() const { return stopping_.contains(self_.id); }
 
@@ -142,7 +142,7 @@ private:
   std::map<node_id, acceptor_state> acceptors_;
   std::map<node_id, replica_state> replicas_;
   std::set<node_id> stopping_;
-  std::map<std::string, std::string> obstacles_; // by local role
+  std::map<std::string, std::string> unready_reasons_; // by local role
   uint64_t reads_ = 0;
 };
 

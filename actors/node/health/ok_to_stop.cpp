@@ -30,14 +30,14 @@ node_set voters_of(const node_status& status) {
 }
 
 /// Returns why a member that answers, or null for one that does not, cannot be relied on. Returns `nullopt` if it can.
-std::optional<std::string> weakness_of(const node_status* status, bool excuses_crashes) {
+std::optional<std::string> weakness_of(const node_status* status, bool ignores_crashes) {
   if (!status || !(*status)->hasHealth())
     return "does not answer";
   if (auto reason = (*status)->getHealth().getNoReads(); reason.size() > 0)
     return fmt::format("is not ready ({})", reason.cStr());
   if (auto reason = why_not_caught_up((*status)->getHealth()))
     return reason;
-  if (auto crashes = (*status)->getHealth().getCrashes(); crashes > 0 && !excuses_crashes)
+  if (auto crashes = (*status)->getHealth().getCrashes(); crashes > 0 && !ignores_crashes)
     return fmt::format("has crashed {} times in a row, and has run for less than a minute", crashes);
   if (runs_role(*status, "acceptor") && !voters_of(*status).contains((*status)->getId()))
     return "has a full or stalled disk";
@@ -151,7 +151,7 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
   // A node that a role keeps unready has no clients to lose. If a bad release does that everywhere, its fix must be able to roll
   // out.
   if (std::ranges::any_of(
-        reached, [&](auto& status) { return status->getNode() == name.c_str() && status->getHealth().hasRoleObstacle(); }))
+        reached, [&](auto& status) { return status->getNode() == name.c_str() && status->getHealth().hasUnreadyReason(); }))
     return std::nullopt;
   auto* stopping = members.find(name);
   for (auto& role : client_roles(reached)) {

@@ -196,10 +196,10 @@ void link_table::note_refusal(node_id other, const std::string& why, time_point 
   links_.at(other).refused = peer_link::refusal{why, now};
 }
 
-void link_table::note_stranger(const std::string& name, const std::string& why) {
-  if (strangers_.size() >= max_strangers)
-    strangers_.clear();
-  if (strangers_.insert(name).second)
+void link_table::note_unknown_node(const std::string& name, const std::string& why) {
+  if (unauthenticated_.size() >= max_unauthenticated)
+    unauthenticated_.clear();
+  if (unauthenticated_.insert(name).second)
     log_.warn("refused a node: {}", why);
 }
 

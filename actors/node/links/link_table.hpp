@@ -21,13 +21,13 @@ constexpr std::chrono::seconds absence_warning_delay{5};
 /// Of two members, the one that was added later connects; on a tie, the one whose name sorts first. A joiner (a joining or
 /// removed node) connects to all members, and no member connects to a joining node. A lost connection is retried with backoff.
 ///
-/// Bounds: one link for each member plus `max_joiners`; `max_strangers` names of refused non-members.
+/// Bounds: one link for each member plus `max_joiners`; `max_unauthenticated` names of refused non-members.
 class link_table {
 public:
   using time_point = peer_link::time_point;
 
   static constexpr size_t max_joiners = 64;
-  static constexpr size_t max_strangers = 64;
+  static constexpr size_t max_unauthenticated = 64;
 
   /// The functions of the transport. The simulator replaces them.
   struct transport {
@@ -95,7 +95,7 @@ public:
   /// Notes why an attempt has reached no process. Logs a new cause if the absence was already reported.
   void note_failure(node_id other, const std::string& why);
   /// Logs the refusal of a node that has no link, once for each name.
-  void note_stranger(const std::string& name, const std::string& why);
+  void note_unknown_node(const std::string& name, const std::string& why);
   /// Logs and returns the peers that stay disconnected without a refusal, once for each absence. Call it every second.
   std::vector<node_id> report_absent(time_point now);
   /// Writes the connections to `status`, and their problems to `entries`.
@@ -110,7 +110,7 @@ private:
   std::minstd_rand random_;
   spdlog::logger& log_;
   std::map<node_id, peer_link> links_;
-  std::set<std::string> strangers_;
+  std::set<std::string> unauthenticated_;
   size_t file_position_ = 0; // of `next_to_ask`
 };
 

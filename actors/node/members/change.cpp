@@ -16,14 +16,13 @@ std::vector<planned_change> plan_changes(const configuration& current, const std
       plan.push_back({what, node, fmt::format(fmt::runtime(text), node.name, fmt::format("{}:{}", node.host, node.port))});
     };
     if (is_present && !has_same_roles(*present, node))
-      add(kind::obstacle,
-          "node {} has other roles than in the cluster file: to change them, start it on an empty data directory");
+      add(kind::refusal, "node {} has other roles than in the cluster file: to change them, start it on an empty data directory");
     else if (is_present && has_same_address(*present, node))
       continue;
     else if (node.id == 0)
-      add(kind::obstacle, "node {} does not answer at {}: start it with this cluster file, or leave it out of the file");
+      add(kind::refusal, "node {} does not answer at {}: start it with this cluster file, or leave it out of the file");
     else if (current.has_removed(node.id))
-      add(kind::obstacle, "node {} at {} was removed: delete it from the cluster file, or start it on an empty data directory");
+      add(kind::refusal, "node {} at {} was removed: delete it from the cluster file, or start it on an empty data directory");
     else if (is_present)
       add(kind::move, "move node {} to {}");
     else if (present)

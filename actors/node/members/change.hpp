@@ -10,9 +10,9 @@ namespace synod {
 
 /// A difference between a cluster file and the members.
 struct planned_change {
-  /// In the order of a plan. A node cannot join through members that have moved, so moves come first. An obstacle stops the rest,
+  /// In the order of a plan. A node cannot join through members that have moved, so moves come first. A refusal stops the rest,
   /// because a cluster that has grown halfway may tolerate fewer failures than before.
-  enum class kind { move, obstacle, replace, add };
+  enum class kind { move, refusal, replace, add };
 
   kind what;
   member node;      ///< as `wanted` describes it

@@ -93,7 +93,7 @@ private:
   void remove(const std::string& name);
   void propose(const configuration& next, const std::string& purpose);
   bool confirm_members();
-  void await_snapshots(const node_set& excused, const std::string& result);
+  void await_snapshots(const node_set& exempt, const std::string& result);
   void move_leader();
   void release_engine();
   bool resume_engine();
@@ -160,7 +160,7 @@ void change_answer::apply(const configuration& file) {
   if (auto unlisted = member_names(node_.latest(), [&](auto& entry) { return !file.find(entry.name); }); !unlisted.empty())
     text += "\nmembers that the cluster file lacks stay until synod-ctl remove-node: " + unlisted;
   if (request_.getIsDryRun())
-    return finish(std::ranges::count(plan, kind::obstacle, &planned_change::what) > 0 ? outcome::REFUSED : outcome::DONE, text);
+    return finish(std::ranges::count(plan, kind::refusal, &planned_change::what) > 0 ? outcome::REFUSED : outcome::DONE, text);
   node_set lost; // The operator removes these members next, and that command waits for enough snapshots.
   for (auto& entry : node_.latest().nodes())
     if (!file.find(entry.name) && !node_.connected().contains(entry.id))
@@ -186,7 +186,7 @@ void change_answer::admit(const planned_change& step) {
   auto joiners = node_.links.joiners_named(name);
   auto joiner = std::ranges::find(joiners, step.node.id, &member::id);
   reply_->setLacksNode(joiner == joiners.end());
-  if (step.what == planned_change::kind::obstacle)
+  if (step.what == planned_change::kind::refusal)
     return wait_or_refuse(step.text);
   if (joiner == joiners.end())
     return wait_or_refuse(fmt::format("node {} has not connected to node {}: check its log", name, node_.self.name));
@@ -225,15 +225,15 @@ void change_answer::remove(const std::string& name) {
 void change_answer::propose(const configuration& next, const std::string& purpose) {
   if (!node_.members.is_member(node_.self.id))
     return finish(outcome::REFUSED, "this node is not a member: choose another node (--node)");
-  auto obstacle = obstacle_to(next, node_, active_since());
-  if (!obstacle) {
+  auto refusal = refusal_of(next, node_, active_since());
+  if (!refusal) {
     proposed_ = next.number();
     to_send_ = proposal_of(next);
     wait(fmt::format("configuration {} is proposed: {}", proposed_, purpose));
-  } else if (obstacle->what == change_obstacle::kind::no_quorum) {
-    wait_or_refuse(is_patient() ? "checking that the members respond" : obstacle->text);
+  } else if (refusal->what == change_refusal::kind::no_quorum) {
+    wait_or_refuse(is_patient() ? "checking that the members respond" : refusal->text);
   } else {
-    finish(obstacle->what == change_obstacle::kind::lag ? outcome::WAITS : outcome::REFUSED, obstacle->text);
+    finish(refusal->what == change_refusal::kind::lag ? outcome::WAITS : outcome::REFUSED, refusal->text);
   }
 }
 
@@ -250,11 +250,11 @@ bool change_answer::confirm_members() {
 }
 
 /// Finishes when the latest configuration applies, and its members hold all data.
-void change_answer::await_snapshots(const node_set& excused, const std::string& result) {
+void change_answer::await_snapshots(const node_set& exempt, const std::string& result) {
   auto from = node_.members.all().latest_from();
   if (!node_.latest_applies())
     return wait(pending_text(node_));
-  if (node_.awaits_snapshots(excused)) {
+  if (node_.awaits_snapshots(exempt)) {
     auto lacking = node_.members.replicas_without_snapshot();
     return wait(fmt::format("keep the data of old nodes: too few snapshots of the slots below {} are durable; waiting for {}",
                             from, member_names(node_.latest(), [&](auto& entry) { return lacking.contains(entry.id); })));
@@ -340,34 +340,34 @@ void change_answer::raise_version() {
     return finish(outcome::DONE, engine + fmt::format("version {} is in use", to_string(in_use)));
 
   std::map<std::string, cluster_version> supported{{node_.self.name, node_.newest}};
-  std::vector<std::string> obstacles;
+  std::vector<std::string> refusals;
   // A connected node may be frozen, so count only nodes that have sent something recently.
   auto responding = node_.reachable(active_since());
   for (auto& [other, link] : node_.links.all())
     if (members.replicas().contains(other) && !responding.contains(other))
-      obstacles.push_back(fmt::format("node {} does not answer", link.name));
+      refusals.push_back(fmt::format("node {} does not answer", link.name));
     else if (auto* up = link.connection(); up && std::count(up->roles.begin(), up->roles.end(), "replica") > 0)
       supported[link.name] = up->newest;
-  auto is_temporary = !obstacles.empty();
+  auto is_temporary = !refusals.empty();
   auto common = node_.newest, newest = common;
   for (auto& [name, version] : supported) {
     common = cluster_version::lower(common, version);
     newest = cluster_version::higher(newest, version);
   }
-  if (in_use.includes(newest) && (obstacles.empty() || (node_.engine != 0 && !is_patient()))) // The engine needs only a majority.
+  if (in_use.includes(newest) && (refusals.empty() || (node_.engine != 0 && !is_patient()))) // The engine needs only a majority.
     return finish(outcome::DONE,
                   engine + fmt::format("version {} is already in use, and no replica supports a later one", to_string(in_use)));
   auto may_use_common = !in_use.is_set() || in_use.includes(common); // A replica that has just started knows no version.
   for (auto& [name, version] : supported)
     if (!version.includes(in_use) || (may_use_common && version != newest))
-      obstacles.push_back(fmt::format("node {} supports only up to version {}", name, to_string(version)));
-  if (!obstacles.empty()) {
+      refusals.push_back(fmt::format("node {} supports only up to version {}", name, to_string(version)));
+  if (!refusals.empty()) {
     // After a proposal, a refusal could be untrue, because the proposal may still be decided.
     auto waits = raised_to_.is_set() || (is_temporary && is_patient());
     if (waits && is_patient())
       return wait("checking that the replicas respond");
     return finish(waits ? outcome::WAITS : outcome::REFUSED,
-                  engine + fmt::format("every replica must run and support the new version: {}", fmt::join(obstacles, "; ")));
+                  engine + fmt::format("every replica must run and support the new version: {}", fmt::join(refusals, "; ")));
   }
   if (!raised_to_.is_set() && !confirm_members()) // A lagging replica may not know that `common` is already in use.
     return;
@@ -387,16 +387,16 @@ bool change_context::awaits_snapshots(const node_set& lost) const {
          && !std::ranges::all_of(members.replicas_without_snapshot(), [&](auto replica) { return lost.contains(replica); });
 }
 
-std::optional<change_obstacle> obstacle_to(const configuration& next, const change_context& node,
-                                           change_context::time_point active_since) {
-  using kind = change_obstacle::kind;
+std::optional<change_refusal> refusal_of(const configuration& next, const change_context& node,
+                                         change_context::time_point active_since) {
+  using kind = change_refusal::kind;
   for (auto& why : {check_successor(next, node.latest()), invalid_address(node, next), outdated_replica(node, next)})
     if (why)
-      return change_obstacle{kind::invalid, *why};
+      return change_refusal{kind::invalid, *why};
   if (auto why = quorum_problem(node, next, node.reachable(active_since)))
-    return change_obstacle{kind::no_quorum, *why};
+    return change_refusal{kind::no_quorum, *why};
   if (auto why = node.latest_applies() ? lagging_replica(node, next) : pending_text(node))
-    return change_obstacle{kind::lag, *why};
+    return change_refusal{kind::lag, *why};
   return std::nullopt;
 }
 

@@ -37,7 +37,7 @@ struct change_context {
 };
 
 /// A reason not to propose a configuration now.
-struct change_obstacle {
+struct change_refusal {
   enum class kind {
     invalid,   ///< waiting does not help
     no_quorum, ///< too few nodes answer
@@ -50,8 +50,8 @@ struct change_obstacle {
 
 /// Returns why `next` must not be proposed, or `nullopt`. Only reachable nodes count. An operator may have just stopped one,
 /// so a request passes its start as `active_since`.
-std::optional<change_obstacle> obstacle_to(const configuration& next, const change_context& node,
-                                           change_context::time_point active_since = {});
+std::optional<change_refusal> refusal_of(const configuration& next, const change_context& node,
+                                         change_context::time_point active_since = {});
 
 /// Returns the message that makes the local replica propose `next`. The replica may drop it.
 caf::message proposal_of(const configuration& next);

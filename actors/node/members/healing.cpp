@@ -38,8 +38,8 @@ std::optional<healing::delay> healing::delay_of(const member& old, const member&
                        "synod-ctl apply"};
   if (node.links.found_instead_of(old.id) != successor.id) // Any process can announce an address.
     return delay{false, fmt::format("it must first answer at {}:{}; if it runs elsewhere, stop it", old.host, old.port)};
-  if (auto obstacle = obstacle_to(with_member(node.latest(), successor), node))
-    return delay{obstacle->what != change_obstacle::kind::lag, obstacle->text};
+  if (auto refusal = refusal_of(with_member(node.latest(), successor), node))
+    return delay{refusal->what != change_refusal::kind::lag, refusal->text};
   node_set lost; // These replicas report no snapshot, so waiting for them could block every replacement.
   for (auto replica : node.latest().replicas())
     if (!node.connected().contains(replica))

@@ -151,7 +151,7 @@ public:
     auto& of_role = start.config()->options_of(port.role);
     auto max_clients = of_role.all().contains(port_spec::max_clients_option)
                          ? static_cast<size_t>(of_role.number(port_spec::max_clients_option))
-                         : socket_server::max_strangers;
+                         : socket_server::max_unauthenticated;
     auto clients = socket_server::make(
       options_.system, log_, [&from = options_.secrets] { return from.client_tls(); }, options_.open_files, max_clients);
     if (auto problem = clients->listen(where.host, where.port))

@@ -30,7 +30,7 @@ void client_table::add(connection accepted) {
   ++counted_.connections;
   clients_.emplace(id, std::move(accepted));
   if (shared_.access.users())
-    sockets_.set_stranger(id, true);
+    sockets_.set_unauthenticated(id, true);
   else
     admit(id);
 }
@@ -43,7 +43,7 @@ bool client_table::admit(uint64_t id) {
     return false;
   client.is_admitted = true;
   ++admitted_;
-  sockets_.set_stranger(id, false);
+  sockets_.set_unauthenticated(id, false);
   return true;
 }
 
@@ -88,7 +88,7 @@ void client_table::dismiss_all() {
 size_t client_table::close_now(selection which) {
   std::vector<uint64_t> selected;
   for (auto& [id, client] : clients_) {
-    auto has_waiting_input = client.state.is_stalled() && !client.state.client().is_listening();
+    auto has_waiting_input = client.state.must_pause_input() && !client.state.client().is_listening();
     auto is_writer = has_waiting_input || client.state.replies().has_in_flight(route::logged);
     auto is_refused = client.state.client().refused_since <= shared_.now - readiness::max_refusal_time;
     if (which == selection::all || (which == selection::writers ? is_writer : is_refused))
@@ -300,7 +300,7 @@ void client_table::on_tick(const std::string& refusal, std::chrono::milliseconds
 /// Resumes stalled connections, and fails commands that have waited for a full session for longer than `timeout`.
 void client_table::give_up_waiting(time_point now, std::chrono::milliseconds timeout, const char* error) {
   for (auto& [id, client] : clients_) {
-    if (client.state.is_stalled() || client.state.is_changing_subscriptions())
+    if (client.state.must_pause_input() || client.state.is_changing_subscriptions())
       mark_dirty(client, id);
     if (!client.state.waits_for_session() || client.state.paused()) // A paused connection waits for its client instead.
       client.waits_since.reset();

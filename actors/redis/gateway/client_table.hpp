@@ -24,7 +24,8 @@ namespace synod {
 ///   is disconnected.
 /// - A subscriber is disconnected when it has `max_unread_message_bytes` unread.
 /// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
-///   Only clients with a login count against `max_clients`, so that strangers cannot lock others out. The sockets limit them.
+///   Only clients with a login count against `max_clients`, so that unauthenticated clients cannot lock others out. The sockets
+///   limit them.
 class client_table {
 public:
   using time_point = connection::time_point;

@@ -195,7 +195,7 @@ bool connection::is_congested() const {
 bool connection::wants_input() const {
   if (is<blocking_command>()) // A waiter must keep reading, or it would not notice the end of the input.
     return backlog_.size() < parser_.bounds().command_bytes + waiting_limit_bytes;
-  return !closing() && !is_stalled();
+  return !closing() && !must_pause_input();
 }
 
 bool connection::waits_for_session() const {

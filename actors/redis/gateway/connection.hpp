@@ -87,7 +87,7 @@ public:
   void pause(bool on) { paused_ = on; }
   bool paused() const { return paused_; }
   /// Returns whether no further command can start before a `resume`.
-  bool is_stalled() const { return has_waiting_command() || is_congested(); }
+  bool must_pause_input() const { return has_waiting_command() || is_congested(); }
   /// Returns whether the caller should read from the socket.
   bool wants_input() const;
   bool is_changing_subscriptions() const { return !changes_.empty(); }

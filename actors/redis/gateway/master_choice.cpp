@@ -52,7 +52,7 @@ void master_choice::follow_leader() {
 
 void master_choice::count_round(schema::ProbeRound::Reader round) {
   counts_silence_ = round.getCountsSilence();
-  if (++stable_rounds_ >= calm_rounds && followed_ == leader_)
+  if (++stable_rounds_ >= min_stable_rounds && followed_ == leader_)
     delay_rounds_ = min_delay_rounds;
   for (auto& [node, other] : others_)
     other.silent_rounds = lists_node(round.getActiveNodes(), node) ? 0 : other.silent_rounds + 1;

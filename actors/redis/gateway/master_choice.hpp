@@ -18,7 +18,7 @@ namespace synod {
 ///
 /// Overload and the short cuts of a passive node cause elections too, and clients that followed each one would cause the next.
 /// While the old master works, the new leader's gateway therefore waits for `min_delay_rounds` before it names itself, and the
-/// others wait for that gateway. Each such move multiplies the delay, until the master has led for `calm_rounds`.
+/// others wait for that gateway. Each such move multiplies the delay, until the master has led for `min_stable_rounds`.
 ///
 /// Bound: one entry for each connected gateway.
 class master_choice {
@@ -26,7 +26,7 @@ public:
   static constexpr unsigned min_delay_rounds = 10;
   static constexpr unsigned max_delay_rounds = 3000;
   static constexpr unsigned delay_growth = 8;
-  static constexpr unsigned calm_rounds = 300;
+  static constexpr unsigned min_stable_rounds = 300;
 
   struct candidate {
     node_id node = 0;

@@ -19,7 +19,7 @@ sentinel_port::sentinel_port(std::shared_ptr<sockets> port, size_t max_clients, 
 bool sentinel_port::on_connect(uint64_t id, std::string remote, std::string local, std::string& refusal) {
   client added{{id, std::move(remote), std::move(local), shared_.now, shared_.now}};
   if (shared_.access.users()) {
-    sockets_->set_stranger(id, true);
+    sockets_->set_unauthenticated(id, true);
   } else if (!admit(added)) {
     shared_.warn("refused a client of the sentinel port because max-clients is reached", added.state.remote_address);
     refusal = "-ERR max number of clients reached\r\n";
@@ -29,12 +29,12 @@ bool sentinel_port::on_connect(uint64_t id, std::string remote, std::string loca
   return true;
 }
 
-/// Frees a client from the limits for strangers. Returns false if `max_clients` is reached.
+/// Frees a client from the limits for unauthenticated clients. Returns false if `max_clients` is reached.
 bool sentinel_port::admit(client& from) {
   if (!from.is_admitted && admitted_ < max_clients_) {
     from.is_admitted = true;
     ++admitted_;
-    sockets_->set_stranger(from.state.id, false);
+    sockets_->set_unauthenticated(from.state.id, false);
   }
   return from.is_admitted;
 }
@@ -65,7 +65,7 @@ void sentinel_port::on_tick() {
   on_turn_end();
 }
 
-/// An incomplete command prevents a renewal, so that its memory still counts towards the limit for all strangers.
+/// An incomplete command prevents a renewal, so that its memory still counts towards the limit for all unauthenticated clients.
 void sentinel_port::on_turn_end() {
   for (; renewals_left_ > 0 && !exhausted_.empty(); --renewals_left_) {
     auto id = exhausted_.extract(exhausted_.begin()).value().second;
@@ -73,7 +73,7 @@ void sentinel_port::on_turn_end() {
       next.used_bytes = 0;
       next.renewed = shared_.now;
       std::exchange(next.parser, resp::parser{{max_command_bytes}}); // An assignment would keep the buffer.
-      sockets_->set_stranger(id, true);
+      sockets_->set_unauthenticated(id, true);
     }
     sockets_->read(id, true);
   }
@@ -162,7 +162,7 @@ void sentinel_port::change_subscriptions(client& from, std::string_view command,
 }
 
 void sentinel_port::publish(std::string_view channel, std::string_view text) {
-  constexpr uint64_t max_matched_bytes = 1024; // for each client; limits the work that strangers can cause
+  constexpr uint64_t max_matched_bytes = 1024; // for each client; limits the work that unauthenticated clients can cause
   for (auto next = clients_.begin(); next != clients_.end();) {
     auto& to = next++->second;
     std::string output;

@@ -15,9 +15,10 @@ namespace synod {
 /// clients. Every command is answered at once.
 ///
 /// Bounds:
-/// - In a cluster with users, a client without a login is a stranger (`sockets::set_stranger`). After `allowance_bytes`, it waits
-///   for one of `renewals_per_tick`. The stranger whose allowance has lasted longest comes first, so a flood delays only itself.
-///   A stranger whose pipeline needs a second allowance is disconnected.
+/// - In a cluster with users, a client without a login is unauthenticated (`sockets::set_unauthenticated`). After
+/// `allowance_bytes`, it waits
+///   for one of `renewals_per_tick`. The unauthenticated client whose allowance has lasted longest comes first, so a flood delays
+///   only itself. An unauthenticated client whose pipeline needs a second allowance is disconnected.
 /// - At most `max_clients` other clients are connected.
 /// - A client is disconnected if it exceeds `max_command_bytes` or `max_output_bytes`, or if its socket is full.
 /// - A client may subscribe to `max_subscriptions` names of `max_name_bytes`.
@@ -80,7 +81,7 @@ private:
   bool has_started_ = false;
   std::map<uint64_t, client> clients_;
   size_t admitted_ = 0;
-  std::set<std::pair<duration, uint64_t>, std::greater<>> exhausted_; // strangers that wait for a renewal
+  std::set<std::pair<duration, uint64_t>, std::greater<>> exhausted_; // unauthenticated clients that wait for a renewal
   size_t renewals_left_ = renewals_per_tick;
 };
 

@@ -32,10 +32,10 @@ public:
   /// Returns true if the query waits for a round, or false if it is refused or ignored.
   bool on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client);
   /// Drops the reads that the client no longer awaits, and replies if the replica is busy. `is_performing` means that decided
-  /// commands wait for their turn, or that large values are in transit. If the state machine `is_stalled`, all clients
+  /// commands wait for their turn, or that large values are in transit. If `is_machine_stalled`, all clients
   /// except that of the running query should leave.
   void on_awaiting(schema::Awaiting::Reader awaiting, const caf::strong_actor_ptr& client, bool is_performing,
-                   bool is_stalled = false);
+                   bool is_machine_stalled = false);
   void on_highest(const message<schema::Highest>& highest, time_point now);
   void on_leased(const message<schema::Leased>& lease);
 

@@ -84,8 +84,8 @@ public:
       into->singletons.restore(*head);
       into->notifications.restore_last_dropped(position::of(head->getLastDropped()));
       if (auto version = cluster_version::of(*head); version.is_set()) {
-        if (auto obstacle = into->cannot_use(version))
-          return needs_other_program(*obstacle);
+        if (auto why_not = into->cannot_use(version))
+          return needs_other_program(*why_not);
         into->version = version;
       }
     }
@@ -276,10 +276,10 @@ caf::error check_version(disk& files, const fs::path& path, const replicated_sta
   if (auto found = records.begin({}, nullptr); !found)
     return found.error();
   auto version = cluster_version::of(records.head());
-  auto obstacle = version.is_set() ? state.cannot_use(version) : std::nullopt;
-  if (!obstacle)
-    obstacle = state.cannot_use_engine(engine_choice::of(records.head()));
-  return obstacle ? records.needs_other_program(*obstacle) : caf::error{};
+  auto why_not = version.is_set() ? state.cannot_use(version) : std::nullopt;
+  if (!why_not)
+    why_not = state.cannot_use_engine(engine_choice::of(records.head()));
+  return why_not ? records.needs_other_program(*why_not) : caf::error{};
 }
 
 caf::expected<uint64_t> check_snapshot_part(const disk::file& file, const fs::path& path, log_token token, uint64_t offset,

@@ -217,8 +217,8 @@ void execution::adopt_version(schema::Batch::Reader batch) {
   auto needed = cluster_version::higher(state_.version, {batch.getRules(), std::max<uint16_t>(1, batch.getMachineVersion())});
   if (needed == state_.version)
     return;
-  auto obstacle = state_.cannot_use(needed);
-  check_invariant(!obstacle, "version", "slot {} {}", slot_out(), obstacle.value_or(""));
+  auto why_not = state_.cannot_use(needed);
+  check_invariant(!why_not, "version", "slot {} {}", slot_out(), why_not.value_or(""));
   state_.version = needed;
 }
 

@@ -6,8 +6,8 @@
 namespace synod {
 
 /// Large values delay all commands that follow them. A timeout would make clients send them again, so the node stays ready.
-/// The excuse lasts for the `timing::allowance` of the bytes in transit, from the latest progress. Commands therefore still time
-/// out if a link or a disk hangs.
+/// The grace period lasts for the `timing::allowance` of the bytes in transit, from the latest progress. Commands therefore still
+/// time out if a link or a disk hangs.
 class transfer_watch {
 public:
   using time_point = std::chrono::steady_clock::time_point;
@@ -23,7 +23,7 @@ public:
     position_ = position;
   }
 
-  bool excuses_delay(time_point now) const { return is_large(bytes_) && now - progress_at_ < timing::allowance(bytes_); }
+  bool is_in_grace_period(time_point now) const { return is_large(bytes_) && now - progress_at_ < timing::allowance(bytes_); }
 
 private:
   uint64_t bytes_ = 0;

@@ -73,11 +73,11 @@ void stop_trials::run(const trial& copied, steady_client& client) {
     return sum;
   };
   auto performed = [&] { return sum_of([](auto& host) { return host.inspect().slot_out().value_or(0); }); };
-  auto is_excused = [&] { return sum_of([&](auto& host) { return host.members().number() > copied.configuration; }) > 0; };
+  auto is_exempt = [&] { return sum_of([&](auto& host) { return host.members().number() > copied.configuration; }) > 0; };
   client.probe_service();
   // Progress extends the limit, because a replica with a WINDOW of one slot learns slowly.
   for (auto before = performed();
-       !world_.run_until(world_.time.now() + liveness_limit, [&] { return client.is_served() || is_excused(); });)
+       !world_.run_until(world_.time.now() + liveness_limit, [&] { return client.is_served() || is_exempt(); });)
     if (std::exchange(before, performed()) == performed())
       world_.checks->fail(
         "ok-to-stop",

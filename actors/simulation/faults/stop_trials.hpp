@@ -10,7 +10,7 @@ namespace synod::simulation {
 /// all other nodes that have answered. After the run, these copies start without the released node. If they do not serve, that is
 /// a violation of "ok-to-stop".
 ///
-/// A trial is excused if it decides a change that was in flight, because ok-to-stop describes one moment. There is no trial while
+/// A trial is exempt if it decides a change that was in flight, because ok-to-stop describes one moment. There is no trial while
 /// a disk has hidden damage.
 class stop_trials {
 public:

@@ -18,10 +18,10 @@ void election_check::on_send(const network::transmission& sent) {
     if (spares(sent.from) && (*reply)->getWaitsForDisk())
       slow_disk_at_ = context_.time.now();
   } else if (part<message<PreVote>>(sent.content)) { // A paused leader may use it much later.
-    candidates_[sent.to].has_excuse |= spares(sent.from) ? !is_calm() : has_slow_disk();
+    candidates_[sent.to].is_justified |= spares(sent.from) ? !has_stable_leader() : has_slow_disk();
   } else if (auto* request = part<message<TakeOver>>(sent.content)) {
     auto is_transfer = (*request)->getPing().getBallot().getLeader() == (*request)->getPing().getNode();
-    (is_transfer ? candidates_[sent.to].has_excuse : candidates_[sent.to].has_takeover_request) = true;
+    (is_transfer ? candidates_[sent.to].is_justified : candidates_[sent.to].has_takeover_request) = true;
   }
 }
 
@@ -37,15 +37,15 @@ std::optional<uint32_t> election_check::spared_starts() const {
 
 void election_check::on_leading(uint32_t from, ballot under) {
   auto starts = spares(from) ? spared_starts() : std::nullopt;
-  if (starts && under == highest_ && (!calm_ || calm_->under != under || calm_->starts != *starts))
-    calm_ = {from, under, *starts, context_.time.now()};
+  if (starts && under == highest_ && (!stable_ || stable_->under != under || stable_->starts != *starts))
+    stable_ = {from, under, *starts, context_.time.now()};
 }
 
-bool election_check::is_calm() const {
+bool election_check::has_stable_leader() const {
   auto min_length =
     context_.drawn.config->times().node_silence(); // Restarted nodes have connected, and earlier questions have expired.
-  return calm_ && calm_->under == highest_ && context_.time.now() - calm_->since >= min_length && calm_->starts == spared_starts()
-         && context_.hosts[calm_->leader]->inspect().leads();
+  return stable_ && stable_->under == highest_ && context_.time.now() - stable_->since >= min_length
+         && stable_->starts == spared_starts() && context_.hosts[stable_->leader]->inspect().leads();
 }
 
 /// A leader that reaches only the spared nodes is then stalled, and a successor with a further acceptor would be faster.
@@ -55,18 +55,19 @@ bool election_check::has_slow_disk() const {
 
 void election_check::on_election(uint32_t at, ballot under) {
   auto before = std::exchange(candidates_[at], {under, candidates_[at].elections + 1});
-  auto needs_reason = is_active_ && is_calm() && at != calm_->leader && !before.has_excuse;
+  auto needs_reason = is_active_ && has_stable_leader() && at != stable_->leader && !before.is_justified;
   highest_ = std::max(highest_, under);
   if (!needs_reason)
     return;
   auto now = context_.time.now();
   auto& name = context_.hosts[at]->name();
   if (!before.has_takeover_request)
-    context_.checks->fail("calm", fmt::format("node {} starts an election, although the leader on {} has a healthy majority",
-                                              name, context_.hosts[calm_->leader]->name()));
+    context_.checks->fail("no-needless-election",
+                          fmt::format("node {} starts an election, although the leader on {} has a healthy majority", name,
+                                      context_.hosts[stable_->leader]->name()));
   else if (auto previous = std::exchange(takeover_at_, now); previous && now - *previous < timing::takeover_pause(1))
-    context_.checks->fail("calm", fmt::format("node {} takes over only {} s after the previous takeover", name,
-                                              (now - *previous) / std::chrono::seconds{1}));
+    context_.checks->fail("no-needless-election", fmt::format("node {} takes over only {} s after the previous takeover", name,
+                                                              (now - *previous) / std::chrono::seconds{1}));
 }
 
 } // namespace synod::simulation

@@ -7,8 +7,8 @@
 
 namespace synod::simulation {
 
-/// The check "calm". While the active leader is one of the nodes that the faults spare, only these elections may start: its own,
-/// those that it requests, and one takeover in `timing::takeover_pause`. Harmless faults spare all nodes.
+/// The check "no-needless-election". While the active leader is one of the nodes that the faults spare, only these elections may
+/// start: its own, those that it requests, and one takeover in `timing::takeover_pause`. Harmless faults spare all nodes.
 class election_check {
 public:
   explicit election_check(run_context& context) : context_{context} {}
@@ -25,11 +25,12 @@ private:
     std::optional<ballot> latest;
     unsigned elections = 0;
     // Since its latest election:
-    bool has_excuse = false; // a request of the active leader, or a pre-vote from before the calm or during a slow disk
+    bool is_justified =
+      false; // a request of the active leader, or a pre-vote from before the stable period or during a slow disk
     bool has_takeover_request = false;
   };
   /// The time in which one spared leader has been active, and no spared node has restarted.
-  struct calm_period {
+  struct stable_period {
     uint32_t leader;
     ballot under;
     uint32_t starts; // of all spared nodes
@@ -40,7 +41,7 @@ private:
   /// Returns the number of starts of the spared nodes, or `nullopt` if one of them has no roles now.
   std::optional<uint32_t> spared_starts() const;
   void on_leading(uint32_t from, ballot under);
-  bool is_calm() const;
+  bool has_stable_leader() const;
   bool has_slow_disk() const;
   void on_election(uint32_t at, ballot under);
 
@@ -48,7 +49,7 @@ private:
   bool is_active_ = !context_.drawn.options.story && !context_.drawn.has(fault::duel); // A duel has too short timeouts.
   std::map<uint32_t, candidate> candidates_;                                           // by host
   ballot highest_;
-  std::optional<calm_period> calm_;
+  std::optional<stable_period> stable_;
   std::optional<duration> takeover_at_;
   std::optional<duration> slow_disk_at_; // of a spared node
 };

@@ -96,7 +96,7 @@ fault_set harmless_faults() {
 fault_set draw_faults(const run_options& options) {
   if (!options.draws_faults)
     return options.faults;
-  if (random_stream{options.seed, "is only slow"}.below(8) == 0) // Other faults would excuse most elections and copies.
+  if (random_stream{options.seed, "is only slow"}.below(8) == 0) // Other faults would justify most elections and copies.
     return options.faults & harmless_faults();
   fault_set drawn;
   for (size_t i = 0; i < fault_count; ++i) // Each fault has its own stream, so that disabling one does not affect the others.

@@ -418,7 +418,8 @@ std::vector<mutant> wrong_acceptors() {
      acceptor_that<rewritten<as_if_leases_were_given_up>>, "cut,partition,duel"},
     {"asks-for-copies", "an acceptor requests a value again while it waits for the disk", "traffic",
      acceptor_that<rewritten<always_asks_for_copies>>, "slow-disk"},
-    {"supports-no-leader", "an acceptor agrees to every election", "calm", acceptor_that<rewritten<supports_no_leader>>, "lossy"},
+    {"supports-no-leader", "an acceptor agrees to every election", "no-needless-election",
+     acceptor_that<rewritten<supports_no_leader>>, "lossy"},
   };
 }
 

@@ -421,7 +421,7 @@ std::vector<mutant> wrong_replicas() {
     {"keeps-silent-sessions", "a replica keeps the session of an unreachable gateway open", "late commands",
      filtered<drops_all<schema::Health>>},
     {"closes-live-sessions", "a replica closes the sessions of healthy gateways", "scenario", filtered<drops_all<schema::Alive>>,
-     nullptr, nullptr, "calm-with-slow-network"},
+     nullptr, nullptr, "no-election-with-slow-network"},
     {"snapshot-without-sessions", "a snapshot has no sessions", "R3", at_start<restores_no_sessions>},
     {"snapshot-of-another-slot", "a replica skips one slot after restoring a snapshot", "R3", at_start<restores_a_slot_too_far>},
     {"snapshot-within-batch", "a replica starts a snapshot within a batch", "atomic batches", filtered<snapshots_within_batches>},

@@ -331,7 +331,7 @@ void gateway_leaves_replica_without_leader(scripted_cluster& cluster) {
 
 /// Repeats `step` for 20 s. Checks that no session and no connection is closed, and that no node announces more than
 /// `max_moves` other masters.
-void expect_calm(scripted_cluster& cluster, const std::function<void()>& step, long max_moves = 0) {
+void expect_no_election(scripted_cluster& cluster, const std::function<void()>& step, long max_moves = 0) {
   std::map<node, request> subscribers;
   for (auto at : {a, b, c, d})
     subscribers[at] = cluster.send(at, "SUBSCRIBE +switch-master");
@@ -360,9 +360,9 @@ void write_everywhere(scripted_cluster& cluster) {
 }
 
 // The victim wins an election when it returns, and loses the next one.
-void calm_with_short_cuts(scripted_cluster& cluster) {
+void no_election_with_short_cuts(scripted_cluster& cluster) {
   auto victim = cluster.nodes().passive;
-  expect_calm(
+  expect_no_election(
     cluster,
     [&] {
       for (auto length : {500ms, 800ms, 1600ms}) {
@@ -378,8 +378,8 @@ void calm_with_short_cuts(scripted_cluster& cluster) {
 }
 
 // After a loss of packets for 1.2 s, TCP stays silent for up to 1.6 s.
-void calm_with_short_outages(scripted_cluster& cluster) {
-  expect_calm(
+void no_election_with_short_outages(scripted_cluster& cluster) {
+  expect_no_election(
     cluster,
     [&] {
       std::vector<request> writes;
@@ -397,16 +397,16 @@ void calm_with_short_outages(scripted_cluster& cluster) {
     2);
 }
 
-void calm_with_slow_network(scripted_cluster& cluster) {
-  expect_calm(cluster, [&] {
+void no_election_with_slow_network(scripted_cluster& cluster) {
+  expect_no_election(cluster, [&] {
     cluster.set_latency(100ms);
     write_everywhere(cluster);
   });
 }
 
-void calm_with_congested_link(scripted_cluster& cluster) {
+void no_election_with_congested_link(scripted_cluster& cluster) {
   auto leader = cluster.nodes().leader;
-  expect_calm(cluster, [&] {
+  expect_no_election(cluster, [&] {
     for (auto to : {a, b, c})
       cluster.context.net->between(d, to).bytes_per_second = 20'000;
     cluster.expect(d, set_command("large", 60'000), "OK");
@@ -448,8 +448,8 @@ void gateways_wait_for_large_values(scripted_cluster& cluster) {
   }
 }
 
-void calm_with_slow_disks(scripted_cluster& cluster) {
-  expect_calm(cluster, [&] {
+void no_election_with_slow_disks(scripted_cluster& cluster) {
+  expect_no_election(cluster, [&] {
     for (auto at : {a, b, c})
       cluster.host(at).slow_down_disk(400ms);
     write_everywhere(cluster);
@@ -457,8 +457,8 @@ void calm_with_slow_disks(scripted_cluster& cluster) {
 }
 
 // Only some acceptors store a write that arrives as a stall ends, so only some replicas may answer reads.
-void calm_with_stalled_disks(scripted_cluster& cluster) {
-  expect_calm(
+void no_election_with_stalled_disks(scripted_cluster& cluster) {
+  expect_no_election(
     cluster,
     [&] {
       for (auto at : {a, b, c})
@@ -469,9 +469,9 @@ void calm_with_stalled_disks(scripted_cluster& cluster) {
 }
 
 /// Each burst keeps all replicas busy for 6 s, while their loops run.
-void calm_with_overload(scripted_cluster& cluster) {
+void no_election_with_overload(scripted_cluster& cluster) {
   cluster.slow_down({"INCR", 30ms, 30'000'000});
-  expect_calm(cluster, [&] {
+  expect_no_election(cluster, [&] {
     auto master = master_at(cluster, d);
     for (int i = 0; i < 200; ++i)
       cluster.send(master, "INCR n");
@@ -480,8 +480,8 @@ void calm_with_overload(scripted_cluster& cluster) {
 }
 
 // The load exceeds the capacity of any node. The moves wait for 2 s and 16 s, and a third one would wait for 128 s.
-void calm_with_slow_master(scripted_cluster& cluster) {
-  expect_calm(
+void no_election_with_slow_master(scripted_cluster& cluster) {
+  expect_no_election(
     cluster,
     [&] {
       auto master = master_at(cluster, d);
@@ -537,18 +537,21 @@ constexpr scenario all_cut_scenarios[] = {
    client_waits_for_large_values},
   {"gateways-wait-for-large-values", "no command fails while large values queue for longer than request-timeout",
    gateways_wait_for_large_values, with_gateway},
-  {"calm-with-short-cuts", "repeated cuts of up to 1.6 s close nothing, and move the master at most twice", calm_with_short_cuts,
+  {"no-election-with-short-cuts", "repeated cuts of up to 1.6 s close nothing, and move the master at most twice",
+   no_election_with_short_cuts, with_gateway},
+  {"no-election-with-short-outages", "repeated silences of 1.6 s on all links close nothing", no_election_with_short_outages,
    with_gateway},
-  {"calm-with-short-outages", "repeated silences of 1.6 s on all links close nothing", calm_with_short_outages, with_gateway},
-  {"calm-with-slow-network", "a latency of 100 ms closes nothing, and keeps the master", calm_with_slow_network, with_gateway},
-  {"calm-with-congested-link", "values that block a link for 3 s close nothing, and keep the master", calm_with_congested_link,
+  {"no-election-with-slow-network", "a latency of 100 ms closes nothing, and keeps the master", no_election_with_slow_network,
    with_gateway},
-  {"calm-with-slow-disks", "slow disks close nothing, and keep the master", calm_with_slow_disks, with_gateway},
-  {"calm-with-stalled-disks", "disks that stall for 7 s close nothing, and move the master at most once", calm_with_stalled_disks,
+  {"no-election-with-congested-link", "values that block a link for 3 s close nothing, and keep the master",
+   no_election_with_congested_link, with_gateway},
+  {"no-election-with-slow-disks", "slow disks close nothing, and keep the master", no_election_with_slow_disks, with_gateway},
+  {"no-election-with-stalled-disks", "disks that stall for 7 s close nothing, and move the master at most once",
+   no_election_with_stalled_disks, with_gateway},
+  {"no-election-with-overload", "replicas that are busy for 6 s close nothing, and keep the master", no_election_with_overload,
    with_gateway},
-  {"calm-with-overload", "replicas that are busy for 6 s close nothing, and keep the master", calm_with_overload, with_gateway},
-  {"calm-with-slow-master", "load that follows the master closes nothing, and moves it at most twice in 20 s",
-   calm_with_slow_master, with_gateway},
+  {"no-election-with-slow-master", "load that follows the master closes nothing, and moves it at most twice in 20 s",
+   no_election_with_slow_master, with_gateway},
 };
 
 } // namespace cut_stories

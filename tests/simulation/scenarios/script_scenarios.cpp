@@ -168,7 +168,7 @@ void slow_scripts_queue_up(scripted_cluster& cluster) {
   expect_problem(cluster, other, "script-near-limit", near_limit);
   cluster.expect(leader, "CONFIG SET synod-script-limit 8000000000", "OK");
   cluster.wait(2s);
-  cluster.check(cluster.elections() == 0 && cluster.problems(other).empty(), "the cluster is calm");
+  cluster.check(cluster.elections() == 0 && cluster.problems(other).empty(), "the cluster has no election and no problem");
 }
 
 void script_publishes_much(scripted_cluster& cluster) {

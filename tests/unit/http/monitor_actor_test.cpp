@@ -40,7 +40,7 @@ TEST_CASE_FIXTURE(fixture, "another host needs the right monitor for the metrics
   CHECK(*status_requests == 0);
   CHECK(response_to(send("/metrics", other_host, as_scraper)).find("synod_http_failed_logins_total{node=\"a\"} 5")
         != std::string::npos);
-  CHECK_FALSE(clients->strangers[last_client]);
+  CHECK_FALSE(clients->unauthenticated[last_client]);
   CHECK(response_to(send("/metrics", "[::ffff:127.0.0.1]:1")).starts_with("200 "));
 }
 
@@ -80,7 +80,7 @@ TEST_CASE("a port that trusts no client asks loopback addresses for a login") {
   for (auto* from : {"127.0.0.1:1", "127.0.0.6:1", "[::1]:1", "[::ffff:127.0.0.1]:1"})
     for (auto* path : {"/metrics", "/", "/data/about"}) {
       CHECK(port.response_to(port.send(path, from, "Host: localhost\r\n")).starts_with("401 "));
-      CHECK(port.clients->strangers[port.last_client]);
+      CHECK(port.clients->unauthenticated[port.last_client]);
       CHECK(port.response_to(port.send(path, from, "Host: node1\r\n" + as_scraper)).starts_with("200 "));
     }
 }

@@ -116,11 +116,11 @@ TEST_CASE_FIXTURE(fixture, "an HTTP connection ends at each limit") {
   CHECK(clients.closed.contains(1));
 }
 
-TEST_CASE_FIXTURE(fixture, "only a limited number of HTTP clients stop being strangers") {
+TEST_CASE_FIXTURE(fixture, "only a limited number of HTTP clients stop being unauthenticated") {
   clients.connect(2);
   subject.trust(1);
   subject.trust(2);
-  CHECK(clients.strangers == std::map<uint64_t, bool>{{1, false}, {2, true}});
+  CHECK(clients.unauthenticated == std::map<uint64_t, bool>{{1, false}, {2, true}});
 }
 
 } // namespace synod::http_server_test

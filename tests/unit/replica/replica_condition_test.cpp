@@ -84,11 +84,11 @@ TEST_CASE_FIXTURE(fixture, "decisions that wait on all replicas make them busy, 
 TEST_CASE_FIXTURE(fixture, "a replica is stalled after 10 s in one blocking call") {
   own.is_blocked = true;
   pass_rounds(49);
-  CHECK_FALSE(subject.is_stalled());
+  CHECK_FALSE(subject.is_machine_stalled());
   pass_rounds(1);
   CHECK(judge() == condition::STALLED);
   subject.on_call_returned();
-  CHECK_FALSE(subject.is_stalled());
+  CHECK_FALSE(subject.is_machine_stalled());
 }
 
 TEST_CASE("an intact replica can propose unless it both lags and lacks WINDOW slots") {

@@ -122,9 +122,9 @@ TEST_CASE_FIXTURE(fixture, "a peer with the cluster's key is accepted") {
 TEST_CASE_FIXTURE(fixture, "peers without the key are disconnected and do not block other peers") {
   test_peer slow{subject->bound().port};
   slow.write("\x16\3");
-  test_peer stranger{subject->bound().port}, wrong{subject->bound().port}, right{subject->bound().port};
-  stranger.write('\1' + std::string(200, '\0'));
-  CHECK(stranger.is_disconnected());
+  test_peer unauthenticated{subject->bound().port}, wrong{subject->bound().port}, right{subject->bound().port};
+  unauthenticated.write('\1' + std::string(200, '\0'));
+  CHECK(unauthenticated.is_disconnected());
   config.secrets = {"another secret"};
   CHECK(!wrong.is_accepted(std::make_shared<cluster_keys>(config)));
   CHECK(wrong.is_disconnected());

@@ -74,11 +74,11 @@ private:
   std::promise<std::vector<int>> result_;
 };
 
-/// Treats all clients as strangers, and reports the host of the first one that is closed.
+/// Treats all clients as unauthenticated, and reports the host of the first one that is closed.
 struct first_eviction : socket_handler {
   bool on_connect(uint64_t id, std::string remote, std::string, std::string&) override {
     hosts[id] = remote.substr(0, remote.find(':'));
-    server->set_stranger(id, true);
+    server->set_unauthenticated(id, true);
     return true;
   }
   void on_bytes(uint64_t, std::string_view) override {}
@@ -107,7 +107,7 @@ int connect_from(const char* host, uint16_t port) {
 
 } // namespace
 
-TEST_CASE("a client that overtakes older strangers in the listener is not evicted before them") {
+TEST_CASE("a client that overtakes older unauthenticated clients in the listener is not evicted before them") {
   first_eviction seen; // These three must outlive the system, whose loop uses them.
   std::atomic<int> accepted = 0;
   std::promise<void> four_are_accepted;
@@ -118,7 +118,7 @@ TEST_CASE("a client that overtakes older strangers in the listener is not evicte
   };
   system_config settings;
   caf::actor_system system{settings};
-  constexpr uint64_t open_files = 32; // The listener and the server then hold four strangers each.
+  constexpr uint64_t open_files = 32; // The listener and the server then hold four unauthenticated clients each.
   auto subject = socket_server::make(system, spdlog::default_logger(), count_client, open_files, 0);
   seen.server = subject.get();
   subject->events(&seen);

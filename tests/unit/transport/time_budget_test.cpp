@@ -6,7 +6,7 @@ namespace synod::time_budget_test {
 
 using namespace std::chrono_literals;
 
-TEST_CASE("after the burst, work for strangers gets its share of the time") {
+TEST_CASE("after the burst, work for unauthenticated peers gets its share of the time") {
   time_budget subject;
   time_budget::clock::time_point start{1h}, now = start;
   subject.charge(time_budget::burst, now);

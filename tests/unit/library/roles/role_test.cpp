@@ -51,7 +51,7 @@ TEST_CASE_FIXTURE(role_fixture, "a role without any code reports its status and 
   own_node.send(subject, status_atom_v);
   announce("b", "node", own_node.ptr());
   CHECK(std::get<0>(own_node->take<message<schema::RoleStatus>>())->getRole() == "mine");
-  CHECK(std::get<0>(own_node->take<role_readiness>()).obstacle == "");
+  CHECK(std::get<0>(own_node->take<role_readiness>()).unready_reason == "");
 }
 
 TEST_CASE_FIXTURE(role_fixture, "timers from a constructor expire on time, and a callback may cancel its own") {
@@ -134,8 +134,8 @@ TEST_CASE_FIXTURE(role_fixture, "after its tenure, a singleton runs no timer and
   pass(1s);
   end(subject);
   CHECK(seen == "tick ");
-  CHECK(std::get<0>(own_node->take<role_readiness>()).obstacle == "busy");
-  CHECK(std::get<0>(own_node->take<role_readiness>()).obstacle == "");
+  CHECK(std::get<0>(own_node->take<role_readiness>()).unready_reason == "busy");
+  CHECK(std::get<0>(own_node->take<role_readiness>()).unready_reason == "");
 }
 
 TEST_CASE_FIXTURE(role_fixture, "a role stops while it awaits a response") {

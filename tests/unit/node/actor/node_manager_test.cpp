@@ -248,11 +248,11 @@ TEST_CASE_FIXTURE(fixture, "a node exits as an older copy only on the word of a 
 }
 
 TEST_CASE_FIXTURE(fixture, "an unknown node is logged once") {
-  builder<schema::Hello> stranger;
-  stranger->setVersion(protocol_versions.newest);
-  stranger->setCluster(config->name);
-  stranger->setNode("intruder");
-  auto hello = stranger.finish();
+  builder<schema::Hello> unauthenticated;
+  unauthenticated->setVersion(protocol_versions.newest);
+  unauthenticated->setCluster(config->name);
+  unauthenticated->setNode("intruder");
+  auto hello = unauthenticated.finish();
   for (int i = 0; i < 3; ++i) {
     auto [reply, brought] = send_hello(b, hello);
     CHECK(has(reply->getRefusal().cStr(), "'intruder' has id 0"));

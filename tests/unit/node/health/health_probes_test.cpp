@@ -59,7 +59,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a role's obstacle makes the node unready, but not busy, until that role withdraws it") {
+TEST_CASE_FIXTURE(fixture, "a role's reason makes the node unready, but not busy, until that role withdraws it") {
   probe();
   answer({1, 2, 3});
   answer_read();

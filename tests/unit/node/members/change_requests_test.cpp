@@ -90,16 +90,16 @@ TEST_CASE_FIXTURE(fixture, "a version is proposed only after a fresh read") {
 
 TEST_CASE_FIXTURE(fixture, "a new address must be unused, and without a secret a loopback address") {
   connect(named("b"));
-  auto obstacle_at = [&](const char* host) {
+  auto refusal_at = [&](const char* host) {
     auto moved = named("c");
     moved.host = host;
     moved.port = named("b").port;
-    return obstacle_to(with_member(node.latest(), moved), node, node.now).value_or(change_obstacle{}).text;
+    return refusal_of(with_member(node.latest(), moved), node, node.now).value_or(change_refusal{}).text;
   };
-  CHECK(obstacle_at("127.0.0.2").empty());
-  CHECK(obstacle_at("127.0.0.1").ends_with("remove-node b first"));
-  CHECK(obstacle_at("10.0.0.1").starts_with("others can reach"));
-  CHECK(obstacle_at("0.0.0.0").starts_with("expected an address"));
+  CHECK(refusal_at("127.0.0.2").empty());
+  CHECK(refusal_at("127.0.0.1").ends_with("remove-node b first"));
+  CHECK(refusal_at("10.0.0.1").starts_with("others can reach"));
+  CHECK(refusal_at("0.0.0.0").starts_with("expected an address"));
 }
 
 } // namespace synod::change_requests_test

@@ -39,7 +39,7 @@ TEST_CASE_FIXTURE(fixture, "no command is started while many replies wait for an
   auto line = "ECHO " + std::string(900, 'x');
   for (int i = 0; i < 3000; ++i)
     say(line);
-  CHECK(subject.is_stalled());
+  CHECK(subject.must_pause_input());
   answer(0, "OK");
   size_t bytes = 0;
   while (true) {
@@ -68,7 +68,7 @@ TEST_CASE_FIXTURE(fixture, "a write waits for the reads before it") {
   say("GET a");
   say("SET a 1");
   CHECK(submitted(1) == "nothing");
-  CHECK(subject.is_stalled());
+  CHECK(subject.must_pause_input());
   answer(0, "old");
   CHECK(submitted(1) == "decide SET a 1");
 }
@@ -135,7 +135,7 @@ TEST_CASE_FIXTURE(fixture, "WATCH is refused if the state machine has no version
 TEST_CASE_FIXTURE(fixture, "a paused connection starts no command, but writes the replies to commands in flight") {
   say("GET a");
   subject.pause(true);
-  CHECK(subject.is_stalled());
+  CHECK(subject.must_pause_input());
   CHECK(say("GET b").empty());
   answer(0, "one");
   CHECK(out() == "+one\r\n");

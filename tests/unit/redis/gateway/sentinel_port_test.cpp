@@ -30,9 +30,9 @@ struct fixture {
 
 TEST_CASE_FIXTURE(fixture, "the sentinel port knows no command for data or for other clients, even after a login") {
   CHECK(reply_to("AUTH wrong").starts_with("-WRONGPASS"));
-  CHECK(port->strangers[1]);
+  CHECK(port->unauthenticated[1]);
   CHECK(reply_to("AUTH test") == "+OK\r\n");
-  CHECK_FALSE(port->strangers[1]);
+  CHECK_FALSE(port->unauthenticated[1]);
   for (auto* line :
        {"GET k", "PUBLISH +switch-master x", "CLIENT LIST", "CLIENT KILL ID 1", "CONFIG GET *", "MULTI", "SENTINEL FAILOVER m"})
     CHECK(reply_to(line).starts_with("-ERR unknown"));
@@ -60,7 +60,7 @@ TEST_CASE_FIXTURE(fixture, "the sentinel port sends announcements to its subscri
   CHECK(reply_to("SUBSCRIBE a b c d e f g h i j k l m n o p q").ends_with("16 names of 64 bytes\r\n"));
 }
 
-TEST_CASE_FIXTURE(fixture, "strangers that flood the sentinel port wait, and a slow client overtakes them") {
+TEST_CASE_FIXTURE(fixture, "unauthenticated clients that flood the sentinel port wait, and a slow client overtakes them") {
   auto ping_until_paused = [&](uint64_t client) {
     size_t answered = 0;
     for (port->reading[client] = true; port->reading[client] && answered < 1000; ++answered)
