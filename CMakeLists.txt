@@ -29,7 +29,7 @@ if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
       CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
   endif()
-  add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.) # Debuggers find sources from the checkout's top folder.
+  add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.) # Debuggers find sources from the checkout's top directory.
   add_compile_options(-Wall -Wextra -Wpedantic -Wnon-virtual-dtor)
   if(SYNOD_WERROR)
     add_compile_options(-Werror)
@@ -51,12 +51,12 @@ include(config/cmake/synod-dependencies.cmake)
 include(config/cmake/sources.cmake)
 find_package(CLI11 REQUIRED)
 
-# Symbolic links make include paths the same in this tree and in an installation: synod/FOLDER/FILE.
+# Symbolic links make include paths the same in this tree and in an installation: synod/DIRECTORY/FILE.
 set(SYNOD_INCLUDE ${PROJECT_BINARY_DIR}/include)
 file(REMOVE_RECURSE ${SYNOD_INCLUDE}) # Contains only links.
 file(MAKE_DIRECTORY ${SYNOD_INCLUDE}/synod)
-foreach(folder actors messages)
-  file(CREATE_LINK ${PROJECT_SOURCE_DIR}/${folder} ${SYNOD_INCLUDE}/synod/${folder} SYMBOLIC)
+foreach(directory actors messages)
+  file(CREATE_LINK ${PROJECT_SOURCE_DIR}/${directory} ${SYNOD_INCLUDE}/synod/${directory} SYMBOLIC)
 endforeach()
 
 add_subdirectory(messages)

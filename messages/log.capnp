@@ -56,7 +56,7 @@ struct Identity {
     empty @0;                # no role has run with this id
     inUse @1;
     olderCopy @2;            # a member knows a later state of this directory
-    moving @3;               # `id` is new, and `requiredEntries` are being moved into the folder previous
+    moving @3;               # `id` is new, and `requiredEntries` are being moved into the directory previous
   }
 }
 

@@ -1,4 +1,4 @@
-"""Options, order and processor times of all tests that pytest runs."""
+"""Options, order and CPU times of all tests that pytest runs."""
 
 import collections
 import os
@@ -19,7 +19,7 @@ def pytest_addoption(parser):
     group.addoption("--seed", type=int, action="append", help="replaces the fixed seeds of the differential test; may be repeated")
     group.addoption("--measure", action="store_true", help="run benchmarks and repeat faults; add -s to see the figures")
     group.addoption("--all-libraries", action="store_true", help="test Sentinel with ioredis and redis-rb too")
-    group.addoption("--processor-times", action="store_true", help="print the processor seconds of each file, or with -v of each case")
+    group.addoption("--cpu-times", action="store_true", help="print the CPU seconds of each file, or with -v of each case")
 
 
 def pytest_collection_modifyitems(config, items):
@@ -30,20 +30,20 @@ def pytest_collection_modifyitems(config, items):
 
 
 @pytest.fixture(autouse=True)
-def processor_time(request):
-    """Records the processor time of the case and of all its processes."""
+def cpu_time(request):
+    """Records the CPU time of the case and of all its processes."""
     before = sum(os.times()[:4])
     yield
-    request.node.user_properties.append(("processor seconds", sum(os.times()[:4]) - before))
+    request.node.user_properties.append(("CPU seconds", sum(os.times()[:4]) - before))
 
 
 def pytest_terminal_summary(terminalreporter, config):
-    if not config.getoption("processor_times"):
+    if not config.getoption("cpu_times"):
         return
     seconds = collections.Counter()
     for report in terminalreporter.getreports(""):  # setups and teardowns
         name = report.nodeid if config.getoption("verbose") > 0 else report.fspath
-        seconds[name] += dict(report.user_properties).get("processor seconds", 0)
-    terminalreporter.section("%.0f processor seconds" % seconds.total())
+        seconds[name] += dict(report.user_properties).get("CPU seconds", 0)
+    terminalreporter.section("%.0f CPU seconds" % seconds.total())
     for name, used in seconds.most_common():
         terminalreporter.line("%6.1f %s" % (used, name))

@@ -8,12 +8,12 @@ build() { # PRESET [TARGET ...]
   return 1
 }
 
-# Most cases wait for timeouts, so more of them run at a time than there are processors.
+# Most cases wait for timeouts, so more of them run at a time than there are CPUs.
 end_to_end() { # PRESET [OPTION of pytest ...]
   SYNOD_BIN="$PWD/build/$1/bin" /usr/bin/python3 -m pytest --quiet --numprocesses=$((4 * $(nproc))) --maxprocesses=16 "${@:2}"
 }
 
-# With a tenth of a processor, the nodes of these cases would pause for over a second, and rightly disconnect their clients.
+# With a tenth of a CPU, the nodes of these cases would pause for over a second, and rightly disconnect their clients.
 run_alone() { end_to_end "$1" --numprocesses=0 -m "alone${2:+ and $2}" tests/end_to_end; } # PRESET [MARKER]
 
 # Runs a command that computes while the cases of pytest wait. Prints its output afterwards.
@@ -29,8 +29,8 @@ overlap() { # PRESET MARKERS COMMAND ...
 
 run_ctest() { ctest --preset "$1" --parallel "$(nproc)" "${@:2}"; } # PRESET [OPTION of ctest ...]
 
-# Installs the packages of tests/FOLDER/package.json in build/FOLDER, and changes to that directory.
-enter_npm_folder() { # FOLDER [DEBIAN_PACKAGE ...]
+# Installs the packages of tests/DIRECTORY/package.json in build/DIRECTORY, and changes to that directory.
+enter_npm_directory() { # DIRECTORY [DEBIAN_PACKAGE ...]
   local packages="${*:2}"
   command -v npm >/dev/null || packages+=" nodejs npm" # Debian's packages would conflict with another Node.js.
   mkdir -p "build/$1" && echo "$packages" >"build/$1/packages.txt" && config/scripts/install-packages "build/$1/packages.txt" \
@@ -45,7 +45,7 @@ stage_default() {
   build release synod-{node,dev,ctl,bench,sim} counter scheduler submit hiredis-client orders-node sql-node && overlap release main_use default_ctest
 }
 
-stage_lint() { (enter_npm_folder lint pyflakes3 shellcheck) && tests/lint/check; }
+stage_lint() { (enter_npm_directory lint pyflakes3 shellcheck) && tests/lint/check; }
 
 stage_manual() { tests/end_to_end/manual; }
 
@@ -122,7 +122,7 @@ stage_separate() {
 
 stage_web-ui() {
   local source=$PWD
-  build release synod-dev synod-node synod-ctl synod-sim find-mutants && enter_npm_folder web_ui chromium || return
+  build release synod-dev synod-node synod-ctl synod-sim find-mutants && enter_npm_directory web_ui chromium || return
   export SYNOD_BIN="$source/build/release/bin"
   node "$source/tests/web_ui/all.mjs" && node "$source/tests/web_ui/picture.mjs"
 }
@@ -166,7 +166,7 @@ stage_tidy() { prepare_sources asan && tests/tools/tidy build/asan; }
 
 stage_tsan() {
   tests/tools/build-caf build/tsan-caf && build tsan unit-tests synod-node synod-dev synod-ctl sql-node && ctest --preset tsan \
-    && end_to_end tsan --numprocesses=0 tests/end_to_end/threads_test.py # Each case keeps two processors busy.
+    && end_to_end tsan --numprocesses=0 tests/end_to_end/threads_test.py # Each case keeps two CPUs busy.
 }
 
 # Each part first runs the checks without any edit, so a part has several edits.

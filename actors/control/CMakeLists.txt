@@ -15,7 +15,7 @@ synod_sources(synod_control
   status_request.cpp
   table.cpp
 )
-synod_folders(import import)
+synod_subdirectories(import import)
 synod_headers(synod_control
   run_control.hpp
 )

@@ -102,8 +102,8 @@ fetch_result print_and_discard(unfinished_file& temporary, const std::filesystem
 std::filesystem::path download_path(const std::filesystem::path& to) {
   if (to != standard_output)
     return std::filesystem::absolute(to);
-  auto* folder = std::getenv("TMPDIR");
-  return std::filesystem::absolute(folder && *folder ? folder : "/var/tmp") / "synod-backup";
+  auto* directory = std::getenv("TMPDIR");
+  return std::filesystem::absolute(directory && *directory ? directory : "/var/tmp") / "synod-backup";
 }
 
 /// Removes the file before a signal ends the process, because a download can have gigabytes. Call it only once.

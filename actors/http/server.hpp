@@ -39,7 +39,7 @@ inline response plain_response(unsigned status, const std::string& line, std::st
 ///
 /// Bounds: a request has at most `max_header_bytes`. It must arrive within `request_timeout`, and its response must be read
 /// within that time. A connection ends after `max_requests`, or when it has been idle for `idle_timeout`. Clients are
-/// unauthenticated for the sockets, which limit their number, memory and processor time, until `trust` is called. At most
+/// unauthenticated for the sockets, which limit their number, memory and CPU time, until `trust` is called. At most
 /// `max_trusted` are trusted.
 class server : private socket_handler {
 public:

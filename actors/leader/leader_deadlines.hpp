@@ -43,7 +43,7 @@ public:
   /// Call when the acceptor connects or disconnects.
   void forget(node_id acceptor) { acceptors_.erase(acceptor); }
 
-  /// Returns the connected acceptors that meet the deadline for contact.
+  /// Returns the connected acceptors that meet the contact deadline.
   node_set answering(const peer_view& view, time_point now) const;
   /// Call on every tick, because the allowance is for the most bytes that were in flight since the latest progress.
   schema::Fitness assess(const peer_view& view, const task& work, time_point now);

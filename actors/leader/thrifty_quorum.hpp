@@ -16,9 +16,9 @@
 namespace synod {
 
 /// Chooses the fastest acceptors that form a quorum. They get each p2a immediately. The other acceptors are deferred: they get
-/// many p2a's together, at most `max_delay` later, and sync once for all of them. This saves processor time and disk operations.
+/// many p2a's together, at most `max_delay` later, and sync once for all of them. This saves CPU time and disk operations.
 ///
-/// Measured on one machine: SETs take 19 % less processor time with one client, 10 % less with 50, and 3 % less with 256.
+/// Measured on one machine: SETs take 19 % less CPU time with one client, 10 % less with 50, and 3 % less with 256.
 ///
 /// During a measurement, no acceptor is deferred, and the class counts the votes that arrive before the decision. The resulting
 /// choice lasts for `choice_lifetime`. It is dropped early if a slot waits longer than `max_wait`, if latency stays well above

@@ -35,5 +35,5 @@ synod_headers(synod
   type_facts.hpp
   typed_client.hpp
 )
-synod_folders(roles COLD roles)
-synod_folders(embedding COLD embedding)
+synod_subdirectories(roles COLD roles)
+synod_subdirectories(embedding COLD embedding)

@@ -233,7 +233,7 @@ void write(writer& to, const T& value) {
     codec<T>::write(to, value);
   } else if constexpr (!is_tuple<T> && flaw_of<T>() != flaw::none) {
     check_type<T>();
-  } else if constexpr (std::is_same_v<T, char>) { // Its sign differs between processors.
+  } else if constexpr (std::is_same_v<T, char>) { // Its sign differs between CPUs.
     to.number(static_cast<unsigned char>(value));
   } else if constexpr (std::is_unsigned_v<T>) {
     to.number(value);
@@ -242,7 +242,7 @@ void write(writer& to, const T& value) {
   } else if constexpr (std::is_enum_v<T>) {
     encoding::write(to, static_cast<std::underlying_type_t<T>>(value));
   } else if constexpr (std::is_same_v<T, float> || std::is_same_v<T, double>) {
-    // The sign and payload of a NaN differ between processors. The low bytes of most numbers are zero.
+    // The sign and payload of a NaN differ between CPUs. The low bytes of most numbers are zero.
     to.number(
       __builtin_bswap64(std::bit_cast<uint64_t>(value == value ? double{value} : std::numeric_limits<double>::quiet_NaN())));
   } else if constexpr (is_bytes<T>) {

@@ -112,7 +112,7 @@ public:
     perform(entry, command, at.version, &current, result);
   }
 
-  std::string open(const std::filesystem::path& folder) override { return functions_.open(state_.get(), folder); }
+  std::string open(const std::filesystem::path& directory) override { return functions_.open(state_.get(), directory); }
   void commit(std::string_view mark) override {
     functions_.commit(state_.get(), mark);
     uncommitted_.clear();

@@ -116,8 +116,8 @@ concept describes = requires(State& state, status_entries& to) {
 };
 
 template <class State>
-concept opens = requires(State& state, const std::filesystem::path& folder) {
-  { state.open(folder) } -> std::same_as<std::string>;
+concept opens = requires(State& state, const std::filesystem::path& directory) {
+  { state.open(directory) } -> std::same_as<std::string>;
 };
 template <class State>
 concept commits = requires(State& state, std::string_view mark) {
@@ -228,7 +228,7 @@ protected:
     std::unique_ptr<snapshot_source> (*begin_snapshot)(void* state) = nullptr; // may stay null
     void (*describe)(const void* state, status_entries& to) = nullptr;         // may stay null
     // These three are null for a state in memory.
-    std::string (*open)(void* state, const std::filesystem::path& folder) = nullptr;
+    std::string (*open)(void* state, const std::filesystem::path& directory) = nullptr;
     void (*commit)(void* state, std::string_view mark) = nullptr;
     std::optional<storage_failure> (*failure)(const void* state) = nullptr;
     void (*enclose)(void* state, step& at, bool is_write, const std::function<void()>& command) = nullptr; // may stay null
@@ -286,7 +286,7 @@ private:
 /// A state on disk defines the first three of these, and the next three, which `machine_storage` describes. Its destructor closes
 /// it, without a commit. `synod::sqlite::database` is such a state.
 ///
-///     std::string open(const std::filesystem::path& folder);
+///     std::string open(const std::filesystem::path& directory);
 ///     void commit(std::string_view mark);
 ///     std::optional<storage_failure> failure() const;
 ///     bool wants_commit() const;       // optional
@@ -327,7 +327,7 @@ public:
     if constexpr (internal::describes<const State>)
       state_.describe = [](const void* state, status_entries& to) { of(state).describe(to); };
     if constexpr (internal::is_stored<State>) {
-      state_.open = [](void* state, const std::filesystem::path& folder) { return of(state).open(folder); };
+      state_.open = [](void* state, const std::filesystem::path& directory) { return of(state).open(directory); };
       state_.commit = [](void* state, std::string_view mark) { of(state).commit(mark); };
       state_.failure = [](const void* state) { return of(state).failure(); };
       if constexpr (requires(const State& state) { state.wants_commit(); })

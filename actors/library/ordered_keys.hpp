@@ -12,7 +12,7 @@ namespace synod::encoding::internal {
 void write_key_text(std::string& to, std::string_view text);
 std::string read_key_text(std::string_view& from);
 
-/// Flipping the sign puts negative numbers first. The sign of `char` differs between processors.
+/// Flipping the sign puts negative numbers first. The sign of `char` differs between CPUs.
 template <class T>
 constexpr uint64_t key_sign = std::is_signed_v<T> && !std::is_same_v<T, char> ? uint64_t{1} << (8 * sizeof(T) - 1) : 0;
 

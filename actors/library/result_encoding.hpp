@@ -112,7 +112,7 @@ void write_result(result_writer& out, reply_value& to, const T& value, [[maybe_u
   if constexpr (is_opaque<T> || is_bytes<T> || is_real<T>) {
     out.text(to, encoding::to_argument(value, false));
     to.shape = is_real<T> ? reply_value::meaning::decimal : reply_value::meaning::plain;
-  } else if constexpr (std::is_same_v<T, char>) { // Its sign differs between processors.
+  } else if constexpr (std::is_same_v<T, char>) { // Its sign differs between CPUs.
     internal::write_result(out, to, static_cast<unsigned char>(value), depth);
   } else if constexpr (std::is_integral_v<T>) {
     to.type = reply_value::kind::integer;

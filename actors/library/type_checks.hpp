@@ -102,7 +102,7 @@ constexpr flaw flaw_of() {
     return inherits_encoding<T>() ? flaw::base_class : flaw::none;
   else if constexpr (!std::is_class_v<T> && !std::is_union_v<T> && sizeof(T) > sizeof(uint64_t))
     return flaw::wide_number;
-  else // The sign of `wchar_t` differs between processors.
+  else // The sign of `wchar_t` differs between CPUs.
     return is_real<T> || (std::is_integral_v<T> && !std::is_same_v<T, wchar_t>) ? flaw::none : flaw::unknown_type;
 }
 

@@ -1,3 +1,3 @@
-synod_folders(process COLD command_line config logging process)
-synod_folders(members COLD actor links members health restore admin)
-synod_folders(io storage)
+synod_subdirectories(process COLD command_line config logging process)
+synod_subdirectories(members COLD actor links members health restore admin)
+synod_subdirectories(io storage)

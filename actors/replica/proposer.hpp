@@ -17,7 +17,7 @@ namespace synod {
 /// batch. That batch is proposed when no slot is in flight, `max_wait` after the last proposal, or when it is large.
 ///
 /// This rule was measured against pacing that adapts to clients and round-trip time (three nodes; 50 and 256 clients; 0, 1 and 10
-/// ms one way). It gave the same throughput (-8 % to +10 %) for 8 % less processor time.
+/// ms one way). It gave the same throughput (-8 % to +10 %) for 8 % less CPU time.
 ///
 /// Bounds: WINDOW proposals (R5), each with at most `batch_limit_requests` requests and `batch_limit_bytes`. A single larger
 /// request forms its own batch.

@@ -46,9 +46,9 @@ caf::expected<replica::recovered> recover_replica(environment& here, const repli
   auto found = find_snapshots(here.files(), directory, options.snapshots.origin);
   if (!found)
     return found.error();
-  auto has_database = has_entry(here.files(), directory, state_folder::name);
+  auto has_database = has_entry(here.files(), directory, state_directory::name);
   if (has_database && !options.snapshots.are_exports)
-    return invalid_input((directory / state_folder::name).string()
+    return invalid_input((directory / state_directory::name).string()
                          + ": is a database, but this program's state machine lives in memory; use the program that wrote it");
   auto stored = read_comparison(here.files(), directory);
   if (!stored && stored.error() != caf::sec::invalid_argument)
@@ -78,11 +78,11 @@ void verify_snapshots(const stored_context& stored) {
                                                + std::to_string(found->slot_out)}
                         : finding{"replica", text_of(found.error()), true});
   }
-  auto has_database = std::ranges::count(*names, state_folder::name) > 0;
-  if (has_database && std::ranges::count(*names, state_folder::damage_file) > 0)
+  auto has_database = std::ranges::count(*names, state_directory::name) > 0;
+  if (has_database && std::ranges::count(*names, state_directory::damage_file) > 0)
     stored.report({"replica", "the database is damaged; the next start fetches the state of another replica", true});
   else if (has_database)
-    stored.report({"replica", "the database in the folder 'state' was not checked; synod-ctl compare-states reads all of it"});
+    stored.report({"replica", "the database in the directory 'state' was not checked; synod-ctl compare-states reads all of it"});
   if (auto comparison = read_comparison(stored.files, directory); !comparison)
     stored.report({"replica", text_of(comparison.error()), true});
   else if (comparison->is_quarantined()

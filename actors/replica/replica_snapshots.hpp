@@ -98,7 +98,7 @@ public:
   void resume_install();
   /// Answers the starting node when the state is loaded, or fails with the reason.
   caf::result<caf::ok_atom> on_await_start();
-  /// See `state_folder::record_damage`.
+  /// See `state_directory::record_damage`.
   void record_damage(const std::string& text) { database_.record_damage(text); }
 
   // -- comparing states
@@ -127,7 +127,7 @@ private:
   event_reporter events_{host_, "replica"};
   other_parts parts_;
   callbacks owner_;
-  state_folder database_;
+  state_directory database_;
   snapshots files_;
   snapshot_service service_;
   snapshot_fetcher fetcher_;

@@ -48,12 +48,12 @@ void disk::completion::notify(caf::error failure) const {
     caf::anon_send(role, io_completed{then, std::move(failure)});
 }
 
-uint64_t disk::used_bytes(const std::filesystem::path& folder) {
+uint64_t disk::used_bytes(const std::filesystem::path& directory) {
   uint64_t sum = 0;
-  if (auto names = list(folder))
+  if (auto names = list(directory))
     for (auto& name : *names) {
-      auto opened = open(folder / name);
-      sum += opened ? (*opened)->size() : used_bytes(folder / name);
+      auto opened = open(directory / name);
+      sum += opened ? (*opened)->size() : used_bytes(directory / name);
     }
   return sum;
 }

@@ -79,16 +79,16 @@ public:
   static constexpr size_t block_bytes = 4096;
   /// Creates an empty file for sequential writes, or empties an existing one. The name is durable after `sync_directory`.
   virtual caf::expected<std::unique_ptr<file>> create(const std::filesystem::path& path) = 0;
-  /// Renames a file or a folder. Replaces an existing file `to`. Durable after `sync_directory`.
+  /// Renames a file or a directory. Replaces an existing file `to`. Durable after `sync_directory`.
   virtual caf::error rename(const std::filesystem::path& from, const std::filesystem::path& to) = 0;
-  /// Removes a file, or a folder with its content.
+  /// Removes a file, or a directory with its content.
   virtual caf::error remove(const std::filesystem::path& path) = 0;
   /// Makes the directory's entries durable.
   virtual caf::error sync_directory(const std::filesystem::path& directory) = 0;
   /// Returns the available space on the directory's file system, or 0 if no further file can be created there.
   virtual caf::expected<uint64_t> free_bytes(const std::filesystem::path& directory) = 0;
-  /// Returns the total size of the files in a folder and its subfolders. Leaves out those that cannot be examined.
-  virtual uint64_t used_bytes(const std::filesystem::path& folder);
+  /// Returns the total size of the files in a directory and its subdirectories. Leaves out those that cannot be examined.
+  virtual uint64_t used_bytes(const std::filesystem::path& directory);
 
   /// Selects the thread that runs submitted work. Each lane runs its work in the order of submission.
   enum class lane : uint8_t {
@@ -114,7 +114,7 @@ public:
   virtual void append(records batch, completion done);
 };
 
-/// Returns whether a readable directory contains a file or folder of that name. Blocks.
+/// Returns whether a readable directory contains a file or directory of that name. Blocks.
 bool has_entry(disk& files, const std::filesystem::path& directory, std::string_view name);
 
 /// Returns the error for a full disk or an exceeded quota. The disk is healthy, so the caller may create the file again later.

@@ -57,8 +57,8 @@ public:
   void set_web_ui(std::shared_ptr<const web_ui_factory> web_ui);
   const web_ui_factory* web_ui() const;
 
-  /// Creates a state machine that can open and export the database in a folder, or returns null for another kind of database.
-  using reader_factory = std::unique_ptr<state_machine> (*)(const std::filesystem::path& folder);
+  /// Creates a state machine that can open and export the database in a directory, or returns null for another kind of database.
+  using reader_factory = std::unique_ptr<state_machine> (*)(const std::filesystem::path& directory);
   /// Lets `restore` read the databases of state machines that are not registered.
   void set_database_reader(reader_factory make);
   reader_factory database_reader() const;

@@ -60,7 +60,7 @@ public:
   /// could lose replies.
   virtual void finish(uint64_t id) { close(id); }
   /// Marks a client as unauthenticated from `on_connect` until it has logged in. Unauthenticated clients may send only 32 KiB,
-  /// and they share a budget of memory and processor time. They have no timeout, but the oldest of too many is closed. Marking a
+  /// and they share a budget of memory and CPU time. They have no timeout, but the oldest of too many is closed. Marking a
   /// client again allows a further 32 KiB.
   virtual void set_unauthenticated(uint64_t /*id*/, bool /*is_unauthenticated*/) {}
   /// Requests a call of `on_turn_end` after the other ready actors have run, so that replies can be sent together.

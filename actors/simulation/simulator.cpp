@@ -23,7 +23,7 @@ namespace synod::simulation {
 
 namespace {
 
-double processor_seconds() {
+double cpu_seconds() {
   rusage used{};
   ::getrusage(RUSAGE_CHILDREN, &used);
   auto seconds = [](timeval time) { return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6; };
@@ -31,11 +31,11 @@ double processor_seconds() {
 }
 
 void print_numbers(const run_options& options, const run_statistics& statistics) {
-  auto cpu = processor_seconds();
+  auto cpu = cpu_seconds();
   auto virtual_seconds = static_cast<double>(statistics.virtual_ms) / 1000;
   print_to(stdout, "{} runs, seeds {} to {}: no invariant is broken\n", statistics.runs, options.seed,
            options.seed + statistics.runs - 1);
-  print_to(stdout, "{:.0f} virtual seconds in {:.1f} s of processor time: {:.0f} per second\n", virtual_seconds, cpu,
+  print_to(stdout, "{:.0f} virtual seconds in {:.1f} s of CPU time: {:.0f} per second\n", virtual_seconds, cpu,
            virtual_seconds / cpu);
   print_to(stdout,
            "{} operations of clients ({} with an unknown outcome), {} slots, {} messages between roles, {} steps of actors\n",

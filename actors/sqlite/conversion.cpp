@@ -37,9 +37,9 @@ public:
   }
 
 private:
-  std::string open(const fs::path& folder) override {
-    file_ = folder / database::file_name;
-    return opened_.emplace().open(folder);
+  std::string open(const fs::path& directory) override {
+    file_ = directory / database::file_name;
+    return opened_.emplace().open(directory);
   }
   void commit(std::string_view mark) override { opened_.value().commit(mark); }
   void close() override { opened_.reset(); }
@@ -223,9 +223,9 @@ void to_database(const fs::path& backup, const fs::path& target, const database_
   rethrow_for(backup, why);
 }
 
-std::unique_ptr<state_machine> make_reader(const fs::path& folder) {
+std::unique_ptr<state_machine> make_reader(const fs::path& directory) {
   std::error_code ignored;
-  return fs::exists(folder / database::file_name, ignored) ? std::make_unique<any_database>() : nullptr;
+  return fs::exists(directory / database::file_name, ignored) ? std::make_unique<any_database>() : nullptr;
 }
 
 } // namespace synod::sqlite

@@ -24,6 +24,6 @@ void to_database(const std::filesystem::path& backup, const std::filesystem::pat
                  const progress& on_progress = {});
 
 /// For `registry::set_database_reader`: reads the database of any state machine that derives from `database`.
-std::unique_ptr<state_machine> make_reader(const std::filesystem::path& folder);
+std::unique_ptr<state_machine> make_reader(const std::filesystem::path& directory);
 
 } // namespace synod::sqlite

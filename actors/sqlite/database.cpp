@@ -37,8 +37,8 @@ auto or_fail(std::optional<storage_failure>& failure, Use use) try {
 /// One transaction is always open, from a commit to the next. Each write is a savepoint within it.
 class database::opened {
 public:
-  opened(const fs::path& folder, const database_options& options, std::optional<storage_failure>& failure, bool varies_order)
-    : folder_{fs::absolute(folder)}, options_{options}, failure_{failure}, varies_order_{varies_order} {
+  opened(const fs::path& directory, const database_options& options, std::optional<storage_failure>& failure, bool varies_order)
+    : directory_{fs::absolute(directory)}, options_{options}, failure_{failure}, varies_order_{varies_order} {
     sqlite3_limit(connection_.get(), SQLITE_LIMIT_LENGTH, max_value_bytes);
     if (connection_.number("PRAGMA page_count") == 0) // This writes, and an existing file may belong to another cluster.
       connection_.execute("PRAGMA auto_vacuum = INCREMENTAL");
@@ -88,7 +88,7 @@ public:
     sqlite3_set_last_insert_rowid(connection_.get(), 0);
     if (is_write)
       return write(command);
-    limit_.emplace(connection_, folder_, options_.max_query_time);
+    limit_.emplace(connection_, directory_, options_.max_query_time);
     command();
   }
 
@@ -107,7 +107,7 @@ public:
   }
 
   const connection& main() const { return connection_; }
-  fs::path file() const { return folder_ / file_name; }
+  fs::path file() const { return directory_ / file_name; }
   bool varies_order() const { return varies_order_; }
 
 private:
@@ -117,7 +117,7 @@ private:
     if (connection_.number("PRAGMA freelist_count") < int64_t{min_pages} || connection_.number("PRAGMA auto_vacuum") == 0)
       return false;
     std::error_code ignored;
-    auto pages = std::min(max_pages, fs::space(folder_, ignored).available / page_bytes / 4);
+    auto pages = std::min(max_pages, fs::space(directory_, ignored).available / page_bytes / 4);
     if (pages >= min_pages)
       connection_.execute(fmt::format("PRAGMA incremental_vacuum({})", pages));
     return pages >= min_pages;
@@ -183,11 +183,11 @@ private:
   }
 
   const std::string mark_table_ = std::string{reserved_prefix} + "_mark";
-  fs::path folder_;
+  fs::path directory_;
   const database_options& options_;
   std::optional<storage_failure>& failure_;
   bool varies_order_;
-  file_system file_system_{folder_};
+  file_system file_system_{directory_};
   connection connection_{file(), SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, file_system_.name()};
   rules rules_{connection_};
   statements statements_{connection_, rules_, options_, varies_order_};
@@ -246,9 +246,9 @@ void database::describe(status_entries& to) const {
   to.text("sqlite version", sqlite3_libversion(), "The version of SQLite");
 }
 
-std::string database::open(const fs::path& folder) {
+std::string database::open(const fs::path& directory) {
   return or_fail(failure_, [&] {
-    opened_ = std::make_unique<opened>(folder, options_, failure_, simulator_hooks::varies_order);
+    opened_ = std::make_unique<opened>(directory, options_, failure_, simulator_hooks::varies_order);
     return opened_->read_mark();
   });
 }

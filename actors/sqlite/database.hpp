@@ -25,7 +25,7 @@ namespace synod::sqlite {
 /// Bounds: a value, a row and the result of a statement each have at most 64 MiB.
 class database {
 public:
-  static constexpr const char* file_name = "database.sqlite"; ///< within the folder of the state
+  static constexpr const char* file_name = "database.sqlite"; ///< within the directory of the state
 
   explicit database(database_options options = {});
   ~database();
@@ -82,7 +82,7 @@ public:
 
   /// \name For Synod, see `machine`
   /// @{
-  std::string open(const std::filesystem::path& folder);
+  std::string open(const std::filesystem::path& directory);
   void commit(std::string_view mark);
   bool wants_commit() const;
   std::optional<storage_failure> failure() const;

@@ -14,8 +14,8 @@ struct file_system::open_file : sqlite3_io_methods {
   std::array<char, 520> temporary_path; // SQLite needs it until the file is closed, and with two final zeros.
 };
 
-file_system::file_system(std::filesystem::path folder)
-  : sqlite3_vfs{}, folder_{std::move(folder)}, name_{fmt::format("synod-{}", fmt::ptr(this))} {
+file_system::file_system(std::filesystem::path directory)
+  : sqlite3_vfs{}, directory_{std::move(directory)}, name_{fmt::format("synod-{}", fmt::ptr(this))} {
   if (!base_)
     throw std::bad_alloc{};
   static_cast<sqlite3_vfs&>(*this) = *base_;
@@ -37,7 +37,7 @@ int file_system::open(sqlite3_vfs* self, const char* path, sqlite3_file* file, i
     uint64_t number = 0;
     sqlite3_randomness(sizeof number, &number);
     auto& to = added.temporary_path;
-    if (fmt::format_to_n(to.data(), to.size(), "{}/temporary-{:x}", owner.folder_.c_str(), number).size + 2 <= to.size())
+    if (fmt::format_to_n(to.data(), to.size(), "{}/temporary-{:x}", owner.directory_.c_str(), number).size + 2 <= to.size())
       path = to.data();
   }
   auto code = owner.base_->xOpen(owner.base_, path, file, flags, granted);

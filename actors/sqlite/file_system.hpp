@@ -11,11 +11,11 @@ namespace synod::sqlite {
 /// A VFS for one connection, which must not outlive it. Differs from the default one in three ways:
 ///
 /// - `'now'` is log time, also in the default of a column.
-/// - Temporary files lie in the database's folder, because a container may have no other writable one.
+/// - Temporary files lie in the database's directory, because a container may have no other writable one.
 /// - Failed writes are noted. SQLITE_FULL alone does not show whether a disk is full, or an AUTOINCREMENT has run out.
 class file_system : private sqlite3_vfs {
 public:
-  explicit file_system(std::filesystem::path folder);
+  explicit file_system(std::filesystem::path directory);
   ~file_system();
   file_system(const file_system&) = delete;
   file_system& operator=(const file_system&) = delete;
@@ -33,7 +33,7 @@ private:
   static int current_time(sqlite3_vfs* self, sqlite3_int64* julian_ms);
 
   sqlite3_vfs* base_ = sqlite3_vfs_find(nullptr);
-  std::filesystem::path folder_;
+  std::filesystem::path directory_;
   std::string name_;
 };
 

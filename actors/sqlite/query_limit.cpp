@@ -6,8 +6,8 @@
 
 namespace synod::sqlite {
 
-query_limit::query_limit(const connection& in, const std::filesystem::path& folder, std::chrono::milliseconds max_time)
-  : handle_{in.get()}, folder_{folder}, max_time_{max_time} {
+query_limit::query_limit(const connection& in, const std::filesystem::path& directory, std::chrono::milliseconds max_time)
+  : handle_{in.get()}, directory_{directory}, max_time_{max_time} {
   constexpr int instructions_per_check = 100;
   auto check = [](void* self) { return int{static_cast<query_limit*>(self)->is_reached()}; };
   sqlite3_progress_handler(handle_, instructions_per_check, check, this);
@@ -23,7 +23,7 @@ bool query_limit::is_reached() {
   auto now = clock::now();
   if (std::error_code failure; now - space_checked_ >= space_interval) {
     space_checked_ = now;
-    if (auto free_bytes = std::filesystem::space(folder_, failure).available; !failure) {
+    if (auto free_bytes = std::filesystem::space(directory_, failure).available; !failure) {
       max_free_bytes_ = std::max(max_free_bytes_, free_bytes);
       lacks_space_ |= free_bytes < max_free_bytes_ / 3 * 2; // The last step of a sort may double its files.
     }

@@ -12,8 +12,8 @@ namespace synod::sqlite {
 /// interrupted when it has used a third of the free space.
 class query_limit {
 public:
-  /// `in` and `folder` must outlive this object.
-  query_limit(const connection& in, const std::filesystem::path& folder, std::chrono::milliseconds max_time);
+  /// `in` and `directory` must outlive this object.
+  query_limit(const connection& in, const std::filesystem::path& directory, std::chrono::milliseconds max_time);
   ~query_limit() { sqlite3_progress_handler(handle_, 0, nullptr, nullptr); }
   query_limit(const query_limit&) = delete;
   query_limit& operator=(const query_limit&) = delete;
@@ -27,7 +27,7 @@ private:
   bool is_reached();
 
   sqlite3* handle_;
-  const std::filesystem::path& folder_;
+  const std::filesystem::path& directory_;
   std::chrono::milliseconds max_time_;
   clock::time_point started_ = clock::now();
   clock::time_point space_checked_ = started_;

@@ -12,7 +12,7 @@
 
 /// CAF builds and parses the type names of every message. These functions know them in advance for the messages on the path of a
 /// write or a read. The bytes are the same as CAF's, so either side may use the generic code. Without these functions, a GET of a
-/// single client takes about a quarter more processor time.
+/// single client takes about a quarter more CPU time.
 namespace synod::basp_codec {
 
 /// `bytes` must have at least the size of a header.

@@ -12,9 +12,9 @@
 namespace synod {
 
 /// Lets the kernel write and sync while the event loop continues. A disk thread would have to wake three times: for the job,
-/// after the write and after the sync. On a busy machine, each wake-up waits for a processor.
+/// after the write and after the sync. On a busy machine, each wake-up waits for a CPU.
 ///
-/// Measured on one machine: with the ring, SETs take 18 % less processor time with one client and 11 % less with 50, and half the
+/// Measured on one machine: with the ring, SETs take 18 % less CPU time with one client and 11 % less with 50, and half the
 /// context switches.
 ///
 /// Use it only on the loop's thread. If the host forbids io_uring, as Docker does, `write` always returns false.

@@ -79,7 +79,7 @@ loop_scheduler::loop_scheduler(caf::actor_system& system)
   require(probe_loop_descriptors());
   require(uv_loop_init(&loop_));
   require(uv_loop_configure(&loop_, UV_METRICS_IDLE_TIME));
-  // With a uv_async_t, the loop spins until the waking thread continues. That thread may be waiting for the same processor.
+  // With a uv_async_t, the loop spins until the waking thread continues. That thread may be waiting for the same CPU.
   arrival_fd_ = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   poll_readable(arrival_, arrival_fd_, [](uv_poll_t* poll, int, int) {
     auto& self = *static_cast<loop_scheduler*>(poll->data);

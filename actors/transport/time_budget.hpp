@@ -1,4 +1,4 @@
-// Limits the processor time that unauthenticated peers may use.
+// Limits the CPU time that unauthenticated peers may use.
 #pragma once
 
 #include <algorithm>
@@ -8,14 +8,14 @@
 
 namespace synod {
 
-/// Returns the processor time that the calling thread has used.
+/// Returns the CPU time that the calling thread has used.
 inline std::chrono::nanoseconds thread_time() {
   timespec used{};
   ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
   return std::chrono::seconds{used.tv_sec} + std::chrono::nanoseconds{used.tv_nsec};
 }
 
-/// A token bucket for measured processor time: one part in `share` of one processor, after a burst. Work for a connection is
+/// A token bucket for measured CPU time: one part in `share` of one CPU, after a burst. Work for a connection is
 /// charged at once, and refunded when the connection has proved who it is. So only unauthenticated peers use the budget up. Safe
 /// to use from any thread.
 class time_budget {
@@ -23,7 +23,7 @@ public:
   using clock = std::chrono::steady_clock;
 
   static constexpr int share = 16;
-  static constexpr std::chrono::milliseconds burst{500}; ///< of processor time
+  static constexpr std::chrono::milliseconds burst{500}; ///< of CPU time
   static constexpr std::chrono::milliseconds max_pause{
     500}; ///< a larger debt is forgiven, so that new clients are not locked out
 

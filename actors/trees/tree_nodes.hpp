@@ -1,4 +1,4 @@
-// The nodes of a `tree`. Only the classes of this folder use them.
+// The nodes of a `tree`. Only the classes of this directory use them.
 #pragma once
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"

@@ -135,13 +135,13 @@ def ratio(mine, others):
 
 
 def machine():
-    model = "unknown processor"
+    model = "unknown CPU"
     with open("/proc/cpuinfo") as file:
         for line in file:
             if line.startswith("model name"):
                 model = line.split(":", 1)[1].strip()
                 break
-    return "%s, %d processors, Linux %s" % (model, os.cpu_count(), platform.release().split("-")[0])
+    return "%s, %d CPUs, Linux %s" % (model, os.cpu_count(), platform.release().split("-")[0])
 
 
 def markdown_table(head, rows):

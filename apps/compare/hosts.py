@@ -60,7 +60,7 @@ class SlowNetwork(Network):
         return subprocess.check_output(["tc", "-n", self.name + server, *arguments])
 
     def run_script(self, host, script, *arguments, **options):
-        """Starts a script of this folder, and returns its process. The cleanup kills it. `options` are those of subprocess.Popen."""
+        """Starts a script of this directory, and returns its process. The cleanup kills it. `options` are those of subprocess.Popen."""
         process = self.cleanup.enter_context(subprocess.Popen([*self.on(host), sys.executable, os.path.join(HERE, script), *arguments], **options))
         self.cleanup.callback(process.kill)
         return process
@@ -186,17 +186,17 @@ class Redis(Store):
     def configure(self):
         self.binary, first = redis_server(self.directory), f"{SERVERS['a']} {self.PORT}"
         for server, address in SERVERS.items():
-            folder = self.directory / server
-            folder.mkdir()
-            common = [f"bind {address}", "protected-mode no", f'dir "{folder}"']
+            directory = self.directory / server
+            directory.mkdir()
+            common = [f"bind {address}", "protected-mode no", f'dir "{directory}"']
             role = [] if server == "a" else [f"replicaof {first}"]
             sentinel = ["sentinel " + line for line in (f"monitor mymaster {first} 2", *self.SENTINEL_SETTINGS)]
-            (folder / "redis.conf").write_text("\n".join([*common, f"port {self.PORT}", *self.SERVER_SETTINGS, *role, ""]))
-            (folder / "sentinel.conf").write_text("\n".join([*common, f"port {PORTS[server]}", *sentinel, ""]))
+            (directory / "redis.conf").write_text("\n".join([*common, f"port {self.PORT}", *self.SERVER_SETTINGS, *role, ""]))
+            (directory / "sentinel.conf").write_text("\n".join([*common, f"port {PORTS[server]}", *sentinel, ""]))
 
     def commands(self, server):
-        folder = self.directory / server
-        return [[self.binary, folder / "redis.conf"], [self.binary, folder / "sentinel.conf", "--sentinel"]]
+        directory = self.directory / server
+        return [[self.binary, directory / "redis.conf"], [self.binary, directory / "sentinel.conf", "--sentinel"]]
 
     def is_healthy(self):
         """Returns whether each sentinel sees two other sentinels and two connected replicas, so that it could start a failover."""

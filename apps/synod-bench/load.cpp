@@ -257,7 +257,7 @@ void load::send_due(connection& on, clock::time_point now) {
 }
 
 /// Sets the timer for the next command. Commands within `due_together` are sent together, because a timer costs more than a
-/// command and takes processor time from servers on the same machine.
+/// command and takes CPU time from servers on the same machine.
 void load::wait_for_due(clock::time_point now) {
   if (std::exchange(waits_for_due_, true))
     return;

@@ -1,4 +1,4 @@
-# Turns the result of `cmake --install` into programs that run from any folder. cpack runs this script before packing.
+# Turns the result of `cmake --install` into programs that run from any directory. cpack runs this script before packing.
 set(root ${CPACK_TEMPORARY_INSTALL_DIRECTORY})
 file(GLOB programs ${root}/bin/synod-*)
 if(NOT root OR NOT programs)

@@ -1,14 +1,14 @@
-# Each folder lists its own files with synod_sources and synod_headers.
+# Each directory lists its own files with synod_sources and synod_headers.
 #
-# With SYNOD_UNITY, the sources of a group of folders are compiled as one translation unit, which instantiates shared templates
-# once. A folder belongs to the group of its parent, unless the parent adds it with synod_folders. A change in any source or header
-# of a group compiles the whole group again, so give a folder its own group when the group takes more than about 30 s.
+# With SYNOD_UNITY, the sources of a group of directories are compiled as one translation unit, which instantiates shared templates
+# once. A directory belongs to the group of its parent, unless the parent adds it with synod_subdirectories. A change in any source or header
+# of a group compiles the whole group again, so give a directory its own group when the group takes more than about 30 s.
 #
 # CMake's own unity builds use absolute paths. These groups do not, so a compiler cache recognizes them in another checkout.
 set(SYNOD_GROUP all)
 set(SYNOD_GROUP_IS_COLD OFF)
 
-# On x86, -O2 implies two options for the processor. GCC 14 rejects a precompiled header if they differ; GCC 12 lacks the first.
+# On x86, -O2 implies two options for the CPU. GCC 14 rejects a precompiled header if they differ; GCC 12 lacks the first.
 include(CheckCXXCompilerFlag)
 check_cxx_compiler_flag("-munroll-only-small-loops -mvzeroupper" SYNOD_HAS_IMPLIED_OPTIONS)
 set(SYNOD_COLD_OPTIONS -Og)
@@ -16,17 +16,17 @@ if(SYNOD_HAS_IMPLIED_OPTIONS)
   list(APPEND SYNOD_COLD_OPTIONS -munroll-only-small-loops -mvzeroupper)
 endif()
 
-# synod_folders(GROUP [COLD] FOLDER ...)
+# synod_subdirectories(GROUP [COLD] DIRECTORY ...)
 # Adds subdirectories whose sources form one group. COLD marks a group that has no notable share in the time of a command, such as
 # option parsing. An optimized build gives that group only -Og, which compiles faster and shares the precompiled header.
-function(synod_folders SYNOD_GROUP)
+function(synod_subdirectories SYNOD_GROUP)
   cmake_parse_arguments(PARSE_ARGV 1 SYNOD_GROUP_IS COLD "" "")
-  foreach(folder IN LISTS SYNOD_GROUP_IS_UNPARSED_ARGUMENTS)
-    add_subdirectory(${folder})
+  foreach(directory IN LISTS SYNOD_GROUP_IS_UNPARSED_ARGUMENTS)
+    add_subdirectory(${directory})
   endforeach()
 endfunction()
 
-# Runs after all folders have added their sources. With file(GENERATE), Ninja would print an empty line for each unit, and start
+# Runs after all directories have added their sources. With file(GENERATE), Ninja would print an empty line for each unit, and start
 # the units in alphabetical order.
 function(synod_write_unit unit target lines)
   get_target_property(content ${target} ${lines})
@@ -34,7 +34,7 @@ function(synod_write_unit unit target lines)
 endfunction()
 
 # synod_sources(TARGET SOURCE ...)
-# Adds sources of the current folder to a target.
+# Adds sources of the current directory to a target.
 function(synod_sources target)
   target_sources(${target} PRIVATE ${ARGN})
   if(NOT SYNOD_UNITY)
@@ -42,7 +42,7 @@ function(synod_sources target)
   endif()
   get_target_property(directory ${target} BINARY_DIR)
   set(unit ${directory}/${target}-${SYNOD_GROUP}.cpp)
-  set(lines SYNOD_LINES_${SYNOD_GROUP}) # A property of the target, to which each folder of the group appends.
+  set(lines SYNOD_LINES_${SYNOD_GROUP}) # A property of the target, to which each directory of the group appends.
   get_property(exists TARGET ${target} PROPERTY ${lines} SET)
   if(NOT exists)
     cmake_language(EVAL CODE "cmake_language(DEFER DIRECTORY [[${PROJECT_SOURCE_DIR}]] CALL synod_write_unit [[${unit}]] ${target} ${lines})")
@@ -66,17 +66,17 @@ function(synod_sources target)
 endfunction()
 
 # synod_cold_sources(GROUP TARGET SOURCE ...)
-# Like synod_sources, but adds the sources to a COLD group instead of the folder's group.
+# Like synod_sources, but adds the sources to a COLD group instead of the directory's group.
 function(synod_cold_sources SYNOD_GROUP)
   set(SYNOD_GROUP_IS_COLD ON)
   synod_sources(${ARGN})
 endfunction()
 
 # synod_headers(TARGET HEADER ...)
-# Makes headers of the current folder part of the installed interface.
+# Makes headers of the current directory part of the installed interface.
 function(synod_headers target)
-  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
-  list(TRANSFORM ARGN PREPEND ${SYNOD_INCLUDE}/synod/${folder}/ OUTPUT_VARIABLE headers)
+  file(RELATIVE_PATH directory ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  list(TRANSFORM ARGN PREPEND ${SYNOD_INCLUDE}/synod/${directory}/ OUTPUT_VARIABLE headers)
   target_sources(${target} PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${SYNOD_INCLUDE} FILES ${headers})
 endfunction()
 

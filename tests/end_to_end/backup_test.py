@@ -187,11 +187,11 @@ def test_a_restored_cluster_accepts_a_new_node_and_repairs_damaged_snapshots(clu
         # Status lists all members, including those that the cluster file lacks.
         assert set(cluster.status()) == set("abcd"), cluster.status().keys()
         cluster.terminate("b")
-        folder = os.path.join(cluster.data("b"), "replica")
-        snapshots = sorted(each for each in os.listdir(folder) if each.endswith(".snapshot"))
+        directory = os.path.join(cluster.data("b"), "replica")
+        snapshots = sorted(each for each in os.listdir(directory) if each.endswith(".snapshot"))
         assert snapshots, "b has no snapshot"
         for name in snapshots:
-            flip(os.path.join(folder, name), os.path.getsize(os.path.join(folder, name)) // 2)
+            flip(os.path.join(directory, name), os.path.getsize(os.path.join(directory, name)) // 2)
         succeeds("--config-file=" + cluster.config, "backup", os.path.join(cluster.dir, "again"))
         cluster.start("b")
         check_data(cluster, "b", before, after)

@@ -15,7 +15,7 @@ from network import Network, own_namespaces
 STARTED = pytest.StashKey()
 
 # The script `installed` builds the bank and the tally.
-collect_ignore = [file for file, folder in (("extension_test.py", "BANK_BIN"), ("own_port_test.py", "TALLY_BIN")) if folder not in os.environ]
+collect_ignore = [file for file, directory in (("extension_test.py", "BANK_BIN"), ("own_port_test.py", "TALLY_BIN")) if directory not in os.environ]
 
 # Several cases open thousands of connections.
 resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
@@ -35,10 +35,10 @@ pytest_runtest_setup = pytest_runtest_call
 @pytest.fixture(autouse=True)
 def leave_nothing(monkeypatch):
     """Removes the clients, processes and temporary files of the case, also after a failure or a timeout."""
-    with tempfile.TemporaryDirectory(prefix="synod-case-") as folder, own_processes():
-        os.chmod(folder, 0o711)  # A case may run a node as another user.
-        monkeypatch.setenv("TMPDIR", folder)
-        monkeypatch.setattr(tempfile, "tempdir", folder)
+    with tempfile.TemporaryDirectory(prefix="synod-case-") as directory, own_processes():
+        os.chmod(directory, 0o711)  # A case may run a node as another user.
+        monkeypatch.setenv("TMPDIR", directory)
+        monkeypatch.setattr(tempfile, "tempdir", directory)
         yield
         for load in Load.instances:
             load.stopping.set()

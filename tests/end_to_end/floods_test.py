@@ -60,7 +60,7 @@ FLOODS = {
 
 
 def attack(flood, data, ports):
-    os.nice(10)  # A real attacker has processors of its own.
+    os.nice(10)  # A real attacker has CPUs of its own.
     os.sched_setaffinity(0, PROCESSORS[-1:])
     poll, sockets, end = select.epoll(), {}, time.monotonic() + 300
     rng = random.Random(1)
@@ -114,7 +114,7 @@ def make_cluster(has_tls):
 
 
 def listener_seconds(cluster, name):
-    """Returns the processor time of a node's listener threads."""
+    """Returns the CPU time of a node's listener threads."""
     tasks = "/proc/%d/task/" % cluster.processes[name].pid
     stats = [open(tasks + task + "/stat").read().split() for task in os.listdir(tasks)]
     return sum(int(stat[13]) + int(stat[14]) for stat in stats if stat[1] == "(synod.listener)") / os.sysconf("SC_CLK_TCK")
@@ -160,7 +160,7 @@ def test_a_flood_causes_no_election_and_locks_out_no_member_or_client(has_tls, n
 def test_established_clients_are_served_during_a_flood(request, name):
     """Measures one cluster without the flood, and then with it."""
     flood = FLOODS[name]
-    os.sched_setaffinity(0, PROCESSORS[:-1])  # The last processor is the attacker's.
+    os.sched_setaffinity(0, PROCESSORS[:-1])  # The last CPU is the attacker's.
     request.addfinalizer(lambda: os.sched_setaffinity(0, PROCESSORS))
     with make_cluster(flood.has_tls) as cluster:
         cluster.wait_for_service()

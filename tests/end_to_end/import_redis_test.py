@@ -33,8 +33,8 @@ def result_of(process, status=0, **expected):
     return {**result, "reasons": {each.get("key"): each["reason"] for each in result["skipped"]}}
 
 
-def run_example(script, folder, port):
-    ended = run("bash", "-euc", 'cd "$0"\n' + script.replace(":6379", ":%d" % port), folder, PATH=os.path.dirname(CTL) + ":" + os.environ["PATH"])
+def run_example(script, directory, port):
+    ended = run("bash", "-euc", 'cd "$0"\n' + script.replace(":6379", ":%d" % port), directory, PATH=os.path.dirname(CTL) + ":" + os.environ["PATH"])
     assert ended.returncode == 0, "the documented command fails: %s %s" % (ended.stdout, ended.stderr)
     return ended
 

@@ -103,11 +103,11 @@ VIEW = commands("config/manual/start/web-ui.md", "A simulated cluster")
 EXPORT = commands("config/manual/start/web-ui.md", "Exporting a run")
 
 
-def run(folder, *scripts):
+def run(directory, *scripts):
     """Runs the scripts in one shell and returns their output. Fails if a command fails, and leaves no process."""
     script = "\n".join(scripts).replace("apps/run ", "")
     with tempfile.TemporaryFile("w+") as output:
-        shell = subprocess.Popen(["bash", "-euc", script], cwd=folder, stdout=output, start_new_session=True,
+        shell = subprocess.Popen(["bash", "-euc", script], cwd=directory, stdout=output, start_new_session=True,
                                  env={**os.environ, "PATH": os.path.abspath(BIN) + ":" + os.environ["PATH"]})
         try:
             status = shell.wait(400)
@@ -128,10 +128,10 @@ STOP_NODES = "for node in $(jobs -pr); do kill $node; wait $node; done"
 
 
 @contextlib.contextmanager
-def synod_dev(folder):
+def synod_dev(directory):
     dev = subprocess.Popen([os.path.join(BIN, "synod-dev")], stdout=subprocess.PIPE, text=True)
     try:
-        run(folder, *map(wait_for, (7101, 7102, 7103)))
+        run(directory, *map(wait_for, (7101, 7102, 7103)))
         yield
     finally:
         dev.terminate()
@@ -141,7 +141,7 @@ def synod_dev(folder):
 
 
 @pytest.fixture
-def folder(start, scratch):
+def directory(start, scratch):
     """A directory with the example cluster file. Reserves the fixed ports of the documentation for the case."""
     try:
         start(own_network())
@@ -152,75 +152,75 @@ def folder(start, scratch):
 
 
 @pytest.mark.main_use
-def test_the_first_session_works_as_printed(folder):
-    with synod_dev(folder):
-        output = run(folder, *FIRST_SESSION)
+def test_the_first_session_works_as_printed(directory):
+    with synod_dev(directory):
+        output = run(directory, *FIRST_SESSION)
         assert output.split() == ["OK", "hello", "1"], "the first session: %r" % output
 
 
 @pytest.mark.main_use
 @pytest.mark.parametrize("option", ["", "--log-level=info"])
-def test_synod_dev_starts_with_its_banner_and_logs_only_on_request(folder, option):
-    output = run(folder, "ulimit -n 1024; synod-dev %s >log 2>&1 &" % option, wait_for(7103),
+def test_synod_dev_starts_with_its_banner_and_logs_only_on_request(directory, option):
+    output = run(directory, "ulimit -n 1024; synod-dev %s >log 2>&1 &" % option, wait_for(7103),
                  "until grep -q Ctrl-C log; do sleep 0.1; done", STOP_NODES, "cat log")
     assert output.startswith("Synod ") or option, output
     assert ("open files" in output) == ("started Synod" in output) == bool(option), output
 
 
 @pytest.mark.long
-def test_the_benchmark_commands_get_no_error(folder):
-    with synod_dev(folder):
+def test_the_benchmark_commands_get_no_error(directory):
+    with synod_dev(directory):
         for script in MEASURE_LOAD:
-            output = run(folder, script)
+            output = run(directory, script)
             assert "commands a second" in output and "errors" not in output, "load: %r" % output
 
 
 @pytest.mark.main_use
-def test_the_examples_for_applications_print_what_the_page_shows(folder):
-    with synod_dev(folder):
+def test_the_examples_for_applications_print_what_the_page_shows(directory):
+    with synod_dev(directory):
         session = "".join(blocks(APPLICATIONS, *sections(APPLICATIONS), language="console"))
         assert session, "the page for applications has examples"
         for example in re.split(r"^\$ ", session, flags=re.M)[1:]:
             command, _, expected = example.partition("\n")
-            output = run(folder, command)
+            output = run(directory, command)
             assert output.split() == expected.split(), "%s prints %r instead of %r" % (command, output, expected)
 
 
 @pytest.mark.long
 @pytest.mark.main_use
-def test_the_commands_for_monitoring_backups_and_disasters_work(folder):
+def test_the_commands_for_monitoring_backups_and_disasters_work(directory):
     restore, start = RESTORE_SURVIVOR[0].splitlines()
     compare, repair = REPAIR_REPLICA
     # Node c may have connected late and missed slots. The web UI then advises --past-gaps.
     accepted = "until synod-ctl --config-file=cluster.conf --node=c --json status | grep '\"highest slot\": *[1-9]'; do %s; done" % wait_for(7201)
     # `status` fails while a disk write takes over 1 s.
     inspect = [re.sub(r"(?m)^synod-ctl .* status$", r"until \g<0>; do :; done", block) for block in INSPECT]
-    output = run(folder, *START_NODES, accepted, *inspect,
+    output = run(directory, *START_NODES, accepted, *inspect,
                  *MONITOR, *RAISE_VERSION, compare,
                  *BACK_UP, STOP_NODES, *RESTORE_COPIES,
                  "%s || %s --past-gaps" % (restore, restore), start, wait_for(7201, "get"), STOP_NODES, repair)
     assert "\nOK\nhello\n" in output and "leads under ballot" in output, "three processes: %s" % output
-    assert "identity" in os.listdir(folder + "/data/restored"), "restore creates a data directory"
+    assert "identity" in os.listdir(directory + "/data/restored"), "restore creates a data directory"
 
 
-def test_the_commands_for_undoing_a_flush_work(folder):
+def test_the_commands_for_undoing_a_flush_work(directory):
     mistake = "redis-cli -p 7201 flushall; until slot=$(grep -om1 'slot=[0-9]*$' <(grep FLUSHALL log)); do sleep 0.1; done; declare $slot"
-    output = run(folder, "{ %s } 2>log" % START_NODES[0], mistake, STOP_NODES, *UNDO_FLUSH, "redis-cli -p 7202 get greeting", STOP_NODES)
+    output = run(directory, "{ %s } 2>log" % START_NODES[0], mistake, STOP_NODES, *UNDO_FLUSH, "redis-cli -p 7202 get greeting", STOP_NODES)
     assert "FAILS: " in output and output.endswith("\nhello\n"), output
 
 
 @pytest.mark.long
 @pytest.mark.main_use
-def test_the_commands_for_changing_members_work(folder):
-    with open(folder + "/cluster.conf", "a") as config:
+def test_the_commands_for_changing_members_work(directory):
+    with open(directory + "/cluster.conf", "a") as config:
         config.write(*blocks(LEASES, "Leases", language="toml"))
-    output = run(folder, *START_NODES, "kill $!; wait $!; rm -r data/c", *CHANGE_MEMBERS,
+    output = run(directory, *START_NODES, "kill $!; wait $!; rm -r data/c", *CHANGE_MEMBERS,
                  wait_for(7203), "redis-cli -p 7203 get greeting", STOP_NODES)
     assert output.count("hello\n") == 2, "the new node has the data: %s" % output
 
 
 @pytest.mark.main_use
-def test_the_commands_for_tls_and_users_work(folder):
+def test_the_commands_for_tls_and_users_work(directory):
     *prepare, use = SECURE
     *top, end = blocks(SECURITY, *SECURITY_TITLES, language="toml")
     cluster = Cluster(top="".join(top), extra=end)
@@ -240,12 +240,12 @@ def test_the_simulator_commands_pass(scratch):
 
 
 @pytest.mark.main_use
-def test_the_simulator_serves_and_exports_its_page(folder):
+def test_the_simulator_serves_and_exports_its_page(directory):
     view = VIEW[0].strip()
-    output = run(folder, view + " &", "curl -fsS --retry 30 --retry-connrefused --retry-delay 1 http://127.0.0.1:7110/", STOP_NODES)
+    output = run(directory, view + " &", "curl -fsS --retry 30 --retry-connrefused --retry-delay 1 http://127.0.0.1:7110/", STOP_NODES)
     assert "<title>Synod" in output, "the simulator's page: %s" % output
-    run(folder, *EXPORT)
-    assert "SET value kept" in open(folder + "/survives.html", encoding="utf-8").read(), "the exported page lacks the command"
+    run(directory, *EXPORT)
+    assert "SET value kept" in open(directory + "/survives.html", encoding="utf-8").read(), "the exported page lacks the command"
 
 
 @pytest.mark.main_use

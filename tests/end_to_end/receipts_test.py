@@ -94,7 +94,7 @@ def test_commands_for_a_frozen_node_never_take_effect(serving, overloaded_second
     wait_until(lambda: b"synod_replica_sessions:2" in client("INFO", "synod"), "the session is closed", 60)
     client("RPUSH", "jobs", "job")
     overloaded_until = time.monotonic() + overloaded_seconds
-    while time.monotonic() < overloaded_until:  # The node gets little processor time for its backlog.
+    while time.monotonic() < overloaded_until:  # The node gets little CPU time for its backlog.
         for number, seconds in (signal.SIGCONT, 0.001), (signal.SIGSTOP, 0.15):
             cluster.signal(victim, number)
             time.sleep(seconds)

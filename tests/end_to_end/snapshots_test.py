@@ -23,10 +23,10 @@ def write(client, rounds, prefix):
 
 def disk_bytes(path):
     total = 0
-    for folder, _, names in os.walk(path):
+    for directory, _, names in os.walk(path):
         for name in names:
             try:
-                total += os.stat(os.path.join(folder, name)).st_blocks * 512
+                total += os.stat(os.path.join(directory, name)).st_blocks * 512
             except FileNotFoundError:
                 pass  # The node has just deleted the file.
     return total
@@ -47,8 +47,8 @@ def verify(path):
 
 
 def snapshots(cluster, name):
-    folder = os.path.join(cluster.data(name), "replica")
-    return [os.path.join(folder, each) for each in sorted(os.listdir(folder)) if each.endswith(".snapshot")]
+    directory = os.path.join(cluster.data(name), "replica")
+    return [os.path.join(directory, each) for each in sorted(os.listdir(directory)) if each.endswith(".snapshot")]
 
 
 def damage(path):

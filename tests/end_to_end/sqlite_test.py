@@ -104,18 +104,18 @@ def test_the_program_with_the_state_machine_restores_from_surviving_databases(le
 
 @pytest.mark.parametrize("harm", ["deleted", "older", "header", "pages"])
 def test_a_node_replaces_a_database_that_is_lost_older_or_damaged(ledger, harm):
-    folder, copy = os.path.dirname(ledger.database("c")), os.path.join(ledger.dir, "copy")
-    ledger.must("compare-states")  # With its digest, the replica's folder is not empty without the database.
+    directory, copy = os.path.dirname(ledger.database("c")), os.path.join(ledger.dir, "copy")
+    ledger.must("compare-states")  # With its digest, the replica's directory is not empty without the database.
     stored_transfers(ledger, "c")
-    shutil.copytree(folder, copy)
+    shutil.copytree(directory, copy)
     ledger.start("c")
     transfer(ledger, "a", 1500)
     wait_for_own_replica(ledger, "c")
     stored_transfers(ledger, "c")
     if harm in ("deleted", "older"):
-        shutil.rmtree(folder)
+        shutil.rmtree(directory)
         if harm == "older":
-            os.rename(copy, folder)
+            os.rename(copy, directory)
     else:
         with contextlib.closing(sqlite3.connect(ledger.database("c"))) as file:
             page = file.execute("SELECT rootpage FROM sqlite_schema WHERE name = 'transfers'").fetchone()[0]
@@ -156,13 +156,13 @@ def test_a_restore_rebuilds_an_index_that_is_damaged_everywhere(serving):
 def test_a_node_refuses_a_foreign_database_and_deletes_nothing(ledger, serving):
     other = serving(Ledger(layout=ALONE))
     assert other.terminate("a") == 0 and ledger.terminate("c") == 0
-    folder = os.path.dirname(ledger.database("c"))
+    directory = os.path.dirname(ledger.database("c"))
     for reason in "belongs to cluster", "has no commit of a replica":
-        shutil.rmtree(folder)
+        shutil.rmtree(directory)
         if reason == "belongs to cluster":
-            shutil.copytree(os.path.dirname(other.database("a")), folder)
+            shutil.copytree(os.path.dirname(other.database("a")), directory)
         else:
-            os.mkdir(folder)
+            os.mkdir(directory)
             sqlite3.connect(ledger.database("c")).executescript("CREATE TABLE own(a)").connection.close()
         ledger.launch("c")
         assert exit_of(ledger, "c") != 0 and ledger.logged("c", reason) and os.path.exists(ledger.database("c"))
@@ -190,11 +190,11 @@ def test_a_node_with_a_full_database_disk_stops_and_catches_up_later(mounts, sta
     cluster = Ledger('[acceptor]\ndisk-reserve = "1MiB"\n')
     start(cluster).wait_for_service()
     assert cluster.terminate("c") == 0
-    folder = os.path.join(cluster.data("c"), "replica")
-    shutil.move(folder, cluster.dir + "/kept")
-    disk = Disk(folder, 160 << 20)
+    directory = os.path.join(cluster.data("c"), "replica")
+    shutil.move(directory, cluster.dir + "/kept")
+    disk = Disk(directory, 160 << 20)
     try:
-        shutil.copytree(cluster.dir + "/kept", folder, dirs_exist_ok=True)
+        shutil.copytree(cluster.dir + "/kept", directory, dirs_exist_ok=True)
         cluster.start("c")
         cluster.fill(5)
         disk.fill(left=12 << 20)

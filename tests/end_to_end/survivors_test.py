@@ -29,10 +29,10 @@ def ctl(cluster, *args):
 
 def files_of(directory):
     found = {}
-    for folder, _, names in os.walk(directory):
+    for parent, _, names in os.walk(directory):
         for name in names:
-            with open(os.path.join(folder, name), "rb") as f:
-                found[os.path.join(folder, name)] = f.read()
+            with open(os.path.join(parent, name), "rb") as f:
+                found[os.path.join(parent, name)] = f.read()
     return found
 
 

@@ -15,7 +15,7 @@ using watched_keys = std::vector<operation::watched_key>;
 /// Collects requests into batches, and appends those to a log. Each request has one operation, so that a reader sees its price.
 class log_writer {
 public:
-  explicit log_writer(sample_folder& to)
+  explicit log_writer(sample_directory& to)
     : log_{value_of(write_ahead_log::open(to.files, to.log_options(), [](auto&&...) {}))},
       version_{state_before_restore(to.tools(), to.config).newest_version()} {}
 
@@ -109,7 +109,7 @@ void add_sessions(log_writer& log) {
 
 } // namespace
 
-void write_log(sample_folder& to, const std::string& commands) {
+void write_log(sample_directory& to, const std::string& commands) {
   log_writer log{to};
   auto session = log.open(false);
   std::istringstream lines{commands};

@@ -46,7 +46,7 @@ std::string printable(std::string_view bytes, size_t max_letters) {
   return text;
 }
 
-sample_folder::sample_folder(fs::path folder) : path{std::move(folder)}, known{with_gateway(with_store())} {
+sample_directory::sample_directory(fs::path directory) : path{std::move(directory)}, known{with_gateway(with_store())} {
   test::temporary_directory etc; // A secret needs permissions that Git does not keep.
   write_file(etc.path() / "secret", std::string(32, 's'));
   fs::permissions(etc.path() / "secret", fs::perms::owner_read);
@@ -55,7 +55,7 @@ sample_folder::sample_folder(fs::path folder) : path{std::move(folder)}, known{w
 
 namespace {
 
-void read_cluster_file(sample_folder& from) {
+void read_cluster_file(sample_directory& from) {
   auto text = read_file(from.path / "cluster.conf");
   auto tables = from.config.role_options;
   tables["state-machine"] = from.config.machine_options;
@@ -73,7 +73,7 @@ void read_cluster_file(sample_folder& from) {
         fmt::format("port {}.{} => {} {}", node.name, port.key, to_string(port.address), to_string(port.to_bind())));
 }
 
-void verify_nodes(sample_folder& from, const fs::path& parent) {
+void verify_nodes(sample_directory& from, const fs::path& parent) {
   for (auto& node : fs::directory_iterator{from.path / parent})
     verify_data_directory(from.known, from.files, node, [](const finding& found) {
       if (found.is_problem)
@@ -82,10 +82,10 @@ void verify_nodes(sample_folder& from, const fs::path& parent) {
   from.results.push_back(parent.string() + " => intact");
 }
 
-std::vector<std::string> results_of(const fs::path& folder) {
-  test::temporary_directory copy; // The disk opens files for writing, and the folder may be read-only.
-  fs::copy(folder, copy.path(), fs::copy_options::recursive);
-  sample_folder from{copy.path()};
+std::vector<std::string> results_of(const fs::path& directory) {
+  test::temporary_directory copy; // The disk opens files for writing, and the directory may be read-only.
+  fs::copy(directory, copy.path(), fs::copy_options::recursive);
+  sample_directory from{copy.path()};
   read_cluster_file(from);
   perform_log(from);
   for (std::string name : {"snapshot", "backup"}) {
@@ -98,20 +98,20 @@ std::vector<std::string> results_of(const fs::path& folder) {
   return from.results;
 }
 
-void write_samples(const fs::path& folder, const fs::path& commands) {
-  sample_folder to{folder};
+void write_samples(const fs::path& directory, const fs::path& commands) {
+  sample_directory to{directory};
   write_log(to, read_file(commands));
   auto state = perform_log(to);
-  write_file(folder / "snapshot", snapshot_bytes(to, state));
+  write_file(directory / "snapshot", snapshot_bytes(to, state));
   write_messages(to);
-  write_file(folder / "results.txt", fmt::format("{}\n", fmt::join(results_of(folder), "\n")));
+  write_file(directory / "results.txt", fmt::format("{}\n", fmt::join(results_of(directory), "\n")));
 }
 
 /// Prints each recorded result that this build lacks, and returns their number. Further results, such as new fields, are allowed.
-size_t count_differences(const fs::path& folder) {
-  std::cout << "reading " << folder.string() << std::endl;
-  auto results = results_of(folder);
-  std::istringstream recorded{read_file(folder / "results.txt")};
+size_t count_differences(const fs::path& directory) {
+  std::cout << "reading " << directory.string() << std::endl;
+  auto results = results_of(directory);
+  std::istringstream recorded{read_file(directory / "results.txt")};
   size_t lines = 0, differences = 0;
   for (std::string line; std::getline(recorded, line); ++lines) {
     if (std::ranges::find(results, line) != results.end())
@@ -127,10 +127,10 @@ size_t count_differences(const fs::path& folder) {
 
 void check_releases(const fs::path& parent) {
   size_t releases = 0, differences = 0;
-  for (auto& folder : fs::directory_iterator{parent})
-    if (std::isdigit(static_cast<unsigned char>(folder.path().filename().string().front()))) {
+  for (auto& directory : fs::directory_iterator{parent})
+    if (std::isdigit(static_cast<unsigned char>(directory.path().filename().string().front()))) {
       ++releases;
-      differences += count_differences(folder);
+      differences += count_differences(directory);
     }
   if (releases == 0)
     throw std::runtime_error{parent.string() + " has no samples"};
@@ -148,7 +148,7 @@ int main(int argc, char** argv) try {
   else if (argc == 4 && argv[1] == std::string_view{"write"})
     synod::samples::write_samples(argv[2], argv[3]);
   else
-    throw std::runtime_error{"expected the arguments 'check PARENT_FOLDER' or 'write FOLDER COMMANDS_FILE'"};
+    throw std::runtime_error{"expected the arguments 'check PARENT_DIRECTORY' or 'write DIRECTORY COMMANDS_FILE'"};
   return 0;
 } catch (const std::exception& problem) {
   std::cerr << "samples: " << problem.what() << std::endl;

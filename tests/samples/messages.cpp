@@ -183,7 +183,7 @@ private:
 
 } // namespace
 
-void write_messages(const sample_folder& to) {
+void write_messages(const sample_directory& to) {
   message_kinds kinds;
   std::vector<char> bytes;
   caf::binary_serializer sink{kinds.system, bytes};
@@ -192,7 +192,7 @@ void write_messages(const sample_folder& to) {
   write_file(to.path / "messages", {bytes.data(), bytes.size()});
 }
 
-void read_messages(sample_folder& from) {
+void read_messages(sample_directory& from) {
   message_kinds kinds;
   auto bytes = read_file(from.path / "messages");
   for (caf::binary_deserializer source{kinds.system, bytes.data(), bytes.size()}; source.remaining() > 0;) {

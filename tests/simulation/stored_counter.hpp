@@ -69,9 +69,9 @@ public:
     return sum;
   }
 
-  std::string open(const std::filesystem::path& folder) {
+  std::string open(const std::filesystem::path& directory) {
     std::ostringstream content;
-    content << std::ifstream{file_ = folder / "counter"}.rdbuf();
+    content << std::ifstream{file_ = directory / "counter"}.rdbuf();
     if (auto bytes = std::move(content).str(); !bytes.empty()) {
       encoding::reader from{bytes};
       mark_ = from.text();

@@ -94,10 +94,10 @@ class LoseSnapshot(Kill):
     def begin(self):
         super().begin()
         for node in self.nodes:
-            folder = os.path.join(self.cluster.data(node), "replica")
-            stored = sorted(each for each in os.listdir(folder) if each.endswith(".snapshot"))
+            directory = os.path.join(self.cluster.data(node), "replica")
+            stored = sorted(each for each in os.listdir(directory) if each.endswith(".snapshot"))
             if len(stored) > 1:
-                os.remove(os.path.join(folder, stored[-1]))
+                os.remove(os.path.join(directory, stored[-1]))
 
 
 class Stop(Fault):

@@ -57,10 +57,10 @@ def disk_bound(snapshot):
 def directory_bytes(path):
     """Returns the disk usage of the directory and the size of its largest snapshot."""
     total, snapshot = 0, 0
-    for folder, _, names in os.walk(path):
+    for directory, _, names in os.walk(path):
         for name in names:
             try:
-                found = os.stat(os.path.join(folder, name))
+                found = os.stat(os.path.join(directory, name))
             except FileNotFoundError:
                 continue  # The node has just deleted the file.
             total += found.st_blocks * 512
@@ -79,8 +79,8 @@ def process_usage(process):
 class Machine:
     """Measures how late a sleeping thread wakes up, and how long it takes to write and sync a small file."""
 
-    def __init__(self, folder):
-        self.path = os.path.join(folder, "machine")
+    def __init__(self, directory):
+        self.path = os.path.join(directory, "machine")
         self.seen = []  # (time, wake-up delay, sync duration), in seconds
 
     def follow(self, load):

@@ -149,7 +149,7 @@ class StructureRequest(Request):
 class Client:
     """A client of one node, which uses strings. Reconnects whenever the connection is lost."""
 
-    PAUSE = 0.04  # maximum seconds between two pipelines; leaves processor time for other tests
+    PAUSE = 0.04  # maximum seconds between two pipelines; leaves CPU time for other tests
 
     def __init__(self, number, node, cluster, history, counts, pauses, resets, seed):
         self.name, self.node = "c%d" % number, node

@@ -6,6 +6,6 @@ add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-format) # A scrip
 set_tests_properties(format PROPERTIES SKIP_RETURN_CODE 77)
 add_test(NAME edits-match COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/edits --check)
 if(SYNOD_STORE AND NOT CMAKE_CROSSCOMPILING)
-  cmake_path(GET SYNOD_lua5.1_LIBRARY PARENT_PATH lua_folder)
-  add_test(NAME lua-imports COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lua-imports ${lua_folder})
+  cmake_path(GET SYNOD_lua5.1_LIBRARY PARENT_PATH lua_directory)
+  add_test(NAME lua-imports COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lua-imports ${lua_directory})
 endif()

@@ -6,7 +6,7 @@ execute_process(COMMAND g++ -dumpversion OUTPUT_VARIABLE gcc_version OUTPUT_STRI
 set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc-${gcc_version})
 set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++-${gcc_version})
 find_program(SYNOD_GNU_LINKER aarch64-linux-gnu-ld.bfd REQUIRED)
-# With QEMU's default processor, pointer authentication would take most of the time.
+# With QEMU's default CPU, pointer authentication would take most of the time.
 set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -cpu neoverse-n1 -L ${CMAKE_SYSROOT})
 
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)

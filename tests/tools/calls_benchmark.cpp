@@ -129,8 +129,7 @@ void measure(const std::filesystem::path& directory, int rounds) {
          call_with_callback(client, x, mutex);
      }},
     {"futures", [&](load& x) { call_with_futures(client, x); }}};
-  fmt::print(
-    "| in flight | way | calls/s | ratio | median µs | p99 µs | processor µs per call |\n|---|---|---|---|---|---|---|\n");
+  fmt::print("| in flight | way | calls/s | ratio | median µs | p99 µs | CPU µs per call |\n|---|---|---|---|---|---|---|\n");
   for (size_t in_flight : {1, 64, 1000}) {
     std::vector<double> rates[3], ratios[3], medians[3], tails[3], costs[3];
     for (int round = 0; round < rounds; ++round)

@@ -1,4 +1,4 @@
-// INCRBYFLOAT with the processor's own `long double`.
+// INCRBYFLOAT with the CPU's own `long double`.
 #pragma once
 
 #include "synod/actors/redis/store/extended_float.hpp"

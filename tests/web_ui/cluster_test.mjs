@@ -124,15 +124,15 @@ test("the web UI shows a lost connection, and then the next process", async () =
 });
 
 test("synod-node shows the health of all nodes and a slot's history, but no keys and no controls", async () => {
-  const port = await freePorts(), folder = mkdtempSync("nodes-"), names = ["a", "b", "c"];
-  writeFileSync(`${folder}/cluster.conf`, `cluster = "test"\nauto-bootstrap = true\n${names.map((name, i) => `[[node]]\nname = "${name}"\naddress = "127.0.0.1:${port + i}"
+  const port = await freePorts(), directory = mkdtempSync("nodes-"), names = ["a", "b", "c"];
+  writeFileSync(`${directory}/cluster.conf`, `cluster = "test"\nauto-bootstrap = true\n${names.map((name, i) => `[[node]]\nname = "${name}"\naddress = "127.0.0.1:${port + i}"
 resp = "127.0.0.1:${port + 3 + i}"\nhttp = "127.0.0.1:${port + 6 + i}"\nroles = ["replica", "leader", "acceptor", "gateway"]\n`).join("")}`);
   const nodes = await Promise.all(names.map((name) =>
-    start("synod-node", [`--config-file=${folder}/cluster.conf`, `--node=${name}`, `--data-dir=${folder}/${name}`], /ready node/)));
+    start("synod-node", [`--config-file=${directory}/cluster.conf`, `--node=${name}`, `--data-dir=${directory}/${name}`], /ready node/)));
   await withPage("node", `http://127.0.0.1:${port + 6}/`, async (page) => {
     await awaitHeadline(page, /is healthy/);
     assert.equal(redis(port + 4, "SET", "secret-key", "secret-value"), "OK");
-    const status = JSON.parse(run("synod-ctl", `--config-file=${folder}/cluster.conf`, "--json", "status").stdout);
+    const status = JSON.parse(run("synod-ctl", `--config-file=${directory}/cluster.conf`, "--json", "status").stdout);
     await page.fill("#lookup input", String(status[1].roles.replica.slot_out - 1));
     await page.keyboard.press("Enter");
     await awaitText(page, "#inspector", /Chosen under \d+[abc]: SET[^]*Acceptor [abc]: accepts[^]*Replica b: performs/);
@@ -143,6 +143,6 @@ resp = "127.0.0.1:${port + 3 + i}"\nhttp = "127.0.0.1:${port + 6 + i}"\nroles = 
     await awaitHeadline(page, /cannot lose another node/);
   }).finally(async () => {
     await Promise.all(nodes.map((node) => node.stop("SIGKILL")));
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 });

@@ -8,7 +8,7 @@ std::span<const command> script_commands() {
   return {};
 }
 
-/// The processor's arithmetic suffices, because all replicas of a test run on one host.
+/// The CPU's arithmetic suffices, because all replicas of a test run on one host.
 float_sum add_floats(std::string_view value, std::string_view increment) {
   return test::add_native_floats(value, increment);
 }

@@ -49,9 +49,9 @@ caf::error log_segments::check_start(schema::SegmentStart::Reader start, uint64_
     return log_problem(path, "belongs to node '" + std::string{start.getNode().cStr()} + "' of cluster '"
                                + start.getCluster().cStr() + "', not to '" + options_.node + "' of '" + options_.cluster + "'");
   if (start.getClusterIdPrefix() != cluster_id_prefix())
-    return log_problem(path,
-                       "belongs to a cluster that was bootstrapped or restored separately; put the right folder back. Only if a "
-                       "majority runs, you can instead start the node with an empty data directory");
+    return log_problem(
+      path, "belongs to a cluster that was bootstrapped or restored separately; put the right directory back. Only if a "
+            "majority runs, you can instead start the node with an empty data directory");
   if (start.getSize() > file_bytes)
     return log_problem(path, "is " + std::to_string(file_bytes) + " bytes long, expected " + std::to_string(start.getSize())
                                + ": the log is damaged (truncated at offset " + std::to_string(file_bytes) + ")");

@@ -7,7 +7,7 @@ namespace synod {
 
 /// The options of a `local_cluster`.
 struct local_cluster_options : embedding_options {
-  std::filesystem::path data_directory{}; ///< gets a folder for each node; empty: a temporary directory, deleted at the end
+  std::filesystem::path data_directory{}; ///< gets a directory for each node; empty: a temporary directory, deleted at the end
   std::vector<std::string> roles{};       ///< run on every node, in addition to replica, leader and acceptor
   std::string settings{};                 ///< tables of a cluster file, such as "[replica]\nsnapshot-after = 4096"
   std::filesystem::path config_file{}; ///< runs the nodes of this file, with their ports, instead of the size and the above two

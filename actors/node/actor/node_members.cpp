@@ -108,7 +108,7 @@ void node_members::check_files() {
     return;
   if ((known_.is_self_sufficient() || !self().has_paxos_role()) && std::exchange(has_previous_, false))
     files.submit(disk::lane::bulk,
-                 [&files, path = options_.directory / data_directory::previous_folder] { return files.remove(path); },
+                 [&files, path = options_.directory / data_directory::previous_directory] { return files.remove(path); },
                  {caf::actor_cast<caf::actor>(&actor_), [this](const caf::error& failure) {
                     failure ? options_.log->warn("cannot delete the data that was set aside: {}", text_of(failure))
                             : options_.log->info("deleted the data that was set aside, because this node is a member again");

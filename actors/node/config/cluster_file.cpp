@@ -169,7 +169,7 @@ private:
     return std::chrono::milliseconds{std::get<int64_t>(parsed)};
   }
 
-  /// A relative path starts at the folder of the cluster file.
+  /// A relative path starts at the directory of the cluster file.
   std::filesystem::path path_in(const toml::node& value, const std::string& key) const {
     if (text(value, key).empty())
       refuse(value.source(), "key '" + key + "': expected the path of a file, found an empty string");

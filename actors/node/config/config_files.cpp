@@ -29,11 +29,11 @@ caf::error bad_config_file(const std::filesystem::path& file, const std::string&
 }
 
 /// A container's volumes are often writable by mode, but mounted read-only.
-bool lets_everybody_replace_files(const std::filesystem::path& folder) {
+bool lets_everybody_replace_files(const std::filesystem::path& directory) {
   struct stat info {};
   struct statvfs mounted {};
-  return ::stat(folder.c_str(), &info) == 0 && (info.st_mode & (S_IWOTH | S_ISVTX)) == S_IWOTH
-         && ::statvfs(folder.c_str(), &mounted) == 0 && (mounted.f_flag & ST_RDONLY) == 0;
+  return ::stat(directory.c_str(), &info) == 0 && (info.st_mode & (S_IWOTH | S_ISVTX)) == S_IWOTH
+         && ::statvfs(directory.c_str(), &mounted) == 0 && (mounted.f_flag & ST_RDONLY) == 0;
 }
 
 } // namespace
@@ -50,7 +50,8 @@ caf::expected<std::string> read_config_file(const std::filesystem::path& file, o
   if (allowed != others_may::write && (info.st_mode & S_IWOTH) != 0)
     return bad_config_file(file, "everybody on this host can change it: expected a file that others cannot write (chmod o-w)");
   if (allowed != others_may::write && lets_everybody_replace_files(file.parent_path() / "."))
-    return bad_config_file(file, "everybody on this host can replace it: expected a folder that others cannot write (chmod o-w)");
+    return bad_config_file(file,
+                           "everybody on this host can replace it: expected a directory that others cannot write (chmod o-w)");
   if (allowed == others_may::nothing && (info.st_mode & S_IROTH) != 0)
     return bad_config_file(file, "everybody on this host can read it: expected a file that others cannot read (chmod o=)");
   std::string text;

@@ -10,7 +10,7 @@
 namespace synod {
 
 /// The highest permission that a file's mode may grant to "others". A file that grants more is refused. Permission to
-/// replace the file in its folder counts as permission to write it.
+/// replace the file in its directory counts as permission to write it.
 enum class others_may { write, read, nothing };
 
 /// Returns the content of a regular file of at most 1 MiB, or an error that starts with its path. Follows symbolic links.

@@ -276,8 +276,8 @@ caf::error hosted_node::enter(const initial_cluster& found) {
   peer_listener_->close();
   auto entered = environment_->start;
   if (auto defect = entered.defect())
-    log().warn("{}; a majority serves, so this node moves its data into the folder {}, and joins with a new id", *defect,
-               data_directory::previous_folder);
+    log().warn("{}; a majority serves, so this node moves its data into the directory {}, and joins with a new id", *defect,
+               data_directory::previous_directory);
   if (auto problem = entered.enter(environment_->files(), found))
     return problem;
   run_in_loop(options_.system, [&] { environment_->start = std::move(entered); }); // The client already uses the environment.
@@ -386,7 +386,7 @@ void hosted_node::spawn_node() {
     auto used = usage_of_process();
     status.setResidentBytes(used.resident_bytes);
     entries.gauge("resident bytes", in_bytes(used.resident_bytes), "Memory of the process")
-      .counter("cpu us", used.user_time + used.system_time, "Processor time of all threads of the process")
+      .counter("cpu us", used.user_time + used.system_time, "CPU time of all threads of the process")
       .histogram("loop pause", loop.pauses(), "Time for which the event loop works without polling");
     describe_memory(used.resident_bytes, memory.lowest().value_or(0), entries);
     secrets.describe(status, entries);

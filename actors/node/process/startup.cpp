@@ -148,7 +148,7 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
         {own_identity(), config_->options_of(role), host, directory_.has_stored(role), actors, role, &definitions});
     };
     if (auto problem = steps.start_role(role, spawn)) {
-      auto* hint = directory_.has_previous() ? " (if space is short, move the folder 'previous' to another disk)" : "";
+      auto* hint = directory_.has_previous() ? " (if space is short, move the directory 'previous' to another disk)" : "";
       return with_context(fmt::format("node {}: role {} failed to start{}", name_, role, hint), problem);
     }
   }

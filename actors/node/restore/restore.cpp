@@ -19,7 +19,7 @@ caf::error cannot_restore(const fs::path& path, const std::string& what) {
   return caf::make_error(caf::sec::invalid_argument, path.string() + ": " + what);
 }
 
-/// Stands in for a user's state machine that synod-ctl does not know, or that would need a folder.
+/// Stands in for a user's state machine that synod-ctl does not know, or that would need a directory.
 class unknown_machine : public state_machine {
 public:
   explicit unknown_machine(version_range versions) : versions_{versions} {}
@@ -58,8 +58,8 @@ caf::error check_empty(disk& files, const fs::path& directory) {
   if (has_only_waited(files, directory))
     std::erase(*names, data_directory::identity_file);
   std::erase(*names, std::string{data_directory::identity_file} + unfinished_suffix); // A node was killed in its first start.
-  auto other =
-    std::find_if(names->begin(), names->end(), [](auto& name) { return name != "lost+found" && name != restore_scratch_folder; });
+  auto other = std::find_if(names->begin(), names->end(),
+                            [](auto& name) { return name != "lost+found" && name != restore_scratch_directory; });
   if (other != names->end())
     return cannot_restore(directory,
                           "is not empty (found '" + *other

@@ -22,8 +22,8 @@ struct restore_tools {
   std::function<caf::error(const std::filesystem::path&)> lock = [](const std::filesystem::path&) { return caf::error{}; };
 };
 
-/// The folder for temporary files in the new data directory. A node ignores it, like any unfinished file.
-inline constexpr const char* restore_scratch_folder = "restore.new";
+/// The directory for temporary files in the new data directory. A node ignores it, like any unfinished file.
+inline constexpr const char* restore_scratch_directory = "restore.new";
 
 // All functions below that use the disk block.
 

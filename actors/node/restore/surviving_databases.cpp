@@ -1,6 +1,6 @@
 #include "synod/actors/node/restore/surviving_databases.hpp"
 
-#include "synod/actors/replica/snapshots/state_folder.hpp"
+#include "synod/actors/replica/snapshots/state_directory.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
 namespace synod {
@@ -42,8 +42,8 @@ caf::error copy_entry(disk& files, const fs::path& from, const fs::path& to, con
 } // namespace
 
 surviving_databases::~surviving_databases() {
-  if (is_created_ && !tools_.files.remove(folder_))
-    static_cast<void>(tools_.files.sync_directory(folder_.parent_path()));
+  if (is_created_ && !tools_.files.remove(directory_))
+    static_cast<void>(tools_.files.sync_directory(directory_.parent_path()));
 }
 
 bool surviving_databases::can_open(const surviving_node& node) const {
@@ -56,36 +56,37 @@ std::unique_ptr<state_machine> surviving_databases::reader_for(const surviving_n
     return made->traits().storage ? std::move(made) : nullptr;
   }
   auto make_reader = tools_.known.database_reader();
-  return make_reader ? make_reader(node.directory / "replica" / state_folder::name) : nullptr;
+  return make_reader ? make_reader(node.directory / "replica" / state_directory::name) : nullptr;
 }
 
 caf::expected<replicated_state> surviving_databases::open_copy(const surviving_node& node) {
   auto& files = tools_.files;
-  auto original = node.directory / "replica" / state_folder::name;
-  if (has_entry(files, original.parent_path(), state_folder::damage_file))
+  auto original = node.directory / "replica" / state_directory::name;
+  if (has_entry(files, original.parent_path(), state_directory::damage_file))
     return runtime_failure(original.string() + ": the database is damaged; if no intact one survives, delete the file "
-                           + state_folder::damage_file + " next to it, and try again");
+                           + state_directory::damage_file + " next to it, and try again");
   auto reader = reader_for(node);
   if (!reader)
     return invalid_input(original.string() + ": is a database, which this program cannot read");
   if (copied_ != node.directory) {
     copied_.clear();
     is_created_ = true;
-    auto failure = has_entry(files, folder_.parent_path(), restore_scratch_folder) ? files.remove(folder_) : caf::error{};
+    auto failure =
+      has_entry(files, directory_.parent_path(), restore_scratch_directory) ? files.remove(directory_) : caf::error{};
     auto on_copied = [bytes = uint64_t{0}, total = files.used_bytes(original),
                       on_progress = tools_.progress_of("copying " + original.string())](size_t further) mutable {
       if (on_progress)
         on_progress(bytes += further, total);
     };
     if (!failure)
-      failure = copy_entry(files, original, folder_ / state_folder::name, on_copied);
+      failure = copy_entry(files, original, directory_ / state_directory::name, on_copied);
     if (failure)
       return failure;
     copied_ = node.directory;
   }
   auto state = state_before_restore(tools_, file_);
   state.machine = std::move(reader);
-  if (auto failure = state_folder{files, folder_, {file_.name, file_.state_machine, node.cluster_id}}.open(state))
+  if (auto failure = state_directory{files, directory_, {file_.name, file_.state_machine, node.cluster_id}}.open(state))
     return with_context("the copy of " + original.string(), failure);
   return state;
 }
@@ -102,9 +103,9 @@ caf::expected<fs::path> surviving_databases::export_snapshot(const surviving_nod
   auto state = open_copy(node);
   if (!state)
     return state.error();
-  auto path = snapshot_path(folder_, state->slot_out);
+  auto path = snapshot_path(directory_, state->slot_out);
   auto failure = write_snapshot(tools_.files, path, *state, {file_.name, file_.state_machine, node.cluster_id},
-                                {state->slot_out, std::max<uint64_t>(1, tools_.random()), tools_.files.used_bytes(folder_)},
+                                {state->slot_out, std::max<uint64_t>(1, tools_.random()), tools_.files.used_bytes(directory_)},
                                 tools_.progress_of("exporting the database of node " + node.name));
   auto& storage = *state->machine.traits().storage;
   if (auto failed = storage.failure())
@@ -112,7 +113,7 @@ caf::expected<fs::path> surviving_databases::export_snapshot(const surviving_nod
   storage.close();
   copied_.clear();
   if (!failure) // The new cluster needs the space.
-    failure = tools_.files.remove(folder_ / state_folder::name);
+    failure = tools_.files.remove(directory_ / state_directory::name);
   if (failure)
     return with_context("cannot export the database in " + node.directory.string(), failure);
   return path;
@@ -120,7 +121,7 @@ caf::expected<fs::path> surviving_databases::export_snapshot(const surviving_nod
 
 caf::expected<fs::path> export_database(const restore_tools& tools, const cluster& file, const fs::path& directory) {
   auto replica = directory / "replica";
-  if (!has_entry(tools.files, replica, state_folder::name))
+  if (!has_entry(tools.files, replica, state_directory::name))
     return invalid_input(directory.string() + ": has no database; a state in memory needs no export");
   if (auto failure = tools.lock(directory))
     return failure;

@@ -6,15 +6,16 @@
 
 namespace synod {
 
-/// Turns a surviving `state_folder` into a snapshot file. Opening a database changes its files, so this class opens a copy. The
-/// copy and the file lie in a temporary folder of the new data directory, which the destructor removes. All functions block.
+/// Turns a surviving `state_directory` into a snapshot file. Opening a database changes its files, so this class opens a copy.
+/// The copy and the file lie in a temporary directory of the new data directory, which the destructor removes. All functions
+/// block.
 ///
 /// Bounds on disk: one copy and one snapshot.
 class surviving_databases {
 public:
   /// `tools` and `file` must outlive this object.
   surviving_databases(const restore_tools& tools, const cluster& file, const std::filesystem::path& target)
-    : tools_{tools}, file_{file}, folder_{target / restore_scratch_folder} {}
+    : tools_{tools}, file_{file}, directory_{target / restore_scratch_directory} {}
   ~surviving_databases();
 
   /// Returns whether the program has the state machine, or another reader for the node's database.
@@ -30,8 +31,8 @@ private:
 
   const restore_tools& tools_;
   const cluster& file_;
-  std::filesystem::path folder_;
-  std::filesystem::path copied_; // the data directory whose database is in `folder_`
+  std::filesystem::path directory_;
+  std::filesystem::path copied_; // the data directory whose database is in `directory_`
   bool is_created_ = false;
 };
 

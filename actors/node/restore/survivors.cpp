@@ -6,7 +6,7 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
-#include "synod/actors/replica/snapshots/state_folder.hpp"
+#include "synod/actors/replica/snapshots/state_directory.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
 #include "synod/messages/operations.hpp"
@@ -110,7 +110,7 @@ private:
       if (!node)
         return node.error();
       nodes_.push_back(std::move(*node));
-      auto set_aside = directory / data_directory::previous_folder; // The last copy, if the healing was interrupted.
+      auto set_aside = directory / data_directory::previous_directory; // The last copy, if the healing was interrupted.
       if (auto old = read_surviving_node(tools_.files, set_aside, file_);
           old && std::ranges::count(options_.directories, set_aside) == 0)
         nodes_.push_back(std::move(*old));
@@ -164,7 +164,7 @@ private:
         else
           all.push_back({is_trusted, *slot, directory / name, &node});
       }
-    if (std::ranges::count(*names, state_folder::name) == 0)
+    if (std::ranges::count(*names, state_directory::name) == 0)
       return;
     auto can_open = databases_.can_open(node);
     if (!can_open && !all.empty() && all.back().node == &node) // The operator has exported it.
@@ -172,11 +172,11 @@ private:
     if (!can_open)
       unreadable_databases_.push_back(fmt::format("{}: is a database, which only the state machine '{}' can read; to use it, run "
                                                   "that node's usual command once with --export-state",
-                                                  (directory / state_folder::name).string(), file_.state_machine));
+                                                  (directory / state_directory::name).string(), file_.state_machine));
     else if (auto slot = databases_.slot_out(node); !slot)
       report_.warnings.push_back(text_of(slot.error()));
     else if (*slot > 1)
-      all.push_back({is_trusted, *slot, directory / state_folder::name, &node, true});
+      all.push_back({is_trusted, *slot, directory / state_directory::name, &node, true});
   }
 
   /// Selects the latest usable state that lacks the effects of the failed slots. Those of quarantined replicas are the last

@@ -33,7 +33,7 @@ bool is_ignored_entry(const std::string& name) {
   return name == "lost+found" || name.ends_with(unfinished_suffix);
 }
 
-/// Returns whether a required entry is a file. All others are folders of roles.
+/// Returns whether a required entry is a file. All others are directories of roles.
 bool is_file(const std::string& name) {
   return name == data_directory::incarnation_file || name == peer_identities::file_name || name == membership::file_name;
 }
@@ -66,8 +66,8 @@ caf::error data_directory::read(disk& files) {
       return caf::none;
     return wrong_directory("is not empty and not a data directory (it has no file 'identity', but '" + *other + "')");
   }
-  auto previous = files.list(path_ / previous_folder);
-  has_previous_ = previous && has(*previous, identity_file); // An operator may have a folder of that name.
+  auto previous = files.list(path_ / previous_directory);
+  has_previous_ = previous && has(*previous, identity_file); // An operator may have a directory of that name.
   if (auto problem = read_identity(files))
     return problem;
   return is_empty() ? caf::error{} : find_missing(files, *names);
@@ -156,9 +156,9 @@ caf::error data_directory::mark_as_older_copy(disk& files) {
   return write_identity(files, path_);
 }
 
-/// Moves only entries that a node creates, because the folder is deleted later.
+/// Moves only entries that a node creates, because the directory is deleted later.
 caf::error data_directory::set_aside(disk& files, node_id next_id, const std::vector<std::string>& roles) {
-  auto previous = path_ / previous_folder;
+  auto previous = path_ / previous_directory;
   auto earlier = files.list(previous);
   auto problem = earlier && !earlier->empty() ? files.remove(previous) : caf::error{};
   if (!problem)
@@ -179,16 +179,16 @@ caf::error data_directory::move_entries(disk& files) {
   if (!names)
     return names.error();
   for (auto& name : std::exchange(required_entries_, {}))
-    if (auto problem = has(*names, name) ? files.rename(path_ / name, path_ / previous_folder / name) : caf::error{})
+    if (auto problem = has(*names, name) ? files.rename(path_ / name, path_ / previous_directory / name) : caf::error{})
       return problem;
-  for (auto& folder : {path_ / previous_folder, path_})
-    if (auto problem = files.sync_directory(folder))
+  for (auto& directory : {path_ / previous_directory, path_})
+    if (auto problem = files.sync_directory(directory))
       return problem;
   state_ = state::EMPTY;
   return write_identity(files, path_);
 }
 
-caf::error data_directory::write_identity(disk& files, const fs::path& folder) const {
+caf::error data_directory::write_identity(disk& files, const fs::path& directory) const {
   builder<schema::Identity> identity;
   identity->setFormatVersion(format_version);
   identity->setCluster(cluster_name_);
@@ -201,7 +201,7 @@ caf::error data_directory::write_identity(disk& files, const fs::path& folder) c
   unsigned i = 0;
   for (auto& required_entry : required_entries_)
     list.set(i++, required_entry);
-  return write_in_place(files, folder / identity_file, identity.finish().content());
+  return write_in_place(files, directory / identity_file, identity.finish().content());
 }
 
 // -- starts -------------------------------------------------------------------

@@ -20,7 +20,8 @@ namespace synod {
 ///
 /// The files are `identity` (schema::Identity), `incarnation` (schema::Incarnation), `nodes` (peer_identities) and
 /// `configurations` (membership). They are written in place, so that a node can start on a full disk. Each role that stores data
-/// has a folder with the role's name. `identity` lists the entries of the last start, so that a missing one is not created again.
+/// has a directory with the role's name. `identity` lists the entries of the last start, so that a missing one is not created
+/// again.
 ///
 ///     no identity --open--> empty --enter--> in use --set_aside--> empty, with a new id and the same cluster id
 ///
@@ -31,7 +32,7 @@ public:
   static constexpr uint32_t format_version = 9; ///< release 0.10.0 had 7 and 8
   static constexpr const char* identity_file = "identity";
   static constexpr const char* incarnation_file = "incarnation";
-  static constexpr const char* previous_folder = "previous";
+  static constexpr const char* previous_directory = "previous";
 
   data_directory(std::filesystem::path path, std::string cluster_name, std::string node_name)
     : path_{std::move(path)}, cluster_name_{std::move(cluster_name)}, node_name_{std::move(node_name)} {}
@@ -42,7 +43,8 @@ public:
   caf::error open(disk& files, const std::function<node_id()>& draw_id);
   /// Makes an empty directory that of node `id` in `config`. Call it after the configurations and restored data are durable.
   caf::error enter(disk& files, const cluster& config, node_id id);
-  /// Moves the files and the folders of `roles` into `previous_folder`, which replaces an earlier one and is a data directory.
+  /// Moves the files and the directories of `roles` into `previous_directory`, which replaces an earlier one and is a data
+  /// directory.
   caf::error set_aside(disk& files, node_id next_id, const std::vector<std::string>& roles);
   /// Gives the directory a `defect`.
   caf::error mark_as_older_copy(disk& files);
@@ -65,7 +67,7 @@ public:
   std::optional<std::string> defect() const;
   /// Returns whether `seal` has ever found data of this role.
   bool has_stored(const std::string& role) const { return required_entries_.contains(role); }
-  /// Returns whether `read` has found `previous_folder`.
+  /// Returns whether `read` has found `previous_directory`.
   bool has_previous() const { return has_previous_; }
 
   const std::filesystem::path& path() const { return path_; }
@@ -82,7 +84,7 @@ private:
   caf::error find_missing(disk& files, const std::vector<std::string>& names);
   caf::error move_entries(disk& files);
   caf::error write_incarnation(disk& files) const;
-  caf::error write_identity(disk& files, const std::filesystem::path& folder) const;
+  caf::error write_identity(disk& files, const std::filesystem::path& directory) const;
   caf::error wrong_directory(const std::string& problem) const;
 
   std::filesystem::path path_;
@@ -92,7 +94,7 @@ private:
   node_id id_ = 0;
   uint64_t cluster_id_ = 0;
   std::string shared_settings_;
-  std::set<std::string> required_entries_; // files and folders that must exist
+  std::set<std::string> required_entries_; // files and directories that must exist
   std::vector<std::string> missing_entries_;
   bool has_previous_ = false;
   uint32_t incarnation_ = 0;

@@ -108,10 +108,10 @@ caf::expected<uint64_t> local_disk::free_bytes(const fs::path& directory) {
 }
 
 /// Opens no file, because closing it again would release the locks that a database in this process has on it.
-uint64_t local_disk::used_bytes(const fs::path& folder) {
+uint64_t local_disk::used_bytes(const fs::path& directory) {
   uint64_t sum = 0;
   std::error_code failure, unknown_size;
-  for (fs::recursive_directory_iterator i{folder, failure}, end; !failure && i != end; i.increment(failure))
+  for (fs::recursive_directory_iterator i{directory, failure}, end; !failure && i != end; i.increment(failure))
     if (auto bytes = i->file_size(unknown_size); !unknown_size)
       sum += bytes;
   return sum;

@@ -36,7 +36,7 @@ public:
   caf::error remove(const std::filesystem::path& path) override;
   caf::error sync_directory(const std::filesystem::path& directory) override;
   caf::expected<uint64_t> free_bytes(const std::filesystem::path& directory) override;
-  uint64_t used_bytes(const std::filesystem::path& folder) override;
+  uint64_t used_bytes(const std::filesystem::path& directory) override;
   void submit(lane where, std::function<caf::error()> work, completion done) override;
   void append(records appended, completion done) override;
 

@@ -15,7 +15,7 @@ caf::error file_problem(const std::filesystem::path& path, const std::string& do
 /// The bytes of one write, with the alignment that O_DIRECT requires.
 ///
 /// A batch of the default limit fits, so that the disk gets it as one request. With 256 KiB, its parts competed with the writes
-/// of snapshots, and SETs of 16 KiB took 10 to 15 % more processor time.
+/// of snapshots, and SETs of 16 KiB took 10 to 15 % more CPU time.
 struct alignas(disk::block_bytes) staging_buffer {
   std::array<std::byte, 2u << 20> bytes;
 };

@@ -35,7 +35,7 @@ int64_t signed_count_in(std::string_view argument) {
   return number;
 }
 
-/// `strtod` rounds correctly, so its result is the same on every processor.
+/// `strtod` rounds correctly, so its result is the same on every CPU.
 double leading_double(const std::string& text, char*& end) {
   static const auto plain = newlocale(LC_ALL_MASK, "C", nullptr);
   return strtod_l(text.c_str(), &end, plain);

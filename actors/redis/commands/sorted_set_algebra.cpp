@@ -34,7 +34,7 @@ struct weighted_set {
           return;
   }
 
-  /// The product is stored, so that no compiler fuses it with a later sum. Only some processors can, and the result would differ.
+  /// The product is stored, so that no compiler fuses it with a later sum. Only some CPUs can, and the result would differ.
   double weighted(double score) const {
     volatile double product = score * weight;
     return product;

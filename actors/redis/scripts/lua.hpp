@@ -100,7 +100,7 @@ inline int64_t to_integer(double number) {
   return number >= -0x1p63 && number < 0x1p63 ? static_cast<int64_t>(number) : INT64_MIN;
 }
 
-/// The sign and the other bits of a NaN differ between processors.
+/// The sign and the other bits of a NaN differ between CPUs.
 inline double with_plain_nan(double number) {
   return std::isnan(number) ? std::numeric_limits<double>::quiet_NaN() : number;
 }

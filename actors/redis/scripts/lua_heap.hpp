@@ -28,7 +28,7 @@ public:
   /// Restores an image, and sets the limit, which is at most `store_limits::max_script_bytes`. Throws `std::bad_alloc`.
   void reset(std::string_view image, size_t limit_bytes);
   /// Makes `reset` skip the bytes from this offset to the present end, which must be equal in all later images. Call
-  /// `before_change` for each change of them. Skipping the libraries saves 4 % of the processor time of a lock.
+  /// `before_change` for each change of them. Skipping the libraries saves 4 % of the CPU time of a lock.
   void skip_in_resets(size_t offset);
   /// Makes the next `reset` restore all bytes if this object was allocated before `skip_in_resets`.
   void before_change(const void* object) { needs_full_reset_ |= std::less<const void*>{}(object, start_ + skipped_end_); }

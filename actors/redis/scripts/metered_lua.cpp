@@ -43,7 +43,7 @@ size_t first_node_of(size_t node_count, const layout::value& key) {
   return key.type == LUA_TNIL ? 0 : key.type == LUA_TBOOLEAN ? low & mask : low % (mask | 1);
 }
 
-/// The sign of a NaN differs between processors, and would select the chain for which a lookup pays.
+/// The sign of a NaN differs between CPUs, and would select the chain for which a lookup pays.
 const layout::value* portable_key(const layout::value* key) {
   static constexpr layout::value plain_nan{std::bit_cast<uint64_t>(std::numeric_limits<double>::quiet_NaN()), LUA_TNUMBER};
   return key->type == LUA_TNUMBER && std::isnan(std::bit_cast<double>(key->bits)) ? &plain_nan : key;
@@ -309,7 +309,7 @@ const layout::string* synod_metered_luaS_newlstr(lua_State* lua, const char* byt
   return add_string(lua, text, hash);
 }
 
-/// For an unclosed bracket, Lua would create the strings of both brackets, in an order that depends on the processor.
+/// For an unclosed bracket, Lua would create the strings of both brackets, in an order that depends on the CPU.
 const char* synod_metered_luaX_token2str(void* lexer, int token) {
   return token == '(' ? "(" : token == '{' ? "{" : luaX_token2str(lexer, token);
 }

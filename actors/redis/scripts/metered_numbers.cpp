@@ -15,7 +15,7 @@ namespace synod::redis::scripts {
 
 namespace {
 
-/// MPFR rounds correctly, so all its releases agree. The C library gives other results on a processor with FMA.
+/// MPFR rounds correctly, so all its releases agree. The C library gives other results on a CPU with FMA.
 template <class Function>
 double rounded_correctly(double first, double second, Function function) {
   constexpr int precision = std::numeric_limits<double>::digits;

@@ -109,7 +109,7 @@ void check_tohex(lua_State* lua) {
     replace_argument(lua, 2, -8);
 }
 
-/// Formats the integers in advance, because Lua converts a number outside their range differently on each processor.
+/// Formats the integers in advance, because Lua converts a number outside their range differently on each CPU.
 void check_format(lua_State* lua) {
   auto format = text_argument(lua, 1);
   charge(format.size() * price::instruction);
@@ -144,7 +144,7 @@ void check_format(lua_State* lua) {
   lua_replace(lua, 1);
 }
 
-/// Deeper values could overflow the processor's stack.
+/// Deeper values could overflow the CPU's stack.
 void check_json_depth(lua_State* lua) {
   constexpr double max_depth = 1000;
   if (lua_tonumber(lua, 1) > max_depth)

@@ -32,7 +32,7 @@ std::optional<int> parse_exponent(std::string_view text) {
   return is_negative ? -number : number;
 }
 
-/// A `long double` of x86-64. MPFR rounds correctly, so all its releases and all processors give the same results.
+/// A `long double` of x86-64. MPFR rounds correctly, so all its releases and all CPUs give the same results.
 class extended {
 public:
   extended() { mpfr_init2(value_, 64); }

@@ -13,7 +13,7 @@ struct float_sum {
 };
 
 /// Adds two numbers with a mantissa of 64 bits, like Redis on x86-64. The computation runs in software, because `long double` has
-/// another width on other processors. Accepts decimal and hexadecimal numbers below 5 KiB, and "inf".
+/// another width on other CPUs. Accepts decimal and hexadecimal numbers below 5 KiB, and "inf".
 float_sum add_floats(std::string_view value, std::string_view increment);
 
 /// Returns an upper bound of the `machine_work::work` for this operand or its sum.

@@ -19,7 +19,7 @@ constexpr size_t freed_bytes_per_unit = 16;    // of work
 constexpr size_t line_bytes = 64;
 constexpr size_t prefetched_entry_bytes = 2 * line_bytes; // prefetched from the start of an entry
 
-/// Prefetches memory into the processor's cache. The `asm` keeps the compiler from removing code that only computes the address.
+/// Prefetches memory into the CPU's cache. The `asm` keeps the compiler from removing code that only computes the address.
 void prefetch_memory(const void* what, size_t bytes) {
   auto* from = static_cast<const char*>(what);
   asm volatile("" : : "r"(from));

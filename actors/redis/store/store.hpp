@@ -59,7 +59,7 @@ public:
   // -- reading
 
   static constexpr size_t max_prefetched = 16;
-  /// Loads the memory that lookups of the first `max_prefetched` keys will read into the processor's cache.
+  /// Loads the memory that lookups of the first `max_prefetched` keys will read into the CPU's cache.
   void prefetch(std::span<const std::string_view> keys) const;
   /// Returns the entry, or null if the key is absent or expired. The pointer is valid until the store changes.
   const entry* find(std::string_view key) const;

@@ -6,6 +6,6 @@ synod_sources(synod
   snapshot_service.cpp
   snapshot_serving.cpp
   snapshots.cpp
-  state_folder.cpp
+  state_directory.cpp
   state_loader.cpp
 )

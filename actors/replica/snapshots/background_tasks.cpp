@@ -111,7 +111,7 @@ void background_tasks::start_commit() {
   commit_deadline_.reset();
   auto done = std::make_shared<stored_commit>();
   auto points = commits_.next_points(execution_.slot_out());
-  execution_.start_background_task([this, done, points](auto& state) { *done = folder_->commit(state, points); },
+  execution_.start_background_task([this, done, points](auto& state) { *done = directory_->commit(state, points); },
                                    [this, done] {
                                      commits_.on_committed(*done);
                                      ++commit_count_;
@@ -143,7 +143,7 @@ void background_tasks::start_describing() {
                                    [this, entries] { description_ = std::move(*entries); });
 }
 
-// The last commit saves only a short replay, but lets other tools see all data in the folder of a stopped node.
+// The last commit saves only a short replay, but lets other tools see all data in the directory of a stopped node.
 void background_tasks::stop(bool should_commit) {
   if (!has_worker() || !execution_.has_state())
     return;
@@ -151,7 +151,7 @@ void background_tasks::stop(bool should_commit) {
   if (has_storage_ && should_commit && commits_.has_changes(slot_out) && !execution_.is_in_batch())
     execution_.run_last_background_task([this, points = commits_.next_points(slot_out)](replicated_state& state) {
       if (!state.machine.traits().storage->failure()) // S2
-        folder_->commit(state, points);
+        directory_->commit(state, points);
     });
   execution_.run_last_background_task([this](replicated_state& state) {
     source_.reset();
@@ -164,7 +164,8 @@ void background_tasks::describe(status_entries& to) const {
   if (has_storage_)
     to.gauge("committed below", latest_commit().slot_out, "The database has all lower slots; a restart replays the others")
       .counter("commits", commit_count_, "Commits of the database")
-      .gauge("database bytes", in_bytes(latest_commit().folder_bytes), "Size of the database's folder at the latest commit");
+      .gauge("database bytes", in_bytes(latest_commit().directory_bytes),
+             "Size of the database's directory at the latest commit");
 }
 
 } // namespace synod

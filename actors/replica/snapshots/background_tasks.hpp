@@ -1,7 +1,7 @@
 // The calls of a blocking state machine that are neither commands nor queries.
 #pragma once
 
-#include "synod/actors/replica/snapshots/state_folder.hpp"
+#include "synod/actors/replica/snapshots/state_directory.hpp"
 #include "synod/actors/role/environment.hpp"
 
 namespace synod {
@@ -18,9 +18,9 @@ class background_tasks {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  /// `state` must outlive this object. A state on disk needs `folder`. See `commit_schedule` for `after_bytes`.
-  background_tasks(execution& state, std::optional<state_folder> folder, uint64_t after_bytes)
-    : execution_{state}, folder_{std::move(folder)}, commits_{after_bytes} {}
+  /// `state` must outlive this object. A state on disk needs `directory`. See `commit_schedule` for `after_bytes`.
+  background_tasks(execution& state, std::optional<state_directory> directory, uint64_t after_bytes)
+    : execution_{state}, directory_{std::move(directory)}, commits_{after_bytes} {}
 
   /// Runs the background tasks that are due, until one pauses. Call it before each batch, and periodically.
   void run(time_point now);
@@ -64,7 +64,7 @@ private:
   void start_describing();
 
   execution& execution_;
-  std::optional<state_folder> folder_;
+  std::optional<state_directory> directory_;
   bool has_storage_ = execution_.state().machine.traits().storage != nullptr;
   commit_schedule commits_;
   uint64_t commit_count_ = 0;

@@ -22,7 +22,7 @@ struct stored_commit {
   slot_number slot_out = 0; ///< 0: there is none
   retention_points points{};
   uint64_t mark_bytes = 0;
-  uint64_t folder_bytes = 0;
+  uint64_t directory_bytes = 0;
   bool has_left_work = false; ///< see `machine_storage::wants_commit`
 };
 
@@ -30,8 +30,8 @@ struct stored_commit {
 /// commit, because the log is durable.
 ///
 /// Only some commits become *retention points*. If each commit allowed truncation, a replica that is away for two seconds would
-/// need a copy of the whole database. The distance between points is a quarter of the folder's size, up to `max_point_bytes` or
-/// `max_point_slots`, and at least `after_bytes`.
+/// need a copy of the whole database. The distance between points is a quarter of the directory's size, up to `max_point_bytes`
+/// or `max_point_slots`, and at least `after_bytes`.
 class commit_schedule {
 public:
   static constexpr std::chrono::milliseconds max_work{200};
@@ -83,7 +83,7 @@ private:
   bool is_point_due(slot_number slot_out) const {
     auto& points = latest_.points;
     auto bytes = points.bytes_since + bytes_;
-    auto is_far = bytes >= std::min(latest_.folder_bytes / 4, max_point_bytes) || slot_out - points.newer >= max_point_slots;
+    auto is_far = bytes >= std::min(latest_.directory_bytes / 4, max_point_bytes) || slot_out - points.newer >= max_point_slots;
     return (bytes >= after_bytes_ && is_far) || (points.newer < wanted_ && wanted_ <= slot_out);
   }
 

@@ -105,9 +105,10 @@ void snapshot_fetcher::describe(status_entries& to) const {
     .gauge("snapshot bytes to fetch", in_bytes(copy_.bytes()), "Size of the snapshot that is being fetched")
     .gauge("snapshot bytes prepared", in_bytes(copy_.prepared_bytes()), "Progress of the export for which this replica waits")
     .gauge("repeated snapshot installs", copy_.repeated_installs(), "Snapshots that were fetched without catching up")
-    .problem("no-space-for-snapshot", copy_.lacks_space(),
-             "the disk of this node has no space for the snapshot that its replica needs; enlarge the disk, or move the folder "
-             "'previous' out of the data directory if it exists")
+    .problem(
+      "no-space-for-snapshot", copy_.lacks_space(),
+      "the disk of this node has no space for the snapshot that its replica needs; enlarge the disk, or move the directory "
+      "'previous' out of the data directory if it exists")
     .problem("snapshot-loop", copy_.repeated_installs() >= max_repeated_installs,
              fmt::format("the replica of this node has fetched {} snapshots without catching up; raise snapshot-rate of "
                          "[replica], or spare-limit of [acceptor]",

@@ -573,9 +573,9 @@ std::string make_mark(const replicated_state& state, const mark_description& of)
   return mark;
 }
 
-caf::expected<mark_description> read_mark(std::string_view mark, const fs::path& folder, replicated_state* into) {
+caf::expected<mark_description> read_mark(std::string_view mark, const fs::path& directory, replicated_state* into) {
   const mark_as_file file{mark};
-  snapshot_reader records{folder.string() + ": its mark", file};
+  snapshot_reader records{directory.string() + ": its mark", file};
   if (auto found = records.begin({}, into); !found)
     return found.error();
   if (auto failure = snapshot_loader{records, into, false}.read_rest())

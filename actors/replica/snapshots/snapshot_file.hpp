@@ -93,8 +93,8 @@ struct mark_description {
 /// Returns the mark for `state`. `of.slot_out` is ignored. Only reads the state, and never calls its state machine.
 std::string make_mark(const replicated_state& state, const mark_description& of);
 /// Validates a mark, and loads it into the fresh state `into` unless that is null. The errors are those of `restore_snapshot`,
-/// and name `folder`.
-caf::expected<mark_description> read_mark(std::string_view mark, const std::filesystem::path& folder, replicated_state* into);
+/// and name `directory`.
+caf::expected<mark_description> read_mark(std::string_view mark, const std::filesystem::path& directory, replicated_state* into);
 
 /// A record to be written.
 struct snapshot_record {

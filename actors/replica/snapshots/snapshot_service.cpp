@@ -22,7 +22,7 @@ snapshot_service::snapshot_service(environment& host, snapshots& local, executio
     origin_{settings.origin},
     local_{local},
     serving_{host.files(), here_, settings.chunk_bytes},
-    background_{state, settings.folder, settings.after_bytes} {}
+    background_{state, settings.directory, settings.after_bytes} {}
 
 // -- durable slots ------------------------------------------------------------
 
@@ -124,7 +124,7 @@ message<schema::Durable> snapshot_service::take_report(snapshot_fetcher::needed_
   // An export is useless without the log after it, and its receiver may wait for minutes before it learns the slot.
   durable->setKeepFrom(exported != 0 && (needed.keep_from == 0 || exported < needed.keep_from) ? exported : needed.keep_from);
   durable->setCannotSnapshot((local_.has_failed() && !has_storage()) || comparison_.is_quarantined());
-  durable->setDatabaseBytes(background_.latest_commit().folder_bytes);
+  durable->setDatabaseBytes(background_.latest_commit().directory_bytes);
   return durable.finish();
 }
 

@@ -24,8 +24,8 @@ public:
     node_id node;
     snapshot_origin origin;
     size_t chunk_bytes;
-    std::optional<state_folder> folder{}; ///< required for a state on disk
-    uint64_t after_bytes = 0;             ///< see `commit_schedule`
+    std::optional<state_directory> directory{}; ///< required for a state on disk
+    uint64_t after_bytes = 0;                   ///< see `commit_schedule`
   };
 
   /// The environment and the three parts must outlive this object.
@@ -41,7 +41,7 @@ public:
   /// Returns the slot_out from which a restart would continue, or 0 if nothing is stored.
   slot_number restart_slot() const;
   /// Returns the size of the latest snapshot, or of the database.
-  uint64_t state_bytes() const { return has_storage() ? background_.latest_commit().folder_bytes : local_.latest_bytes(); }
+  uint64_t state_bytes() const { return has_storage() ? background_.latest_commit().directory_bytes : local_.latest_bytes(); }
   bool has_storage() const { return background_.has_storage(); }
 
   /// See `background_tasks` for these four functions.

@@ -10,7 +10,7 @@ state_loader::outcome state_loader::start(const std::vector<std::string>& proble
   for (auto& problem : problems)
     host_.log().error("replica: {}", problem);
   skipped_problem_ = problems.empty() ? "" : problems.back();
-  if (!local_.latest() && problems.empty() && !options_.folder) {
+  if (!local_.latest() && problems.empty() && !options_.directory) {
     is_starting_ = false;
     return outcome::loaded;
   }
@@ -46,10 +46,10 @@ disk_work state_loader::next_job() {
             }};
   job_ = std::make_shared<job>();
   job_->state = options_.fresh_state();
-  const state_folder::replacement file{file_->token != 0 ? file_->slot_out : 0, !is_starting_, !options_.is_alone,
-                                       !options_.is_alone || skipped_problem_.empty()};
-  return {disk::lane::bulk,
-          [&host = host_, own = job_, path = local_.path_of(*file_), origin = options_.origin, folder = options_.folder, file] {
+  const state_directory::replacement file{file_->token != 0 ? file_->slot_out : 0, !is_starting_, !options_.is_alone,
+                                          !options_.is_alone || skipped_problem_.empty()};
+  return {disk::lane::bulk, [&host = host_, own = job_, path = local_.path_of(*file_), origin = options_.origin,
+                             directory = options_.directory, file] {
             auto on_progress = [&](uint64_t bytes, uint64_t) {
               own->loaded_bytes = bytes;
               if (own->is_cancelled)
@@ -57,10 +57,10 @@ disk_work state_loader::next_job() {
             };
             caf::error failure;
             try {
-              if (!folder) {
+              if (!directory) {
                 if (auto read = restore_snapshot(host.files(), path, origin, *own->state, on_progress); !read)
                   failure = read.error();
-              } else if (auto stored = folder->load(*own->state, file, on_progress)) {
+              } else if (auto stored = directory->load(*own->state, file, on_progress)) {
                 own->stored = std::move(*stored);
               } else {
                 failure = stored.error();
@@ -79,7 +79,7 @@ state_loader::outcome state_loader::on_job_done(const caf::error& failure) {
   auto done = std::exchange(job_, nullptr);
   if (std::exchange(is_freeing_, false)) {
     host_.share_freed_memory();
-    return is_starting_ && !local_.latest() && !options_.folder ? start_empty() : outcome::continues;
+    return is_starting_ && !local_.latest() && !options_.directory ? start_empty() : outcome::continues;
   }
   commit_ = done->stored.commit;
   if (!done->stored.damage.empty())
@@ -90,7 +90,7 @@ state_loader::outcome state_loader::on_job_done(const caf::error& failure) {
   if (is_starting_ && is_file_damaged)
     return skip_damaged(failure);
   failure_ = failure;
-  if (!is_starting_ && options_.folder && !is_file_damaged)
+  if (!is_starting_ && options_.directory && !is_file_damaged)
     return outcome::fatal;
   if (!is_starting_)
     file_.reset();
@@ -103,7 +103,7 @@ state_loader::outcome state_loader::skip_damaged(const caf::error& damage) {
   if (skipped_problem_.empty())
     skipped_problem_ = text_of(damage);
   local_.replace_damaged(file_->token);
-  if (!local_.latest() && !options_.folder)
+  if (!local_.latest() && !options_.directory)
     return start_empty();
   file_ = local_.latest() ? *local_.latest() : snapshot_info{};
   return outcome::continues;
@@ -139,13 +139,13 @@ state_loader::outcome state_loader::finish(replicated_state loaded) {
     host_.log().info("replica: installed a snapshot of slot {}, skipping {} slots", loaded.slot_out,
                      loaded.slot_out - execution_.highest_slot_out());
     local_.add(*file_);
-  } else if (options_.folder && commit_.slot_out != 0) {
-    host_.log().info("replica: opened its database: slot_out={} bytes={}", commit_.slot_out, commit_.folder_bytes);
+  } else if (options_.directory && commit_.slot_out != 0) {
+    host_.log().info("replica: opened its database: slot_out={} bytes={}", commit_.slot_out, commit_.directory_bytes);
   } else if (!skipped_problem_.empty()) {
     host_.log().warn("replica: skipped an unusable snapshot; continuing from the snapshot of slot {}", loaded.slot_out);
   }
   events_.changed("continuing from a snapshot", "it is loaded", {{"slot_out", loaded.slot_out}});
-  options_.folder ? local_.discard_all() : local_.retire_old();
+  options_.directory ? local_.discard_all() : local_.retire_old();
   execution_.install(std::move(loaded));
   file_.reset();
   failure_ = {};

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/snapshots/snapshots.hpp"
-#include "synod/actors/replica/snapshots/state_folder.hpp"
+#include "synod/actors/replica/snapshots/state_directory.hpp"
 #include "synod/actors/role/environment.hpp"
 
 #include <atomic>
@@ -20,8 +20,8 @@ namespace synod {
 ///   leaves all files as they are.
 /// - If a fetched file cannot be loaded, the replica stays without a state until it has fetched another one. Its older files
 ///   serve only the next start, because its slot_out must not fall (R4).
-/// - A state on disk starts from its `state_folder`, unless a file is newer. With a damaged folder, the replica waits for a
-///   snapshot. Any error with an intact file stops the node, because the folder may be gone, and the next start tries again.
+/// - A state on disk starts from its `state_directory`, unless a file is newer. With a damaged directory, the replica waits for a
+///   snapshot. Any error with an intact file stops the node, because the directory may be gone, and the next start tries again.
 ///
 /// The caller submits the disk jobs, and reports their results.
 class state_loader {
@@ -32,7 +32,7 @@ public:
     snapshot_origin origin;
     std::function<replicated_state()> fresh_state; ///< creates the state before slot 1
     bool is_alone = false;                         ///< no other replica could provide a snapshot
-    std::optional<state_folder> folder{};          ///< for a state on disk
+    std::optional<state_directory> directory{};    ///< for a state on disk
   };
 
   enum class outcome {
@@ -77,7 +77,7 @@ private:
   /// The data of one disk job. The loop uses `state` only before and after the job.
   struct job {
     std::optional<replicated_state> state;
-    state_folder::outcome stored;
+    state_directory::outcome stored;
     std::atomic<uint64_t> loaded_bytes = 0;
     std::atomic<bool> is_cancelled = false;
   };

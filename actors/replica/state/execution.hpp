@@ -139,7 +139,7 @@ public:
   unsigned answer(schema::Query::Reader query, unsigned first, reply_sink<query_format>& sink);
 
   /// Returns a new `Snapshot` of the state, which must not outlive it. The type is a parameter, because snapshots/ depends on
-  /// this folder.
+  /// this directory.
   template <class Snapshot>
   std::unique_ptr<Snapshot> begin_snapshot(auto&&... further) {
     return std::make_unique<Snapshot>(state_, std::forward<decltype(further)>(further)...);

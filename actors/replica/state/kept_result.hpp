@@ -9,7 +9,7 @@
 namespace synod {
 
 /// An immutable copy of a reply. A number or a short text needs no allocation. Any other reply is a message, which copies of this
-/// object share. With a message for every result, keeping results took a third of the processor time of a library call.
+/// object share. With a message for every result, keeping results took a third of the CPU time of a library call.
 class kept_result {
 public:
   static constexpr size_t max_inline_bytes = 39;

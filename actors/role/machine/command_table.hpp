@@ -89,7 +89,7 @@ private:
   static char lowered(char letter) { return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter | 0x20) : letter; }
 
   /// Returns the bucket with this name, or a free one. Each command is looked up several times on its way. With an
-  /// `unordered_map`, that took 9 % of the processor time under a pipelined load.
+  /// `unordered_map`, that took 9 % of the CPU time under a pipelined load.
   size_t bucket_of(std::string_view name) const {
     size_t hash = 0;
     for (auto letter : name)

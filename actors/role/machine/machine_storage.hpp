@@ -22,8 +22,8 @@ struct storage_engine {
   uint32_t version = 0; ///< 3'040'001 means 3.40.1; 0 if all versions compute the same
 };
 
-/// For a state machine that keeps its state in a folder, as a database does. The replica then writes no routine snapshots, and a
-/// start does not depend on the size of the state.
+/// For a state machine that keeps its state in a directory, as a database does. The replica then writes no routine snapshots, and
+/// a start does not depend on the size of the state.
 ///
 /// Commands change the state without making it durable. Between two batches, the replica calls `commit` with a *mark*: opaque
 /// bytes with the slot and the sessions. After a crash, it replays the log from the mark that `open` returns. Data and mark must
@@ -31,18 +31,18 @@ struct storage_engine {
 ///
 /// Further rules:
 /// - The constructor opens nothing, because nodes also create spare objects.
-/// - `restore` fills a folder that was opened empty. It may store parts of the data before the next `commit`.
+/// - `restore` fills a directory that was opened empty. It may store parts of the data before the next `commit`.
 /// - `begin_snapshot` follows a `commit`. Its source must read that commit, while later commands and commits run.
 class machine_storage {
 public:
-  /// Opens an existing folder, which may be empty. Returns the mark of the last commit, or an empty string if there is none. All
-  /// changes after that commit must be gone. Reports errors through `failure`, or throws.
-  virtual std::string open(const std::filesystem::path& folder) = 0;
+  /// Opens an existing directory, which may be empty. Returns the mark of the last commit, or an empty string if there is none.
+  /// All changes after that commit must be gone. Reports errors through `failure`, or throws.
+  virtual std::string open(const std::filesystem::path& directory) = 0;
   /// Stores all changes and the mark, atomically and durably. A mark usually has some kilobytes, and at most about 256 MiB.
   virtual void commit(std::string_view mark) = 0;
   /// Returns whether the last commit has left work for another one, such as returning free space. One then follows soon.
   virtual bool wants_commit() const { return false; }
-  /// Releases the folder without a commit, also after a failure. `open` may follow, with another folder.
+  /// Releases the directory without a commit, also after a failure. `open` may follow, with another directory.
   virtual void close() = 0;
   /// Returns the first failure since `open`, or `nullopt`. The replica asks after each call, before it uses the result, and stops
   /// its node after a failure. A query should report only damage or lost changes, because its client repeats it at other nodes.

@@ -40,7 +40,7 @@ struct violation {
 /// - "one state": all replicas reach the same state.
 /// - "atomic batches": no read and no snapshot sees a part of a batch.
 /// - "snapshot": each snapshot file restores the state that its replica had when the snapshot started.
-/// - S1 to S4: the rules for a state on disk (state_folder.hpp).
+/// - S1 to S4: the rules for a state on disk (state_directory.hpp).
 /// - "notifications": a replica sends exactly the notifications between two positions, and keeps as many as it should.
 /// - "singleton": at most one node holds a singleton (user_roles.hpp).
 /// - "lag": a replica that has performed all chosen slots is not behind.

@@ -95,7 +95,7 @@ private:
   }
   bool background_step() override { return inner_work_ && inner_work_->background_step(); }
 
-  std::string open(const std::filesystem::path& folder) override { return inner_storage_->open(folder); }
+  std::string open(const std::filesystem::path& directory) override { return inner_storage_->open(directory); }
   void commit(std::string_view mark) override {
     observer_->on_commit();
     inner_storage_->commit(mark);

@@ -51,8 +51,8 @@ bool is_being_written(simulated_host& host, const std::filesystem::path& path) {
 
 /// Synod cannot repair such a file.
 bool is_of_user_role(const std::filesystem::path& path) {
-  auto folder = path.parent_path().filename();
-  return folder != "data" && folder != "previous" && folder != "acceptor" && folder != "replica";
+  auto directory = path.parent_path().filename();
+  return directory != "data" && directory != "previous" && directory != "acceptor" && directory != "replica";
 }
 
 bool has_differing_copies(std::span<const std::byte> file) {
@@ -105,7 +105,7 @@ bool damage_any_file(run_context& context, simulated_host& host, random_stream& 
 }
 
 bool harm_database(run_context& context, simulated_host& host, const simulated_disk::image& earlier, random_stream& random) {
-  auto path = fmt::format("{}/replica/{}/{}", simulated_host::directory, state_folder::name, simulated_database::file_name);
+  auto path = fmt::format("{}/replica/{}/{}", simulated_host::directory, state_directory::name, simulated_database::file_name);
   auto files = host.disk().copy();
   if (host.is_impostor() || !may_lose_state(context, host) || !files.contains(path) || !earlier.contains(path))
     return false;

@@ -25,9 +25,9 @@ void restore_checks::add_survivor(simulated_disk::image& files, random_stream* d
     if (auto slot = snapshot_slot(std::filesystem::path{path}.filename());
         slot > snapshot_slot_ && check_snapshot(*plugged, path, {}))
       snapshot_slot_ = *slot;
-  if (!has_entry(*plugged, directory / "replica", state_folder::damage_file))
+  if (!has_entry(*plugged, directory / "replica", state_directory::damage_file))
     snapshot_slot_ = std::max(
-      snapshot_slot_, simulated_database::committed_slot(*plugged, directory / "replica" / state_folder::name).value_or(0));
+      snapshot_slot_, simulated_database::committed_slot(*plugged, directory / "replica" / state_directory::name).value_or(0));
   auto identity = read_message<schema::Identity>(*plugged, directory / data_directory::identity_file);
   if (!identity || plugged->list(directory / "acceptor")->empty())
     return;

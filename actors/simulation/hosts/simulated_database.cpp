@@ -1,6 +1,6 @@
 #include "synod/actors/simulation/hosts/simulated_database.hpp"
 
-#include "synod/actors/replica/snapshots/state_folder.hpp"
+#include "synod/actors/replica/snapshots/state_directory.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/simulation/checks/reference.hpp"
 #include "synod/actors/simulation/hosts/simulated_worker.hpp"
@@ -37,8 +37,8 @@ std::string encode(const image& from) {
 }
 
 /// Returns `nullopt` if the file is missing or damaged.
-std::optional<image> read_image(disk& files, const fs::path& folder) {
-  auto file = files.open(folder / simulated_database::file_name);
+std::optional<image> read_image(disk& files, const fs::path& directory) {
+  auto file = files.open(directory / simulated_database::file_name);
   std::string content(file ? (*file)->size() : 0, '\0');
   if (content.size() < sizeof(uint64_t) || (*file)->read(0, std::as_writable_bytes(std::span{content})))
     return std::nullopt;
@@ -75,8 +75,8 @@ std::unique_ptr<state_machine> simulated_database::opened(std::unique_ptr<state_
   return storage ? std::make_unique<simulated_database>(std::move(machine), *storage, std::nullopt) : std::move(machine);
 }
 
-std::optional<slot_number> simulated_database::committed_slot(disk& files, const fs::path& folder) {
-  auto found = read_image(files, folder);
+std::optional<slot_number> simulated_database::committed_slot(disk& files, const fs::path& directory) {
+  auto found = read_image(files, directory);
   return found ? std::optional{slot_of(found->mark)} : std::nullopt;
 }
 
@@ -99,7 +99,7 @@ machine_traits simulated_database::traits() {
   return all;
 }
 
-// -- the real folder ----------------------------------------------------------------
+// -- the real directory ----------------------------------------------------------------
 
 void simulated_database::open_scratch() {
   auto is_in_memory = !std::getenv("TMPDIR") && ::access("/dev/shm", W_OK) == 0; // Syncs cost nothing there.
@@ -138,7 +138,7 @@ void simulated_database::begin_batch(context& at) {
 
 /// Fails without any effect, and with an ordinary exception. Only `failure` shows that other replicas have another result.
 void simulated_database::apply(arguments command, reply result, context& at) {
-  if (!failure_ && host_ && host_->files.free_bytes(folder_) == uint64_t{0})
+  if (!failure_ && host_ && host_->files.free_bytes(directory_) == uint64_t{0})
     failure_ = {"cannot write: No space left on device (simulated)"};
   if (!failure_ && host_ && host_->fails())
     failure_ = {"cannot write: Input/output error (simulated)"};
@@ -157,14 +157,14 @@ void simulated_database::restore(const chunk_reader& read, uint16_t version) {
   machine_wrapper::restore(read, version);
 }
 
-// -- the simulated folder -----------------------------------------------------------
+// -- the simulated directory -----------------------------------------------------------
 
-std::string simulated_database::open(const fs::path& folder) {
-  folder_ = folder;
+std::string simulated_database::open(const fs::path& directory) {
+  directory_ = directory;
   open_scratch();
-  if (!has_entry(host_->files, folder, file_name))
+  if (!has_entry(host_->files, directory, file_name))
     return {};
-  auto found = read_image(host_->files, folder);
+  auto found = read_image(host_->files, directory);
   if (!found) {
     failure_ = {"the checksum is wrong (simulated)", true};
     return {};
@@ -184,25 +184,25 @@ void simulated_database::commit(std::string_view mark) {
   snapshot([&](auto chunk) { content.chunks.emplace_back(chunk); });
   if (auto problem = store(encode(content)))
     failure_ = {text_of(problem)};
-  else if (folder_.filename() == state_folder::name)
+  else if (directory_.filename() == state_directory::name)
     host_->on_committed(slot_of(mark));
 }
 
 caf::error simulated_database::store(const std::string& content) {
-  unfinished_file file{host_->files, folder_ / file_name};
+  unfinished_file file{host_->files, directory_ / file_name};
   const std::span<const std::byte> bytes = std::as_bytes(std::span{content});
   auto failure = file.append({&bytes, 1});
   auto temporary = failure ? failure : file.flush();
   auto written = temporary ? host_->files.open(*temporary) : temporary.error();
   failure = written ? (*written)->sync() : written.error();
   if (!failure)
-    failure = host_->files.rename(*temporary, folder_ / file_name);
+    failure = host_->files.rename(*temporary, directory_ / file_name);
   if (failure) {
     file.discard();
     return failure;
   }
   simulated_worker::block(); // A process that is killed now leaves a commit that is visible, but not durable.
-  return host_->files.sync_directory(folder_);
+  return host_->files.sync_directory(directory_);
 }
 
 void simulated_database::close() {

@@ -7,11 +7,11 @@
 
 namespace synod::simulation {
 
-/// A database uses real files, which no simulated fault would reach. It therefore gets a real scratch folder, and each commit
-/// also writes the mark and the whole state into one file of the simulated folder. `open` rebuilds the database from that file.
-/// Losses of power, wipes, older copies and restores then work as for all other files.
+/// A database uses real files, which no simulated fault would reach. It therefore gets a real scratch directory, and each commit
+/// also writes the mark and the whole state into one file of the simulated directory. `open` rebuilds the database from that
+/// file. Losses of power, wipes, older copies and restores then work as for all other files.
 ///
-/// `close` opens the real folder again, and requires the mark and the state of the last commit (S1).
+/// `close` opens the real directory again, and requires the mark and the state of the last commit (S1).
 class simulated_database final : public machine_wrapper, private machine_storage {
 public:
   static constexpr const char* file_name = "database";
@@ -20,17 +20,17 @@ public:
     disk& files;
     bool varies_order = false;                                   ///< see `simulator_hooks::varies_order`
     std::function<bool()> fails = [] { return false; };          ///< decides whether the storage fails during a write
-    std::function<void(slot_number)> on_committed = [](auto) {}; ///< when a commit in the replica's folder is durable
+    std::function<void(slot_number)> on_committed = [](auto) {}; ///< when a commit in the replica's directory is durable
     std::function<void(const char* invariant, const std::string& text)> on_violation = [](auto, auto&) {};
     engine_version engine = 0; ///< replaces the version in the traits, unless it is 0
   };
 
-  /// Both functions return a state machine without storage unchanged. The second one is for the checks, which use no folder.
+  /// Both functions return a state machine without storage unchanged. The second one is for the checks, which use no directory.
   static std::unique_ptr<state_machine> on(host where, std::unique_ptr<state_machine> machine);
   static std::unique_ptr<state_machine> opened(std::unique_ptr<state_machine> machine);
 
-  /// Returns the slot_out of the commit in a simulated folder, or `nullopt` if that is missing or damaged.
-  static std::optional<slot_number> committed_slot(disk& files, const std::filesystem::path& folder);
+  /// Returns the slot_out of the commit in a simulated directory, or `nullopt` if that is missing or damaged.
+  static std::optional<slot_number> committed_slot(disk& files, const std::filesystem::path& directory);
 
   simulated_database(std::unique_ptr<state_machine> machine, machine_storage& storage, std::optional<host> where);
   ~simulated_database() override;
@@ -42,7 +42,7 @@ public:
   void restore(const chunk_reader& read, uint16_t version) override;
 
 private:
-  std::string open(const std::filesystem::path& folder) override;
+  std::string open(const std::filesystem::path& directory) override;
   void commit(std::string_view mark) override;
   void close() override;
   std::optional<storage_failure> failure() const override { return failure_ ? failure_ : inner_.failure(); }
@@ -54,10 +54,10 @@ private:
 
   machine_storage& inner_;
   std::optional<host> host_;
-  std::filesystem::path folder_;  // simulated
-  std::filesystem::path scratch_; // real; empty while closed
-  std::string mark_;              // of the last commit in `scratch_`
-  uint64_t digest_ = 0;           // likewise
+  std::filesystem::path directory_; // simulated
+  std::filesystem::path scratch_;   // real; empty while closed
+  std::string mark_;                // of the last commit in `scratch_`
+  uint64_t digest_ = 0;             // likewise
   uint16_t version_ = 1;
   std::optional<storage_failure> failure_;
 };

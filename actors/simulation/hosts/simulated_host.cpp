@@ -288,7 +288,7 @@ void simulated_host::check_database() {
     return;
   auto& files = environment_->files();
   auto replica = std::filesystem::path{directory} / "replica";
-  auto stored = simulated_database::committed_slot(files, replica / state_folder::name).value_or(0);
+  auto stored = simulated_database::committed_slot(files, replica / state_directory::name).value_or(0);
   for (auto names = files.list(replica); auto& name : *names)
     if (snapshot_slot(name) > stored && check_snapshot(files, replica / name, {}))
       stored = *snapshot_slot(name);

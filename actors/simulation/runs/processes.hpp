@@ -1,4 +1,4 @@
-// Runs simulations in child processes, to survive crashes and to use all processors.
+// Runs simulations in child processes, to survive crashes and to use all CPUs.
 #pragma once
 
 #include "synod/actors/simulation/runs/run.hpp"

@@ -166,8 +166,8 @@ public:
       return caf::none;
     auto found = disk_.cached_names_.find(from.string());
     if (found == disk_.cached_names_.end())
-      return rename_folder(from.string() + "/", to.string() + "/") ? caf::error{}
-                                                                   : io_error(from, "cannot rename: No such file (simulated)");
+      return rename_directory(from.string() + "/", to.string() + "/") ? caf::error{}
+                                                                      : io_error(from, "cannot rename: No such file (simulated)");
     if (disk_.fails())
       return io_error(from, "cannot rename: Input/output error (simulated)");
     disk_.change({from.string(), to.string(), found->second});
@@ -207,8 +207,8 @@ public:
   }
 
 private:
-  /// Folders exist only as prefixes, so the new name is durable at once. Returns false if there is no such folder.
-  bool rename_folder(const std::string& from, const std::string& to) {
+  /// Directories exist only as prefixes, so the new name is durable at once. Returns false if there is no such directory.
+  bool rename_directory(const std::string& from, const std::string& to) {
     auto is_inside = [&](const std::string& path) { return path.starts_with(from) || path.starts_with(to); };
     std::erase_if(disk_.not_synced_, [&](auto& change) { return is_inside(change.old_name) || is_inside(change.new_name); });
     std::erase_if(disk_.stored_names_, [&](auto& entry) { return is_inside(entry.first); });
@@ -339,10 +339,12 @@ void simulated_disk::damage(const std::string& path, size_t bit, harm how) {
 }
 
 void simulated_disk::replace(const std::string& path, std::optional<std::vector<std::byte>> bytes) {
-  auto is_in_folder = [folder = fs::path{path}.parent_path()](const fs::path& other) { return other.parent_path() == folder; };
-  std::erase_if(not_synced_, [&](auto& change) { return is_in_folder(change.old_name) || is_in_folder(change.new_name); });
+  auto is_in_directory = [directory = fs::path{path}.parent_path()](const fs::path& other) {
+    return other.parent_path() == directory;
+  };
+  std::erase_if(not_synced_, [&](auto& change) { return is_in_directory(change.old_name) || is_in_directory(change.new_name); });
   for (auto* all : {&cached_names_, &stored_names_})
-    std::erase_if(*all, [&](auto& entry) { return is_in_folder(entry.first); });
+    std::erase_if(*all, [&](auto& entry) { return is_in_directory(entry.first); });
   if (bytes)
     cached_names_[path] = stored_names_[path] =
       std::make_shared<content>(content{*bytes, *bytes, {}, std::vector<bool>(bytes->size() / sector_bytes + 1)});

@@ -71,7 +71,7 @@ public:
   };
   /// Harms one bit of a file, or the block with that bit, even while the file is open. Requires `is_synced`.
   void damage(const std::string& path, size_t bit, harm how);
-  /// Empties the file's folder, and then creates the file if `bytes` is set. Both steps are durable. This counts as damage.
+  /// Empties the file's directory, and then creates the file if `bytes` is set. Both steps are durable. This counts as damage.
   void replace(const std::string& path, std::optional<std::vector<std::byte>> bytes);
   bool is_synced(const std::string& path) const { return cached_names_.at(path)->cached == cached_names_.at(path)->stored; }
   bool was_damaged() const { return was_damaged_; }

@@ -47,12 +47,12 @@ std::optional<std::string> store::query(const get& x) const {
   return read(user_prefix + x.key);
 }
 
-std::string store::open(const std::filesystem::path& folder) {
+std::string store::open(const std::filesystem::path& directory) {
   rocksdb::Options options;
   options.create_if_missing = true;
   options.max_file_opening_threads = 1;
   rocksdb::DB* opened = nullptr;
-  check(rocksdb::DB::Open(options, folder, &opened));
+  check(rocksdb::DB::Open(options, directory, &opened));
   database_.reset(opened);
   return read(mark_key).value_or("");
 }

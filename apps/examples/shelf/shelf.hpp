@@ -26,7 +26,7 @@ public:
   void apply(const erase& x);
   std::optional<std::string> query(const get& x) const;
 
-  std::string open(const std::filesystem::path& folder);
+  std::string open(const std::filesystem::path& directory);
   void commit(std::string_view mark);
   std::optional<synod::storage_failure> failure() const { return failure_; }
 

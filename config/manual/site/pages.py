@@ -1,7 +1,7 @@
 """Hooks for MkDocs, which read the pages where they lie and check their links. Each warning fails the build.
 
 MkDocs's own dialect of Markdown has other rules for lists than GitHub's. MkDocs therefore gets only the headings, for its
-navigation and search, and markdown-it renders the text. All paths here are relative to the top folder.
+navigation and search, and markdown-it renders the text. All paths here are relative to the top directory.
 """
 
 import functools
@@ -91,7 +91,7 @@ def add_to_navigation(path):
     """Returns the name of a page, or the URL of a file that MkDocs does not render."""
     if path == API or not path.endswith(".md"):
         return "/" + url_of(path)
-    name = path.lstrip(".")  # MkDocs skips hidden folders.
+    name = path.lstrip(".")  # MkDocs skips hidden directories.
     pages[name] = path
     return name
 
@@ -105,8 +105,8 @@ def on_config(config):
 
 
 def on_files(files, config):
-    for folder in ".github", "actors", "apps", "config", "messages", "tests":
-        for path in (page.relative_to(ROOT) for page in (ROOT / folder).rglob("*.md")):
+    for directory in ".github", "actors", "apps", "config", "messages", "tests":
+        for path in (page.relative_to(ROOT) for page in (ROOT / directory).rglob("*.md")):
             if str(path) not in (API, *pages.values()) and {"build", "node_modules", ".pytest_cache"}.isdisjoint(path.parts):
                 log.warning("%s is missing from %s", path, CONTENTS)
     for name, path in pages.items():
@@ -116,7 +116,7 @@ def on_files(files, config):
 
 
 def on_nav(nav, **_):
-    """Makes the URLs relative, so that the site works in any folder. MkDocs accepts only absolute ones for files that it does not know."""
+    """Makes the URLs relative, so that the site works in any directory. MkDocs accepts only absolute ones for files that it does not know."""
     for section in nav:
         for entry in section.children or []:
             if entry.is_link:

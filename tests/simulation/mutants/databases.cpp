@@ -48,8 +48,8 @@ class trusting_storage final : public machine_storage {
 public:
   explicit trusting_storage(machine_storage& inner) : inner_{inner} {}
 
-  std::string open(const std::filesystem::path& folder) override {
-    auto mark = inner_.open(folder);
+  std::string open(const std::filesystem::path& directory) override {
+    auto mark = inner_.open(directory);
     is_repetition_ = !mark.empty() && has_started_;
     return mark;
   }
@@ -82,13 +82,13 @@ void note_host(replica::options&, const role_context& context) {
   hosts[context.self.node] = context.environment.get();
 }
 
-struct deletes_folder_early {
+struct deletes_directory_early {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
     auto& options = self.parts().limits;
-    auto folder = options.snapshots.directory / state_folder::name;
+    auto directory = options.snapshots.directory / state_directory::name;
     if (auto* chunk = simulation::part<message<schema::SnapshotChunk>>(content); chunk && (*chunk)->hasBytes()) {
       auto& files = hosts.at(options.node)->files();
-      std::ignore = files.rename(folder, folder.string() + "-old"); // With an empty directory, the node would heal instead.
+      std::ignore = files.rename(directory, directory.string() + "-old"); // With an empty directory, the node would heal instead.
       std::ignore = files.sync_directory(options.snapshots.directory);
     }
     return content;
@@ -115,10 +115,10 @@ std::vector<mutant> wrong_databases() {
            .found_by = "S3",
            .role = [] { return replica_with<replica>(trusts_visible_commit); },
            .scenario = "killed-during-commit"},
-          {.name = "deletes-folder-early",
+          {.name = "deletes-directory-early",
            .what = "a replica discards its database when it starts to fetch a snapshot",
            .found_by = "S4",
-           .role = [] { return replica_with<rewriting<replica, deletes_folder_early>>(note_host); },
+           .role = [] { return replica_with<rewriting<replica, deletes_directory_early>>(note_host); },
            .scenario = "crash-during-load"}};
 }
 

@@ -247,7 +247,7 @@ void older_copy_is_set_aside(scripted_cluster& cluster) {
 void moving_survives_power_cuts(scripted_cluster& cluster) {
   delete_entry(cluster, b, "nodes");
   start_with_power_cuts(cluster, b);
-  auto previous = cluster.host(b).disk().copy(); // The restore must find the folder by itself.
+  auto previous = cluster.host(b).disk().copy(); // The restore must find the directory by itself.
   expect_replacement(cluster, b);
   cluster.expect(cluster.start(cluster.restore({previous}, false)), "GET started", "yes");
 }

@@ -6,7 +6,7 @@
 
 namespace synod::simulation {
 
-/// Returns the scenarios of this folder, after the `paper_scenarios`.
+/// Returns the scenarios of this directory, after the `paper_scenarios`.
 std::span<const scenario> all_scenarios();
 
 std::span<const scenario> cut_scenarios();

@@ -213,7 +213,7 @@ void follower_loses_packets(scripted_cluster& cluster) {
   expect_elections(cluster, 1);
 }
 
-// Heartbeats still pass, so only the deadline for progress can notice this fault.
+// Heartbeats still pass, so only the progress deadline can notice this fault.
 void leader_trickles(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   cluster.context.net->uplink_of(leader).bytes_per_second = 800'000;

@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 using namespace stored;
 using node = scripted_cluster::node;
 
-const std::filesystem::path database_folder = "/data/replica/state";
+const std::filesystem::path database_directory = "/data/replica/state";
 
 const replica& replica_of(scripted_cluster& cluster, node at) {
   return *cluster.host(at).inspect().find<replica>();
@@ -99,7 +99,7 @@ void idle_database_commits(scripted_cluster& cluster) {
 void killed_during_commit(scripted_cluster& cluster) {
   auto [leader, victim, other] = cluster.nodes();
   auto is_only_visible = [&, victim = victim] {
-    auto visible = simulated_database::committed_slot(cluster.host(victim).process_environment().files(), database_folder);
+    auto visible = simulated_database::committed_slot(cluster.host(victim).process_environment().files(), database_directory);
     return visible > cluster.context.checks->committed_slot(victim);
   };
   int count = 0;
@@ -181,7 +181,7 @@ void crash_during_load(scripted_cluster& cluster) {
   cluster.wait(2s);
   cluster.start(victim);
   auto has_file = [&](const std::string& suffix) {
-    return std::ranges::any_of(*host.process_environment().files().list(database_folder.parent_path()),
+    return std::ranges::any_of(*host.process_environment().files().list(database_directory.parent_path()),
                                [&](auto& name) { return name.ends_with(suffix); });
   };
   cluster.wait_until("the download starts", 5s, [&] { return has_file(".fetched.new"); });

@@ -8,5 +8,5 @@ synod_sources(unit-tests
   snapshot_stream_test.cpp
   type_facts_test.cpp
 )
-synod_folders(roles roles)
-synod_folders(embedding embedding)
+synod_subdirectories(roles roles)
+synod_subdirectories(embedding embedding)

@@ -12,7 +12,7 @@ namespace {
 using namespace std::literals;
 
 struct path {
-  std::string folder;
+  std::string directory;
   int16_t number;
   auto operator<=>(const path&) const = default;
 };

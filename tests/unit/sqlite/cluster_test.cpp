@@ -38,10 +38,10 @@ struct fixture {
       client.call(open_account{name, 100}).get();
   }
 
-  test::temporary_directory folder;
+  test::temporary_directory directory;
   local_cluster<announcing_books> cluster{
     ledger::machine<announcing_books>().command<announce>("announce"), 3,
-    local_cluster_options{{}, folder.path(), {}, "[replica]\nsnapshot-after = 4096\ncompare-interval = \"100ms\""}};
+    local_cluster_options{{}, directory.path(), {}, "[replica]\nsnapshot-after = 4096\ncompare-interval = \"100ms\""}};
 };
 
 TEST_CASE_FIXTURE(fixture, "a violated constraint fails its command on a cluster, and a restart repeats no command") {
@@ -66,11 +66,11 @@ TEST_CASE_FIXTURE(fixture, "a replica whose database is gone fetches an export, 
   }};
   for (int i = 0; i < 300; ++i)
     client.call(i % 2 == 0 ? transfer{"anna", "bert", 1} : transfer{"bert", "anna", 1}).get();
-  std::filesystem::remove_all(folder.path() / "c/replica/state");
-  std::ofstream{folder.path() / "c/replica/unrelated"}.close(); // An empty folder would count as a lost disk.
+  std::filesystem::remove_all(directory.path() / "c/replica/state");
+  std::ofstream{directory.path() / "c/replica/unrelated"}.close(); // An empty directory would count as a lost disk.
   cluster.start(2);
   client.call(announce{20}).get();
-  cluster[1].backup(folder.path() / "backup");
+  cluster[1].backup(directory.path() / "backup");
   for (int i = 0; i < 10; ++i)
     CHECK(cluster[2].client().call(payments{"bert"}).get().at(0).id == 300);
   CHECK(notifications.next().get().size() == 20);

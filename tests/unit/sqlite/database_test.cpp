@@ -14,11 +14,11 @@ namespace synod::sqlite_test {
 using namespace std::chrono_literals;
 using sqlite::sql_error;
 
-/// A database in a folder of its own, with the calls that a replica makes.
+/// A database in a directory of its own, with the calls that a replica makes.
 class replica final : public sqlite::database, private notification_sink {
 public:
   explicit replica(sqlite::database_options options = {}) : database{options} {
-    open(folder.path());
+    open(directory.path());
     commit("first");
   }
 
@@ -58,7 +58,7 @@ public:
     return error.what();
   }
 
-  test::temporary_directory folder;
+  test::temporary_directory directory;
 
 private:
   position emit(std::string_view) override { return {}; }
@@ -81,17 +81,17 @@ void check_restores(replica& original, const std::vector<std::string>& later = {
 }
 
 TEST_CASE("SQLite returns the last mark with exactly the changes before it") {
-  test::temporary_directory folder;
+  test::temporary_directory directory;
   auto large_mark = std::string(3'000'000, 'm') + '\0' + "end";
   {
     replica first;
     first.write("CREATE TABLE t(a); INSERT INTO t VALUES(1)");
     first.commit(large_mark);
     first.write("INSERT INTO t VALUES(2)");
-    std::filesystem::copy(first.folder.path(), folder.path()); // as after a crash
+    std::filesystem::copy(first.directory.path(), directory.path()); // as after a crash
   }
   sqlite::database second;
-  CHECK((second.open(folder.path()) == large_mark));
+  CHECK((second.open(directory.path()) == large_mark));
   CHECK(second.rows<int>("SELECT a FROM t") == std::vector{1});
 }
 
@@ -343,10 +343,10 @@ TEST_CASE("SQLite reports a failed write even if the command catches the excepti
 }
 
 TEST_CASE("SQLite reports a file that is no database as damage") {
-  test::temporary_directory folder;
-  std::ofstream{folder.path() / "database.sqlite"} << std::string(5000, 'x');
+  test::temporary_directory directory;
+  std::ofstream{directory.path() / "database.sqlite"} << std::string(5000, 'x');
   sqlite::database subject;
-  CHECK_THROWS(subject.open(folder.path()));
+  CHECK_THROWS(subject.open(directory.path()));
   CHECK(subject.failure().value().is_damage);
 }
 

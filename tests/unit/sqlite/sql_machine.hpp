@@ -74,7 +74,7 @@ public:
                    .version(2)} {
     const state_machine_definition definition = described_;
     machine_ = definition.make(option_values{definition.options}, 0);
-    storage().open(folder.path());
+    storage().open(directory.path());
     commit();
   }
   ~sql_machine() { CHECK(failure() == ""); }
@@ -97,7 +97,7 @@ public:
   void restart() {
     commit();
     storage().close();
-    storage().open(folder.path());
+    storage().open(directory.path());
   }
   std::vector<std::string> chunks() const {
     std::vector<std::string> all;
@@ -114,13 +114,13 @@ public:
     source.reset();
     storage().close();
     std::filesystem::remove(file());
-    storage().open(folder.path());
+    storage().open(directory.path());
     machine_->restore([&, next = size_t{0}]() mutable { return next < all.size() ? all[next++] : ""; }, at.version);
     commit();
   }
-  std::filesystem::path file() const { return folder.path() / sqlite::database::file_name; }
+  std::filesystem::path file() const { return directory.path() / sqlite::database::file_name; }
 
-  test::temporary_directory folder;
+  test::temporary_directory directory;
   machine_context at{.sink = this};
   uint32_t notifications = 0;
 

@@ -11,8 +11,8 @@ namespace synod::embedding_test {
 
 namespace {
 
-size_t entries_of(const char* folder) {
-  return static_cast<size_t>(std::distance(std::filesystem::directory_iterator{folder}, {}));
+size_t entries_of(const char* directory) {
+  return static_cast<size_t>(std::distance(std::filesystem::directory_iterator{directory}, {}));
 }
 
 } // namespace

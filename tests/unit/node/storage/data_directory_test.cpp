@@ -101,13 +101,13 @@ TEST_CASE_FIXTURE(fixture, "a directory that lacks an entry from its last start 
   REQUIRE(!subject.seal(*files, config));
   REQUIRE(!open());
   std::string gone;
-  SUBCASE("a role's folder with only lost+found and an unfinished file") {
+  SUBCASE("a role's directory with only lost+found and an unfinished file") {
     gone = "acceptor";
     REQUIRE(!files->remove("/data/acceptor/000000000001.log"));
     REQUIRE(files->create("/data/acceptor/extent.new"));
     REQUIRE(files->create("/data/acceptor/lost+found/x"));
   }
-  SUBCASE("a role's folder") {
+  SUBCASE("a role's directory") {
     gone = "acceptor";
     REQUIRE(!files->remove("/data/acceptor/000000000001.log"));
   }

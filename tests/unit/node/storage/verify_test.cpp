@@ -134,7 +134,7 @@ TEST_CASE_FIXTURE(fixture, "verify reports an unfinished write, but not as damag
 }
 
 TEST_CASE_FIXTURE(fixture, "verify reports missing parts") {
-  SUBCASE("a role's folder") {
+  SUBCASE("a role's directory") {
     fs::remove_all(path / "acceptor");
     CHECK_FALSE(verify());
     CHECK(problems.at(0).find("is incomplete: missing acceptor") != std::string::npos);

@@ -26,7 +26,7 @@ TEST_CASE("a script's result and work depend neither on earlier scripts nor on a
 }
 
 // These numbers decide where a script stops. A change needs a new version of the state machine.
-TEST_CASE_FIXTURE(scripts_fixture, "results and work are the same with every compiler, release of Debian and processor") {
+TEST_CASE_FIXTURE(scripts_fixture, "results and work are the same with every compiler, release of Debian and CPU") {
   CHECK(eval("local t = {} for i = 1, 9 do t[{}] = i end local r = '' for _, v in pairs(t) do r = r .. v end return r")
         == "$643758219");
   eval("local t = {} for i = 1, 500 do t['k' .. i] = {i / 7, ('%5d'):format(i):gsub('%s', '0')} end "

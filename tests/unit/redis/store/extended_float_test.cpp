@@ -14,7 +14,7 @@ namespace synod::extended_float_test {
 using redis::add_floats;
 using outcome = redis::float_sum::outcome;
 
-TEST_CASE("sums have a mantissa of 64 bits on every processor") {
+TEST_CASE("sums have a mantissa of 64 bits on every CPU") {
   CHECK(add_floats("10.5", "0.1").text == "10.6");
   CHECK(add_floats("1000", "0.1").text == "1000.09999999999999998");
   CHECK(add_floats("18446744073709551615", "2").text == "18446744073709551616");
@@ -29,7 +29,7 @@ TEST_CASE("sums have a mantissa of 64 bits on every processor") {
     CHECK(add_floats(wrong, "1").what == outcome::bad_value);
 }
 
-TEST_CASE("random sums equal those of the processor" * doctest::skip(std::numeric_limits<long double>::digits != 64)) {
+TEST_CASE("random sums equal those of the CPU" * doctest::skip(std::numeric_limits<long double>::digits != 64)) {
   std::mt19937_64 random{3};
   auto operand = [&] {
     auto digits = std::to_string(random() >> random() % 64) + (random() % 4 == 0 ? std::to_string(random()) : "");

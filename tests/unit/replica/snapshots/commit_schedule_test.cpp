@@ -7,10 +7,12 @@ namespace synod::commit_schedule_test {
 constexpr uint64_t mebibyte = 1u << 20, max_work = std::chrono::nanoseconds{commit_schedule::max_work}.count();
 
 struct fixture {
-  void commit(slot_number slot_out) { subject.on_committed({slot_out, subject.next_points(slot_out), mark_bytes, folder_bytes}); }
+  void commit(slot_number slot_out) {
+    subject.on_committed({slot_out, subject.next_points(slot_out), mark_bytes, directory_bytes});
+  }
 
   commit_schedule subject{64 * mebibyte};
-  uint64_t mark_bytes = 1000, folder_bytes = 400 * mebibyte;
+  uint64_t mark_bytes = 1000, directory_bytes = 400 * mebibyte;
 };
 
 TEST_CASE_FIXTURE(fixture, "a commit is due after enough work or bytes, and a large mark raises both limits") {
@@ -30,13 +32,13 @@ TEST_CASE_FIXTURE(fixture, "a commit is due after enough work or bytes, and a la
   CHECK_FALSE(subject.is_due(4));
 }
 
-TEST_CASE_FIXTURE(fixture, "retention points are a quarter of the folder apart, within limits") {
+TEST_CASE_FIXTURE(fixture, "retention points are a quarter of the directory apart, within limits") {
   uint64_t distance = 100;
-  SUBCASE("a small folder") {
-    folder_bytes = mebibyte, distance = 64;
+  SUBCASE("a small directory") {
+    directory_bytes = mebibyte, distance = 64;
   }
-  SUBCASE("a large folder") {
-    folder_bytes = 10'000 * mebibyte, distance = 256;
+  SUBCASE("a large directory") {
+    directory_bytes = 10'000 * mebibyte, distance = 256;
   }
   SUBCASE("in between") {}
   commit(1);

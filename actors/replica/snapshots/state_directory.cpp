@@ -1,4 +1,4 @@
-#include "synod/actors/replica/snapshots/state_folder.hpp"
+#include "synod/actors/replica/snapshots/state_directory.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
@@ -17,7 +17,7 @@ machine_storage& storage_of(replicated_state& state) {
 }
 
 /// Returns the failure of the storage after `call`, or else the exception of `call`, as an error.
-caf::error call_storage(replicated_state& state, const fs::path& folder, const std::function<void()>& call) {
+caf::error call_storage(replicated_state& state, const fs::path& directory, const std::function<void()>& call) {
   std::optional<std::string> problem;
   try {
     call();
@@ -26,7 +26,7 @@ caf::error call_storage(replicated_state& state, const fs::path& folder, const s
   }
   if (auto failure = storage_of(state).failure())
     problem = failure->text;
-  return problem ? runtime_failure(folder.string() + ": " + *problem) : caf::error{};
+  return problem ? runtime_failure(directory.string() + ": " + *problem) : caf::error{};
 }
 
 std::string recorded_damage(disk& files, const fs::path& path) {
@@ -38,13 +38,13 @@ std::string recorded_damage(disk& files, const fs::path& path) {
 
 } // namespace
 
-caf::expected<state_folder::outcome> state_folder::load(replicated_state& into, const replacement& file,
-                                                        const progress& on_progress) const {
+caf::expected<state_directory::outcome> state_directory::load(replicated_state& into, const replacement& file,
+                                                              const progress& on_progress) const {
   auto names = files_->list(directory_);
   if (!names)
     return names.error();
-  auto has_folder = std::ranges::count(*names, name) > 0;
-  if (has_folder && !file.is_verified) {
+  auto has_directory = std::ranges::count(*names, name) > 0;
+  if (has_directory && !file.is_verified) {
     auto found = std::ranges::count(*names, damage_file) > 0
                    ? contents{.damage = path().string() + ": " + recorded_damage(*files_, directory_ / damage_file)}
                    : inspect(into);
@@ -60,7 +60,8 @@ caf::expected<state_folder::outcome> state_folder::load(replicated_state& into, 
     if (!found->damage.empty() && (file.slot_out == 0 || !file.replaces_damage))
       return outcome{.damage = found->damage};
     if (file.slot_out == 0)
-      return runtime_failure(path().string() + ": has no commit of a replica; move this folder away, or put the right one back");
+      return runtime_failure(path().string()
+                             + ": has no commit of a replica; move this directory away, or put the right one back");
     if (auto intact = check_snapshot(*files_, snapshot_path(directory_, file.slot_out), origin_, on_progress); !intact) // S4
       return intact.error();
   }
@@ -70,7 +71,7 @@ caf::expected<state_folder::outcome> state_folder::load(replicated_state& into, 
     return outcome{};
   auto failure = file.slot_out != 0 ? check_version(*files_, snapshot_path(directory_, file.slot_out), into) : caf::error{};
   if (!failure)
-    failure = remove_folder(*names);
+    failure = remove_directory(*names);
   if (!failure)
     failure = build(into, file.slot_out, on_progress);
   if (failure)
@@ -81,7 +82,7 @@ caf::expected<state_folder::outcome> state_folder::load(replicated_state& into, 
   return found ? commit_after_open(into, found->described.points) : found.error();
 }
 
-caf::error state_folder::open(replicated_state& into) const {
+caf::error state_directory::open(replicated_state& into) const {
   auto found = inspect(into);
   if (!found || found->mark.empty())
     return !found ? found.error() : runtime_failure(found->damage.empty() ? path().string() + ": has no commit" : found->damage);
@@ -89,8 +90,8 @@ caf::error state_folder::open(replicated_state& into) const {
   return loaded ? caf::error{} : loaded.error();
 }
 
-/// Opens the folder, and checks that it belongs to this cluster. Changes only the state machine of `state`.
-caf::expected<state_folder::contents> state_folder::inspect(replicated_state& state) const {
+/// Opens the directory, and checks that it belongs to this cluster. Changes only the state machine of `state`.
+caf::expected<state_directory::contents> state_directory::inspect(replicated_state& state) const {
   std::string mark;
   if (auto problem = call_storage(state, path(), [&] { mark = storage_of(state).open(path()); })) {
     auto failure = storage_of(state).failure();
@@ -106,15 +107,15 @@ caf::expected<state_folder::contents> state_folder::inspect(replicated_state& st
   if (described->origin.cluster_id != origin_.cluster_id || described->origin.machine != origin_.machine)
     return runtime_failure(
       fmt::format("{}: belongs to cluster '{}' with id {:016x} and state machine '{}', expected id {:016x} and "
-                  "'{}'; move this folder away, or put the right one back",
+                  "'{}'; move this directory away, or put the right one back",
                   path().string(), described->origin.cluster, described->origin.cluster_id, described->origin.machine,
                   origin_.cluster_id, origin_.machine));
   return contents{std::move(mark), *described};
 }
 
 // S3
-caf::expected<state_folder::outcome> state_folder::commit_after_open(replicated_state& state,
-                                                                     const retention_points& points) const {
+caf::expected<state_directory::outcome> state_directory::commit_after_open(replicated_state& state,
+                                                                           const retention_points& points) const {
   outcome done;
   auto problem = call_storage(state, path(), [&] { done.commit = commit(state, points); });
   if (auto failure = storage_of(state).failure(); failure && failure->is_damage)
@@ -122,18 +123,19 @@ caf::expected<state_folder::outcome> state_folder::commit_after_open(replicated_
   return problem ? caf::expected<outcome>{problem} : done;
 }
 
-stored_commit state_folder::commit(replicated_state& state, const retention_points& points) const {
+stored_commit state_directory::commit(replicated_state& state, const retention_points& points) const {
   auto mark = make_mark(state, {origin_, state.slot_out, points});
   storage_of(state).commit(mark);
   return {state.slot_out, points, mark.size(), files_->used_bytes(path()), storage_of(state).wants_commit()};
 }
 
-void state_folder::record_damage(const std::string& text) const {
+void state_directory::record_damage(const std::string& text) const {
   static_cast<void>(write_atomically(*files_, directory_ / damage_file, std::as_bytes(std::span{text})));
 }
 
-/// Renames the folder first, because a crash would otherwise leave a part of a database. A start removes the renamed folder.
-caf::error state_folder::remove_folder(const std::vector<std::string>& names) const {
+/// Renames the directory first, because a crash would otherwise leave a part of a database. A start removes the renamed
+/// directory.
+caf::error state_directory::remove_directory(const std::vector<std::string>& names) const {
   auto removed = directory_ / fmt::format("removed-{}{}", name, unfinished_suffix);
   caf::error failure;
   if (std::ranges::count(names, name) > 0) {
@@ -146,8 +148,8 @@ caf::error state_folder::remove_folder(const std::vector<std::string>& names) co
   return !failure && std::ranges::count(names, damage_file) > 0 ? files_->remove(directory_ / damage_file) : failure;
 }
 
-/// Creates the folder, with the state of the snapshot unless that is 0. Leaves the state machine closed.
-caf::error state_folder::build(replicated_state& into, slot_number snapshot, const progress& on_progress) const {
+/// Creates the directory, with the state of the snapshot unless that is 0. Leaves the state machine closed.
+caf::error state_directory::build(replicated_state& into, slot_number snapshot, const progress& on_progress) const {
   auto unfinished = directory_ / fmt::format("{}{}", name, unfinished_suffix);
   auto& storage = storage_of(into);
   auto leftovers = files_->list(unfinished);
