@@ -38,7 +38,7 @@ enter_npm_directory() { # DIRECTORY [DEBIAN_PACKAGE ...]
 }
 
 default_ctest() {
-  build release unit-tests samples regression-sim global-nodes sql-sim && run_ctest release --label-exclude 'extended|installed|marks'
+  build release unit-tests fixtures regression-sim global-nodes sql-sim && run_ctest release --label-exclude 'extended|installed|coverage-marks'
 }
 
 stage_default() {
@@ -49,7 +49,7 @@ stage_lint() { (enter_npm_directory lint pyflakes3 shellcheck) && tests/lint/che
 
 stage_manual() { tests/end_to_end/manual; }
 
-stage_marks() { build release regression-sim unit-tests && run_ctest release --label-regex marks --verbose; }
+stage_coverage-marks() { build release regression-sim unit-tests && run_ctest release --label-regex coverage-marks --verbose; }
 
 stage_extended() {
   build release && tests/tools/unpack-servers || return
@@ -84,15 +84,15 @@ stage_debian-testing() { tests/package/check-source testing; }
 
 stage_containers() { tests/package/check-containers; }
 
-stage_archive() {
-  build release installed-files && rm -rf build/archive || return
-  SYNOD_OPTIMIZE=ON bash -ec "$(tests/tools/documented-commands config/manual/start/operating.md 'Building the archive')" || return
-  tests/package/check-archive build/archive/*.tar.gz trixie || return
-  cmake -B build/optimized -DSYNOD_TESTS=ON >/dev/null && cmake --build build/optimized --parallel "$compilers" --target samples \
-    && build/optimized/bin/samples check tests/samples
+stage_tarball() {
+  build release installed-files && rm -rf build/tarball || return
+  SYNOD_OPTIMIZE=ON bash -ec "$(tests/tools/documented-commands config/manual/start/operating.md 'Building the tarball')" || return
+  tests/package/check-tarball build/tarball/*.tar.gz trixie || return
+  cmake -B build/optimized -DSYNOD_TESTS=ON >/dev/null && cmake --build build/optimized --parallel "$compilers" --target fixtures \
+    && build/optimized/bin/fixtures check tests/compatibility
 }
 
-stage_arm64() { tests/tools/unpack-arm64 && build arm64 samples unit-tests && run_ctest arm64; }
+stage_arm64() { tests/tools/unpack-arm64 && build arm64 fixtures unit-tests && run_ctest arm64; }
 
 stage_upgrade() { build release orders-node synod-ctl && SYNOD_BIN="$PWD/build/release/bin" tests/soak/upgrade; }
 
@@ -100,14 +100,14 @@ build_asan() { build asan unit-tests synod-sim; }
 
 stage_asan() {
   [ -z "$early_build" ] || tail --lines=+1 --follow --pid="$early_build" build/asan.log
-  build_asan && run_ctest asan --exclude-regex 'fuzz|samples'
+  build_asan && run_ctest asan --exclude-regex 'fuzz|fixtures'
 }
 
 stage_asan-extended() {
   export UBSAN_OPTIONS=print_stacktrace=1 ASAN_OPTIONS=detect_stack_use_after_return=1
-  build asan samples synod-{node,dev,ctl} hiredis-client sql-node fuzz-{client,http,link,member,script,store} || return
+  build asan fixtures synod-{node,dev,ctl} hiredis-client sql-node fuzz-{client,http,link,member,script,store} || return
   local status=0
-  overlap asan 'sanitized and not alone' run_ctest asan --tests-regex 'fuzz|samples' || status=1
+  overlap asan 'sanitized and not alone' run_ctest asan --tests-regex 'fuzz|fixtures' || status=1
   run_alone asan sanitized && return $status
 }
 
@@ -169,12 +169,12 @@ stage_tsan() {
     && end_to_end tsan --numprocesses=0 tests/end_to_end/threads_test.py # Each case keeps two CPUs busy.
 }
 
-# Each part first runs the checks without any edit, so a part has several edits.
-stage_edits() {
+# Each part first runs the checks without any edit, so a part has several source mutants.
+stage_source-mutants() {
   local all names first status=0
-  all="$(tests/tools/edits --list)" && mapfile -t names <<<"$all" || return
+  all="$(tests/tools/source-mutants --list)" && mapfile -t names <<<"$all" || return
   for ((first = 0; first < ${#names[@]}; first += 10)); do
-    part "from-${names[first]}" tests/tools/edits "${names[@]:first:10}" || status=1
+    part "from-${names[first]}" tests/tools/source-mutants "${names[@]:first:10}" || status=1
   done
   return $status
 }

@@ -53,7 +53,9 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
       "Serve a web UI on which you send commands, inject faults and choose scenarios. With --seed, it shows that run instead")
     ->excludes("--trace", "--export", "--runs");
   app.add_option("--http-port", http_port, "Port of the web UI")->needs("--view")->capture_default_str();
-  app.add_flag("--marks", prints_marks, "Print how many runs have reached each rare state that the sources mark")
+  app.add_flag_callback("--marks", [] { throw CLI::ValidationError{"--marks has a new name: expected --coverage-marks"}; })
+    ->group("");
+  app.add_flag("--coverage-marks", prints_marks, "Print how many runs have reached each rare state that the sources mark")
     ->excludes("--trace", "--export", "--view");
   app.add_option("--jobs", jobs, "Number of parallel runs")->check(CLI::Range(1, 1024))->capture_default_str();
   app.set_version_flag("--version", release_version);
@@ -80,7 +82,7 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   if ((!trace_file.empty() || !export_file.empty()) && (runs > 1 || stories.size() > 1))
     return invalid_input("--trace and --export require --runs=1 and at most one scenario");
   if (auto count = simulator_hooks::all<simulator_hooks::mark>().size(); prints_marks && count > max_marks)
-    return invalid_input(fmt::format("this program has {} marks, and --marks counts at most {}", count, max_marks));
+    return invalid_input(fmt::format("this program has {} marks, and --coverage-marks counts at most {}", count, max_marks));
   if (views && stories.size() > 1)
     return invalid_input("--view takes at most one scenario; the web UI has a menu of all");
   if (views && stories.empty() && !options.user_workload

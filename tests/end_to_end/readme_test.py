@@ -44,8 +44,8 @@ covered = {
     ("config/manual/operators/import.md", "Moving while applications write"),  # tests/end_to_end/import_follow_test.py
     ("config/manual/operators/import.md", "Sentinels"),  # tests/end_to_end/import_follow_test.py
     ("config/manual/operators/import.md", "From a dump.rdb"),  # tests/end_to_end/import_follow_test.py
-    (OPERATIONS, "The archive"),  # tests/package/check-archive
-    (OPERATIONS, "Building the archive"),  # the stage `archive` of tests/run
+    (OPERATIONS, "The binary tarball"),  # tests/package/check-tarball
+    (OPERATIONS, "Building the tarball"),  # the stage `tarball` of tests/run
     (OPERATIONS, "Installing"),  # the stage `package` of tests/run
     (EXAMPLE, "The counter"),  # tests/end_to_end/installed
     (EXAMPLE, "Three nodes"),  # tests/end_to_end/installed
@@ -260,7 +260,7 @@ def test_each_guarantee_names_scenarios_mutants_or_tests_that_exist():
     scenarios = "".join(file.read_text() for file in ROOT.glob("*/simulation/scenarios/*scenarios.cpp"))
     known = {"Scenarios": re.findall(r'^ +\{"([a-z-]+)",', scenarios, re.M),
              "Mutants": re.findall(r"^\| `(.*?)`", (ROOT / "tests/simulation/mutants.md").read_text(), re.M)
-             + re.findall(r"^([\w-]+)\n(?:  .*\n)*  simulate:", (ROOT / "tests/tools/edits.txt").read_text(), re.M),
+             + re.findall(r"^([\w-]+)\n(?:  .*\n)*  simulate:", (ROOT / "tests/tools/source-mutants.txt").read_text(), re.M),
              "Tests": [file.name for file in ROOT.glob("tests/**/*_test.*")]}
     promises = {title: text for title, text in sections(GUARANTEES).items() if title not in ("Guarantees", "Assumptions")}
     assert promises

@@ -29,10 +29,10 @@ target_link_libraries(find-mutants PRIVATE example_jobs scenarios)
 synod_unoptimized(find-mutants)
 synod_link_first(find-mutants synod_store ${simulator_libraries})
 
-add_test(NAME marks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-marks $<TARGET_FILE:regression-sim>)
+add_test(NAME coverage-marks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-coverage-marks $<TARGET_FILE:regression-sim>)
 add_test(NAME further-scenarios COMMAND regression-sim --scenario=all --seed=9 --runs=22)
 add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/mutants.md)
-set_tests_properties(marks PROPERTIES LABELS marks TIMEOUT 3000)
+set_tests_properties(coverage-marks PROPERTIES LABELS coverage-marks TIMEOUT 3000)
 set_tests_properties(further-scenarios mutants PROPERTIES LABELS extended TIMEOUT 3000)
 if(SYNOD_FUZZERS) # That build has the sanitizers, and runs ten times slower.
   add_test(NAME sanitized-series COMMAND synod-sim --seed=1 --runs=30 --virtual-seconds=20)

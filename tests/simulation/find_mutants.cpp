@@ -34,7 +34,7 @@ constexpr const char* table_head =
   R"(Each row is a role with a deliberate bug (see `mutants/`), the simulator's checks that should detect it, and a seed with which one
 of them does. The failure of any other check does not count. The test `mutants` fails if a mutant survives 600 runs.
 A mutant runs with random faults, unless it names its faults or a scenario in `mutants/`.
-A bug that would need a hook in the sources is a row of `tests/tools/edits.txt` instead, with the key `simulate`.
+A bug that would need a hook in the sources is a row of `tests/tools/source-mutants.txt` instead, with the key `simulate`.
 
 The seeds change with the roles and the simulator. The test tries the recorded seed first, so it is much faster with a
 current table. To update the table:

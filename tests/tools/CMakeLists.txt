@@ -4,7 +4,7 @@ target_precompile_headers(calls-benchmark REUSE_FROM synod_messages)
 
 add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-format) # A script named `format` would shadow <format>.
 set_tests_properties(format PROPERTIES SKIP_RETURN_CODE 77)
-add_test(NAME edits-match COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/edits --check)
+add_test(NAME source-mutants-match COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/source-mutants --check)
 if(SYNOD_STORE AND NOT CMAKE_CROSSCOMPILING)
   cmake_path(GET SYNOD_lua5.1_LIBRARY PARENT_PATH lua_directory)
   add_test(NAME lua-imports COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lua-imports ${lua_directory})

@@ -35,4 +35,4 @@ add_test(NAME unit-simulation COMMAND unit-tests --source-file=*/simulation/* "-
 add_test(NAME unit-long-runs COMMAND unit-tests "--test-suite=long runs")
 add_test(NAME unit-roles COMMAND unit-tests --source-file-exclude=*/node/*,*/transport/*,*/embedding/*,*/simulation/*)
 set_tests_properties(unit-embedding unit-node unit-simulation unit-long-runs unit-roles PROPERTIES TIMEOUT ${timeout})
-set_tests_properties(unit-long-runs PROPERTIES LABELS marks)
+set_tests_properties(unit-long-runs PROPERTIES LABELS coverage-marks)

@@ -61,8 +61,8 @@ inline const Hook* const listed = all<Hook>().emplace_back(Listed);
 
 } // namespace simulator_hooks
 
-/// Marks a state that only faults or large data reach, if `holds` is true. The simulator's option `--marks` prints how many runs
-/// have reached each name. A real node only evaluates `holds` and tests one flag, so keep the condition cheap.
+/// Marks a state that only faults or large data reach, if `holds` is true. The simulator's option `--coverage-marks` prints how
+/// many runs have reached each name. A real node only evaluates `holds` and tests one flag, so keep the condition cheap.
 template <simulator_hooks::literal Name>
 void mark_rare(bool holds = true) {
   using namespace simulator_hooks;

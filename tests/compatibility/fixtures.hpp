@@ -1,4 +1,4 @@
-// Writes and reads the samples of a release. All functions throw `std::runtime_error` if a file is unusable.
+// Writes and reads the fixtures of a release. All functions throw `std::runtime_error` if a file is unusable.
 #pragma once
 
 #include "synod/messages/precompiled.hpp"
@@ -7,14 +7,14 @@
 #include "synod/actors/node/restore/restore.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 
-namespace synod::samples {
+namespace synod::fixtures {
 
 namespace fs = std::filesystem;
 
-/// The samples of one release, and what this build has found in them.
-struct sample_directory {
+/// The fixtures of one release, and what this build has found in them.
+struct fixture_directory {
   /// Reads the cluster file.
-  explicit sample_directory(fs::path directory);
+  explicit fixture_directory(fs::path directory);
 
   restore_tools tools() {
     return {known, files, [] { return uint64_t{1}; }};
@@ -45,21 +45,21 @@ std::string printable(std::string_view bytes, size_t max_letters);
 // log_writer.cpp
 
 /// Writes an acceptor's log with the commands in the text of commands.txt.
-void write_log(sample_directory& to, const std::string& commands);
+void write_log(fixture_directory& to, const std::string& commands);
 
 // log_reader.cpp
 
 /// Performs the log, and adds each reply and each slot's digest to the results. Throws if the log lacks a command of its version.
-replicated_state perform_log(sample_directory& from);
-std::string snapshot_bytes(const sample_directory& of, replicated_state& state);
+replicated_state perform_log(fixture_directory& from);
+std::string snapshot_bytes(const fixture_directory& of, replicated_state& state);
 /// Returns the digest, and the figures that the digest leaves out.
 std::string describe_state(replicated_state& state);
 
 // messages.cpp
 
 /// Writes one message of each kind in the interfaces of the roles and the node.
-void write_messages(const sample_directory& to);
+void write_messages(const fixture_directory& to);
 /// Adds the content of those messages to the results, the protocol's versions, and the position of each field of the schemas.
-void read_messages(sample_directory& from);
+void read_messages(fixture_directory& from);
 
-} // namespace synod::samples
+} // namespace synod::fixtures

@@ -1,5 +1,5 @@
-// The program `samples`. See README.md.
-#include "samples.hpp"
+// The program `fixtures`. See README.md.
+#include "fixtures.hpp"
 
 #include "../unit/temporary_directory.hpp"
 
@@ -17,7 +17,7 @@
 #include <iostream>
 #include <sstream>
 
-namespace synod::samples {
+namespace synod::fixtures {
 
 void require(const caf::error& problem) {
   if (problem)
@@ -46,7 +46,7 @@ std::string printable(std::string_view bytes, size_t max_letters) {
   return text;
 }
 
-sample_directory::sample_directory(fs::path directory) : path{std::move(directory)}, known{with_gateway(with_store())} {
+fixture_directory::fixture_directory(fs::path directory) : path{std::move(directory)}, known{with_gateway(with_store())} {
   test::temporary_directory etc; // A secret needs permissions that Git does not keep.
   write_file(etc.path() / "secret", std::string(32, 's'));
   fs::permissions(etc.path() / "secret", fs::perms::owner_read);
@@ -55,7 +55,7 @@ sample_directory::sample_directory(fs::path directory) : path{std::move(director
 
 namespace {
 
-void read_cluster_file(sample_directory& from) {
+void read_cluster_file(fixture_directory& from) {
   auto text = read_file(from.path / "cluster.conf");
   auto tables = from.config.role_options;
   tables["state-machine"] = from.config.machine_options;
@@ -73,7 +73,7 @@ void read_cluster_file(sample_directory& from) {
         fmt::format("port {}.{} => {} {}", node.name, port.key, to_string(port.address), to_string(port.to_bind())));
 }
 
-void verify_nodes(sample_directory& from, const fs::path& parent) {
+void verify_nodes(fixture_directory& from, const fs::path& parent) {
   for (auto& node : fs::directory_iterator{from.path / parent})
     verify_data_directory(from.known, from.files, node, [](const finding& found) {
       if (found.is_problem)
@@ -85,7 +85,7 @@ void verify_nodes(sample_directory& from, const fs::path& parent) {
 std::vector<std::string> results_of(const fs::path& directory) {
   test::temporary_directory copy; // The disk opens files for writing, and the directory may be read-only.
   fs::copy(directory, copy.path(), fs::copy_options::recursive);
-  sample_directory from{copy.path()};
+  fixture_directory from{copy.path()};
   read_cluster_file(from);
   perform_log(from);
   for (std::string name : {"snapshot", "backup"}) {
@@ -98,8 +98,8 @@ std::vector<std::string> results_of(const fs::path& directory) {
   return from.results;
 }
 
-void write_samples(const fs::path& directory, const fs::path& commands) {
-  sample_directory to{directory};
+void write_fixtures(const fs::path& directory, const fs::path& commands) {
+  fixture_directory to{directory};
   write_log(to, read_file(commands));
   auto state = perform_log(to);
   write_file(directory / "snapshot", snapshot_bytes(to, state));
@@ -133,24 +133,24 @@ void check_releases(const fs::path& parent) {
       differences += count_differences(directory);
     }
   if (releases == 0)
-    throw std::runtime_error{parent.string() + " has no samples"};
+    throw std::runtime_error{parent.string() + " has no fixtures"};
   if (differences > 0)
-    throw std::runtime_error{"this build is incompatible with a release; see tests/samples/README.md"};
+    throw std::runtime_error{"this build is incompatible with a release; see tests/compatibility/README.md"};
 }
 
 } // namespace
 
-} // namespace synod::samples
+} // namespace synod::fixtures
 
 int main(int argc, char** argv) try {
   if (argc == 3 && argv[1] == std::string_view{"check"})
-    synod::samples::check_releases(argv[2]);
+    synod::fixtures::check_releases(argv[2]);
   else if (argc == 4 && argv[1] == std::string_view{"write"})
-    synod::samples::write_samples(argv[2], argv[3]);
+    synod::fixtures::write_fixtures(argv[2], argv[3]);
   else
     throw std::runtime_error{"expected the arguments 'check PARENT_DIRECTORY' or 'write DIRECTORY COMMANDS_FILE'"};
   return 0;
 } catch (const std::exception& problem) {
-  std::cerr << "samples: " << problem.what() << std::endl;
+  std::cerr << "fixtures: " << problem.what() << std::endl;
   return 1;
 }

@@ -1,4 +1,4 @@
-"""Real nodes use the data directories and the backup of each release in tests/samples."""
+"""Real nodes use the data directories and the backup of each release in tests/compatibility."""
 
 import pathlib
 import shlex
@@ -11,9 +11,9 @@ from cluster import BIN, EVERY_ROLE, Cluster
 from ledgers import LATER_SQLITE, SAMPLE_ROWS, Ledger
 from members import EXTRA, change
 
-SAMPLES = pathlib.Path(__file__).parent / "../samples"
-RELEASES = sorted(SAMPLES.glob("[0-9]*"))
-FROM_0_10 = SAMPLES / "from-0.10.0"
+FIXTURES = pathlib.Path(__file__).parent / "../compatibility"
+RELEASES = sorted(FIXTURES.glob("[0-9]*"))
+FROM_0_10 = FIXTURES / "from-0.10.0"
 pytestmark = [pytest.mark.main_use, pytest.mark.sanitized]
 each_release = pytest.mark.parametrize("release", [pytest.param(path, id=path.name) for path in RELEASES])
 
@@ -71,28 +71,28 @@ def test_the_backup_of_a_database_is_restored(serving, release):
     assert rows(serving(cluster), "a") == (release / "database/rows.txt").read_bytes().splitlines()[:1]
 
 
-def cluster_for(sample, nodes):
+def cluster_for(fixture, nodes):
     """Returns a cluster that is not started, and the command line of its synod-ctl."""
     layout = dict.fromkeys(nodes, EVERY_ROLE)
-    cluster = Ledger(EXTRA, layout=layout) if sample == "sqlite" else Cluster(layout, extra=EXTRA)
-    program = [cluster.program, "ctl"] if sample == "sqlite" else [BIN + "/synod-ctl"]
+    cluster = Ledger(EXTRA, layout=layout) if fixture == "sqlite" else Cluster(layout, extra=EXTRA)
+    program = [cluster.program, "ctl"] if fixture == "sqlite" else [BIN + "/synod-ctl"]
     return cluster, [*program, "--config-file=" + cluster.config]
 
 
-@pytest.mark.parametrize("sample", ["store", "store-version-1", "sqlite"])
-def test_a_backup_of_0_10_0_is_restored_with_all_its_data(serving, sample):
-    cluster, ctl = cluster_for(sample, "a")
-    subprocess.run([*ctl, "restore", shutil.copy(FROM_0_10 / (sample + ".backup"), cluster.dir), cluster.data("a")], check=True)
+@pytest.mark.parametrize("fixture", ["store", "store-version-1", "sqlite"])
+def test_a_backup_of_0_10_0_is_restored_with_all_its_data(serving, fixture):
+    cluster, ctl = cluster_for(fixture, "a")
+    subprocess.run([*ctl, "restore", shutil.copy(FROM_0_10 / (fixture + ".backup"), cluster.dir), cluster.data("a")], check=True)
     client = serving(cluster).client("a", timeout=60)
-    for line in (FROM_0_10 / (sample + ".txt")).read_text().splitlines():
+    for line in (FROM_0_10 / (fixture + ".txt")).read_text().splitlines():
         command, reply = line.split(" => ")
         assert repr(client(*shlex.split(command))) == reply, command
 
 
-@pytest.mark.parametrize("sample", ["store", "sqlite"])
-def test_a_data_directory_of_0_10_0_is_refused_untouched_with_advice(sample):
-    cluster, ctl = cluster_for(sample, "ab")
-    data = pathlib.Path(shutil.copytree(FROM_0_10 / sample, cluster.data("a")))
+@pytest.mark.parametrize("fixture", ["store", "sqlite"])
+def test_a_data_directory_of_0_10_0_is_refused_untouched_with_advice(fixture):
+    cluster, ctl = cluster_for(fixture, "ab")
+    data = pathlib.Path(shutil.copytree(FROM_0_10 / fixture, cluster.data("a")))
 
     def content():
         return {path: (path.stat().st_mtime_ns, path.is_file() and path.read_bytes()) for path in [data, *data.rglob("*")]}

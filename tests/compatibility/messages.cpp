@@ -1,11 +1,11 @@
-#include "samples.hpp"
+#include "fixtures.hpp"
 
 #include <cstring>
 #include <map>
 #include <set>
 #include <typeindex>
 
-namespace synod::samples {
+namespace synod::fixtures {
 
 namespace {
 
@@ -183,7 +183,7 @@ private:
 
 } // namespace
 
-void write_messages(const sample_directory& to) {
+void write_messages(const fixture_directory& to) {
   message_kinds kinds;
   std::vector<char> bytes;
   caf::binary_serializer sink{kinds.system, bytes};
@@ -192,7 +192,7 @@ void write_messages(const sample_directory& to) {
   write_file(to.path / "messages", {bytes.data(), bytes.size()});
 }
 
-void read_messages(sample_directory& from) {
+void read_messages(fixture_directory& from) {
   message_kinds kinds;
   auto bytes = read_file(from.path / "messages");
   for (caf::binary_deserializer source{kinds.system, bytes.data(), bytes.size()}; source.remaining() > 0;) {
@@ -211,4 +211,4 @@ void read_messages(sample_directory& from) {
   from.results.insert(from.results.end(), kinds.layouts.begin(), kinds.layouts.end());
 }
 
-} // namespace synod::samples
+} // namespace synod::fixtures

@@ -1,11 +1,11 @@
-#include "samples.hpp"
+#include "fixtures.hpp"
 
 #include "synod/actors/acceptor/log/write_ahead_log.hpp"
 #include "synod/actors/redis/protocol/resp.hpp"
 
 #include <sstream>
 
-namespace synod::samples {
+namespace synod::fixtures {
 
 namespace {
 
@@ -15,7 +15,7 @@ using watched_keys = std::vector<operation::watched_key>;
 /// Collects requests into batches, and appends those to a log. Each request has one operation, so that a reader sees its price.
 class log_writer {
 public:
-  explicit log_writer(sample_directory& to)
+  explicit log_writer(fixture_directory& to)
     : log_{value_of(write_ahead_log::open(to.files, to.log_options(), [](auto&&...) {}))},
       version_{state_before_restore(to.tools(), to.config).newest_version()} {}
 
@@ -109,7 +109,7 @@ void add_sessions(log_writer& log) {
 
 } // namespace
 
-void write_log(sample_directory& to, const std::string& commands) {
+void write_log(fixture_directory& to, const std::string& commands) {
   log_writer log{to};
   auto session = log.open(false);
   std::istringstream lines{commands};
@@ -126,4 +126,4 @@ void write_log(sample_directory& to, const std::string& commands) {
   log.finish();
 }
 
-} // namespace synod::samples
+} // namespace synod::fixtures

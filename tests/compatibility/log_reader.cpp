@@ -1,4 +1,4 @@
-#include "samples.hpp"
+#include "fixtures.hpp"
 
 #include "synod/actors/acceptor/log/log_scan.hpp"
 #include "synod/actors/redis/store/machine.hpp"
@@ -7,7 +7,7 @@
 
 #include <set>
 
-namespace synod::samples {
+namespace synod::fixtures {
 
 namespace {
 
@@ -40,7 +40,7 @@ const redis::machine& store_of(const replicated_state& state) {
 /// Performs batches as a replica does, and is the client of all sessions.
 class log_performer : execution::replies {
 public:
-  explicit log_performer(sample_directory& from)
+  explicit log_performer(fixture_directory& from)
     : results_{from.results}, replica_{state_before_restore(from.tools(), from.config)} {}
 
   void perform(const message<schema::Pvalue>& decided) {
@@ -112,7 +112,7 @@ std::string serialize(state_snapshot& snapshot) {
 
 } // namespace
 
-replicated_state perform_log(sample_directory& from) {
+replicated_state perform_log(fixture_directory& from) {
   log_performer performer{from};
   log_segments segments{from.log_options()};
   auto log = value_of(scan_log(from.files, segments, [&](record_kind kind, const block_ptr& content, const record_position&) {
@@ -124,7 +124,7 @@ replicated_state perform_log(sample_directory& from) {
   return performer.finish();
 }
 
-std::string snapshot_bytes(const sample_directory& of, replicated_state& state) {
+std::string snapshot_bytes(const fixture_directory& of, replicated_state& state) {
   state_snapshot snapshot{state, {of.config.name, of.config.state_machine}, 1};
   return serialize(snapshot);
 }
@@ -136,4 +136,4 @@ std::string describe_state(replicated_state& state) {
                      state.log_time, store_of(state).bytes(), state.commands_failed);
 }
 
-} // namespace synod::samples
+} // namespace synod::fixtures
