@@ -63,6 +63,7 @@ def test_bad_options_are_refused():
     for program in ("synod-node", "synod-dev", "synod-ctl"):
         code, out, _ = run("--help", program=program)
         assert code == 0 and program in out, "%s --help" % program
+        assert program != "synod-node" or all("\n  %s = " % key in out for key in ("address", "resp", "sentinel")), out
         code, out, _ = run("--version", program=program)
         assert code == 0 and out[0].isdigit(), "%s --version" % program
 

@@ -52,15 +52,39 @@ constexpr int removal_tries = 5;
 std::string error_prefix;        // "node NAME: "
 std::string temporary_directory; // synod-dev's temporary data directory, or empty
 
+/// The keys without a default, with examples.
+std::string describe_keys(const registry& known) {
+  std::string text = R"(Keys of the cluster file, with examples:
+cluster = "production"  # the cluster's name; required
+secret-file = "synod.secret"  # authenticates the nodes; required unless all of them use loopback
+users-file = "users"  # the logins and rights of clients
+resp-tls = {certificate = "node.crt", key = "node.key"}  # TLS for clients; also client-authorities and min-version
+[[node]]  # one table for each node
+  name = "a"  # for --node; required
+  roles = ["replica", "leader", "acceptor"]  # required
+  address = "10.0.0.1:7301"  # where other nodes connect; required
+  listen = "0.0.0.0"  # binds this address instead
+  http = "127.0.0.1:7401"  # health checks, metrics and the web UI
+)";
+  for (auto& [name, role] : known.roles())
+    for (auto& port : role.ports)
+      text += fmt::format("  {0} = \"HOST:PORT\"  # where clients of the role {1} connect; {2}\n"
+                          "  {0}-listen = \"0.0.0.0\"  # binds this address instead\n",
+                          port.key, name, port.is_optional ? "optional" : "required with that role");
+  return text;
+}
+
 std::string describe_options(const registry& known) {
-  std::string text = "Options of the cluster file, with their defaults:\n"
-                     "drain-time = \"2s\"  # after SIGTERM, a node is unready and keeps serving for this time; without the key "
-                     "http, the default is 0\n"
-                     "auto-bootstrap = false  # empty nodes bootstrap a new cluster without synod-ctl init; only for trials\n"
-                     "self-healing = true  # a node with an empty or outdated data directory becomes a member again by itself\n"
-                     "healing-interval = \"10min\"  # least time between two such replacements of one node\n"
-                     "http-tls = false  # the HTTP ports use the certificate of [resp-tls]\n"
-                     "metrics-open = false  # other hosts may read /metrics without a login\n";
+  std::string text = describe_keys(known)
+                     + "\nOptions of the cluster file, with their defaults:\n"
+                       "allow-plain-traffic = false  # clients on other hosts may connect without TLS or without a password\n"
+                       "drain-time = \"2s\"  # after SIGTERM, a node is unready and keeps serving for this time; without the key "
+                       "http, the default is 0\n"
+                       "auto-bootstrap = false  # empty nodes bootstrap a new cluster without synod-ctl init; only for trials\n"
+                       "self-healing = true  # a node with an empty or outdated data directory becomes a member again by itself\n"
+                       "healing-interval = \"10min\"  # least time between two such replacements of one node\n"
+                       "http-tls = false  # the HTTP ports use the certificate of [resp-tls]\n"
+                       "metrics-open = false  # other hosts may read /metrics without a login\n";
   auto list = [&](const std::string& name, const std::string& help, const std::vector<option_spec>& options) {
     text += "[" + name + "]  # " + help + "\n";
     for (auto& option : options) {
