@@ -87,7 +87,7 @@ commands(KUBERNETES, *sections(KUBERNETES))  # tests/kubernetes/chart_test.py ch
 SECURITY_TITLES = "The secret", "Users", "TLS for clients"
 FIRST_SESSION = commands("README.md", "A first session")
 MEASURE_LOAD = commands("config/manual/explanations/speed.md", "Measuring your own load")
-RESTORE_SURVIVOR = commands(BACKUP, "After losing a majority of disks")
+RESTORE_SURVIVOR = commands(BACKUP, "Disaster recovery")
 REPAIR_REPLICA = commands(RUNBOOK, "Replicas that differ")
 START_NODES = commands(OPERATIONS, "Starting nodes")
 INSPECT = commands(RUNBOOK, "Runbook")
