@@ -70,7 +70,7 @@ public:
   void on_exit() override;
   const char* name() const override { return "acceptor"; }
 
-  // For records and the simulator's invariant checks.
+  // For the web UI and the simulator's invariant checks.
   ballot promised() const { return ballot_; }
   ballot promised_durably() const { return replies_.durable_ballot(); }
   const accepted_pvalues& accepted() const { return accepted_; }
@@ -85,7 +85,7 @@ private:
   static constexpr slot_number no_end = std::numeric_limits<slot_number>::max();
   static constexpr size_t chunk_header_bytes = 256;           // of a P1b or Learned, excluding its items
   static constexpr size_t small_record_bytes = 256;           // upper bound for a Promise or Truncation
-  static constexpr std::chrono::milliseconds mark_delay{100}; // All writes within this time share one mark.
+  static constexpr std::chrono::milliseconds mark_delay{100}; // All writes within this time share one `log_mark`.
   static constexpr std::chrono::seconds disk_check_interval{1};
   static constexpr std::chrono::seconds max_segment_pause{10};
   static constexpr std::chrono::seconds silent_disk_time{1}; // A write that takes longer is a problem.
@@ -217,25 +217,25 @@ private:
   pending_replies replies_;
   granted_lease lease_;
   std::optional<blocked_ballot> blocked_;
-  bool lease_timer_pending_ = false; // a lease_atom is scheduled
+  bool is_lease_timer_pending_ = false; // a lease_atom is scheduled
   log_truncation truncation_;
   log_repair repair_;
-  record_number marked_ = log_->durable();
-  bool is_marking_ = false;             // a mark is scheduled or in flight
-  record_number truncation_record_ = 0; // of the latest truncation; 0 once it is durable
+  record_number marked_ = log_->durable(); // by the stored `log_mark`
+  bool is_marking_ = false;                // a mark is scheduled or in flight
+  record_number truncation_record_ = 0;    // of the latest truncation; 0 once it is durable
   options options_;
   environment_ptr environment_;
   event_reporter events_;
   leader_support support_{options_.times};
   size_t p1b_bytes_ = 0; // of the latest p1b with a promise
   disk_space disk_space_;
-  bool measuring_disk_space_ = false;
+  bool is_measuring_disk_space_ = false;
   backoff segment_backoff_;      // for creating a segment on a full disk
   caf::strong_actor_ptr leader_; // the latest sender of an acceptable ballot; receives disk and lease notifications
   accepted_history history_;
-  static constexpr size_t max_explaining = 4;
-  size_t explaining_ = 0;     // explanations whose value is being read from the log
-  bool sync_pending_ = false; // a sync_atom is in the mailbox
+  static constexpr size_t max_pending_explanations = 4;
+  size_t pending_explanations_ = 0; // explanations whose value is being read from the log
+  bool is_sync_pending_ = false;    // a sync_atom is in the mailbox
   uint64_t syncs_ = 0;
   latency_histogram sync_times_;
   disk_latency disk_latency_{clock().now()};

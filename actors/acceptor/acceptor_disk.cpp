@@ -12,14 +12,14 @@ namespace synod {
 /// Schedules a write through the mailbox, so that the messages already in it share the sync (group commit). If a write is in
 /// flight, its completion starts the next one.
 void acceptor::sync_soon() {
-  if (sync_pending_ || (log_->writing() && !replies_.has_due_votes()))
+  if (is_sync_pending_ || (log_->writing() && !replies_.has_due_votes()))
     return;
-  sync_pending_ = true;
+  is_sync_pending_ = true;
   send(this, sync_atom_v);
 }
 
 void acceptor::on_sync() {
-  sync_pending_ = false;
+  is_sync_pending_ = false;
   if (replies_.has_due_votes())
     send_due_replies();
   submit_log_work();
@@ -106,7 +106,7 @@ bool acceptor::has_space_for_promise() const {
 }
 
 void acceptor::measure_disk_space() {
-  if (std::exchange(measuring_disk_space_, true))
+  if (std::exchange(is_measuring_disk_space_, true))
     return;
   auto free_bytes = std::make_shared<uint64_t>(0);
   auto measure = [&files = environment_->files(), directory = log_->directory(), free_bytes]() -> caf::error {
@@ -117,7 +117,7 @@ void acceptor::measure_disk_space() {
     return caf::none;
   };
   submit({disk::lane::background, std::move(measure)}, [this, free_bytes] {
-    measuring_disk_space_ = false;
+    is_measuring_disk_space_ = false;
     disk_space_.set_free_bytes(*free_bytes);
   });
 }

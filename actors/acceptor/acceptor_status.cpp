@@ -26,14 +26,14 @@ acceptor::explanation acceptor::on_explain(slot_number slot) {
     synod::write(entry->under, facts.initBallot());
   if (entry && entry->pvalue)
     describe_value(entry->pvalue, facts);
-  if (!entry || entry->pvalue || explaining_ >= max_explaining) {
+  if (!entry || entry->pvalue || pending_explanations_ >= max_pending_explanations) {
     to.deliver(slot_status("acceptor", facts));
     return to;
   }
-  ++explaining_;
+  ++pending_explanations_;
   auto value = std::make_shared<std::vector<block_ptr>>();
   submit(log_->read({entry->where}, value), [this, to, known, value]() mutable {
-    --explaining_;
+    --pending_explanations_;
     if (!value->empty())
       describe_value(message<schema::Pvalue>{value->front()}, **known);
     to.deliver(slot_status("acceptor", **known));

@@ -160,7 +160,7 @@ bool acceptor::wait_for_lease(blocked_ballot candidate) {
 }
 
 void acceptor::on_lease_timer() {
-  lease_timer_pending_ = false;
+  is_lease_timer_pending_ = false;
   retry_blocked_ballot();
 }
 
@@ -169,7 +169,7 @@ void acceptor::retry_blocked_ballot() {
   if (!blocked_)
     return;
   if (blocked_->requested > ballot_ && lease_forbids(blocked_->requested)) {
-    if (!std::exchange(lease_timer_pending_, true))
+    if (!std::exchange(is_lease_timer_pending_, true))
       delayed_send(this, std::max(lease_.left(environment_->boot_clock()), min_lease_timer_delay), lease_atom_v);
     return;
   }

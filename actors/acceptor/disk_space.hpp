@@ -28,7 +28,7 @@ public:
 
   /// Returns `full()`, or `nullopt` if it is the same as at the previous call.
   std::optional<bool> take_change() {
-    return std::exchange(reported_full_, full()) == full() ? std::nullopt : std::optional{full()};
+    return std::exchange(has_reported_full_, full()) == full() ? std::nullopt : std::optional{full()};
   }
 
 private:
@@ -36,7 +36,7 @@ private:
   std::optional<uint64_t> free_bytes_;
   bool is_below_ = false;
   bool lacks_segment_ = false;
-  bool reported_full_ = false;
+  bool has_reported_full_ = false;
 };
 
 } // namespace synod

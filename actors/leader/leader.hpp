@@ -276,8 +276,8 @@ private:
   full_acceptors full_;
   blocked_slot blocked_;
   time_point next_pings_{};
-  bool deferred_timer_set_ = false; // a timer for `send_deferred` is running
-  pending_acks acks_;               // for received proposals
+  bool is_deferred_timer_set_ = false; // a timer for `send_deferred` is running
+  pending_acks acks_;                  // for received proposals
   caf::typed_response_promise<caf::ok_atom> transfer_reply_;
   uint64_t scouts_ = 0;
   uint64_t decisions_ = 0;

@@ -230,7 +230,7 @@ void leader::update_thrifty_quorum(active& leading) {
 void leader::defer_p2a(active& leading, const message<schema::Pvalue>& pvalue) {
   if (peers_->deferred.empty())
     return;
-  if (!std::exchange(deferred_timer_set_, true))
+  if (!std::exchange(is_deferred_timer_set_, true))
     delayed_send(this, thrifty_quorum::max_delay, later_atom_v);
   leading.deferred.push_back(pvalue);
   leading.deferred_bytes += pvalue.size_bytes();
@@ -239,7 +239,7 @@ void leader::defer_p2a(active& leading, const message<schema::Pvalue>& pvalue) {
 }
 
 void leader::on_deferral_timer() {
-  deferred_timer_set_ = false;
+  is_deferred_timer_set_ = false;
   send_deferred();
 }
 

@@ -16,8 +16,9 @@ public:
 
   static constexpr std::chrono::seconds full_disks_lifetime{5};
 
-  active_leader(node_id here, std::chrono::milliseconds silence_limit, event_reporter events = {}, bool awaits_acceptor = false)
-    : here_{here}, silence_limit_{silence_limit}, events_{events}, awaits_acceptor_{awaits_acceptor} {}
+  active_leader(node_id own_node, std::chrono::milliseconds silence_limit, event_reporter events = {},
+                bool awaits_acceptor = false)
+    : own_node_{own_node}, silence_limit_{silence_limit}, events_{events}, awaits_acceptor_{awaits_acceptor} {}
 
   /// Returns the active ballot, or `nullopt` if none is known.
   const std::optional<ballot>& adopted() const { return adopted_; }
@@ -42,12 +43,12 @@ public:
   }
   /// Accepts the leader's latest choice if this node reaches that replica.
   void update_proposer(const peers<replica_actor>& replicas, const node_set& lost) {
-    chosen_ = names_proposer() && (named_ == here_ || (replicas.find(named_) && !lost.contains(named_))) ? named_ : 0;
+    chosen_ = names_proposer() && (named_ == own_node_ || (replicas.find(named_) && !lost.contains(named_))) ? named_ : 0;
   }
   /// Returns the active leader, or else the local one, which relays DecideAgain. Returns null if neither is connected.
   const auto* route(const peers<leader_actor>& leaders) const {
     auto* direct = adopted_ ? leaders.find(adopted_->leader) : nullptr;
-    return direct ? direct : leaders.find(here_);
+    return direct ? direct : leaders.find(own_node_);
   }
 
   /// Returns true if the ballot replaces the active one.
@@ -88,13 +89,13 @@ public:
   /// Reports an event if `refuses_writes` has changed. Call periodically.
   void report_full_disks(time_point now) {
     auto full = events_.enabled() && refuses_writes(now);
-    if (std::exchange(reported_full_, full) != full)
+    if (std::exchange(has_reported_full_, full) != full)
       events_.changed(full ? "refusing writes" : "accepting writes",
                       full ? "the leader reports full disks" : "no leader reports full disks");
   }
 
 private:
-  node_id here_;
+  node_id own_node_;
   std::chrono::milliseconds silence_limit_;
   event_reporter events_;
   bool awaits_acceptor_;
@@ -107,7 +108,7 @@ private:
   ballot named_by_;
   node_id chosen_ = 0;
   node_set full_disks_;
-  bool reported_full_ = false; // in the last event
+  bool has_reported_full_ = false; // in the last event
 };
 
 } // namespace synod

@@ -24,7 +24,7 @@ progress_reports::news progress_reports::take_news(slot_gap gap, bool is_loading
     return is_loading ? std::exchange(due_, news::none) : news::none;
   if (std::exchange(reported_slot_out_, gap.slot_out) != gap.slot_out)
     repeat(news::progress);
-  if (auto lags = gap.missing() >= window_; std::exchange(reported_lagging_, lags) != lags) {
+  if (auto lags = gap.missing() >= window_; std::exchange(has_reported_lagging_, lags) != lags) {
     repeat(news::progress);
     events_.changed(lags ? "lagging" : "within the window",
                     lags ? "at least WINDOW slots are missing" : "fewer than WINDOW slots are missing",

@@ -70,7 +70,7 @@ private:
   time_point next_repetition_{};
   slot_number reported_slot_out_ = 0;
   std::pair<schema::ReplicaCondition, uint32_t> reported_condition_{};
-  bool reported_lagging_ = false;
+  bool has_reported_lagging_ = false;
   bool reported_leader_ = false;
 };
 

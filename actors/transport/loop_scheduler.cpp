@@ -259,7 +259,7 @@ void loop_scheduler::queue_and_wake(Add add) {
   {
     std::lock_guard guard{mutex_};
     add();
-    if (std::exchange(wake_pending_, true))
+    if (std::exchange(is_wake_pending_, true))
       return;
   }
   uint64_t once = 1;
@@ -270,7 +270,7 @@ void loop_scheduler::take_arrived() {
   std::vector<loop_task> posted;
   {
     std::lock_guard guard{mutex_};
-    wake_pending_ = false;
+    is_wake_pending_ = false;
     ready_.insert(ready_.end(), arrived_.begin(), arrived_.end());
     arrived_.clear();
     posted.swap(posted_);

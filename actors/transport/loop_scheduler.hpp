@@ -132,7 +132,7 @@ private:
   std::function<void(const std::string& warning)> warning_sink_;
   std::vector<caf::resumable*> arrived_;
   std::vector<loop_task> posted_;
-  bool wake_pending_ = false; // the eventfd was signalled
+  bool is_wake_pending_ = false; // the eventfd was signalled
 };
 
 } // namespace synod

@@ -37,10 +37,9 @@ namespace synod {
 /// Bounds for unauthenticated clients (socket_server_trust.cpp):
 /// - Each may send `unauthenticated_bytes`, in `unauthenticated_records` TLS records. Its input then ends.
 /// - Together they get `unauthenticated_time_per_turn`. Their time is charged to the listener's budget, which slows new
-/// connections.
+///   connections.
 /// - Together they may hold `all_unauthenticated_bytes` of input, and the free part of `max_clients` plus `spare_sockets_for`
-/// sockets,
-///   but at most `max_unauthenticated`. Above that, the oldest unauthenticated client of the host with the most is closed.
+///   sockets, but at most `max_unauthenticated`. Above that, the oldest one of the host with the most is closed.
 ///
 /// A client whose certificate has expired or is no longer trusted is disconnected.
 class socket_server : public sockets, public loop_handler, public std::enable_shared_from_this<socket_server> {

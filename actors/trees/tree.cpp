@@ -91,7 +91,10 @@ tree::search_result tree::find(std::string_view key) const {
     auto order = candidate.key.compare(key);
     if (order == 0)
       return {rank + middle, candidate.value};
-    order < 0 ? low = middle + 1 : high = middle;
+    if (order < 0)
+      low = middle + 1;
+    else
+      high = middle;
   }
   return {rank + low, std::nullopt};
 }

@@ -33,7 +33,10 @@ std::string data_address(std::string_view script) {
 std::string without_tags(std::string_view json) {
   std::string safe;
   for (auto letter : json)
-    letter == '<' ? safe += "\\u003c" : safe += letter;
+    if (letter == '<')
+      safe += "\\u003c";
+    else
+      safe += letter;
   return safe;
 }
 

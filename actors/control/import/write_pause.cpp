@@ -29,6 +29,7 @@ write_pause::write_pause(redis_client& source, std::unique_ptr<redis_client> con
     blocked_id_{blocked_connection_->require({"CLIENT", "ID"}).text},
     expiry_{std::chrono::steady_clock::now() + length} {
   pause_writes(*blocked_connection_, length);
+  // Redis blocks PFCOUNT during the pause, although it changes nothing here. Its reply therefore reveals the end of the pause.
   blocked_connection_->send({"PFCOUNT", unused_key}, [](const redis_reply&) { throw import_failure{pause_was_lifted}; });
   do {
     require_unexpired();

@@ -19,8 +19,7 @@ struct initial_cluster {
 ///
 /// - An empty node enters the cluster of any peer that has one.
 /// - The file's first Paxos node bootstraps a cluster once all others have answered "empty" in two rounds, with the same ids.
-/// They
-///   were then all empty at one moment. After a single round, or with a majority, another cluster may exist.
+///   They were then all empty at one moment. After a single round, or with a majority, another cluster may exist.
 ///   A node answers "empty" only with auto-bootstrap, or while synod-ctl init permits it, because its volume may just be missing.
 /// - A node with an unusable directory never answers "empty". It enters its own cluster again once a member serves without it.
 class admission {

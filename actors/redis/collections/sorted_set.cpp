@@ -144,7 +144,10 @@ size_t sorted_set::count_below(std::string_view member, bool or_equal) const {
   for (auto high = size(); low < high;) {
     auto middle = (low + high) / 2;
     auto order = (*this)[middle].member.compare(member);
-    order < 0 || (order == 0 && or_equal) ? low = middle + 1 : high = middle;
+    if (order < 0 || (order == 0 && or_equal))
+      low = middle + 1;
+    else
+      high = middle;
   }
   return low;
 }

@@ -16,9 +16,8 @@ namespace synod {
 ///
 /// Bounds:
 /// - In a cluster with users, a client without a login is unauthenticated (`sockets::set_unauthenticated`). After
-/// `allowance_bytes`, it waits
-///   for one of `renewals_per_tick`. The unauthenticated client whose allowance has lasted longest comes first, so a flood delays
-///   only itself. An unauthenticated client whose pipeline needs a second allowance is disconnected.
+///   `allowance_bytes`, it waits for one of `renewals_per_tick`. The client whose allowance has lasted longest comes first, so a
+///   flood delays only itself. Such a client is disconnected if its pipeline needs a second allowance.
 /// - At most `max_clients` other clients are connected.
 /// - A client is disconnected if it exceeds `max_command_bytes` or `max_output_bytes`, or if its socket is full.
 /// - A client may subscribe to `max_subscriptions` names of `max_name_bytes`.

@@ -166,7 +166,7 @@ parser::outcome parser::next() {
       return fail("Protocol error: unauthenticated multibulk length");
     remaining_ = std::max<int64_t>(*count, 0);
     command_bytes_ = 0;
-    too_large_ = false;
+    is_too_large_ = false;
   }
   return read_bulk();
 }
@@ -256,11 +256,11 @@ parser::outcome parser::read_bulk() {
       if (awaits_login_ && *size > max_bulk_bytes_before_login)
         return fail("Protocol error: unauthenticated bulk length");
       command_bytes_ += static_cast<uint64_t>(*size) + argument_overhead_bytes;
-      if (command_bytes_ > limits_.command_bytes && !too_large_) {
-        too_large_ = true;
+      if (command_bytes_ > limits_.command_bytes && !is_too_large_) {
+        is_too_large_ = true;
         spans_.clear(); // Lets `feed` drop the earlier arguments.
       }
-      if (too_large_) {
+      if (is_too_large_) {
         skip_bytes_ = static_cast<uint64_t>(*size) + 2;
         continue;
       }
@@ -276,7 +276,7 @@ parser::outcome parser::read_bulk() {
     bulk_bytes_ = -1;
     --remaining_;
   }
-  if (std::exchange(too_large_, false))
+  if (std::exchange(is_too_large_, false))
     return refuse_too_large();
   for (auto [offset, length] : spans_)
     arguments_.push_back(std::string_view{buffer_}.substr(offset, length));

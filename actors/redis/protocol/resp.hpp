@@ -67,12 +67,12 @@ private:
 
   limits limits_;
   std::string buffer_;
-  size_t position_ = 0;     // of the first unparsed byte
-  size_t searched_ = 0;     // where the search for a line end continues
-  int64_t remaining_ = 0;   // missing arguments of the current command
-  int64_t bulk_bytes_ = -1; // size of the current argument; -1 before its length line
-  uint64_t skip_bytes_ = 0; // rest of an argument that is being skipped
-  bool too_large_ = false;  // the current command exceeds the limit
+  size_t position_ = 0;       // of the first unparsed byte
+  size_t searched_ = 0;       // where the search for a line end continues
+  int64_t remaining_ = 0;     // missing arguments of the current command
+  int64_t bulk_bytes_ = -1;   // size of the current argument; -1 before its length line
+  uint64_t skip_bytes_ = 0;   // rest of an argument that is being skipped
+  bool is_too_large_ = false; // the current command exceeds the limit
   uint64_t command_bytes_ = 0;
   std::vector<std::pair<size_t, size_t>> spans_; // of the arguments so far: offset and size
   std::vector<std::string> unquoted_;

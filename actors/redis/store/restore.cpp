@@ -54,13 +54,19 @@ private:
   std::string_view text() { return from_.text(); }
   uint64_t number_below(uint64_t limit, const char* error) {
     auto value = number();
-    return value < limit ? value : (refuse(error), 0);
+    if (value >= limit)
+      refuse(error);
+    return value;
   }
 
   /// Reads the next chunk if the current one is used up.
-  bool has_more() {
+  void refill() {
     if (from_.rest.empty())
       from_.rest = chunk_ = read_();
+  }
+
+  bool has_more() {
+    refill();
     return !from_.rest.empty();
   }
 
@@ -80,6 +86,7 @@ private:
     auto expires = static_cast<int64_t>(number());
     auto version = number_below(entry::max_version + 1, "an entry of the snapshot has a version above the maximum");
     auto size = number();
+    // An entry outside the databases reuses `version` or `expires` for a number of its own.
     if (space == snapshot_format::change_feed_space)
       feed_ = read_tree(size);
     else if (space == snapshot_format::subscribers_space)
@@ -113,7 +120,7 @@ private:
       refuse(wrong_size);
     auto made = entry::make(key, size, expires);
     for (auto* to = made->resize(size); size > 0;) {
-      has_more();
+      refill();
       auto part = text();
       if (part.size() > size)
         refuse(wrong_size);
@@ -134,7 +141,7 @@ private:
       refuse("an entry of the snapshot is an empty collection");
     trees::tree_builder items;
     for (uint64_t count = 0; count < size;) {
-      has_more();
+      refill();
       for (auto left = number(); left > 0; --left, ++count)
         items.push_back({text(), text()});
     }

@@ -22,9 +22,9 @@ node_set without(const node_set& nodes, const node_set& removed) {
 
 } // namespace
 
-catch_up::catch_up(configurations members, uint64_t window, node_id here, event_reporter events)
+catch_up::catch_up(configurations members, uint64_t window, node_id own_node, event_reporter events)
   : members_{std::move(members)},
-    here_{here},
+    own_node_{own_node},
     events_{events},
     votes_{members_, window},
     in_flight_{std::min(window, max_normal_gap)},
@@ -54,7 +54,7 @@ void catch_up::on_leading(slot_number decided_below) {
 void catch_up::on_new_leader() {
   votes_.forget();
   inconclusive_at_ = leader_asked_below_ = 0;
-  asked_leader_ = false;
+  has_asked_leader_ = false;
   failed_attempts_ = 0;
   retry_ = backoff{first_learn_pause, last_learn_pause};
 }
@@ -73,15 +73,15 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
   if (slot_out != slot_out_) { // The replica has made progress since the last tick.
     slot_out_ = slot_out;
     votes_.begin(slot_out);
-    failed_attempts_ = stranded_ = 0;
+    failed_attempts_ = stranded_attempts_ = 0;
     retry_ = backoff{first_learn_pause, last_learn_pause};
     // The leader stops WINDOW slots after the most advanced replica. If that is this one, request the rest in steps of WINDOW.
-    if (asked_leader_ && slot_out == leader_asked_from_ + in_flight_ && slot_out < leader_asked_below_)
+    if (has_asked_leader_ && slot_out == leader_asked_from_ + in_flight_ && slot_out < leader_asked_below_)
       stepwise_below_ = std::exchange(leader_asked_below_, slot_out);
     return is_leader_range_done(slot_out) ? continue_with_leader(slot_out, target) : plan{};
   }
   if ((has_reply_ && slot_out >= target) || is_coming(slot_out)) {
-    failed_attempts_ = stranded_ = 0;
+    failed_attempts_ = stranded_attempts_ = 0;
     return {};
   }
   if (!retry_.due(now) || requests_.awaits_reply(silent_) || requests_.awaits_values(lost_) || (fit_leader_ && awaits_leading_))
@@ -90,14 +90,14 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
     if (auto request = ask_leader_if_inconclusive(slot_out, target, connected); request.leader_below > 0)
       return request;
   retry_.tried(now);
-  stranded_ = has_quorum(connected, slot_out) ? 0 : stranded_ + 1;
+  stranded_attempts_ = has_quorum(connected, slot_out) ? 0 : stranded_attempts_ + 1;
   if (failed_attempts_ >= max_failed_attempts) // The acceptors that chose the value may have left the cluster.
-    stranded_ = max_stranded;
+    stranded_attempts_ = max_stranded_attempts;
   reply_bytes_ = min_reply_bytes;
   if (!has_quorum(connected, slot_out) || !best_source(connected)) // A lost source could not repeat its part of the proof.
     votes_.forget();
   auto request = ask(slot_out, connected);
-  asked_leader_ = false;
+  has_asked_leader_ = false;
   leader_asked_below_ = 0;                   // The earlier request, or some of its decisions, may be lost.
   if (++failed_attempts_ > connected.size()) // The slots after a truncated one are useless until a snapshot has arrived.
     request.leader_below = ask_leader(slot_out, first_kept_ > slot_out ? std::min(target, first_kept_) : target).leader_below;
@@ -105,12 +105,12 @@ catch_up::plan catch_up::on_tick(slot_number slot_out, slot_number target, const
 }
 
 catch_up::plan catch_up::continue_with_leader(slot_number slot_out, slot_number target) {
-  asked_leader_ &= slot_out + in_flight_ < target;
-  return asked_leader_ ? ask_leader(slot_out, target) : plan{};
+  has_asked_leader_ &= slot_out + in_flight_ < target;
+  return has_asked_leader_ ? ask_leader(slot_out, target) : plan{};
 }
 
 catch_up::plan catch_up::ask_leader(slot_number slot_out, slot_number target) {
-  asked_leader_ = awaits_leading_ = true;
+  has_asked_leader_ = awaits_leading_ = true;
   leader_asked_from_ = slot_out;
   leader_asked_below_ = std::min(target, slot_out + std::max(in_flight_, slot_out < stepwise_below_ ? 1 : min_leader_range));
   return {leader_asked_below_, {}};
@@ -119,7 +119,7 @@ catch_up::plan catch_up::ask_leader(slot_number slot_out, slot_number target) {
 catch_up::plan catch_up::on_acceptor(node_id acceptor, slot_number slot_out, const node_set& connected) {
   requests_.forget(acceptor);
   silent_ = without(silent_, {acceptor});
-  failed_attempts_ = stranded_ = 0; // Earlier attempts could not ask this acceptor.
+  failed_attempts_ = stranded_attempts_ = 0; // Earlier attempts could not ask this acceptor.
   retry_ = backoff{first_learn_pause, last_learn_pause};
   return has_reply_ ? plan{} : ask(slot_out, connected);
 }
@@ -133,7 +133,7 @@ catch_up::plan catch_up::ask(slot_number slot_out, const node_set& connected) {
   plan plan;
   for (auto acceptor : connected)
     if (!requests_.is_open(acceptor) && votes_.needs_ballots(acceptor)) // Local values cross no link, so they need no proof.
-      plan.acceptors.push_back(requests_.open(acceptor, acceptor == here_ && !votes_.has_value()));
+      plan.acceptors.push_back(requests_.open(acceptor, acceptor == own_node_ && !votes_.has_value()));
   if (auto source = best_source(connected); source && !requests_.awaits_values(lost_))
     plan.acceptors.push_back(requests_.open(*source, true));
   return plan;
@@ -141,7 +141,7 @@ catch_up::plan catch_up::ask(slot_number slot_out, const node_set& connected) {
 
 /// Prefers the local acceptor, and avoids the leader's node, whose links are the busiest.
 std::optional<node_id> catch_up::best_source(const node_set& connected) const {
-  auto cost = [this](node_id node) { return node == here_ ? 0 : fit_leader_ && node == fit_leader_->leader ? 2 : 1; };
+  auto cost = [this](node_id node) { return node == own_node_ ? 0 : fit_leader_ && node == fit_leader_->leader ? 2 : 1; };
   std::optional<node_id> best;
   for (auto node : reachable(votes_.sources()))
     if (connected.contains(node) && !requests_.is_open(node) && (!best || cost(node) < cost(*best)))
@@ -158,7 +158,7 @@ std::vector<message<schema::Pvalue>> catch_up::on_learned(const message<schema::
   first_kept_ = std::max(first_kept_, learned->getFirstKept());
   votes_.on_learned(learned);
   auto chosen = votes_.chosen();
-  asked_leader_ &= chosen.empty() || chosen.front()->getSlot() > slot_out_;
+  has_asked_leader_ &= chosen.empty() || chosen.front()->getSlot() > slot_out_;
   return chosen;
 }
 
@@ -168,7 +168,7 @@ std::vector<message<schema::Pvalue>> catch_up::next_chosen(slot_number slot_out)
 }
 
 catch_up::plan catch_up::on_progress(slot_number slot_out, slot_number target, const node_set& connected, time_point now) {
-  failed_attempts_ = stranded_ = 0;
+  failed_attempts_ = stranded_attempts_ = 0;
   retry_.reset();
   if (slot_out >= target)
     return {};

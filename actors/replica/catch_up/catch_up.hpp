@@ -21,8 +21,7 @@ struct slot_gap {
 /// Tracks which slots are known to be decided, and plans the messages that fetch the missing ones. There are three steps:
 ///
 /// 1. Learn: all acceptors send ballots, and then one sends values, if possible the local one (reported_votes.hpp). Only a reply
-/// names
-///    the next slot, so requests cannot overlap. Instead, their size doubles while they bring progress.
+///    names the next slot, so requests cannot overlap. Instead, their size doubles while they bring progress.
 /// 2. DecideAgain: the leader decides a range of slots again. This step starts when the replies show no quorum under one ballot,
 ///    or after one failed attempt for each acceptor. It repeats while more slots are missing than are normally in flight.
 ///    A slot is requested a second time only after a whole tick without progress.
@@ -42,7 +41,7 @@ public:
     std::vector<learn_requests::request> acceptors;
   };
 
-  catch_up(configurations members, uint64_t window, node_id here, event_reporter events = {});
+  catch_up(configurations members, uint64_t window, node_id own_node, event_reporter events = {});
 
   /// Call when a new configuration was decided.
   void reconfigure(const configurations& members);
@@ -54,12 +53,12 @@ public:
   slot_number decided_below() const { return decided_below_; }
   /// Records that a decision for `slot` arrived but could not be stored.
   void note_dropped_decision(slot_number slot) { seen_below_ = std::max(seen_below_, slot + 1); }
-  /// Returns true if the missing slots were truncated, their configuration is unknown, or the replica is stranded.
+  /// Returns true if the missing slots were truncated, their configuration is unknown, or `is_stranded`.
   bool needs_snapshot(slot_number slot_out) const {
     return first_kept_ > slot_out || members_.first_slot() > slot_out || is_stranded();
   }
   /// Returns true if repeated attempts found no connected quorum or made no progress.
-  bool is_stranded() const { return stranded_ >= max_stranded; }
+  bool is_stranded() const { return stranded_attempts_ >= max_stranded_attempts; }
   /// Returns the slot_out to reach: all lower slots are decided, precede a decided slot, or are awaited by a read.
   slot_number target(const pvalue_map& decisions, slot_number waited_for) const;
 
@@ -99,13 +98,13 @@ public:
   plan on_progress(slot_number slot_out, slot_number target, const node_set& connected, time_point now);
   /// Call after loading a snapshot. The first request after a start is sent even if no slot is known to be missing.
   plan on_loaded(slot_number slot_out, slot_number target, const node_set& connected, time_point now) {
-    stranded_ = 0;
+    stranded_attempts_ = 0;
     return has_reply_ ? on_progress(slot_out, target, connected, now) : ask(slot_out, connected);
   }
   /// Returns true while the replica catches up by DecideAgain.
-  bool asks_leader() const { return asked_leader_; }
+  bool asks_leader() const { return has_asked_leader_; }
   /// Returns true if the replica has performed the range that the leader decides for one DecideAgain.
-  bool is_leader_range_done(slot_number slot_out) const { return asked_leader_ && slot_out >= leader_asked_below_; }
+  bool is_leader_range_done(slot_number slot_out) const { return has_asked_leader_ && slot_out >= leader_asked_below_; }
   /// Requests the next range if the leader was asked before and many slots are still missing.
   plan continue_with_leader(slot_number slot_out, slot_number target);
   /// Call if a reply did not advance slot_out. Requests the value if the acceptors prove one chosen. If they cannot, asks the
@@ -120,7 +119,7 @@ public:
   void report_if_late(schema::Learned::Reader learned, slot_number slot_out) const;
 
 private:
-  static constexpr uint32_t max_stranded = 5; // attempts
+  static constexpr uint32_t max_stranded_attempts = 5;
   static constexpr auto& min_reply_bytes = shrinkable<"replica: bytes of the first Learned", 256u << 10, 256>();
   static constexpr size_t max_reply_bytes = 8u << 20;
 
@@ -132,7 +131,7 @@ private:
   plan ask_leader_if_inconclusive(slot_number slot_out, slot_number target, const node_set& connected);
 
   configurations members_;
-  node_id here_;
+  node_id own_node_;
   event_reporter events_;
   reported_votes votes_;
   learn_requests requests_;
@@ -143,15 +142,16 @@ private:
   bool has_reply_ = false;     // an acceptor has replied since the start
   slot_number slot_out_ = 0;   // at the last tick or Learn
   backoff retry_;
-  uint32_t stranded_ = 0;        // consecutive attempts without a quorum; jumps to `max_stranded` after many failed attempts
+  uint32_t stranded_attempts_ =
+    0; // consecutive attempts without a quorum; jumps to `max_stranded_attempts` after many failed attempts
   uint32_t failed_attempts_ = 0; // since the last progress
-  bool asked_leader_ = false;
+  bool has_asked_leader_ = false;
   slot_number leader_asked_from_ = 0;  // start of the range that the leader is deciding
   slot_number leader_asked_below_ = 0; // end of that range
   slot_number stepwise_below_ = 0;     // below this slot, a range has at most WINDOW slots
   slot_number inconclusive_at_ = 0;    // slot_out when `ask_leader_if_inconclusive` last did so
   slot_number asked_at_ = 0;           // slot_out when the acceptors were last asked
-  slot_number busy_at_ = 0;
+  slot_number busy_at_ = 0;            // slot_out at the last `note_busy`
   size_t reply_bytes_ = min_reply_bytes;
   node_set lost_;
   node_set silent_;

@@ -47,11 +47,11 @@ void comparison_service::on_peer(node_id replica) {
 state_comparison::verdict comparison_service::verdict() const {
   if (!execution_.has_state())
     return state_comparison::verdict::none;
-  return std::max(digests_.judge(execution_.members().latest().replicas(), here_), verdict_of_failures());
+  return std::max(digests_.judge(execution_.members().latest().replicas(), own_node_), verdict_of_failures());
 }
 
 state_comparison::verdict comparison_service::verdict_of_failures() const {
-  return execution_.has_state() ? failures_.judge(execution_.members().latest().replicas(), here_)
+  return execution_.has_state() ? failures_.judge(execution_.members().latest().replicas(), own_node_)
                                 : state_comparison::verdict::none;
 }
 
@@ -101,7 +101,7 @@ std::optional<comparison_service::due_report> comparison_service::take_report(ti
   if ((!has_digest() && is_stored_ && !failures_.has_failures()) || now < next_report_)
     return std::nullopt;
   next_report_ = now + report_interval;
-  auto digest = digests_.report(here_);
+  auto digest = digests_.report(own_node_);
   builder<schema::StateDigest> report;
   report.setRoot(*digest);
   if (execution_.has_state())

@@ -23,11 +23,11 @@ public:
   };
 
   /// `host`, `state` and `schedule` must outlive this object. `directory` holds the replica's snapshots.
-  comparison_service(environment& host, const execution& state, node_id here, const std::filesystem::path& directory,
+  comparison_service(environment& host, const execution& state, node_id own_node, const std::filesystem::path& directory,
                      comparison_schedule& schedule, state_comparison stored)
     : host_{host},
       execution_{state},
-      here_{here},
+      own_node_{own_node},
       path_{digest_path(directory)},
       schedule_{schedule},
       digests_{std::move(stored)} {}
@@ -70,7 +70,7 @@ private:
   environment& host_;
   event_reporter events_{host_, "replica"};
   const execution& execution_;
-  node_id here_;
+  node_id own_node_;
   std::filesystem::path path_;
   comparison_schedule& schedule_;
   state_comparison digests_;

@@ -13,7 +13,7 @@ public:
   void send(builder<schema::QueryReplies>& part) override {
     part->setFirst(offset_ + part->getFirst());
     outbox_.add(client_, part);
-    is_turn_over_ = is_held_;
+    is_turn_over_ = is_held_; // A held query sends one part in each turn, so that other queries are served too.
   }
 
 private:

@@ -150,7 +150,7 @@ snapshot_copy::outcome snapshot_copy::done(const caf::error& failure, time_point
     return outcome::failed;
   }
   if (written_ > 0) // This job has found space for the whole file.
-    lacked_space_ = false;
+    has_lacked_space_ = false;
   written_ += bytes;
   return bytes == 0 ? outcome::verified : written_ == info_.bytes ? outcome::complete : outcome::needs_more;
 }
@@ -177,7 +177,7 @@ void snapshot_copy::finish() {
 
 void snapshot_copy::fail(const caf::error& why, time_point now) {
   problem_ = text_of(why);
-  lacked_space_ = is_disk_full(why);
+  has_lacked_space_ = is_disk_full(why);
   next_source();
   after_failure_.tried(now);
 }

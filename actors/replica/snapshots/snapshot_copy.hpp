@@ -38,7 +38,7 @@ public:
 
   /// Starts or continues to look for a snapshot above `slot_out`.
   void want(slot_number slot_out) {
-    lacked_space_ = lacks_space();
+    has_lacked_space_ = lacks_space();
     wanted_ = true;
     slot_out_ = slot_out;
   }
@@ -79,7 +79,7 @@ public:
   outcome done(const caf::error& failure, time_point now);
   const std::string& problem() const { return problem_; }
   /// Returns whether a full disk has stopped an attempt to fetch the wanted snapshot, and no later attempt has found space.
-  bool lacks_space() const { return wanted() && lacked_space_; }
+  bool lacks_space() const { return wanted() && has_lacked_space_; }
 
   /// Returns the disk job that checks, syncs and renames the downloaded file.
   disk_work verify();
@@ -96,19 +96,19 @@ public:
 
   /// Records that the replica has loaded a snapshot.
   void installed() {
-    if (catching_up_)
+    if (is_catching_up_)
       ++repeated_installs_;
-    catching_up_ = true;
+    is_catching_up_ = true;
   }
   /// Clears `catching_up` once `slot_out` has reached `target`.
   void note_progress(slot_number slot_out, slot_number target) {
     if (slot_out < target)
       return;
-    catching_up_ = false;
+    is_catching_up_ = false;
     repeated_installs_ = 0;
   }
   /// Returns true if the replica has installed a snapshot and has not caught up since.
-  bool catching_up() const { return catching_up_; }
+  bool catching_up() const { return is_catching_up_; }
   /// Returns how many further snapshots were installed after the first one without catching up.
   uint64_t repeated_installs() const { return repeated_installs_; }
   /// Returns true when it is time to log that no replica offers the needed snapshot. The interval grows from `first_wait` to
@@ -150,10 +150,10 @@ private:
   std::vector<std::shared_ptr<unfinished_file>> dropped_;
   backoff after_failure_; // delays the next download after a failed one
   std::string problem_;
-  bool lacked_space_ = false; // at the latest failure
+  bool has_lacked_space_ = false; // at the latest failure
   int64_t credit_bytes_ = 0;
   time_point credited_{};
-  bool catching_up_ = false;
+  bool is_catching_up_ = false;
   uint64_t repeated_installs_ = 0;
   std::optional<backoff> missing_; // set while a snapshot is needed and no replica offers one
 };

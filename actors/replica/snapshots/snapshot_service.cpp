@@ -18,10 +18,10 @@ snapshot_service::snapshot_service(environment& host, snapshots& local, executio
   : host_{host},
     execution_{state},
     comparison_{comparison},
-    here_{settings.node},
+    own_node_{settings.node},
     origin_{settings.origin},
     local_{local},
-    serving_{host.files(), here_, settings.chunk_bytes},
+    serving_{host.files(), own_node_, settings.chunk_bytes},
     background_{state, settings.directory, settings.after_bytes} {}
 
 // -- durable slots ------------------------------------------------------------
@@ -115,7 +115,7 @@ message<schema::Durable> snapshot_service::take_report(snapshot_fetcher::needed_
   next_report_ = now + durable_interval;
   reported_ = {counted.older, needed.snapshot, exported};
   builder<schema::Durable> durable;
-  durable->setNode(here_);
+  durable->setNode(own_node_);
   if (execution_.has_state())
     write(execution_.members(), durable->initConfigurations());
   if (restart_slot() != 0 && !comparison_.is_quarantined())

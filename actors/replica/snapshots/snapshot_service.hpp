@@ -85,7 +85,7 @@ private:
   event_reporter events_{host_, "replica"};
   execution& execution_;
   const state_comparison& comparison_;
-  node_id here_;
+  node_id own_node_;
   snapshot_origin origin_;
   snapshots& local_;
   bool may_delay_writes_ = execution_.state().machine.traits().snapshots_may_delay_writes;

@@ -100,13 +100,13 @@ std::optional<disk_work> snapshot_serving::next_read(const requester& to, const 
 
 message<schema::SnapshotChunk> snapshot_serving::empty_reply() const {
   builder<schema::SnapshotChunk> chunk;
-  chunk->setNode(here_);
+  chunk->setNode(own_node_);
   return chunk.finish();
 }
 
 message<schema::SnapshotChunk> snapshot_serving::preparing_reply(uint64_t bytes) const {
   builder<schema::SnapshotChunk> chunk;
-  chunk->setNode(here_);
+  chunk->setNode(own_node_);
   chunk->setIsPreparing(true);
   chunk->setFileBytes(bytes);
   return chunk.finish();
@@ -129,7 +129,7 @@ message<schema::SnapshotChunk> snapshot_serving::done(const requester& to, const
 message<schema::SnapshotChunk> snapshot_serving::chunk_at(const position& where, schema::ReplyKind kind,
                                                           capnp::Data::Reader bytes) const {
   builder<schema::SnapshotChunk> chunk{bytes.size() + 128};
-  chunk->setNode(here_);
+  chunk->setNode(own_node_);
   chunk->setStream(where.stream);
   chunk->setKind(kind);
   chunk->setToken(where.info.token);

@@ -25,7 +25,8 @@ public:
   static constexpr size_t max_chunk_bytes = 1u << 20;
   static constexpr std::chrono::seconds idle_timeout{10};
 
-  snapshot_serving(disk& files, node_id here, size_t chunk_bytes) : files_{files}, here_{here}, chunk_bytes_{chunk_bytes} {}
+  snapshot_serving(disk& files, node_id own_node, size_t chunk_bytes)
+    : files_{files}, own_node_{own_node}, chunk_bytes_{chunk_bytes} {}
 
   /// Returns `empty_reply` if the request cannot be served, the answer if it is a reminder, and otherwise null.
   message<schema::SnapshotChunk> on_ask(const requester& from, schema::AskSnapshot::Reader request, snapshots& available,
@@ -69,7 +70,7 @@ private:
   message<schema::SnapshotChunk> chunk_at(const position& where, schema::ReplyKind kind, capnp::Data::Reader bytes = {}) const;
 
   disk& files_;
-  node_id here_;
+  node_id own_node_;
   size_t chunk_bytes_;
   std::vector<transfer> transfers_;
   const char* refusal_reason_ = "";

@@ -179,7 +179,7 @@ void session_client::send_final_operations() {
 void session_client::send_final_write() {
   auto group = random_group();
   auto op = final_write(group);
-  final_write_pending_ = op.has_value(); // A user's workload may have no writes.
+  is_final_write_pending_ = op.has_value(); // A user's workload may have no writes.
   if (!op)
     return;
   op->stream = in_order;
@@ -191,7 +191,7 @@ void session_client::send_final_write() {
 std::string session_client::describe_pending() const {
   if (!in_flight_.empty())
     return describe(at(in_flight_.begin()->second.operations.front()));
-  return final_write_pending_ ? name_ + " has not completed its final write" : "";
+  return is_final_write_pending_ ? name_ + " has not completed its final write" : "";
 }
 
 template <class Atom>
@@ -224,7 +224,7 @@ void session_client::on_replies(const request& pending, const message<schema::Re
       continue; // The outcome is unknown, because a watched key may have changed.
     record_return(pending.operations[i], reply == result_gone ? std::nullopt : std::optional{reply});
   }
-  final_write_pending_ &= !pending.last;
+  is_final_write_pending_ &= !pending.last;
   if (!pending.watched.empty() && !finishing_)
     send_checked_transaction(pending, replies[static_cast<unsigned>(pending.operations.size())]);
 }

@@ -58,7 +58,7 @@ private:
   std::vector<role> roles_; // only the client actor
   std::map<uint64_t, request> in_flight_;
   uint64_t last_request_id_ = 0;
-  bool final_write_pending_ = false;
+  bool is_final_write_pending_ = false;
 };
 
 } // namespace synod::simulation
