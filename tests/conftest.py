@@ -16,7 +16,9 @@ shutil.rmtree(TESTS / "__pycache__", ignore_errors=True)
 
 def pytest_addoption(parser):
     group = parser.getgroup("synod")
-    group.addoption("--seed", type=int, action="append", help="replaces the fixed seeds of the differential test; may be repeated")
+    group.addoption(
+        "--seed", type=int, action="append", help="replaces the fixed seeds of the differential test; may be repeated"
+    )
     group.addoption("--measure", action="store_true", help="run benchmarks and repeat faults; add -s to see the figures")
     group.addoption("--all-libraries", action="store_true", help="test Sentinel with ioredis and redis-rb too")
     group.addoption("--cpu-times", action="store_true", help="print the CPU seconds of each file, or with -v of each case")

@@ -73,7 +73,9 @@ def redis_server(directory):
 
 
 def redis_cli(port, *words, prefix=()):
-    return subprocess.run([*prefix, "redis-cli", "-p", str(port), *words], capture_output=True, text=True, timeout=SECONDS_TO_START).stdout
+    return subprocess.run(
+        [*prefix, "redis-cli", "-p", str(port), *words], capture_output=True, text=True, timeout=SECONDS_TO_START
+    ).stdout
 
 
 def wait_until(holds, what):
@@ -91,20 +93,44 @@ def start_redis(processes, replicas=0):
     for port in ports:
         directory = os.path.join(processes.directory, "redis-%d" % port)
         os.mkdir(directory)
-        processes.start("redis-%d" % port, redis_server(processes.directory), "--port", str(port), "--bind", "127.0.0.1", "--dir", directory,
-                        "--save", "", "--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0",
-                        *(["--replicaof", "127.0.0.1", str(ports[0])] if port != ports[0] else []))
+        processes.start(
+            "redis-%d" % port,
+            redis_server(processes.directory),
+            "--port",
+            str(port),
+            "--bind",
+            "127.0.0.1",
+            "--dir",
+            directory,
+            "--save",
+            "",
+            "--appendonly",
+            "yes",
+            "--appendfsync",
+            "always",
+            "--repl-diskless-sync-delay",
+            "0",
+            *(["--replicaof", "127.0.0.1", str(ports[0])] if port != ports[0] else []),
+        )
         wait_for(port, "redis-server")
     wait_until(lambda: redis_cli(ports[0], "INFO", "replication").count("state=online") == replicas, "Redis has its replicas")
     return ports[0]
 
 
-def start_synod(processes, roles=(EVERY_ROLE,) * 3, server="synod-node", state_machine=None, write=("DEL", "missing"), has_tls=True, tables=""):
+def start_synod(
+    processes, roles=(EVERY_ROLE,) * 3, server="synod-node", state_machine=None, write=("DEL", "missing"), has_tls=True, tables=""
+):
     """Starts a node for each list of roles. Returns the Cluster, once each node has performed `write`.
 
     `has_tls` concerns the links between the nodes. `tables` is a part of the cluster file."""
-    cluster = Cluster({"n%d" % i: own for i, own in enumerate(roles)}, tables, program(server), state_machine,
-                      secret=secrets.token_hex() if has_tls else None, cluster_name="compare")
+    cluster = Cluster(
+        {"n%d" % i: own for i, own in enumerate(roles)},
+        tables,
+        program(server),
+        state_machine,
+        secret=secrets.token_hex() if has_tls else None,
+        cluster_name="compare",
+    )
     cluster.base_environment = {}  # Measurements use the machine's openssl.cnf, as an installed node does.
     processes.enter_context(cluster)
     wait_until(lambda: all(redis_cli(port, *write) in ("0\n", "OK\n") for port in cluster.resp.values()), "Synod accepts writes")
@@ -114,12 +140,16 @@ def start_synod(processes, roles=(EVERY_ROLE,) * 3, server="synod-node", state_m
 def leading_port(cluster):
     """Returns the Redis port of the node with the active leader."""
     ports = cluster.resp.values()
-    return wait_until(lambda: [port for port in ports if "synod_leader_state:active" in redis_cli(port, "INFO", "synod")], "a node leads")[0]
+    return wait_until(
+        lambda: [port for port in ports if "synod_leader_state:active" in redis_cli(port, "INFO", "synod")], "a node leads"
+    )[0]
 
 
 def bench(port, *options):
     """Returns the results of synod-bench. Exits after any error."""
-    done = subprocess.run([program("synod-bench"), "--quiet", "--json", "--target=127.0.0.1:%d" % port, *options], capture_output=True, text=True)
+    done = subprocess.run(
+        [program("synod-bench"), "--quiet", "--json", "--target=127.0.0.1:%d" % port, *options], capture_output=True, text=True
+    )
     if done.returncode != 0:
         sys.exit("synod-bench: " + done.stderr)
     results = json.loads(done.stdout)
@@ -158,4 +188,4 @@ def write_table(marker, text):
     if begin < 0 or end < begin:
         sys.exit("%s lacks the %s markers that enclose the table" % (path, marker))
     with open(path, "w") as file:
-        file.write(page[:begin + len(opening)] + text + page[end:])
+        file.write(page[: begin + len(opening)] + text + page[end:])

@@ -28,7 +28,12 @@ def version():
 def install():
     """Installs the missing packages of debian-packages.txt, and provides the server and the load program."""
     BUILD.mkdir(parents=True, exist_ok=True)
-    if subprocess.run([os.path.join(ROOT, "config/scripts/install-packages"), os.path.join(HERE, "debian-packages.txt")], stdout=sys.stderr).returncode != 0:
+    if (
+        subprocess.run(
+            [os.path.join(ROOT, "config/scripts/install-packages"), os.path.join(HERE, "debian-packages.txt")], stdout=sys.stderr
+        ).returncode
+        != 0
+    ):
         sys.exit("the packages for etcd's client cannot be installed")
     if not os.path.exists(server()):
         unpack_server()
@@ -59,10 +64,25 @@ def member_command(name, directory, peers, endpoint):
     """Returns the command that starts a member. `peers` has the HOST:PORT of each member by name, and clients use `endpoint`.
 
     The quota is above the default of 2 GiB, because etcd keeps every overwritten value until a compaction."""
-    return [server(), "--name", name, "--data-dir", directory, "--quota-backend-bytes", str(8 << 30),
-            "--initial-cluster", ",".join(f"{member}=http://{address}" for member, address in peers.items()),
-            "--listen-peer-urls", "http://" + peers[name], "--initial-advertise-peer-urls", "http://" + peers[name],
-            "--listen-client-urls", "http://" + endpoint, "--advertise-client-urls", "http://" + endpoint]
+    return [
+        server(),
+        "--name",
+        name,
+        "--data-dir",
+        directory,
+        "--quota-backend-bytes",
+        str(8 << 30),
+        "--initial-cluster",
+        ",".join(f"{member}=http://{address}" for member, address in peers.items()),
+        "--listen-peer-urls",
+        "http://" + peers[name],
+        "--initial-advertise-peer-urls",
+        "http://" + peers[name],
+        "--listen-client-urls",
+        "http://" + endpoint,
+        "--advertise-client-urls",
+        "http://" + endpoint,
+    ]
 
 
 def connection_options(clients):

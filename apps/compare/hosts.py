@@ -48,7 +48,9 @@ class SlowNetwork(Network):
         self.cleanup = cleanup
         devices = {}
         for server, address in SERVERS.items():
-            devices[address] = add_tun_device(self.DEVICE, cleanup, has_offload=True)  # Python could not forward 1 Gbit/s in single segments.
+            devices[address] = add_tun_device(
+                self.DEVICE, cleanup, has_offload=True
+            )  # Python could not forward 1 Gbit/s in single segments.
             ip("link", "set", self.DEVICE, "netns", name + server)
             self.ip(server, "link", "set", self.DEVICE, "txqueuelen", "20000", "up")
             for other in set(SERVERS.values()) - {address}:
@@ -61,22 +63,31 @@ class SlowNetwork(Network):
 
     def run_script(self, host, script, *arguments, **options):
         """Starts a script of this directory, and returns its process. The cleanup kills it. `options` are those of subprocess.Popen."""
-        process = self.cleanup.enter_context(subprocess.Popen([*self.on(host), sys.executable, os.path.join(HERE, script), *arguments], **options))
+        process = self.cleanup.enter_context(
+            subprocess.Popen([*self.on(host), sys.executable, os.path.join(HERE, script), *arguments], **options)
+        )
         self.cleanup.callback(process.kill)
         return process
 
     def bytes_between_servers(self):
         """Returns the bytes that the servers have sent to each other, including the headers of TCP and IP."""
-        return sum(json.loads(self.tc(server, "-json", "-statistics", "qdisc", "show", "dev", self.DEVICE))[0]["bytes"] for server in SERVERS)
+        return sum(
+            json.loads(self.tc(server, "-json", "-statistics", "qdisc", "show", "dev", self.DEVICE))[0]["bytes"]
+            for server in SERVERS
+        )
 
     def plain_tcp_rate(self, seconds):
         """Returns the bytes per second that each of two servers receives, on average, while the third sends to both."""
         sender, *others = SERVERS
-        receivers = [self.run_script(server, "plain_tcp.py", "receive", str(seconds), stdout=subprocess.PIPE) for server in others]
+        receivers = [
+            self.run_script(server, "plain_tcp.py", "receive", str(seconds), stdout=subprocess.PIPE) for server in others
+        ]
         for receiver in receivers:
             receiver.stdout.readline()
         self.run_script(sender, "plain_tcp.py", "send", *(SERVERS[server] for server in others)).wait()
-        return sum(float(receiver.stdout.readline() or sys.exit("plain_tcp.py has failed")) for receiver in receivers) / len(receivers)
+        return sum(float(receiver.stdout.readline() or sys.exit("plain_tcp.py has failed")) for receiver in receivers) / len(
+            receivers
+        )
 
 
 class Store:
@@ -92,8 +103,9 @@ class Store:
 
     def start(self, server):
         with open(self.directory / (server + ".log"), "a") as log:
-            self.processes[server] = [subprocess.Popen(self.network.on(server) + command, stdout=log, stderr=log)
-                                      for command in self.commands(server)]
+            self.processes[server] = [
+                subprocess.Popen(self.network.on(server) + command, stdout=log, stderr=log) for command in self.commands(server)
+            ]
 
     def kill(self, server, number=signal.SIGKILL):
         for process in self.processes[server]:
@@ -109,8 +121,12 @@ class Store:
 
     def ask(self, host, port, *command):
         """Returns the reply to a command, or None after an error."""
-        done = subprocess.run([*self.network.on(NEAR), "redis-cli", "-e", "-2", "--json", "-h", host, "-p", str(port), *command],
-                              capture_output=True, text=True, timeout=30)
+        done = subprocess.run(
+            [*self.network.on(NEAR), "redis-cli", "-e", "-2", "--json", "-h", host, "-p", str(port), *command],
+            capture_output=True,
+            text=True,
+            timeout=30,
+        )
         return json.loads(done.stdout) if done.returncode == 0 else None
 
     def ask_sentinel(self, server, subcommand):
@@ -131,31 +147,53 @@ class Synod(Store):
 
     def configure(self):
         ports = {server: f'resp = "HOST:{port}"' for server, port in PORTS.items()}
-        self.cluster = NetworkCluster(self.network, EVERY_ROLE, ports, program=program("synod-node"), top="allow-plain-traffic = true\n",
-                                      secret=secrets.token_hex(32), cluster_name="compare", directory=self.directory)
+        self.cluster = NetworkCluster(
+            self.network,
+            EVERY_ROLE,
+            ports,
+            program=program("synod-node"),
+            top="allow-plain-traffic = true\n",
+            secret=secrets.token_hex(32),
+            cluster_name="compare",
+            directory=self.directory,
+        )
 
     def commands(self, server):
         return [self.cluster.node_command(server)]
 
     def control(self, *arguments):
-        return subprocess.run([*self.network.on(NEAR), program("synod-ctl"), f"--config-file={self.cluster.config}", *arguments],
-                              capture_output=True, timeout=120).returncode == 0
+        return (
+            subprocess.run(
+                [*self.network.on(NEAR), program("synod-ctl"), f"--config-file={self.cluster.config}", *arguments],
+                capture_output=True,
+                timeout=120,
+            ).returncode
+            == 0
+        )
 
     def is_healthy(self):
         return self.master() and self.control("status")
 
     def leader(self):
         """Returns the server with the active leader, or None if there is none."""
+
         def leads(server):
-            return "synod_leader_state:active" in redis_cli(PORTS[server], "-h", SERVERS[server], "INFO", "synod", prefix=self.network.on(NEAR))
+            return "synod_leader_state:active" in redis_cli(
+                PORTS[server], "-h", SERVERS[server], "INFO", "synod", prefix=self.network.on(NEAR)
+            )
 
         return next(filter(leads, SERVERS), None)
 
     def choose_victim(self):
         """Returns the node that most workers use, after making it the leader. Clients may stay at a former master after a short fault."""
+
         def queue_clients(server):
-            clients = subprocess.run([*self.network.on(NEAR), "redis-cli", "-h", SERVERS[server], "-p", str(PORTS[server]), "CLIENT", "LIST"],
-                                     capture_output=True, text=True, timeout=30).stdout
+            clients = subprocess.run(
+                [*self.network.on(NEAR), "redis-cli", "-h", SERVERS[server], "-p", str(PORTS[server]), "CLIENT", "LIST"],
+                capture_output=True,
+                text=True,
+                timeout=30,
+            ).stdout
             return clients.count("cmd=brpop") + clients.count("cmd=llen")
 
         victim = max(SERVERS, key=queue_clients)
@@ -179,8 +217,14 @@ class Redis(Store):
     """A master and two replicas, each with a sentinel on its host. The settings favour safety and a quick failover."""
 
     PORT = 6379
-    SERVER_SETTINGS = ["appendonly yes", "appendfsync always", "min-replicas-to-write 1", "min-replicas-max-lag 2",
-                       "repl-diskless-sync-delay 0", 'save ""']
+    SERVER_SETTINGS = [
+        "appendonly yes",
+        "appendfsync always",
+        "min-replicas-to-write 1",
+        "min-replicas-max-lag 2",
+        "repl-diskless-sync-delay 0",
+        'save ""',
+    ]
     SENTINEL_SETTINGS = ["down-after-milliseconds mymaster 2000", "failover-timeout mymaster 3000", "parallel-syncs mymaster 2"]
 
     def configure(self):
@@ -200,13 +244,15 @@ class Redis(Store):
 
     def is_healthy(self):
         """Returns whether each sentinel sees two other sentinels and two connected replicas, so that it could start a failover."""
+
         def instances(server, kind):
             return [dict(zip(fields[::2], fields[1::2])) for fields in self.ask_sentinel(server, kind) or []]
 
         return self.master() and all(
             [each["flags"] for each in instances(server, "SENTINELS")] == ["sentinel"] * 2
             and [(each["flags"], each["master-link-status"]) for each in instances(server, "REPLICAS")] == [("slave", "ok")] * 2
-            for server in SERVERS)
+            for server in SERVERS
+        )
 
     def choose_victim(self):
         return self.master()

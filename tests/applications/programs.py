@@ -30,8 +30,13 @@ def running(program, *arguments, prefix=(), environment=None, **options):
 
     `prefix` is a command that starts the interpreter. `options` are those of subprocess.Popen."""
     libraries = {"NODE_PATH": str(ROOT / "build/applications/node_modules"), "PYTHONDONTWRITEBYTECODE": "1"}
-    with subprocess.Popen([*prefix, INTERPRETERS[program.suffix], program, *arguments], start_new_session=True, text=True,
-                          env={**os.environ, **libraries, **(environment or {})}, **options) as process:
+    with subprocess.Popen(
+        [*prefix, INTERPRETERS[program.suffix], program, *arguments],
+        start_new_session=True,
+        text=True,
+        env={**os.environ, **libraries, **(environment or {})},
+        **options
+    ) as process:
         try:
             yield process
         finally:

@@ -50,8 +50,12 @@ class Prometheus:
             f.write(example("prometheus.yml", {**targets, ": 5s": ": 1s"}))
         with open(cluster.path("alerts.yml"), "w") as f:
             f.write(re.sub(r"for: \w+", "for: 1s", example("alerts.yml", {})))
-        self.command = [program("prometheus"), "--config.file=" + cluster.path("prometheus.yml"),
-                        "--storage.tsdb.path=" + cluster.path("tsdb"), "--web.listen-address=127.0.0.1:%d" % self.port]
+        self.command = [
+            program("prometheus"),
+            "--config.file=" + cluster.path("prometheus.yml"),
+            "--storage.tsdb.path=" + cluster.path("tsdb"),
+            "--web.listen-address=127.0.0.1:%d" % self.port,
+        ]
 
     def query(self, expression):
         status, body = get(self.port, "/api/v1/query?" + urllib.parse.urlencode({"query": expression}))
@@ -112,13 +116,33 @@ def test_the_redis_exporter_reads_a_node(cluster):
     port = free_ports(1)[0]
     cluster.set_users({"default": "read,write", "exporter": "read,admin"})
     wait_until(lambda: cluster.connect(None).pipeline([("AUTH", "exporter", PASSWORD["password"])]) == ["OK"], "the new user")
-    with server(program("prometheus-redis-exporter"), "--redis.addr=rediss://127.0.0.1:%d" % cluster.port, "--redis.user=exporter",
-                "--redis.password=" + PASSWORD["password"], "--skip-tls-verification", "--web.listen-address=127.0.0.1:%d" % port):
+    with server(
+        program("prometheus-redis-exporter"),
+        "--redis.addr=rediss://127.0.0.1:%d" % cluster.port,
+        "--redis.user=exporter",
+        "--redis.password=" + PASSWORD["password"],
+        "--skip-tls-verification",
+        "--web.listen-address=127.0.0.1:%d" % port,
+    ):
         wait_until(lambda: get(port, "/metrics")[0] == 200, "the exporter starts", PATIENCE)
         series = series_of(get(port, "/metrics")[1])
-    for name in ["up", "connected_clients", "memory_used_bytes", "memory_max_bytes", "memory_used_rss_bytes", "config_maxmemory",
-                 "config_maxclients", "commands_processed_total", 'commands_total{cmd="set"}', 'db_keys{db="db0"}', "keyspace_hits_total",
-                 "net_input_bytes_total", "net_output_bytes_total", "connections_received_total", "cpu_user_seconds_total"]:
+    for name in [
+        "up",
+        "connected_clients",
+        "memory_used_bytes",
+        "memory_max_bytes",
+        "memory_used_rss_bytes",
+        "config_maxmemory",
+        "config_maxclients",
+        "commands_processed_total",
+        'commands_total{cmd="set"}',
+        'db_keys{db="db0"}',
+        "keyspace_hits_total",
+        "net_input_bytes_total",
+        "net_output_bytes_total",
+        "connections_received_total",
+        "cpu_user_seconds_total",
+    ]:
         assert series.get("redis_" + name, 0) > 0, "the exporter lacks redis_" + name
     for name in ["slowlog_length", "expired_keys_total", "evicted_keys_total", "keyspace_misses_total", "uptime_in_seconds"]:
         assert "redis_" + name in series, "the exporter lacks redis_" + name
@@ -136,7 +160,9 @@ def test_alerts_fire_for_an_old_backup_and_an_expiring_certificate(cluster, prom
 def test_alerts_fire_for_a_dead_node_and_a_full_disk(cluster, prometheus):
     """The reserve is larger than any disk."""
     ctl("--config-file=" + cluster.config, "backup", cluster.path("backup"))
-    wait_until(lambda: prometheus.query('synod_node_last_backup_timestamp_seconds{node="c"} > 0'), "node c knows of the backup", PATIENCE)
+    wait_until(
+        lambda: prometheus.query('synod_node_last_backup_timestamp_seconds{node="c"} > 0'), "node c knows of the backup", PATIENCE
+    )
     with open(cluster.path("full.conf"), "w") as f:
         f.write(open(cluster.config).read() + '[acceptor]\ndisk-reserve = "1000000GiB"\n')
     cluster.kill("c")
@@ -154,8 +180,11 @@ def test_alerts_fire_for_a_lagging_replica_and_then_for_a_lost_majority(cluster,
     client = cluster.client("a")
     for i in range(200):  # Fetching the snapshot takes more than three minutes.
         client.retry("SET", "large:%d" % i, bytes(64 << 10), limit=PATIENCE)
-    wait_until(lambda: client("SET", "more", bytes(256 << 10)) and prometheus.query("min(synod_acceptor_first_kept_slot) > 150"),
-               "the logs are truncated", PATIENCE)
+    wait_until(
+        lambda: client("SET", "more", bytes(256 << 10)) and prometheus.query("min(synod_acceptor_first_kept_slot) > 150"),
+        "the logs are truncated",
+        PATIENCE,
+    )
     cluster.start("c")
     prometheus.expect("SynodReplicaLags", "c")
     assert get(cluster.http["c"], "/readyz")[1].startswith("lagging"), "a lagging node is ready"

@@ -104,11 +104,16 @@ def check_data(cluster, name, before, after):
     assert 7000 < client("TTL", "for hours") <= 7200, "TTL at %s" % name
     for key, minimum in before.items():
         have = int(client("GET", key))
-        assert minimum <= have <= after[key], \
-            "%s is %d, but it was %d before the backup and at most %d after it" % (key, have, minimum, after[key])
+        assert minimum <= have <= after[key], "%s is %d, but it was %d before the backup and at most %d after it" % (
+            key,
+            have,
+            minimum,
+            after[key],
+        )
         second, one, other = (int(client("GET", key + each) or 0) for each in (":second", ":one", ":other"))
-        assert have - second in (0, 1) and second - one in (0, 1) and one == other, \
-            "the backup mixes states of different slots: %d, %d, %d, %d" % (have, second, one, other)
+        assert (
+            have - second in (0, 1) and second - one in (0, 1) and one == other
+        ), "the backup mixes states of different slots: %d, %d, %d, %d" % (have, second, one, other)
     client.close()
 
 
@@ -151,9 +156,9 @@ def test_a_backup_under_load_restores_the_state_of_one_slot(cluster, scratch, na
         for name in names:
             check_data(cluster, name, before, after)
         if len(names) > 2:
-            cluster.kill(*names[:(len(names) - 1) // 2])
-            cluster.wait_for_service(names[(len(names) - 1) // 2:], limit=20)
-            cluster.start(*names[:(len(names) - 1) // 2])
+            cluster.kill(*names[: (len(names) - 1) // 2])
+            cluster.wait_for_service(names[(len(names) - 1) // 2 :], limit=20)
+            cluster.start(*names[: (len(names) - 1) // 2])
         for name in names:
             cluster.terminate(name)
         report = succeeds("verify", cluster.data(names[0]))
@@ -173,13 +178,18 @@ def test_a_restored_cluster_accepts_a_new_node_and_repairs_damaged_snapshots(clu
         with open(file, "w") as f:
             f.write('cluster = "grows"\n')
             for name in "dabc":
-                f.write('[[node]]\nname = "%s"\naddress = "127.0.0.1:%d"\nresp = "127.0.0.1:%d"\nroles = %s\n'
-                        % (name, cluster.address[name], cluster.resp[name], json.dumps(ROLES)))
+                f.write(
+                    '[[node]]\nname = "%s"\naddress = "127.0.0.1:%d"\nresp = "127.0.0.1:%d"\nroles = %s\n'
+                    % (name, cluster.address[name], cluster.resp[name], json.dumps(ROLES))
+                )
             f.write(EXTRA)
         with open(cluster.log("d"), "a") as log:
             cluster.processes["d"] = subprocess.Popen(
                 [cluster.program, "--config-file=" + file, "--node=d", "--data-dir=" + cluster.data("d")],
-                stdout=subprocess.PIPE, stderr=log, text=True)
+                stdout=subprocess.PIPE,
+                stderr=log,
+                text=True,
+            )
         line = cluster.processes["d"].stdout.readline()
         assert line.startswith("ready node=d"), "d does not join: %r\n%s" % (line, log_of(cluster, "d"))
         succeeds("--config-file=" + file, "apply")
@@ -228,7 +238,10 @@ def test_damaged_backups_unusable_directories_and_unknown_nodes_are_refused(clus
     refused("unknown node 'z'", config, "--node=z", "backup", os.path.join(scratch, "none"), status=2)
     elsewhere = os.path.join(scratch, "elsewhere.conf")
     with open(elsewhere, "w") as f:
-        f.write('cluster = "test"\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nroles = ["acceptor", "leader", "replica"]\n' % free_ports(1)[0])
+        f.write(
+            'cluster = "test"\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nroles = ["acceptor", "leader", "replica"]\n'
+            % free_ports(1)[0]
+        )
     refused("is reachable", "--config-file=" + elsewhere, "backup", os.path.join(scratch, "none"))
 
 
@@ -246,10 +259,13 @@ def test_verify_reports_files_of_the_cluster_before_a_restore(cluster, path, scr
     restored = os.path.join(scratch, "restored")
     succeeds("--config-file=" + cluster.config, "restore", path, restored)
     cluster.kill("a")
-    shutil.copy(path, os.path.join(restored, "replica", "%020d.snapshot" % 10 ** 9))
+    shutil.copy(path, os.path.join(restored, "replica", "%020d.snapshot" % 10**9))
     shutil.copytree(os.path.join(cluster.data("a"), "acceptor"), os.path.join(restored, "acceptor"), dirs_exist_ok=True)
     findings = json.loads(ctl("--json", "verify", restored)[1])["findings"]
-    assert [x["part"] for x in findings if x["problem"] and "restored separately" in x["text"]] == ["acceptor", "replica"], findings
+    assert [x["part"] for x in findings if x["problem"] and "restored separately" in x["text"]] == [
+        "acceptor",
+        "replica",
+    ], findings
 
 
 def test_restore_accepts_the_directory_of_a_node_that_was_killed_in_its_first_start(cluster, path, scratch):
@@ -264,7 +280,9 @@ def test_restore_accepts_the_directory_of_a_node_that_was_killed_in_its_first_st
 def test_apply_waits_for_a_node_that_starts(serving):
     cluster = serving(Cluster(layout={"a": ROLES}))
     cluster.kill("a")
-    with subprocess.Popen([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "apply"], stderr=subprocess.PIPE, text=True) as apply:
+    with subprocess.Popen(
+        [os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "apply"], stderr=subprocess.PIPE, text=True
+    ) as apply:
         assert apply.stderr.readline().startswith("waiting for a member")
         cluster.start("a")
         assert apply.wait(60) == 0, apply.stderr.read()
@@ -273,10 +291,24 @@ def test_apply_waits_for_a_node_that_starts(serving):
 def test_unusual_paths_cause_no_crash(cluster, scratch):
     config = "--config-file=" + cluster.config
     refused("An argument is empty", config, "backup", "", status=2)
-    refused("is named twice", config, "restore", cluster.data("a"), cluster.data("a") + "/", os.path.join(scratch, "none"), status=2)
-    assert json.loads(succeeds(config, "--json", "backup", os.path.join(scratch, os.fsdecode(b"\xff"))))["file"].endswith("\ufffd")
-    done = subprocess.run(["sh", "-c", 'mkdir gone && cd gone && rmdir ../gone && exec "$0" "$1" backup file', os.path.join(BIN, "synod-ctl"), config],
-                          cwd=scratch, capture_output=True, text=True)
+    refused(
+        "is named twice", config, "restore", cluster.data("a"), cluster.data("a") + "/", os.path.join(scratch, "none"), status=2
+    )
+    assert json.loads(succeeds(config, "--json", "backup", os.path.join(scratch, os.fsdecode(b"\xff"))))["file"].endswith(
+        "\ufffd"
+    )
+    done = subprocess.run(
+        [
+            "sh",
+            "-c",
+            'mkdir gone && cd gone && rmdir ../gone && exec "$0" "$1" backup file',
+            os.path.join(BIN, "synod-ctl"),
+            config,
+        ],
+        cwd=scratch,
+        capture_output=True,
+        text=True,
+    )
     assert done.returncode == 1 and "No such file" in done.stderr, done
 
 
@@ -286,8 +318,10 @@ def test_synod_dev_runs_a_restored_node_only_alone(path, scratch):
     with open(file, "w") as f:
         f.write('cluster = "one-process"\n')
         for i, name in enumerate("abc"):
-            f.write('[[node]]\nname = "%s"\naddress = "127.0.0.1:%d"\nresp = "127.0.0.1:%d"\nroles = %s\n'
-                    % (name, ports[i], ports[3 + i], json.dumps(ROLES)))
+            f.write(
+                '[[node]]\nname = "%s"\naddress = "127.0.0.1:%d"\nresp = "127.0.0.1:%d"\nroles = %s\n'
+                % (name, ports[i], ports[3 + i], json.dumps(ROLES))
+            )
     data = os.path.join(scratch, "dev")
     start = [os.path.join(BIN, "synod-dev"), "--config-file=" + file, "--data-dir=" + data]
     succeeds("--config-file=" + file, "--node=a", "restore", path, os.path.join(data, "a"))
@@ -308,15 +342,23 @@ def test_synod_dev_runs_a_restored_node_only_alone(path, scratch):
 def test_restore_accepts_a_custom_role_but_no_other_state_machine(path, scratch):
     file = os.path.join(scratch, "own.conf")
     with open(file, "w") as f:
-        f.write('cluster = "own"\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nroles = ["acceptor", "leader", "replica", "teller"]\n'
-                % free_ports(1)[0])
+        f.write(
+            'cluster = "own"\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nroles = ["acceptor", "leader", "replica", "teller"]\n'
+            % free_ports(1)[0]
+        )
     succeeds("--config-file=" + file, "--node=a", "restore", path, os.path.join(scratch, "own"))
     with open(file) as f:
         text = f.read()
     with open(file, "w") as f:
         f.write('state-machine = "counter"\n' + text)
-    refused("was written by state machine 'key-value', but the cluster file says 'counter'", "--config-file=" + file, "--node=a", "restore",
-            path, os.path.join(scratch, "other"))
+    refused(
+        "was written by state machine 'key-value', but the cluster file says 'counter'",
+        "--config-file=" + file,
+        "--node=a",
+        "restore",
+        path,
+        os.path.join(scratch, "other"),
+    )
 
 
 def test_an_interrupted_backup_leaves_no_file(serving, scratch):

@@ -22,8 +22,14 @@ pytestmark = pytest.mark.sanitized
 
 
 def run(*args, program="synod-node", environment=None):
-    done = subprocess.run([os.path.join(BIN, program), *args], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=30,
-                          env={**os.environ, **(environment or {})})
+    done = subprocess.run(
+        [os.path.join(BIN, program), *args],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        timeout=30,
+        env={**os.environ, **(environment or {})},
+    )
     return done.returncode, done.stdout, done.stderr
 
 
@@ -54,7 +60,9 @@ def test_bad_options_are_refused():
     refused(2, "--nope", "--config-file=" + conf, "--node=a", "--data-dir=/tmp/none", "--nope")
     refused(2, "unknown node 'z'", "--config-file=" + conf, "--node=z", "--data-dir=/tmp/none")
     refused(2, "cannot be read", "--config-file=/none.conf", "--node=a", "--data-dir=/tmp/none")
-    refused(2, "/dev/zero: cannot be read: expected a regular file", "--config-file=/dev/zero", "--node=a", "--data-dir=/tmp/none")
+    refused(
+        2, "/dev/zero: cannot be read: expected a regular file", "--config-file=/dev/zero", "--node=a", "--data-dir=/tmp/none"
+    )
     refused(2, "--log-level", "--config-file=" + conf, "--node=a", "--data-dir=/tmp/none", "--log-level=loud")
     refused(2, "--nodes", "--nodes=0", program="synod-dev")
     refused(2, "subcommand", "--config-file=" + conf, program="synod-ctl")
@@ -72,14 +80,19 @@ def test_bad_options_are_refused():
 def test_bad_cluster_files_are_refused(cluster):
     valid = open(cluster.config).read()
     path = os.path.join(cluster.dir, "bad.conf")
-    for text, expected in [("clustr = 'x'\n" + valid, ":1: unknown key 'clustr'"), (valid + "[replica]\nwindow = 'x'\n", "wrong type"),
-                           (valid.replace('"b"', '"a"', 1), "duplicate"), (valid.replace('"acceptor", ', ""), "no majority of acceptors"),
-                           (valid.replace("127.0.0.1", "10.0.0.1", 1), "secret-file"), ("[[[", "bad.conf:1"),
-                           (valid.replace("127.0.0.1", "127.evil.example.org", 1), "others can reach 127.evil.example.org"),
-                           (valid.replace('resp = "127.0.0.1', 'resp = "0.0.0.0', 1), ":7: key 'resp': node 'a': others can reach"),
-                           (valid.replace('resp = "127.0.0.1', 'resp = "elsewhere', 1), ":7: key 'resp': node 'a': others can reach elsewhere"),
-                           (valid.replace('resp = "127.0.0.1:', 'resp = "elsewhere/', 1), ":7: key 'resp': expected \"HOST:PORT\""),
-                           (valid.replace(str(cluster.resp["b"]), str(cluster.resp["a"])), "has the resp of node 'a' in line 7")]:
+    for text, expected in [
+        ("clustr = 'x'\n" + valid, ":1: unknown key 'clustr'"),
+        (valid + "[replica]\nwindow = 'x'\n", "wrong type"),
+        (valid.replace('"b"', '"a"', 1), "duplicate"),
+        (valid.replace('"acceptor", ', ""), "no majority of acceptors"),
+        (valid.replace("127.0.0.1", "10.0.0.1", 1), "secret-file"),
+        ("[[[", "bad.conf:1"),
+        (valid.replace("127.0.0.1", "127.evil.example.org", 1), "others can reach 127.evil.example.org"),
+        (valid.replace('resp = "127.0.0.1', 'resp = "0.0.0.0', 1), ":7: key 'resp': node 'a': others can reach"),
+        (valid.replace('resp = "127.0.0.1', 'resp = "elsewhere', 1), ":7: key 'resp': node 'a': others can reach elsewhere"),
+        (valid.replace('resp = "127.0.0.1:', 'resp = "elsewhere/', 1), ":7: key 'resp': expected \"HOST:PORT\""),
+        (valid.replace(str(cluster.resp["b"]), str(cluster.resp["a"])), "has the resp of node 'a' in line 7"),
+    ]:
         with open(path, "w") as f:
             f.write(text)
         refused(2, expected, *options(cluster, config=path))
@@ -98,6 +111,7 @@ def test_a_node_refuses_a_directory_or_port_of_another_node(cluster):
         before = content_of(cluster.data("a"))
         refused(1, "another process uses this data directory", *options(cluster))
         return content_of(cluster.data("a")) == before
+
     # Retry, because the running node also writes occasionally.
     wait_until(changes_nothing, "a refused start leaves the directory unchanged", 60)
     cluster.kill("b")
@@ -128,7 +142,9 @@ def test_a_node_does_not_modify_a_foreign_directory(cluster):
     with open(os.path.join(foreign, "identity"), "w") as f:
         f.write("John Doe")
     refused(2, "identity: is damaged", *options(cluster, data=foreign))
-    assert sorted(os.listdir(foreign)) == ["identity", "photo.jpg"], "the refused directory was modified: %s" % os.listdir(foreign)
+    assert sorted(os.listdir(foreign)) == ["identity", "photo.jpg"], "the refused directory was modified: %s" % os.listdir(
+        foreign
+    )
 
 
 def test_with_port_zero_a_program_prints_the_port_that_it_has_chosen():
@@ -136,10 +152,15 @@ def test_with_port_zero_a_program_prints_the_port_that_it_has_chosen():
     with tempfile.TemporaryDirectory() as scratch:
         config = os.path.join(scratch, "cluster.conf")
         with open(config, "w") as f:
-            f.write('cluster = "one"\nauto-bootstrap = true\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nresp = "localhost:0"\n' % first[0])
+            f.write(
+                'cluster = "one"\nauto-bootstrap = true\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nresp = "localhost:0"\n'
+                % first[0]
+            )
             f.write('roles = ["replica", "leader", "acceptor", "gateway"]\n')
-        for program, extra, pattern in (("synod-node", ["--node=a"], r"ready node=a resp=127\.0\.0\.1:(\d+)\n"),
-                                     ("synod-dev", [], r"redis-cli -h 127\.0\.0\.1 -p (\d+) set greeting hello\n")):
+        for program, extra, pattern in (
+            ("synod-node", ["--node=a"], r"ready node=a resp=127\.0\.0\.1:(\d+)\n"),
+            ("synod-dev", [], r"redis-cli -h 127\.0\.0\.1 -p (\d+) set greeting hello\n"),
+        ):
             args = [os.path.join(BIN, program), "--config-file=" + config, "--data-dir=" + os.path.join(scratch, program), *extra]
             process = subprocess.Popen(args, stdout=subprocess.PIPE, text=True)
             try:
@@ -157,13 +178,20 @@ def test_with_port_zero_a_program_prints_the_port_that_it_has_chosen():
 def test_stopping_synod_dev_during_startup_produces_no_error():
     port = free_ports(3)[0]
     for milliseconds in range(0, 400, 40):
-        dev = subprocess.Popen([os.path.join(BIN, "synod-dev"), "--resp-port=%d" % port], stderr=subprocess.PIPE, text=True,
-                               stdout=subprocess.DEVNULL)
+        dev = subprocess.Popen(
+            [os.path.join(BIN, "synod-dev"), "--resp-port=%d" % port],
+            stderr=subprocess.PIPE,
+            text=True,
+            stdout=subprocess.DEVNULL,
+        )
         time.sleep(0.03 + milliseconds / 1000)  # Until the program has blocked signals, SIGTERM kills it (status -15).
         dev.terminate()  # Not SIGINT, which the test's environment may ignore.
         output = dev.communicate(timeout=30)[1]
-        assert dev.returncode in (0, -15) and "error" not in output, \
-            "stopped after %d ms with status %d: %s" % (milliseconds, dev.returncode, output)
+        assert dev.returncode in (0, -15) and "error" not in output, "stopped after %d ms with status %d: %s" % (
+            milliseconds,
+            dev.returncode,
+            output,
+        )
 
 
 def append_torn_record(log):
@@ -194,8 +222,9 @@ def test_a_torn_tail_is_cut(cluster):
     cluster.wait_for_service("c")
     lines = open(cluster.log("c")).read()
     assert "cut " in lines, "the torn tail was not logged"
-    assert re.match(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}[+-]\d\d:\d\d [A-Z] c: ", lines), \
+    assert re.match(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}[+-]\d\d:\d\d [A-Z] c: ", lines), (
         "a log line must start with a timestamp: %s" % lines[:100]
+    )
     assert cluster.client("c")("GET", "k299") == b"x" * 200, "the torn tail lost an acknowledged write"
 
 
@@ -205,8 +234,13 @@ def test_a_node_that_cannot_write_exits_and_loses_nothing(cluster):
     write_keys(cluster)
     cluster.terminate("c")
     args = " ".join(options(cluster, node="c"))
-    done = subprocess.run(["bash", "-c", "ulimit -f 1000; exec %s %s" % (cluster.program, args)], stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, text=True, timeout=60)
+    done = subprocess.run(
+        ["bash", "-c", "ulimit -f 1000; exec %s %s" % (cluster.program, args)],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        timeout=60,
+    )
     assert done.returncode != 0 and "cannot write" in done.stderr, "a full disk: %s %s" % (done.returncode, done.stderr)
     cluster.start("c")
     cluster.wait_for_service("c")
@@ -236,17 +270,18 @@ def raw(port, data, expected, closes, limit=30.0):
 def test_bad_bytes_from_a_client_get_an_error_and_harm_no_other_client(cluster):
     port = cluster.resp["a"]
     for data, expected, closes in [
-            (b"*1\r\n$-5\r\n", b"-ERR Protocol error: invalid bulk length", True),
-            (b"*1\r\n$99999999999\r\n", b"-ERR Protocol error: invalid bulk length", True),
-            (b"*2147483648\r\n", b"-ERR Protocol error: invalid multibulk length", True),
-            (b"*1\r\nx\r\n", b"-ERR Protocol error: expected '$', got 'x'", True),
-            (b"x" * 70000, b"-ERR Protocol error: too big inline request", True),
-            (b"*1\r\n$3\r\nGET\r\n", b"-ERR wrong number of arguments for 'get' command", False),
-            (b"*2\r\n$4\r\nNOPE\r\n$1\r\na\r\n", b"-ERR unknown command 'NOPE', with args beginning with: 'a'", False),
-            (b"PING\r\n", b"+PONG", False),
-            (b"SET inline \"a b\"\r\nGET inline\r\n", b"+OK\r\n$3\r\na b\r\n", False),
-            (b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9000000\r\n" + b"x" * 9000000 + b"\r\nPING\r\n", b"-ERR string exceeds maximum", False),
-            (b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$34000000\r\n" + b"x" * 34000000 + b"\r\nPING\r\n", b"larger than the limit", False)]:
+        (b"*1\r\n$-5\r\n", b"-ERR Protocol error: invalid bulk length", True),
+        (b"*1\r\n$99999999999\r\n", b"-ERR Protocol error: invalid bulk length", True),
+        (b"*2147483648\r\n", b"-ERR Protocol error: invalid multibulk length", True),
+        (b"*1\r\nx\r\n", b"-ERR Protocol error: expected '$', got 'x'", True),
+        (b"x" * 70000, b"-ERR Protocol error: too big inline request", True),
+        (b"*1\r\n$3\r\nGET\r\n", b"-ERR wrong number of arguments for 'get' command", False),
+        (b"*2\r\n$4\r\nNOPE\r\n$1\r\na\r\n", b"-ERR unknown command 'NOPE', with args beginning with: 'a'", False),
+        (b"PING\r\n", b"+PONG", False),
+        (b'SET inline "a b"\r\nGET inline\r\n', b"+OK\r\n$3\r\na b\r\n", False),
+        (b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9000000\r\n" + b"x" * 9000000 + b"\r\nPING\r\n", b"-ERR string exceeds maximum", False),
+        (b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$34000000\r\n" + b"x" * 34000000 + b"\r\nPING\r\n", b"larger than the limit", False),
+    ]:
         got, closed = raw(port, data, expected, closes)
         assert expected in got, "%r: got %r" % (data[:60], got[:200])
         assert closed == closes, "%r: closed %s" % (data[:60], closed)
@@ -292,7 +327,10 @@ def test_a_client_that_reads_no_replies_uses_bounded_memory(cluster):
     except (ConnectionError, socket.timeout) as ended:
         assert not isinstance(ended, socket.timeout), "a client that writes and does not read is blocked for ever"
     flood.close()
-    wait_until(lambda: "disconnected a client that read no replies within unread-timeout" in open(cluster.log("a")).read(), "the reason is logged")
+    wait_until(
+        lambda: "disconnected a client that read no replies within unread-timeout" in open(cluster.log("a")).read(),
+        "the reason is logged",
+    )
     assert c("GET", "inline") == b"a b", "other clients must still be served"
 
 
@@ -340,10 +378,14 @@ def test_with_any_limit_on_descriptors_a_node_starts_or_reports_the_reason():
                 process.terminate()
             _, err = process.communicate(timeout=20)
             refusals += not started
-            assert process.returncode == 0 if started else process.returncode in (1, 127), \
-                "%d descriptors: status %d: %s" % (count, process.returncode, err)
-            assert started or "oo many open files" in err or "open files is too low" in err or process.returncode == 127, \
-                "%d descriptors: the error lacks the reason: %s" % (count, err)
+            assert process.returncode == 0 if started else process.returncode in (1, 127), "%d descriptors: status %d: %s" % (
+                count,
+                process.returncode,
+                err,
+            )
+            assert (
+                started or "oo many open files" in err or "open files is too low" in err or process.returncode == 127
+            ), "%d descriptors: the error lacks the reason: %s" % (count, err)
         assert 0 < refusals < 57, "some starts must fail and some succeed: %d failed" % refusals
 
 
@@ -352,8 +394,11 @@ def test_excess_clients_do_not_lock_out_other_nodes():
     with cluster_with_open_files(64) as cluster:
         wait_until(lambda: cluster.logged("a", "connected with node b"), "the first connection")
         cluster.kill("b")
-        held = [socket.create_connection(("127.0.0.1", port), timeout=20)
-                for port in (cluster.resp["a"], cluster.address["a"]) for _ in range(100)]
+        held = [
+            socket.create_connection(("127.0.0.1", port), timeout=20)
+            for port in (cluster.resp["a"], cluster.address["a"])
+            for _ in range(100)
+        ]
         deadline = time.monotonic() + 20
         while len(refused_ones := select.select(held[:100], [], [], 1)[0]) <= 50:
             assert time.monotonic() < deadline, "%d clients of 100 are refused" % len(refused_ones)
@@ -383,30 +428,38 @@ def test_with_any_limit_on_threads_a_node_starts_or_reports_the_reason():
         refusals = 0
         for count in range(1, 24):
             args = [program, *options(cluster, data=os.path.join(scratch, str(count)))]
-            process = subprocess.Popen(["setpriv", "--reuid=%d" % user, "--clear-groups", "prlimit", "--nproc=%d" % count, *args],
-                                       stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            process = subprocess.Popen(
+                ["setpriv", "--reuid=%d" % user, "--clear-groups", "prlimit", "--nproc=%d" % count, *args],
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                text=True,
+            )
             started = process.stdout.readline().startswith("ready")
             if started:
                 process.terminate()
             _, err = process.communicate(timeout=20)
             refusals += not started
             assert process.returncode == (0 if started else 1), "%d threads: status %d: %s" % (count, process.returncode, err)
-            assert started or ("node a: " in err and "cannot create a thread: Resource temporarily unavailable" in err), \
-                "%d threads: the error lacks the reason: %s" % (count, err)
+            assert started or (
+                "node a: " in err and "cannot create a thread: Resource temporarily unavailable" in err
+            ), "%d threads: the error lacks the reason: %s" % (count, err)
         assert 0 < refusals < 23, "some starts must fail and some succeed: %d failed" % refusals
 
 
 def test_excess_clients_are_refused_and_idle_ones_are_disconnected():
-    with Cluster(extra="[gateway]\nmax-clients = 5\nidle-timeout = \"3s\"\n") as cluster:
+    with Cluster(extra='[gateway]\nmax-clients = 5\nidle-timeout = "3s"\n') as cluster:
         cluster.wait_for_service("a")
         clients = []
 
         def five_are_served():
             c = cluster.client("a")
-            with contextlib.suppress(OSError, ReplyError):  # The connection of wait_for_service may still count against max-clients.
+            with contextlib.suppress(
+                OSError, ReplyError
+            ):  # The connection of wait_for_service may still count against max-clients.
                 c("PING")
                 clients.append(c)
             return len(clients) == 5
+
         wait_until(five_are_served, "five clients are served")
         full = b"-ERR max number of clients reached\r\n"
         got, closed = raw(cluster.resp["a"], b"", full, closes=True)
@@ -467,7 +520,9 @@ def test_a_node_runs_without_standard_descriptors():
     with Cluster() as cluster:
         cluster.wait_for_service()
         cluster.kill("c")
-        closed = subprocess.Popen(["bash", "-c", "exec %s %s <&- >&- 2>&-" % (cluster.program, " ".join(options(cluster, node="c")))])
+        closed = subprocess.Popen(
+            ["bash", "-c", "exec %s %s <&- >&- 2>&-" % (cluster.program, " ".join(options(cluster, node="c")))]
+        )
         cluster.wait_for_service(["c"])
         closed.terminate()
         assert closed.wait(10) == 0, "a node without standard descriptors did not stop cleanly"

@@ -61,8 +61,17 @@ class Server:
 @pytest.mark.main_use
 def test_the_requested_commands_are_sent(cluster):
     keys_before = cluster.client("a")("DBSIZE")
-    result = measured("--target=127.0.0.1:%d" % cluster.resp["a"], "--requests=3000", "--warm-up=0", "--clients=7", "--pipeline=5",
-                     "--reads=30", "--keys=100", "--fill", "--value-bytes=10-2000")
+    result = measured(
+        "--target=127.0.0.1:%d" % cluster.resp["a"],
+        "--requests=3000",
+        "--warm-up=0",
+        "--clients=7",
+        "--pipeline=5",
+        "--reads=30",
+        "--keys=100",
+        "--fill",
+        "--value-bytes=10-2000",
+    )
     assert result["answered"] == 3000, result
     assert result["writes"]["count"] + result["reads"]["count"] == 3000 and result["errors"] == {}, result
     assert 0 < result["writes"]["p50"] <= result["writes"]["p99"] <= result["writes"]["max"], result
@@ -106,16 +115,26 @@ def test_a_fixed_rate_avoids_coordinated_omission():
 
 def test_a_pipeline_is_complete_only_with_the_reply_to_its_wait():
     server = Server(lambda n: b"+OK\r\n" if n % 5 else b":1\r\n" if n > 5 else b"-UNBLOCKED\r\n")
-    result = measured("--target=127.0.0.1:%d" % server.port, "--clients=1", "--pipeline=4", "--wait", "--requests=40", "--warm-up=0")
+    result = measured(
+        "--target=127.0.0.1:%d" % server.port, "--clients=1", "--pipeline=4", "--wait", "--requests=40", "--warm-up=0"
+    )
     assert (server.count, result["writes"]["count"], result["errors"]) == (50, 36, {"UNBLOCKED": 4}), result
 
 
 def test_errors_and_losses_are_counted():
-    result = measured("--target=127.0.0.1:%d" % Server(lambda n: b"-BUSY try later\r\n" if n % 2 else b"+OK\r\n").port, "--clients=1",
-                     "--requests=100", "--warm-up=0")
+    result = measured(
+        "--target=127.0.0.1:%d" % Server(lambda n: b"-BUSY try later\r\n" if n % 2 else b"+OK\r\n").port,
+        "--clients=1",
+        "--requests=100",
+        "--warm-up=0",
+    )
     assert result["errors"] == {"BUSY": 50} and result["writes"]["count"] == 50 and result["failed"]["count"] == 50, result
-    result = measured("--target=127.0.0.1:%d" % Server(lambda n: None if n % 50 == 0 else b"+OK\r\n").port, "--clients=1",
-                     "--seconds=2", "--warm-up=0")
+    result = measured(
+        "--target=127.0.0.1:%d" % Server(lambda n: None if n % 50 == 0 else b"+OK\r\n").port,
+        "--clients=1",
+        "--seconds=2",
+        "--warm-up=0",
+    )
     assert result["lost_connections"] > 2 and result["errors"].get("(connection lost)", 0) > 2, result
 
 
@@ -142,8 +161,18 @@ def test_an_interruption_is_reported():
             running.set()
         return b"+OK\r\n"
 
-    busy = subprocess.Popen([os.path.join(BIN, "synod-bench"), "--target=127.0.0.1:%d" % Server(answer).port, "--seconds=60", "--json",
-                             "--warm-up=0", "--clients=1"], stdout=subprocess.PIPE, text=True)
+    busy = subprocess.Popen(
+        [
+            os.path.join(BIN, "synod-bench"),
+            "--target=127.0.0.1:%d" % Server(answer).port,
+            "--seconds=60",
+            "--json",
+            "--warm-up=0",
+            "--clients=1",
+        ],
+        stdout=subprocess.PIPE,
+        text=True,
+    )
     assert running.wait(30), "synod-bench sends no commands"
     busy.send_signal(signal.SIGINT)
     result = json.loads(busy.communicate()[0])
@@ -151,8 +180,13 @@ def test_an_interruption_is_reported():
 
 
 def test_bad_replies_are_handled():
-    result = measured("--target=127.0.0.1:%d" % Server(lambda n: b"-\xff\xfe\x1b[31m bad\r\n").port, "--requests=5", "--clients=1",
-                     "--warm-up=0", expect=1)
+    result = measured(
+        "--target=127.0.0.1:%d" % Server(lambda n: b"-\xff\xfe\x1b[31m bad\r\n").port,
+        "--requests=5",
+        "--clients=1",
+        "--warm-up=0",
+        expect=1,
+    )
     assert result["errors"] == {"???[31m": 5} and result["answered"] == 0, result
     closing = "--target=127.0.0.1:%d" % Server(lambda n: None).port
     error = bench(closing, "--fill", "--keys=5", expect=1).stderr
@@ -179,4 +213,9 @@ def test_bad_options_and_servers_are_reported():
     fails_with("must be finite numbers", "--rate=nan")
     fails_with("may be in flight", "--clients=100", "--pipeline=100", "--value-bytes=8000000")
     fails_with("is not a directory", "--histogram=/nowhere/file")
-    fails_with("not the Redis protocol", "--target=127.0.0.1:%d" % Server(lambda n: b"HTTP/1.1 400 Bad Request\r\n").port, "--requests=5", status=1)
+    fails_with(
+        "not the Redis protocol",
+        "--target=127.0.0.1:%d" % Server(lambda n: b"HTTP/1.1 400 Bad Request\r\n").port,
+        "--requests=5",
+        status=1,
+    )

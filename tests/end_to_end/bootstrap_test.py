@@ -123,7 +123,9 @@ def test_init_bootstraps_once_and_nodes_without_their_volumes_wait(start, names)
     wipe(cluster, names)
     for name in names:
         cluster.launch(name)
-    wait_for_problem(cluster, "waiting", "with their volumes, or run synod-ctl restore. To bootstrap a new, empty cluster, run synod-ctl init")
+    wait_for_problem(
+        cluster, "waiting", "with their volumes, or run synod-ctl restore. To bootstrap a new, empty cluster, run synod-ctl init"
+    )
     cluster.kill("a")
     refused(cluster, "node a at", "init", "--timeout=1")
     change(cluster, "restore", cluster.dir + "/backup", cluster.data("a"))
@@ -208,8 +210,11 @@ def test_an_outdated_directory_heals_after_one_restart(cluster, was_replaced):
     cluster.kill("c")
     (shutil.move if was_replaced else shutil.copytree)(cluster.data("c"), cluster.data("kept"))
     cluster.start("c")
-    wait_until(lambda: not cluster.problems() and list(cluster.status()["c"]["connections"].values()) == [True, True],
-               "both peers know the new start", 60)
+    wait_until(
+        lambda: not cluster.problems() and list(cluster.status()["c"]["connections"].values()) == [True, True],
+        "both peers know the new start",
+        60,
+    )
     if was_replaced:
         change(cluster, "apply")  # Waits for the end of the replacement.
     wipe(cluster, "c")

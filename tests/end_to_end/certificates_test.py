@@ -24,8 +24,13 @@ def test_weak_ciphers_and_expensive_groups_are_refused():
     with SecureCluster(rsa_bits=2048) as cluster:
         for options in ("-tls1_3 -groups X25519", "-tls1_3 -groups P-256", "-tls1_2 -cipher ECDHE-RSA-AES128-GCM-SHA256"):
             assert accepts(cluster, *options.split()), options + " is refused"
-        for options in ("-tls1_3 -groups ffdhe8192", "-tls1_3 -groups P-521", "-tls1_2 -cipher AES128-SHA",
-                        "-tls1_2 -cipher AES128-GCM-SHA256", "-tls1_2 -cipher ECDHE-RSA-AES128-SHA256"):
+        for options in (
+            "-tls1_3 -groups ffdhe8192",
+            "-tls1_3 -groups P-521",
+            "-tls1_2 -cipher AES128-SHA",
+            "-tls1_2 -cipher AES128-GCM-SHA256",
+            "-tls1_2 -cipher ECDHE-RSA-AES128-SHA256",
+        ):
             assert not accepts(cluster, *options.split()), options + " is accepted"
     with SecureCluster('min-version = "1.3"\n') as cluster:
         assert accepts(cluster, "-tls1_3") and not accepts(cluster, "-tls1_2"), "min-version"
@@ -44,8 +49,25 @@ def test_a_renewed_certificate_is_loaded_only_if_it_is_valid():
         intermediate = make_certificate(cluster.path("intermediate"), days=2, days_ago=5)
         write_private(server + ".crt", make_certificate(server, issuer=cluster.path("intermediate")) + intermediate)
         wait_for_problem(cluster, "reload-failed", "has expired at")
-        for options, text in (["ec_paramgen_curve:secp256k1"], "trial handshake"), (["ec_paramgen_curve:P-256", "-addext", "extendedKeyUsage=clientAuth"], "key usage"):
-            openssl("req", "-x509", "-newkey", "ec", "-noenc", "-subj", "/CN=x", "-keyout", server + ".key", "-out", server + ".crt", "-pkeyopt", *options)
+        for options, text in (["ec_paramgen_curve:secp256k1"], "trial handshake"), (
+            ["ec_paramgen_curve:P-256", "-addext", "extendedKeyUsage=clientAuth"],
+            "key usage",
+        ):
+            openssl(
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-noenc",
+                "-subj",
+                "/CN=x",
+                "-keyout",
+                server + ".key",
+                "-out",
+                server + ".crt",
+                "-pkeyopt",
+                *options
+            )
             wait_for_problem(cluster, "reload-failed", text)
         make_certificate(server, days_ago=-1)
         wait_for_problem(cluster, "reload-failed", "is not valid before")
@@ -62,14 +84,26 @@ def test_a_renewed_certificate_is_loaded_only_if_it_is_valid():
         cluster.kill("a")
         os.remove(server + ".key")
         cluster.launch("a")
-        assert cluster.processes["a"].wait(60) == 2 and cluster.logged("a", "server.key: cannot be read"), "a start without the key"
+        assert cluster.processes["a"].wait(60) == 2 and cluster.logged(
+            "a", "server.key: cannot be read"
+        ), "a start without the key"
 
 
 def revocation_list(cluster, issuer, revoked):
     """Returns a list that is already outdated, because that must neither disable it nor lock out other clients."""
     write_private(cluster.path("index"), "")
-    write_private(cluster.path("ca.conf"), "[ca]\ndefault_ca = own\n[own]\ndefault_md = sha256\ndatabase = " + cluster.path("index"))
-    ca = ["ca", "-config", cluster.path("ca.conf"), "-cert", cluster.path(issuer + ".crt"), "-keyfile", cluster.path(issuer + ".key")]
+    write_private(
+        cluster.path("ca.conf"), "[ca]\ndefault_ca = own\n[own]\ndefault_md = sha256\ndatabase = " + cluster.path("index")
+    )
+    ca = [
+        "ca",
+        "-config",
+        cluster.path("ca.conf"),
+        "-cert",
+        cluster.path(issuer + ".crt"),
+        "-keyfile",
+        cluster.path(issuer + ".key"),
+    ]
     openssl(*ca, "-revoke", cluster.path(revoked + ".crt"))
     openssl(*ca, "-gencrl", "-crldays", "1", "-out", cluster.path("list"), days_ago=2)
     return open(cluster.path("list")).read()
@@ -77,7 +111,9 @@ def revocation_list(cluster, issuer, revoked):
 
 def test_only_clients_with_a_trusted_certificate_stay_connected():
     cluster = SecureCluster('client-authorities = "authorities"\n[gateway]\nmax-clients = 5\n', has_users=False)
-    make = lambda name, issuer=None, **dates: make_certificate(cluster.path(name), issuer=issuer and cluster.path(issuer), **dates)
+    make = lambda name, issuer=None, **dates: make_certificate(
+        cluster.path(name), issuer=issuer and cluster.path(issuer), **dates
+    )
     root, other, middle = make("root"), make("other"), make("middle", "root")
     write_private(cluster.path("nested.crt"), make("nested", "middle") + middle)
     for name, issuer in ("kept", "root"), ("stolen", "root"), ("former", "other"), ("unknown", None):
@@ -100,7 +136,11 @@ def test_only_clients_with_a_trusted_certificate_stay_connected():
             assert is_disconnected(clients[own]), "the connection of '%s' stays open" % own
             failure_of(lambda: ping(own))
         assert clients["kept"]("PING") == ping("kept") == "PONG", "a trusted client is disconnected"
-        for content, text in (root + "  " + lists, "indented"), (root + "\x30\x02\x01", "DER"), (make("next", days_ago=-1), "not valid before"):
+        for content, text in (
+            (root + "  " + lists, "indented"),
+            (root + "\x30\x02\x01", "DER"),
+            (make("next", days_ago=-1), "not valid before"),
+        ):
             write_private(cluster.path("authorities"), content)
             wait_until(lambda: "reload-failed" in cluster.problems() and text in cluster.problems()["reload-failed"], text)
             write_private(cluster.path("authorities"), middle)  # An intermediate authority needs no root.
@@ -126,6 +166,8 @@ def test_status_reports_credentials_that_differ_or_fail_to_load():
         wait_for_problem(cluster, "credentials-differ", "node b has none")
         first = cluster.status()["b"]["credentials"]["secret-file"]["id"]
         write_private(cluster.path("own.secret"), open(cluster.path("secret")).read() + "the second secret, long enough\n")
-        wait_until(lambda: cluster.status()["b"]["credentials"]["secret-file"]["id"].startswith(first + ","), "the second id is shown")
+        wait_until(
+            lambda: cluster.status()["b"]["credentials"]["secret-file"]["id"].startswith(first + ","), "the second id is shown"
+        )
         os.remove(cluster.path("own.secret"))
         wait_for_problem(cluster, "reload-failed", "own.secret: cannot be read")

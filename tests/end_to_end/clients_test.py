@@ -54,7 +54,9 @@ def test_redis_cli_works_with_both_protocols(port):
 def test_redis_cli_shows_help_on_a_terminal(port):
     """Since Synod has no COMMAND DOCS, redis-cli shows its own help texts."""
     terminal, side = pty.openpty()
-    cli = subprocess.Popen(["redis-cli", "-p", str(port)], stdin=side, stdout=side, stderr=side, env={**os.environ, "TERM": "dumb"})
+    cli = subprocess.Popen(
+        ["redis-cli", "-p", str(port)], stdin=side, stdout=side, stderr=side, env={**os.environ, "TERM": "dumb"}
+    )
     os.close(side)
     os.write(terminal, b"help getex\nhelp config get\nquit\n")
     output = b""
@@ -131,7 +133,9 @@ def test_a_value_may_be_as_large_as_the_limit(cluster):
 
 def test_redis_benchmark_gets_no_error(port):
     for pipeline in ([], ["-P", "16"]):
-        out = run("redis-benchmark", "-p", str(port), "-t", "set,get,incr,mset", "-n", "5000", "-c", "20", "-r", "1000", "-q", *pipeline)
+        out = run(
+            "redis-benchmark", "-p", str(port), "-t", "set,get,incr,mset", "-n", "5000", "-c", "20", "-r", "1000", "-q", *pipeline
+        )
         assert out.count("requests per second") == 4, out
         assert "rror" not in out.replace("WARNING: Could not fetch server CONFIG", ""), out
 
@@ -178,7 +182,9 @@ def test_redis_py_works(port):
     assert binary.set(key, key) and binary.get(key) == key, "binary keys and values"
     assert r.client_id() > 0 and r.client_setname("me") and r.client_getname() == "me", "CLIENT"
     assert r.config_get("maxclients")["maxclients"] == "10000", "CONFIG GET"
-    assert len(r.time()) == 2 and r.dbsize() > 500 and redis.Redis(host="127.0.0.1", port=port).randomkey(), "TIME, DBSIZE, RANDOMKEY"
+    assert (
+        len(r.time()) == 2 and r.dbsize() > 500 and redis.Redis(host="127.0.0.1", port=port).randomkey()
+    ), "TIME, DBSIZE, RANDOMKEY"
     r.pexpire("k", 50)
     r2 = redis.Redis(host="127.0.0.1", port=port, decode_responses=True)
     wait_until(lambda: not r2.exists("k"), "a key expires in an idle cluster", 5)
@@ -210,8 +216,11 @@ def test_a_node_that_stops_replies_to_every_performed_command(cluster):
         for each in threads:
             each.join()
         counted = int(Client(cluster.resp[other], PATIENCE)("GET", "counted"))
-        assert counted == len(acknowledged), \
-            "%d increments were performed, but %d clients received %d replies" % (counted, clients, len(acknowledged))
+        assert counted == len(acknowledged), "%d increments were performed, but %d clients received %d replies" % (
+            counted,
+            clients,
+            len(acknowledged),
+        )
         cluster.start(name)
         cluster.wait_for_service([name])
 

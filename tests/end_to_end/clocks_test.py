@@ -18,8 +18,12 @@ class Clock:
     def __init__(self, cluster, name):
         self.file = os.path.join(cluster.dir, name + ".clock")
         self.step(0)
-        cluster.environment[name] = {"LD_PRELOAD": FAKETIME[0], "FAKETIME_TIMESTAMP_FILE": self.file, "FAKETIME_NO_CACHE": "1",
-                                     "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+        cluster.environment[name] = {
+            "LD_PRELOAD": FAKETIME[0],
+            "FAKETIME_TIMESTAMP_FILE": self.file,
+            "FAKETIME_NO_CACHE": "1",
+            "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+        }
 
     def step(self, seconds):
         with open(self.file + ".new", "w") as f:
@@ -61,8 +65,9 @@ def test_jumps_of_one_wall_clock_expire_no_key_early(cluster):
         asked = time.monotonic()
         age = 600 - c("PTTL", "lock") / 1000
         # Both commands were performed between their sending and their reply, so these bounds also hold on a busy machine.
-        assert asked - taken - 0.5 < age < time.monotonic() - requested + 0.5, \
-            "with the clock %+d s off, the lock is %.2f s old, not %.2f" % (step, age, asked - taken)
+        assert (
+            asked - taken - 0.5 < age < time.monotonic() - requested + 0.5
+        ), "with the clock %+d s off, the lock is %.2f s old, not %.2f" % (step, age, asked - taken)
     wait_until(lambda: cluster.logged(leader, "wall clock is far from the others'"), "the wrong clock is logged")
 
 

@@ -15,7 +15,11 @@ from network import Network, own_namespaces
 STARTED = pytest.StashKey()
 
 # The script `installed` builds the bank and the tally.
-collect_ignore = [file for file, directory in (("extension_test.py", "BANK_BIN"), ("own_port_test.py", "TALLY_BIN")) if directory not in os.environ]
+collect_ignore = [
+    file
+    for file, directory in (("extension_test.py", "BANK_BIN"), ("own_port_test.py", "TALLY_BIN"))
+    if directory not in os.environ
+]
 
 # Several cases open thousands of connections.
 resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
@@ -61,9 +65,11 @@ def start(request):
 @pytest.fixture
 def serving(start):
     """`serving(cluster)` starts the cluster, and returns it when every gateway has acknowledged a write."""
+
     def start_and_wait(cluster):
         start(cluster).wait_for_service()
         return cluster
+
     return start_and_wait
 
 
@@ -95,5 +101,10 @@ def start_hosts(start):
         pytest.skip("this kernel cannot connect network namespaces: %s" % problem)
 
     def start_nodes(program="synod-node", roles=EVERY_ROLE, ports='resp = "7201"', **options):
-        return Hosts(start(NetworkCluster(network, roles, dict.fromkeys(HOSTS, ports), program=program, secret=ctl("make-secret"), **options)))
+        return Hosts(
+            start(
+                NetworkCluster(network, roles, dict.fromkeys(HOSTS, ports), program=program, secret=ctl("make-secret"), **options)
+            )
+        )
+
     return start_nodes

@@ -23,9 +23,11 @@ def flip(cluster, node, pattern, text):
 
 def write_until_accepted(cluster, node, value):
     """Sets the key `node` until that node has voted for it. An acceptor that connects late misses the first writes."""
+
     def is_accepted():
         cluster.client("a").retry("SET", node, value)
         return files_with(cluster, node, "acceptor/*.log", value)
+
     wait_until(is_accepted, "the vote of " + node, PATIENCE)
 
 
@@ -39,7 +41,9 @@ def wait_for_marks(cluster, nodes):
     for node in nodes:
         extent = pathlib.Path(cluster.data(node), "acceptor", "extent")
         # LogExtent.mark.highestSlot follows the head of the copy, the head of the message, and five fields.
-        wait_until(lambda: struct.unpack_from("<Q", extent.read_bytes(), 8 * (2 + 2 + 5))[0] >= slot, "the mark of " + node, PATIENCE)
+        wait_until(
+            lambda: struct.unpack_from("<Q", extent.read_bytes(), 8 * (2 + 2 + 5))[0] >= slot, "the mark of " + node, PATIENCE
+        )
 
 
 def verify(cluster, node):
@@ -79,8 +83,16 @@ def test_nodes_with_different_damaged_records_serve_and_are_repaired():
             flip(cluster, node, "acceptor/*.log", b"value at " + node.encode())
             status, output = verify(cluster, node)
             assert status == 1 and "votes up to slot" in output, output
-        report = json.loads(ctl("--config-file=" + cluster.config, "--json", "--node=a", "restore", *map(cluster.data, "abc"),
-                                os.path.join(cluster.dir, "new")))
+        report = json.loads(
+            ctl(
+                "--config-file=" + cluster.config,
+                "--json",
+                "--node=a",
+                "restore",
+                *map(cluster.data, "abc"),
+                os.path.join(cluster.dir, "new")
+            )
+        )
         assert report["gaps"] == [] and "no write is lost" in str(report), report
         cluster.start("a", "b", "c")
         cluster.wait_for_service()
@@ -99,8 +111,12 @@ def test_sources_replace_their_damaged_snapshots():
         cluster.client("a").retry("SET", "k", "precious")
         slot = role(cluster, "a", "replica")["slot_out"]
         for taken in (1, 2):
-            subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "compare-states"], capture_output=True)
-            wait_until(lambda: all(role(cluster, node, "replica")["snapshots taken"] >= taken for node in "ab"), "snapshots", PATIENCE)
+            subprocess.run(
+                [os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "compare-states"], capture_output=True
+            )
+            wait_until(
+                lambda: all(role(cluster, node, "replica")["snapshots taken"] >= taken for node in "ab"), "snapshots", PATIENCE
+            )
         for node in "ab":
             wait_until(lambda: role(cluster, node, "acceptor")["first kept slot"] >= slot, "log truncation", PATIENCE)
             flip(cluster, node, "replica/*.snapshot", b"precious")

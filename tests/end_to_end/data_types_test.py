@@ -35,7 +35,9 @@ def test_all_commands_are_documented_and_compared(cluster):
     table = "".join(line for line in page.split("\n## Commands\n")[1].split("\n## ")[0].splitlines() if line.startswith("|"))
     listed = {name.split()[0] for name in re.findall(r"`([^`]+)`", re.sub(r"\(.*?\)", "", table))}
     assert names == listed, "COMMAND and the documentation differ in %s" % sorted(names ^ listed)
-    missing = names - redis_commands.command_names() - {"ACL", "LATENCY", "ROLE", "SENTINEL", "SLOWLOG"}  # These describe the server.
+    missing = (
+        names - redis_commands.command_names() - {"ACL", "LATENCY", "ROLE", "SENTINEL", "SLOWLOG"}
+    )  # These describe the server.
     missing -= {"EVAL", "EVALSHA", "EVAL_RO", "EVALSHA_RO", "SCRIPT"}  # scripts_test.py compares these.
     missing -= {"WAITAOF"}  # since Redis 7.2
     assert not missing, "the differential test lacks %s" % sorted(missing)
@@ -63,12 +65,15 @@ def test_expensive_commands_are_performed_or_refused(cluster):
     for start in range(0, 100_000, 10_000):
         client("SADD", "large", *range(start, start + 10_000))
     assert client.pipeline([("SUNIONSTORE", "copy", "large", "large")] * 5) == [100_000] * 5, "each union is complete"
-    assert str(client.pipeline([("SRANDMEMBER", "large", -9999999999)])[0]).startswith("ERR the command exceeds the work limit"), \
-        "a huge count"
+    assert str(client.pipeline([("SRANDMEMBER", "large", -9999999999)])[0]).startswith(
+        "ERR the command exceeds the work limit"
+    ), "a huge count"
     lost = cluster.leader()
     cluster.kill(lost)
     cluster.start(lost)
-    assert cluster.client(lost, timeout=PATIENCE).retry("SCARD", "copy", limit=120) == 100_000, "the restarted node has the collections"
+    assert (
+        cluster.client(lost, timeout=PATIENCE).retry("SCARD", "copy", limit=120) == 100_000
+    ), "the restarted node has the collections"
 
 
 def test_slow_subscribers_are_disconnected(cluster):
@@ -95,13 +100,17 @@ def test_listeners_survive_a_failover(cluster):
     assert client("PUBLISH", "news", 1) == 2 and doomed.read() == [b"message", b"news", b"1"], "a message crosses nodes"
 
     cluster.kill(lost)
-    wait_until(lambda: client.retry("PUBSUB", "NUMSUB", "news") == [b"news", 0], "the dead node's subscriber is forgotten", limit=60)
+    wait_until(
+        lambda: client.retry("PUBSUB", "NUMSUB", "news") == [b"news", 0], "the dead node's subscriber is forgotten", limit=60
+    )
     client("PUBLISH", "news", 2)
     assert [listener.read()[-1], listener.read()[-1]] == [b"1", b"2"], "the subscriber gets every message"
     client("ZADD", "due", 5, "job")
     assert worker.read() == [b"due", b"job", b"5"], "the waiter gets its element"
     changes = [(fields[3], fields[5]) for _, fields in client("XREAD", "STREAMS", FEED, last_id)[0][1]]
-    assert changes == [(b"due", b"zadd"), (b"due", b"zpopmin"), (b"due", b"del")], "the feed resumes on another node: %s" % changes
+    assert changes == [(b"due", b"zadd"), (b"due", b"zpopmin"), (b"due", b"del")], (
+        "the feed resumes on another node: %s" % changes
+    )
 
 
 def test_memory_usage_is_the_share_of_a_key_in_used_memory(cluster):

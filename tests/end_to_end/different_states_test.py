@@ -24,10 +24,12 @@ def finds(cluster, text, *command):
 
 def restores_from_quarantine(cluster):
     """Node c is stopped and quarantined."""
+
     def restore(target, *sources):
         status, out, err = ctl(cluster, "restore", *sources, os.path.join(cluster.dir, target))
         assert status == 0, out + err
         return out + err
+
     assert "is from a quarantined replica" in restore("alone", cluster.data("c")), "restore warns"
     restore("chosen", max(glob.glob(cluster.data("c") + "/replica/*.snapshot")))
     output = restore("both", "--past-gaps", cluster.data("c"), cluster.data("b") + ".early")
@@ -45,8 +47,10 @@ def test_a_replica_that_differs_is_quarantined_and_can_be_repaired():
         client = cluster.client("a")
         client("ORDER.LOCAL")
         assert totals(cluster) == [0, 0, 7], "the replicas differ"
-        wait_until(lambda: client("SET", "filler", "x" * 40000) and "replica-quarantined" in cluster.problems(),
-                   "a routine comparison notices the difference")
+        wait_until(
+            lambda: client("SET", "filler", "x" * 40000) and "replica-quarantined" in cluster.problems(),
+            "a routine comparison notices the difference",
+        )
         # Node a reports a dispute with c until the digest of b arrives.
         wait_until(lambda: list(cluster.problems()) == ["replica-quarantined"], "status has one problem")
         assert ctl(cluster, "status")[0] == 1, "status fails"

@@ -89,8 +89,20 @@ class Peer:
 
 TIMES = {b"ttl": 2, b"pttl": 3000, b"expiretime": 2, b"pexpiretime": 3000}  # tolerances; the servers are asked in turn
 # Replies that are specific to each server. DBSIZE includes expired keys that are not removed yet.
-SERVER_SPECIFIC = {b"time", b"info", b"randomkey", b"dbsize", b"command", (b"client", b"id"), (b"client", b"list"), (b"client", b"info"),
-                 (b"client", b"help"), (b"command", b"count"), (b"command", b"help"), (b"config", b"help")}
+SERVER_SPECIFIC = {
+    b"time",
+    b"info",
+    b"randomkey",
+    b"dbsize",
+    b"command",
+    (b"client", b"id"),
+    (b"client", b"list"),
+    (b"client", b"info"),
+    (b"client", b"help"),
+    (b"command", b"count"),
+    (b"command", b"help"),
+    (b"config", b"help"),
+}
 UNORDERED = {b"smembers", b"sinter", b"sunion", b"sdiff", b"spop", b"hkeys", b"hvals"}
 RANDOM = {b"srandmember", b"hrandfield", b"zrandmember"}
 
@@ -103,7 +115,9 @@ def without_times(reply):
     if [x[0] for x in items] in ([b"$", b"$", b":", b":"], [b"$", b":", b":"]):  # a pending entry
         return items[:-2] + items[-1:]
     hidden = {(b"$", x) for x in [b"idle", b"seen-time", b"radix-tree-keys", b"radix-tree-nodes"]}
-    return kind, [without_times(x) for i, x in enumerate(items) if i == 0 or isinstance(items[i - 1][1], list) or items[i - 1] not in hidden]
+    return kind, [
+        without_times(x) for i, x in enumerate(items) if i == 0 or isinstance(items[i - 1][1], list) or items[i - 1] not in hidden
+    ]
 
 
 def same(command, a, b):
@@ -131,7 +145,9 @@ def same(command, a, b):
     if name == b"hgetall":
         return settings(a[1]) == settings(b[1])
     if name in (b"sscan", b"hscan", b"zscan"):
-        members = {b"sscan": sorted, b"hscan": settings, b"zscan": lambda items: [(x, float(y[1])) for x, y in settings(items)]}[name]
+        members = {b"sscan": sorted, b"hscan": settings, b"zscan": lambda items: [(x, float(y[1])) for x, y in settings(items)]}[
+            name
+        ]
         return members(a[1][1][1]) == members(b[1][1][1]) or a[1][0] != b[1][0] or any(x.lower() == b"count" for x in command)
     if name in RANDOM:
         return [x[0] for x in a[1]] == [x[0] for x in b[1]]
@@ -219,7 +235,9 @@ def run_once(steps, theirs, ours):
         else:
             commands, replies = [], (theirs.raw(b"".join(send[1])), ours.raw(b"".join(send[1])))
         where = comparison.differs(send[1] if send[0] == "send" else None, commands, *replies)
-        outages = [x[1] for x in replies[1] if x[0] == b"-" and x[1].split(b" ")[0] in (b"UNKNOWN", b"TRYAGAIN", b"TIMEOUT", b"DISKFULL")]
+        outages = [
+            x[1] for x in replies[1] if x[0] == b"-" and x[1].split(b" ")[0] in (b"UNKNOWN", b"TRYAGAIN", b"TIMEOUT", b"DISKFULL")
+        ]
         if outages:
             raise Outage(outages[0].decode())
         if where is not None:
@@ -243,18 +261,18 @@ def format_reply(replies, where):
 def smaller(steps):
     """Yields each variant of `steps` that lacks one step, command or argument."""
     for i in reversed(range(len(steps))):
-        yield steps[:i] + steps[i + 1:]
+        yield steps[:i] + steps[i + 1 :]
     for i, step in enumerate(steps):
         if step[0] == "expire":
             continue
         parts = step[-1]
         for j in reversed(range(len(parts))):
             if len(parts) > 1:
-                yield steps[:i] + [step[:-1] + (parts[:j] + parts[j + 1:],)] + steps[i + 1:]
+                yield steps[:i] + [step[:-1] + (parts[:j] + parts[j + 1 :],)] + steps[i + 1 :]
             if step[0] == "send":
                 for k in reversed(range(1, len(parts[j]))):
-                    fewer = parts[j][:k] + parts[j][k + 1:]
-                    yield steps[:i] + [step[:-1] + (parts[:j] + [fewer] + parts[j + 1:],)] + steps[i + 1:]
+                    fewer = parts[j][:k] + parts[j][k + 1 :]
+                    yield steps[:i] + [step[:-1] + (parts[:j] + [fewer] + parts[j + 1 :],)] + steps[i + 1 :]
 
 
 def shrunk(steps, theirs, ours, max_tries=400):
@@ -318,8 +336,14 @@ def test_sorting_by_numbers_equals_that_of_redis(start, serving):
         pytest.skip("needs redis-tools of version 7")
     theirs, ours = Peer([start(RedisServer()).port]), Peer(list(serving(Cluster(extra=LONG_TIMEOUT)).resp.values()))
     numbers = ["10", "2", "2.0", "-inf", " 7", "", "0x10", "1e2"]
-    commands = [["RPUSH", "list", *numbers], ["SADD", "set", *numbers], ["ZADD", "zset", 1, 10, 2, 2, 0, 5], ["RPUSH", "words", 1, "2 "],
-                ["MSET", "w-10", 1, "w-2", -1, "w-5", 1], ["HSET", "h-2", "f", 9]]
+    commands = [
+        ["RPUSH", "list", *numbers],
+        ["SADD", "set", *numbers],
+        ["ZADD", "zset", 1, 10, 2, 2, 0, 5],
+        ["RPUSH", "words", 1, "2 "],
+        ["MSET", "w-10", 1, "w-2", -1, "w-5", 1],
+        ["HSET", "h-2", "f", 9],
+    ]
     for key in "list", "set", "zset", "words", "absent", "w-2":
         for by in [], ["BY", "w-*"], ["BY", "h-*->f"], *([["BY", "nothing"]] if key != "set" else []):
             for rest in [], ["DESC"], ["LIMIT", 1, 2, "DESC"], ["LIMIT", 9, 1], ["GET", "w-*", "GET", "#", "STORE", "out"]:

@@ -16,8 +16,17 @@ class Counter:
     def __init__(self, cluster, name):
         self.totals, self.sent, self.is_stopping = [], 0, False
         self.process = cluster.processes[name] = subprocess.Popen(
-            [os.path.join(BIN, "counter"), "--config-file=" + cluster.config, "--node=" + name, "--data-dir=" + cluster.data(name)],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=open(cluster.log(name), "a"), bufsize=0)
+            [
+                os.path.join(BIN, "counter"),
+                "--config-file=" + cluster.config,
+                "--node=" + name,
+                "--data-dir=" + cluster.data(name),
+            ],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=open(cluster.log(name), "a"),
+            bufsize=0,
+        )
         self.thread = threading.Thread(target=self.run, daemon=True)
         self.thread.start()
 

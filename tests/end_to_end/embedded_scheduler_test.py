@@ -37,10 +37,15 @@ def agents(hosts, name):
 
 def holder(hosts):
     """Waits for the node that holds the singleton. Returns the node and its token."""
+
     def active():
         text = hosts.run("a", os.path.join(BIN, "synod-ctl"), "--config-file=" + hosts.config, "--json", "status")
-        return [(x["node"], x["roles"]["scheduler"]["singleton token"]) for x in json.loads(text)
-                if x.get("roles", {}).get("scheduler", {}).get("singleton active") == "yes"]
+        return [
+            (x["node"], x["roles"]["scheduler"]["singleton token"])
+            for x in json.loads(text)
+            if x.get("roles", {}).get("scheduler", {}).get("singleton active") == "yes"
+        ]
+
     found = []
     wait_until(lambda: found.extend(active()) or found, "a node holds the singleton", 60)
     return found[-1]
@@ -64,8 +69,12 @@ def test_each_job_runs_once_under_kills_pauses_and_partitions(start_hosts):
 
     for name in HOSTS:
         load.run(schedule, name)
-    kinds = [(lambda x: kill(x, signal.SIGKILL), hosts.start), (lambda x: kill(x, signal.SIGTERM), hosts.start), (hosts.cut, hosts.heal),
-             (lambda x: hosts.processes[x].send_signal(signal.SIGSTOP), lambda x: hosts.processes[x].send_signal(signal.SIGCONT))]
+    kinds = [
+        (lambda x: kill(x, signal.SIGKILL), hosts.start),
+        (lambda x: kill(x, signal.SIGTERM), hosts.start),
+        (hosts.cut, hosts.heal),
+        (lambda x: hosts.processes[x].send_signal(signal.SIGSTOP), lambda x: hosts.processes[x].send_signal(signal.SIGCONT)),
+    ]
     for begin, end in kinds * 2:
         victim, token = holder(hosts)
         witness = next(name for name in HOSTS if name != victim)
@@ -85,8 +94,11 @@ def test_each_job_runs_once_under_kills_pauses_and_partitions(start_hosts):
     def ids(log, event):
         return sorted(x[2] for x in log if x[1] == event)
 
-    wait_until(lambda: (all := logs())[0] == all[1] == all[2] and ids(all[0], "scheduled") == ids(all[0], "finished"),
-               "each job has finished once, and the exports are equal", 60)
+    wait_until(
+        lambda: (all := logs())[0] == all[1] == all[2] and ids(all[0], "scheduled") == ids(all[0], "finished"),
+        "each job has finished once, and the exports are equal",
+        60,
+    )
     log = logs()[0]
     tokens = [token for *_, token in log if token]
     assert [number for number, *_ in log] == list(range(1, len(log) + 1)), "each change is in the log once"
@@ -97,7 +109,9 @@ def test_each_job_runs_once_under_kills_pauses_and_partitions(start_hosts):
 @pytest.mark.long
 def test_an_export_has_each_change_once_after_20_kills():
     """Node a is never killed, so its file is the reference. The others are killed just after their files have grown."""
-    with Cluster(dict.fromkeys("abc", ROLES), program="scheduler", state_machine="jobs", extra='[scheduler]\nsingleton-ttl = "1s"\n') as cluster:
+    with Cluster(
+        dict.fromkeys("abc", ROLES), program="scheduler", state_machine="jobs", extra='[scheduler]\nsingleton-ttl = "1s"\n'
+    ) as cluster:
         files = {name: pathlib.Path(cluster.data(name), "exports/exporter/changes") for name in "abc"}
         load = Load()
 
@@ -110,7 +124,9 @@ def test_an_export_has_each_change_once_after_20_kills():
         load.run(schedule)
         for victim in "bc" * 10:
             size = files["a"].stat().st_size
-            wait_until(lambda: files[victim].exists() and files[victim].stat().st_size > size, "node %s has caught up" % victim, 60)
+            wait_until(
+                lambda: files[victim].exists() and files[victim].stat().st_size > size, "node %s has caught up" % victim, 60
+            )
             size, deadline = files[victim].stat().st_size, time.monotonic() + 60
             while files[victim].stat().st_size == size:  # A pause would miss the time before the checkpoint.
                 assert time.monotonic() < deadline, "the export has stopped"
@@ -126,9 +142,12 @@ def test_an_export_has_each_change_once_after_20_kills():
 def test_an_export_continues_after_a_restore():
     """An export may continue in a restored cluster only if the backup contains its last change. Tokens keep rising."""
     with Cluster({"a": ROLES}, program="scheduler", state_machine="jobs", extra='[scheduler]\nsingleton-ttl = "1s"\n') as cluster:
+
         def run_job():
             subprocess.run([SUBMIT, cluster.config, "job", "0"], check=True, stdout=subprocess.DEVNULL, timeout=60)
-            wait_until(lambda: len(log := changes(cluster.data("a"))) > len(before) and log[-1][1] == "finished", "the job is logged")
+            wait_until(
+                lambda: len(log := changes(cluster.data("a"))) > len(before) and log[-1][1] == "finished", "the job is logged"
+            )
             return changes(cluster.data("a"))
 
         def start_restored(log):
@@ -147,10 +166,12 @@ def test_an_export_continues_after_a_restore():
         shutil.copytree(os.path.join(cluster.data("a"), "exports"), os.path.join(cluster.dir, "lost"))
         cluster.kill("a")
         start_restored("lost")
-        assert cluster.processes["a"].wait(60) == 1 and cluster.logged("a", "belongs to another history"), "the position is refused"
+        assert cluster.processes["a"].wait(60) == 1 and cluster.logged(
+            "a", "belongs to another history"
+        ), "the position is refused"
         start_restored("contained")
         after = run_job()
-        assert after[:len(before)] == before and after[len(before)][0] == len(before) + 1, "the export continues"
+        assert after[: len(before)] == before and after[len(before)][0] == len(before) + 1, "the export continues"
         assert after[-1][3] > lost[-1][3], "the token has not risen"
 
 

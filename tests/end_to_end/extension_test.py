@@ -8,7 +8,12 @@ import pytest
 from cluster import EVERY_ROLE, Client, Cluster, ReplyError, wait_until
 
 BANK = os.environ["BANK_BIN"]  # the directory of the example's programs
-LAYOUT = {"a": EVERY_ROLE + ["auditor"], "b": EVERY_ROLE + ["branch"], "c": EVERY_ROLE + ["branch"], "d": ["payer", "head-office"]}
+LAYOUT = {
+    "a": EVERY_ROLE + ["auditor"],
+    "b": EVERY_ROLE + ["branch"],
+    "c": EVERY_ROLE + ["branch"],
+    "d": ["payer", "head-office"],
+}
 
 
 def use_bank(ports):
@@ -27,8 +32,10 @@ def use_bank(ports):
         pytest.fail("the limit in the cluster file is not enforced")
     except ReplyError as problem:
         assert "from 0 to 1000" in str(problem), str(problem)
-    assert clients[0].pipeline([["MULTI"], ["BANK.MOVE", "account0", "account1", 0], ["BANK.BALANCE", "account1"], ["EXEC"]])[3][1] >= 0, \
-        "transactions work on any state machine"
+    assert (
+        clients[0].pipeline([["MULTI"], ["BANK.MOVE", "account0", "account1", 0], ["BANK.BALANCE", "account1"], ["EXEC"]])[3][1]
+        >= 0
+    ), "transactions work on any state machine"
 
 
 def check_auditor(cluster):
@@ -65,6 +72,7 @@ def check_payer(cluster, kills):
 
 def check_offices(cluster, kills):
     """Typed peers, spawning and a handle in a message work between three nodes. The loss of the clerk's node is noticed."""
+
     def count(node, role, name):
         return cluster.status()[node].get("roles", {}).get(role, {}).get(name, 0)
 
@@ -89,8 +97,11 @@ def bank_cluster():
 def test_the_bank_runs_in_one_process():
     cluster = bank_cluster()
     data = os.path.join(cluster.dir, "one-process")
-    process = subprocess.Popen([os.path.join(BANK, "bank-dev"), "--config-file=" + cluster.config, "--data-dir=" + data],
-                               stdout=subprocess.PIPE, text=True)
+    process = subprocess.Popen(
+        [os.path.join(BANK, "bank-dev"), "--config-file=" + cluster.config, "--data-dir=" + data],
+        stdout=subprocess.PIPE,
+        text=True,
+    )
     try:
         for line in process.stdout:
             if line.startswith("Ctrl-C"):

@@ -12,7 +12,9 @@ from cluster import Load, wait_until
 
 def longest_wait(cluster, stop):
     """Stops the leader's node while a client writes through another node, and starts it again. Returns milliseconds."""
-    wait_until(lambda: not cluster.problems() and all(all(x["connections"].values()) for x in cluster.status().values()), "healthy", 60)
+    wait_until(
+        lambda: not cluster.problems() and all(all(x["connections"].values()) for x in cluster.status().values()), "healthy", 60
+    )
     leader = cluster.leader()
     client, load, waits = cluster.client("b" if leader == "a" else "a", 60), Load(), []
 
@@ -42,8 +44,11 @@ def longest_wait(cluster, stop):
 def test_a_leader_hands_over_before_it_stops_and_no_write_fails(cluster):
     def stop(node):
         assert cluster.terminate(node) == 0, "the leader does not stop cleanly"
+
     longest_wait(cluster, stop)
-    assert any(cluster.logged(node, "transfers its leadership") for node in "abc"), "the leader has not transferred its leadership"
+    assert any(
+        cluster.logged(node, "transfers its leadership") for node in "abc"
+    ), "the leader has not transferred its leadership"
 
 
 @pytest.mark.measurement

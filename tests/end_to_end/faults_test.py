@@ -128,7 +128,7 @@ def await_service(cluster, names, what):
 
 
 def check_appends(value, state, key):
-    numbers = [int(value[i:i + 8]) for i in range(0, len(value), 8)]
+    numbers = [int(value[i : i + 8]) for i in range(0, len(value), 8)]
     assert numbers == sorted(set(numbers)), "%s is out of order or has duplicates" % key
     missing = state["acknowledged"] - set(numbers)
     assert not missing, "%s lost acknowledged appends: %s" % (key, sorted(missing)[:5])
@@ -155,7 +155,9 @@ def mixed_load(cluster):
     def await_progress(nodes, min_seconds):
         wanted = {node: counts[node]["acknowledged"] + 50 for node in nodes}
         time.sleep(min_seconds)  # A fast machine would otherwise write very little between two faults.
-        wait_until(lambda: load.problems or all(counts[node]["acknowledged"] >= wanted[node] for node in nodes), "50 increments", 60)
+        wait_until(
+            lambda: load.problems or all(counts[node]["acknowledged"] >= wanted[node] for node in nodes), "50 increments", 60
+        )
         assert not load.problems, "a client failed"
 
     await_progress("abc", min_seconds=2)
@@ -173,8 +175,10 @@ def mixed_load(cluster):
         assert acked <= counter <= tried, "counter is %d, acknowledged %d, tried %d" % (counter, acked, tried)
         for node, state in appends.items():
             check_appends(c("GET", "list:" + node), state, "list:" + node)
-    print("acknowledged: %d sets, %d increments, %d appends" % (sum(a for a, _ in acknowledged.values()), acked,
-                                                                sum(len(x["acknowledged"]) for x in appends.values())))
+    print(
+        "acknowledged: %d sets, %d increments, %d appends"
+        % (sum(a for a, _ in acknowledged.values()), acked, sum(len(x["acknowledged"]) for x in appends.values()))
+    )
     for name in "abc":
         assert cluster.terminate(name) == 0, "node %s did not stop cleanly" % name
 

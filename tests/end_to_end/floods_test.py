@@ -32,8 +32,12 @@ def recorded_hello(group, for_nodes=False):
     identity = "\n".join([derive(b"Synod link key id")[:16], "process", "b", "test"])
     member = ["-alpn", "synod/13", "-psk", derive(b"Synod link key"), "-psk_identity", identity] * for_nodes
     with socket.create_server(("127.0.0.1", 0)) as listener, subprocess.Popen(
-            ["openssl", "s_client", "-connect", "127.0.0.1:%d" % listener.getsockname()[1], "-tls1_3", "-groups", group, *member],
-            stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env={**os.environ, **NO_HOST_POLICY}):
+        ["openssl", "s_client", "-connect", "127.0.0.1:%d" % listener.getsockname()[1], "-tls1_3", "-groups", group, *member],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+        env={**os.environ, **NO_HOST_POLICY},
+    ):
         with listener.accept()[0] as client:
             return client.recv(65536)
 
@@ -96,8 +100,14 @@ def attack(flood, data, ports):
 
 @contextlib.contextmanager
 def flooding(cluster, *floods):
-    attackers = [multiprocessing.Process(target=attack, daemon=True, args=(
-        flood, flood.data(), list((cluster.address if flood.to_nodes else cluster.resp).values()))) for flood in floods]
+    attackers = [
+        multiprocessing.Process(
+            target=attack,
+            daemon=True,
+            args=(flood, flood.data(), list((cluster.address if flood.to_nodes else cluster.resp).values())),
+        )
+        for flood in floods
+    ]
     for attacker in attackers:
         attacker.start()
     try:
@@ -122,10 +132,16 @@ def listener_seconds(cluster, name):
 
 # Floods run one at a time, because an overloaded host causes elections by itself.
 @pytest.mark.xdist_group("floods")
-@pytest.mark.parametrize("has_tls, names", [
-    pytest.param(True, ["ffdhe8192 hellos", "X25519 hellos", "replayed member hellos", "member hellos with ffdhe8192"], id="hellos"),
-    pytest.param(True, ["hellos from 1500 hosts", "member hellos from 1500 hosts"], id="many-hosts"),
-    pytest.param(False, ["wrong passwords", "empty lines", "silent connections to node ports"], id="plain")])
+@pytest.mark.parametrize(
+    "has_tls, names",
+    [
+        pytest.param(
+            True, ["ffdhe8192 hellos", "X25519 hellos", "replayed member hellos", "member hellos with ffdhe8192"], id="hellos"
+        ),
+        pytest.param(True, ["hellos from 1500 hosts", "member hellos from 1500 hosts"], id="many-hosts"),
+        pytest.param(False, ["wrong passwords", "empty lines", "silent connections to node ports"], id="plain"),
+    ],
+)
 def test_a_flood_causes_no_election_and_locks_out_no_member_or_client(has_tls, names):
     with make_cluster(has_tls) as cluster:
         cluster.wait_for_service()
@@ -137,6 +153,7 @@ def test_a_flood_causes_no_election_and_locks_out_no_member_or_client(has_tls, n
         def write():
             while not load.stopping.wait(0.002):
                 client("INCR", "n")
+
         load.run(write)
         started = time.monotonic()
         with flooding(cluster, *(FLOODS[name] for name in names)):
@@ -164,16 +181,37 @@ def test_established_clients_are_served_during_a_flood(request, name):
     request.addfinalizer(lambda: os.sched_setaffinity(0, PROCESSORS))
     with make_cluster(flood.has_tls) as cluster:
         cluster.wait_for_service()
-        bench = [os.path.join(BIN, "synod-bench"), *("--target=127.0.0.1:%d" % port for port in cluster.resp.values()), "--json",
-                 "--clients=12", "--seconds=3", *["--tls", "--tls-authorities=" + cluster.path("server.crt")] * flood.has_tls]
+        bench = [
+            os.path.join(BIN, "synod-bench"),
+            *("--target=127.0.0.1:%d" % port for port in cluster.resp.values()),
+            "--json",
+            "--clients=12",
+            "--seconds=3",
+            *["--tls", "--tls-authorities=" + cluster.path("server.crt")] * flood.has_tls,
+        ]
         for floods in [], [flood]:
-            warm_up = 1 if not floods else 6 if flood.data() else 12  # The listeners must have noticed the flood and used their burst.
-            with subprocess.Popen([*bench, "--warm-up=%d" % warm_up], stdout=subprocess.PIPE, env={**os.environ, "SYNOD_PASSWORD": PASSWORD["password"]}) as load:
+            warm_up = (
+                1 if not floods else 6 if flood.data() else 12
+            )  # The listeners must have noticed the flood and used their burst.
+            with subprocess.Popen(
+                [*bench, "--warm-up=%d" % warm_up],
+                stdout=subprocess.PIPE,
+                env={**os.environ, "SYNOD_PASSWORD": PASSWORD["password"]},
+            ) as load:
                 time.sleep(1)  # The clients connect first.
                 with flooding(cluster, *floods):
                     result = json.loads(load.communicate()[0])
                     started = time.monotonic()
                     cluster.wait_for_service("a", 60)
-                    print("%-33s %-8s %6d writes/s, p99 %6.1f ms, %d errors; a new client needs %.2f s" % (
-                        name, "flood" if floods else "no flood", result["rate"], result["writes"]["p99"],
-                        sum(result["errors"].values()) + result["lost_connections"], time.monotonic() - started), flush=True)
+                    print(
+                        "%-33s %-8s %6d writes/s, p99 %6.1f ms, %d errors; a new client needs %.2f s"
+                        % (
+                            name,
+                            "flood" if floods else "no flood",
+                            result["rate"],
+                            result["writes"]["p99"],
+                            sum(result["errors"].values()) + result["lost_connections"],
+                            time.monotonic() - started,
+                        ),
+                        flush=True,
+                    )

@@ -196,7 +196,9 @@ def test_full_disks_refuse_writes_serve_reads_and_lose_nothing(mounts, serving):
 
     # Free the disks.
     for name in cluster.layout:
-        assert cluster.logged(name, "disk space is available again") == 0, "node %s reported free space while its disk was full" % name
+        assert cluster.logged(name, "disk space is available again") == 0, (
+            "node %s reported free space while its disk was full" % name
+        )
         cluster.free(name)
     took = cluster.wait_for_service(limit=20)
     for name in cluster.layout:
@@ -204,11 +206,19 @@ def test_full_disks_refuse_writes_serve_reads_and_lose_nothing(mounts, serving):
         assert cluster.logged(name, "disk space is available again") == 1, "node %s must log the free space exactly once" % name
     for name, each in counts.items():
         value = int(cluster.client(name)("GET", "counter:" + name))
-        assert each["acknowledged"] <= value <= each["acknowledged"] + each["unknown"], \
-            "the counter of %s is %d, but the outcomes were %s" % (name, value, each)
-    print("full disks: %d writes acknowledged, %d refused, %d of unknown outcome, the longest read took %.0f ms; back in %.1f s"
-          % (sum(x["acknowledged"] for x in counts.values()), sum(x["refused"] for x in counts.values()),
-             sum(x["unknown"] for x in counts.values()), 1000 * max(times), took))
+        assert (
+            each["acknowledged"] <= value <= each["acknowledged"] + each["unknown"]
+        ), "the counter of %s is %d, but the outcomes were %s" % (name, value, each)
+    print(
+        "full disks: %d writes acknowledged, %d refused, %d of unknown outcome, the longest read took %.0f ms; back in %.1f s"
+        % (
+            sum(x["acknowledged"] for x in counts.values()),
+            sum(x["refused"] for x in counts.values()),
+            sum(x["unknown"] for x in counts.values()),
+            1000 * max(times),
+            took,
+        )
+    )
 
 
 def test_without_a_reserve_writes_are_accepted_until_no_segment_can_be_created(mounts, serving):
@@ -243,7 +253,9 @@ def test_replacing_a_lost_replica_frees_the_disks_that_the_logs_have_filled(moun
     cluster = serving(SmallDisks("%dMiB" % (RESERVE >> 20), {"a": EVERY_ROLE, "b": EVERY_ROLE, "w": ["acceptor"]}))
     client = cluster.client("a", timeout=30)
     cluster.kill("b")
-    wait_until(lambda: "snapshot of replica b;" in cluster.problems().get("truncation-blocked", ""), "status names the replica", 60)
+    wait_until(
+        lambda: "snapshot of replica b;" in cluster.problems().get("truncation-blocked", ""), "status names the replica", 60
+    )
     assert "disk-full" not in cluster.problems(), "the warning must come before a disk is full"
     written = 0
     while not (reply := try_set(client, "key", "%-100000d" % (written + 1))).startswith("DISKFULL"):
@@ -263,7 +275,9 @@ def test_replacing_a_lost_replica_frees_the_disks_that_the_logs_have_filled(moun
     print("a witness: writes resume after a replacement; %d writes had filled the disks" % written)
 
 
-@pytest.mark.parametrize("environment, why", [({"NO_RING": "1"}, "Input/output error"), ({}, "Bad file descriptor")], ids=["sync", "io_uring"])
+@pytest.mark.parametrize(
+    "environment, why", [({"NO_RING": "1"}, "Input/output error"), ({}, "Bad file descriptor")], ids=["sync", "io_uring"]
+)
 def test_a_leader_whose_disk_fails_exits_and_the_others_continue(serving, environment, why):
     if not shutil.which("cc"):
         pytest.skip("needs a C compiler")

@@ -35,18 +35,26 @@ class Hosts:
 
     def fault(self, kind):
         """Returns two functions that take a host's name. The first causes the fault, and the second repairs it."""
+
         def each_link(change):
             return lambda name: [change(name, other) for other in HOSTS if other != name]
 
         def send(number):
             return lambda name: self.cluster.signal(name, number)
 
-        return {"killed": (self.cluster.kill, self.start), "frozen": (send(signal.SIGSTOP), send(signal.SIGCONT)),
-                "cut-off-from-peers": (each_link(self.cut), each_link(self.heal)), "cut-off-from-all": (self.cut, self.heal)}[kind]
+        return {
+            "killed": (self.cluster.kill, self.start),
+            "frozen": (send(signal.SIGSTOP), send(signal.SIGCONT)),
+            "cut-off-from-peers": (each_link(self.cut), each_link(self.heal)),
+            "cut-off-from-all": (self.cut, self.heal),
+        }[kind]
 
     def connections(self, one, other):
         """Returns the pairs of addresses of the connections between two hosts."""
-        return {line.split()[2] + line.split()[3] for line in self.run(one, "ss", "-Htn", "state", "established", "dst", HOSTS[other]).splitlines()}
+        return {
+            line.split()[2] + line.split()[3]
+            for line in self.run(one, "ss", "-Htn", "state", "established", "dst", HOSTS[other]).splitlines()
+        }
 
     def reset(self, one, other):
         """Resets the connections between two hosts. Returns False if the kernel cannot do that."""
@@ -69,9 +77,17 @@ class Hosts:
 
     def lose_packets(self, name, percent):
         """Drops that share of the packets from and to the other hosts. Returns False if the kernel does not support this."""
-        rules = "".join("chain %s { type filter hook %s priority 0; meta %s != lo numgen random mod 100 < %d drop; }\n"
-                        % (hook, hook, interface, percent) for hook, interface in (("input", "iifname"), ("output", "oifname")))
-        return subprocess.run([*self.network.on(name), "nft", "-f", "-"], input="table ip loss {\n%s}\n" % rules, text=True).returncode == 0
+        rules = "".join(
+            "chain %s { type filter hook %s priority 0; meta %s != lo numgen random mod 100 < %d drop; }\n"
+            % (hook, hook, interface, percent)
+            for hook, interface in (("input", "iifname"), ("output", "oifname"))
+        )
+        return (
+            subprocess.run(
+                [*self.network.on(name), "nft", "-f", "-"], input="table ip loss {\n%s}\n" % rules, text=True
+            ).returncode
+            == 0
+        )
 
     def sent_bytes(self):
         """Returns the total that all hosts have sent to the network."""
@@ -88,8 +104,14 @@ class Hosts:
 
     def run(self, name, *command, limit=20, stdin=None):
         """Runs a program on that host. Returns what it prints."""
-        return subprocess.run([*self.network.on(name), *command], stdin=stdin, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=limit).stdout.strip()
+        return subprocess.run(
+            [*self.network.on(name), *command],
+            stdin=stdin,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=limit,
+        ).stdout.strip()
 
     def command(self, name, *args, **options):
         """Sends a command with redis-cli on that host. Returns the reply and its duration in seconds."""
@@ -103,11 +125,16 @@ class Hosts:
 
         def send(*args):
             out, _ = self.command(name, *args)
-            check(time.monotonic() - begin < within, "INCR at %s takes more than %s s; %s returns: %s" % (name, within, args[0], out))
+            check(
+                time.monotonic() - begin < within,
+                "INCR at %s takes more than %s s; %s returns: %s" % (name, within, args[0], out),
+            )
             return out
 
         while (out := send("INCR", "n")).startswith(OUTAGES):
-            while send("SET", "probe", "1") != "OK":  # A gateway has one session, so this write makes the outcome of the INCR final.
+            while (
+                send("SET", "probe", "1") != "OK"
+            ):  # A gateway has one session, so this write makes the outcome of the INCR final.
                 pass
             while (out := send("GET", "n")).startswith(OUTAGES):
                 pass

@@ -16,12 +16,20 @@ PATIENCE = 60
 
 
 def wait_for_readiness(cluster, node, expected, path="/readyz"):
-    wait_until(lambda: get(cluster.http[node], path)[1].startswith(expected), "%s of node %s says '%s'" % (path, node, expected), PATIENCE)
+    wait_until(
+        lambda: get(cluster.http[node], path)[1].startswith(expected),
+        "%s of node %s says '%s'" % (path, node, expected),
+        PATIENCE,
+    )
 
 
 def ok_to_stop(cluster, *arguments):
-    done = subprocess.run([BIN + "/synod-ctl", "--config-file=" + cluster.config, "ok-to-stop", *arguments], capture_output=True, text=True,
-                          timeout=2 * PATIENCE)
+    done = subprocess.run(
+        [BIN + "/synod-ctl", "--config-file=" + cluster.config, "ok-to-stop", *arguments],
+        capture_output=True,
+        text=True,
+        timeout=2 * PATIENCE,
+    )
     return done.returncode, done.stdout + done.stderr
 
 
@@ -43,23 +51,40 @@ def cluster(start):
 
 def test_hostile_requests_are_refused_and_keep_no_probe_out(cluster):
     port = cluster.http["a"]
-    for request, status in [(b"SET key value\r\n\r\n", 400), (random.Random(1).randbytes(5000), 400), (b"GET /" + b"x" * 20000, 431),
-                            (b"GET /livez HTTP/1.1\r\nContent-Length: 99999999999\r\n\r\n" + bytes(10000), 413),
-                            (b"DELETE /livez HTTP/1.1\r\n\r\n", 405), (b"GET /../etc/passwd HTTP/1.1\r\n\r\n", 404)]:
+    for request, status in [
+        (b"SET key value\r\n\r\n", 400),
+        (random.Random(1).randbytes(5000), 400),
+        (b"GET /" + b"x" * 20000, 431),
+        (b"GET /livez HTTP/1.1\r\nContent-Length: 99999999999\r\n\r\n" + bytes(10000), 413),
+        (b"DELETE /livez HTTP/1.1\r\n\r\n", 405),
+        (b"GET /../etc/passwd HTTP/1.1\r\n\r\n", 404),
+    ]:
         reply = exchange(port, request)
         assert reply.startswith(b"HTTP/1.1 %d " % status), "%r gets %r" % (request[:50], reply[:100])
-    assert exchange(port, b"GET /readyz HTTP/1.1\r\n\r\nHEAD /metrics HTTP/1.1\r\n\r\n" * 3).count(b"HTTP/1.1 200 OK") == 6, "a pipeline"
+    assert (
+        exchange(port, b"GET /readyz HTTP/1.1\r\n\r\nHEAD /metrics HTTP/1.1\r\n\r\n" * 3).count(b"HTTP/1.1 200 OK") == 6
+    ), "a pipeline"
     idle = [socket.create_connection(("127.0.0.1", port)) for _ in range(400)]
     assert get(port, "/livez") == (200, "ok\n"), "idle connections keep a probe out"
-    assert metric(cluster, "a", "synod_http_connections") <= metric(cluster, "a", "synod_http_connections_limit"), "too many connections"
+    assert metric(cluster, "a", "synod_http_connections") <= metric(
+        cluster, "a", "synod_http_connections_limit"
+    ), "too many connections"
     for connection in idle:
         connection.close()
 
 
 @pytest.mark.main_use
 def test_each_stage_of_a_command_is_timed(cluster):
-    names = ["gateway_write", "gateway_read", "replica_batching", "replica_decision", "replica_perform", "replica_read_round",
-             "leader_commander", "acceptor_sync"]
+    names = [
+        "gateway_write",
+        "gateway_read",
+        "replica_batching",
+        "replica_decision",
+        "replica_perform",
+        "replica_read_round",
+        "leader_commander",
+        "acceptor_sync",
+    ]
 
     def counts(leader):
         series = series_of(get(cluster.http[leader], "/metrics")[1])
@@ -79,7 +104,9 @@ def test_each_stage_of_a_command_is_timed(cluster):
 
 @pytest.mark.main_use
 def test_a_stopping_node_is_unready_but_serves_and_no_other_node_may_stop(cluster):
-    assert ctl("--config-file=" + cluster.config, "ok-to-stop", "--wait", "a") == "node a may stop\n", "a healthy cluster cannot spare a node"
+    assert (
+        ctl("--config-file=" + cluster.config, "ok-to-stop", "--wait", "a") == "node a may stop\n"
+    ), "a healthy cluster cannot spare a node"
     assert ok_to_stop(cluster, "x")[0] == 2, "an unknown node"
     client = cluster.client("a")
     cluster.signal("a", signal.SIGTERM)

@@ -28,8 +28,13 @@ def log_of(cluster, name):
 
 def start_refused(cluster, name):
     """Runs a node that is expected to refuse to start. Returns its exit status and standard error."""
-    done = subprocess.run([cluster.program, "--config-file=" + cluster.config, "--node=" + name, "--data-dir=" + cluster.data(name)],
-                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=20)
+    done = subprocess.run(
+        [cluster.program, "--config-file=" + cluster.config, "--node=" + name, "--data-dir=" + cluster.data(name)],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        timeout=20,
+    )
     return done.returncode, done.stderr
 
 
@@ -65,8 +70,9 @@ def test_without_healing_a_wiped_node_does_not_vote_until_its_directory_is_back(
             os.rename(cluster.data(lost) + ".kept", cluster.data(lost))
             cluster.start(lost)
             cluster.wait_for_service()
-            assert cluster.client(lost).retry("GET", "k" + lost) == b"acknowledged", \
+            assert cluster.client(lost).retry("GET", "k" + lost) == b"acknowledged", (
                 "node %s lacks data although its directory is back" % lost
+            )
 
 
 def test_a_node_with_wrong_addresses_in_its_file_uses_the_stored_ones(cluster):
@@ -95,7 +101,9 @@ def test_an_address_that_leads_to_the_wrong_node_is_reported():
             text = f.read()
         cluster.config += ".wrong"
         with open(cluster.config, "w") as f:
-            f.write(text.replace("127.0.0.1:%d" % cluster.address["b"], "127.1:%d" % cluster.address["c"]))  # c's address, spelled differently
+            f.write(
+                text.replace("127.0.0.1:%d" % cluster.address["b"], "127.1:%d" % cluster.address["c"])
+            )  # c's address, spelled differently
         cluster.start("a")
         wait_until(lambda: "node b is at 127.1:" in log_of(cluster, "a"), "node a does not report the address")
         cluster.wait_for_service(["a", "c"])
@@ -115,8 +123,11 @@ def test_without_healing_a_node_refuses_an_incomplete_directory_and_names_the_mi
         for i in range(30):
             assert c("SET", "k%d" % i, "x" * 10000) == "OK", "a write failed"
         # The acceptor of node b may lag, or may have connected late.
-        wait_until(lambda: c.retry("SET", "more", "x" * 10000) and len(glob.glob(cluster.data("b") + "/acceptor/*.log")) > 3,
-                   "node b has too few segments", 60)
+        wait_until(
+            lambda: c.retry("SET", "more", "x" * 10000) and len(glob.glob(cluster.data("b") + "/acceptor/*.log")) > 3,
+            "node b has too few segments",
+            60,
+        )
         c.close()
         stop_all(cluster)
         directory = cluster.data("b")
@@ -124,8 +135,15 @@ def test_without_healing_a_node_refuses_an_incomplete_directory_and_names_the_mi
         os.rename(directory, kept)
         segments = sorted(n for n in os.listdir(os.path.join(kept, "acceptor")) if n.endswith(".log"))
         assert len(segments) > 3, "too few segments for this test: %s" % segments
-        for what in ("acceptor", "incarnation", "nodes", "acceptor/extent", "acceptor/" + segments[0], "acceptor/" + segments[-1],
-                     "acceptor/" + segments[2]):
+        for what in (
+            "acceptor",
+            "incarnation",
+            "nodes",
+            "acceptor/extent",
+            "acceptor/" + segments[0],
+            "acceptor/" + segments[-1],
+            "acceptor/" + segments[2],
+        ):
             shutil.copytree(kept, directory)
             path = os.path.join(directory, what)
             shutil.rmtree(path) if os.path.isdir(path) else os.remove(path)

@@ -15,7 +15,18 @@ import pytest
 
 import import_redis_test as fixtures
 from cluster import Client, free_ports, is_free, make_certificate, wait_until
-from import_redis_test import CTL, DUMP_EXAMPLE, FOLLOW_EXAMPLE, PAGE, SECOND_PAGE, SENTINEL_EXAMPLE, content, pairs, result_of, run_example
+from import_redis_test import (
+    CTL,
+    DUMP_EXAMPLE,
+    FOLLOW_EXAMPLE,
+    PAGE,
+    SECOND_PAGE,
+    SENTINEL_EXAMPLE,
+    content,
+    pairs,
+    result_of,
+    run_example,
+)
 from redis_server import PATIENCE, REDIS_SERVER, RedisServer
 
 cluster, importer, server, source, target = fixtures.cluster, fixtures.importer, fixtures.server, fixtures.source, fixtures.target
@@ -40,7 +51,11 @@ class Follower:
         with contextlib.suppress(OSError):
             while True:
                 near, far = self.listener.accept()[0], socket.create_connection(("127.0.0.1", self.importer.server.port))
-                for route in (near, far, lambda data: self.before_request(data)), (far, near, lambda data: self.before_reply(data)):
+                for route in (near, far, lambda data: self.before_request(data)), (
+                    far,
+                    near,
+                    lambda data: self.before_reply(data),
+                ):
                     threading.Thread(target=self.forward, args=route, daemon=True).start()
 
     @staticmethod
@@ -54,9 +69,21 @@ class Follower:
             writer.shutdown(socket.SHUT_RDWR)
 
     def start(self, *options, url="redis://127.0.0.1:{port}", line="pause"):
-        self.process = subprocess.Popen([CTL, "--config-file=" + self.importer.cluster.config, "--json", "import", "--follow",
-                                         url.format(port=self.listener.getsockname()[1]), *options],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen(
+            [
+                CTL,
+                "--config-file=" + self.importer.cluster.config,
+                "--json",
+                "import",
+                "--follow",
+                url.format(port=self.listener.getsockname()[1]),
+                *options,
+            ],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         if line:
             self.enter(line)
         return self
@@ -125,13 +152,21 @@ def block_write(server, source):
 
 @pytest.mark.main_use
 def test_the_changes_just_before_the_pause_are_copied_and_the_source_stays_paused(follower, server, source, target):
-    perform(source, "MSET deleted 1 retyped 1 renamed 1 moved 1 limited 1 expired 1; SET persisted 1 EX 5000; SET extended 1 EX 5000;"
-                    "SELECT 2; SET last 1; SELECT 3; SET old 3; SELECT 0")
+    perform(
+        source,
+        "MSET deleted 1 retyped 1 renamed 1 moved 1 limited 1 expired 1; SET persisted 1 EX 5000; SET extended 1 EX 5000;"
+        "SELECT 2; SET last 1; SELECT 3; SET old 3; SELECT 0",
+    )
     with follower.held_at(PAUSE):
-        perform(source, "DEL deleted retyped; RPUSH retyped a; RENAME renamed new; MOVE moved 9; EXPIRE limited 5000; PERSIST persisted;"
-                        "EXPIRE extended 9000; SELECT 2; DEL last; SELECT 3; INCR old; SELECT 0; PEXPIRE expired 1")
+        perform(
+            source,
+            "DEL deleted retyped; RPUSH retyped a; RENAME renamed new; MOVE moved 9; EXPIRE limited 5000; PERSIST persisted;"
+            "EXPIRE extended 9000; SELECT 2; DEL last; SELECT 3; INCR old; SELECT 0; PEXPIRE expired 1",
+        )
     follower.succeeds()
-    assert target("TTL", "persisted") == -1 and 0 < target("TTL", "limited") <= 5000 < target("TTL", "extended"), "an expiry differs"
+    assert target("TTL", "persisted") == -1 and 0 < target("TTL", "limited") <= 5000 < target(
+        "TTL", "extended"
+    ), "an expiry differs"
     block_write(server, source)
 
 
@@ -158,11 +193,19 @@ def test_the_last_round_waits_for_invalidations_in_flight(follower, source):
 
 def test_changes_of_streams_are_copied_although_redis_does_not_announce_them(follower, source):
     for key in "read", "acknowledged", "claimed", "destroyed":
-        perform(source, "XADD {0} 1-1 a b; XADD {0} 2-1 a b; XGROUP CREATE {0} g 0; XREADGROUP GROUP g alice COUNT 1 STREAMS {0} >".format(key))
+        perform(
+            source,
+            "XADD {0} 1-1 a b; XADD {0} 2-1 a b; XGROUP CREATE {0} g 0; XREADGROUP GROUP g alice COUNT 1 STREAMS {0} >".format(
+                key
+            ),
+        )
     perform(source, "XADD created 1-1 a b; XADD advanced 1-1 a b; XADD counted 1-1 a b")
     with follower.held_at(PAUSE):
-        perform(source, "XREADGROUP GROUP g alice STREAMS read >; XACK acknowledged g 1-1; XCLAIM claimed g bob 0 1-1; XGROUP DESTROY destroyed g;"
-                        "XGROUP CREATE created g 0; XSETID advanced 9-9; XSETID counted 1-1 ENTRIESADDED 7")
+        perform(
+            source,
+            "XREADGROUP GROUP g alice STREAMS read >; XACK acknowledged g 1-1; XCLAIM claimed g bob 0 1-1; XGROUP DESTROY destroyed g;"
+            "XGROUP CREATE created g 0; XSETID advanced 9-9; XSETID counted 1-1 ENTRIESADDED 7",
+        )
     follower.succeeds()
 
 
@@ -221,9 +264,17 @@ def test_a_key_that_cannot_be_copied_fails_the_import_before_the_pause(follower,
     assert set(follower.fails("the listed keys")["reasons"]) == {"huge"}
 
 
-@pytest.mark.parametrize("script, error", [
-    ("FLUSHDB", "flushed"), ("SWAPDB 0 1", "SWAPDB"), ("SWAPDB 0 1; CONFIG RESETSTAT", "RESETSTAT"), ("REPLICAOF 127.0.0.1 1", "is a replica"),
-    ("CLIENT KILL TYPE pubsub", "the connection is lost"), ("MOVE old 16", "database 16")])
+@pytest.mark.parametrize(
+    "script, error",
+    [
+        ("FLUSHDB", "flushed"),
+        ("SWAPDB 0 1", "SWAPDB"),
+        ("SWAPDB 0 1; CONFIG RESETSTAT", "RESETSTAT"),
+        ("REPLICAOF 127.0.0.1 1", "is a replica"),
+        ("CLIENT KILL TYPE pubsub", "the connection is lost"),
+        ("MOVE old 16", "database 16"),
+    ],
+)
 def test_an_event_that_makes_the_copy_wrong_fails_the_import(follower, source, script, error):
     with follower.held_at(PAUSE):
         perform(source, script)
@@ -314,14 +365,36 @@ def test_a_url_selects_the_database_to_follow(follower, source, target):
 
 def test_a_missing_right_is_found_before_the_copy_and_the_documented_rights_suffice_with_tls(follower, source, target, scratch):
     make_certificate(scratch + "/redis")
-    port, = free_ports(1)
-    source("CONFIG", "SET", "tls-cert-file", scratch + "/redis.crt", "tls-key-file", scratch + "/redis.key", "tls-auth-clients", "no", "tls-port", port)
+    (port,) = free_ports(1)
+    source(
+        "CONFIG",
+        "SET",
+        "tls-cert-file",
+        scratch + "/redis.crt",
+        "tls-key-file",
+        scratch + "/redis.key",
+        "tls-auth-clients",
+        "no",
+        "tls-port",
+        port,
+    )
 
     def start_with(*rights):
         source("ACL", "SETUSER", "exporter", "reset", "on", ">secret", *rights)
-        return follower.start("--source-tls-authorities=%s/redis.crt" % scratch, url="rediss://exporter:secret@127.0.0.1:%d" % port)
+        return follower.start(
+            "--source-tls-authorities=%s/redis.crt" % scratch, url="rediss://exporter:secret@127.0.0.1:%d" % port
+        )
 
-    for restriction in "-client|pause", "-client|unpause", "-client|tracking", "-pfcount", "-watch", "-exec", "-ping", "resetchannels":
+    for restriction in (
+        "-client|pause",
+        "-client|unpause",
+        "-client|tracking",
+        "-pfcount",
+        "-watch",
+        "-exec",
+        "-ping",
+        "resetchannels",
+    ):
         start_with(*RIGHTS, restriction).fails("NOPERM")
         assert target("DBSIZE") == 0, "the import starts with " + restriction
     start_with(*RIGHTS).succeeds()
@@ -343,12 +416,16 @@ def test_with_the_documented_commands_redis_never_acknowledges_a_blocked_write(s
     assert int(target("GET", "counter")) == acknowledged[0] and "Stop Redis now" in ended.stderr
 
 
-def test_a_sentinel_regards_the_paused_source_as_down_unless_it_has_the_documented_setting(follower, server, source, start, scratch):
+def test_a_sentinel_regards_the_paused_source_as_down_unless_it_has_the_documented_setting(
+    follower, server, source, start, scratch
+):
     def start_sentinel():
-        port, = free_ports(1)
+        (port,) = free_ports(1)
         file = pathlib.Path(scratch, "%d.conf" % port)
-        file.write_text("bind 127.0.0.1\nport %d\nsentinel monitor mymaster 127.0.0.1 %d 2\nsentinel down-after-milliseconds mymaster 1000\n"
-                        % (port, server.port))
+        file.write_text(
+            "bind 127.0.0.1\nport %d\nsentinel monitor mymaster 127.0.0.1 %d 2\nsentinel down-after-milliseconds mymaster 1000\n"
+            % (port, server.port)
+        )
         subprocess.Popen(["redis-server", file, "--sentinel"], executable=REDIS_SERVER, stdout=subprocess.DEVNULL)
         wait_until(lambda: not is_free(port), "the sentinel listens", PATIENCE)
         return port

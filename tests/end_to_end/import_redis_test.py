@@ -13,13 +13,26 @@ import time
 
 import pytest
 
-from cluster import BIN, CONFIG, EVERY_ROLE, LONG_TIMEOUT, Client, Cluster, free_ports, make_certificate, wait_until, write_private
+from cluster import (
+    BIN,
+    CONFIG,
+    EVERY_ROLE,
+    LONG_TIMEOUT,
+    Client,
+    Cluster,
+    free_ports,
+    make_certificate,
+    wait_until,
+    write_private,
+)
 from redis_server import REDIS_SERVER, RedisServer
 from secure_cluster import PASSWORD, SecureCluster, run
 
 CTL = os.path.abspath(os.path.join(BIN, "synod-ctl"))
 PAGE = pathlib.Path(CONFIG, "manual/operators/import.md").read_text()
-PLAIN_EXAMPLE, FOLLOW_EXAMPLE, SENTINEL_EXAMPLE, DUMP_EXAMPLE, TLS_EXAMPLE, LEAVING_EXAMPLE = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
+PLAIN_EXAMPLE, FOLLOW_EXAMPLE, SENTINEL_EXAMPLE, DUMP_EXAMPLE, TLS_EXAMPLE, LEAVING_EXAMPLE = re.findall(
+    r"```sh\n(.*?)```", PAGE, re.S
+)
 BINARY = bytes(range(256))
 SECOND_PAGE = b"LRANGE\r\n$4\r\nlong\r\n$2\r\n16\r\n"  # of the list "long"
 
@@ -34,7 +47,13 @@ def result_of(process, status=0, **expected):
 
 
 def run_example(script, directory, port):
-    ended = run("bash", "-euc", 'cd "$0"\n' + script.replace(":6379", ":%d" % port), directory, PATH=os.path.dirname(CTL) + ":" + os.environ["PATH"])
+    ended = run(
+        "bash",
+        "-euc",
+        'cd "$0"\n' + script.replace(":6379", ":%d" % port),
+        directory,
+        PATH=os.path.dirname(CTL) + ":" + os.environ["PATH"],
+    )
     assert ended.returncode == 0, "the documented command fails: %s %s" % (ended.stdout, ended.stderr)
     return ended
 
@@ -55,10 +74,14 @@ def stream_content(client, key):
 
 def content(client):
     """Returns all keys of all databases."""
-    readers = {"string": lambda key: client("GET", key), "list": lambda key: client("LRANGE", key, 0, -1),
-               "hash": lambda key: pairs(client("HGETALL", key)), "set": lambda key: set(client("SMEMBERS", key)),
-               "zset": lambda key: {member: float(score) for member, score in pairs(client("ZRANGE", key, 0, -1, "WITHSCORES")).items()},
-               "stream": lambda key: stream_content(client, key)}
+    readers = {
+        "string": lambda key: client("GET", key),
+        "list": lambda key: client("LRANGE", key, 0, -1),
+        "hash": lambda key: pairs(client("HGETALL", key)),
+        "set": lambda key: set(client("SMEMBERS", key)),
+        "zset": lambda key: {member: float(score) for member, score in pairs(client("ZRANGE", key, 0, -1, "WITHSCORES")).items()},
+        "stream": lambda key: stream_content(client, key),
+    }
     keys = {}
     for database in reversed(range(16)):
         client("SELECT", database)
@@ -75,8 +98,12 @@ class Importer:
         self.server, self.cluster, self.source, self.target = server, cluster, source, target
 
     def start_import(self, port, *options):
-        return subprocess.Popen([CTL, "--config-file=" + self.cluster.config, "--json", "import", "redis://127.0.0.1:%s" % port, *options],
-                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        return subprocess.Popen(
+            [CTL, "--config-file=" + self.cluster.config, "--json", "import", "redis://127.0.0.1:%s" % port, *options],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
 
     def imported(self, *options, **expected):
         return result_of(self.start_import(self.server.port, *options), **expected)
@@ -92,6 +119,7 @@ class Importer:
     @contextlib.contextmanager
     def proxy(self, before_request):
         """Yields a port that forwards one connection to the source. `before_request` sees the bytes first, and returns False to disconnect."""
+
         def forward(reader, writer, may_pass):
             with contextlib.suppress(OSError):
                 while (data := reader.recv(1 << 16)) and may_pass(data) is not False:
@@ -166,7 +194,9 @@ def importer(server, cluster, source, target):
 
 
 @pytest.mark.main_use
-def test_all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat_and_after_leaving(importer, server, cluster, source, target):
+def test_all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat_and_after_leaving(
+    importer, server, cluster, source, target
+):
     for size in 1, 1024, 3000:
         members = [b"%d\0\r\n" % i for i in range(size)]
         source("RPUSH", "list%d" % size, *members)
@@ -192,7 +222,9 @@ def test_all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat_and_af
         source.pipeline([("SELECT", database), ("SET", "database", database)])
     count = len(content(source))
     ended = run_example(PLAIN_EXAMPLE, cluster.dir, server.port)
-    assert ended.stdout.startswith("%d keys copied" % count) and "0 of about %d keys" % count in ended.stderr, "the output: %r" % (ended,)
+    assert (
+        ended.stdout.startswith("%d keys copied" % count) and "0 of about %d keys" % count in ended.stderr
+    ), "the output: %r" % (ended,)
     importer.check_equal()
     ttls, idle_ms = [target("TTL", key) for key in expiring], target("XPENDING", "stream3000", "first", "9-1", "9-1", 1)[0][2]
     max_age = time.monotonic() - started + 2  # seconds, with a margin for rounding
@@ -209,9 +241,19 @@ def test_all_types_are_copied_with_their_expiry_and_are_equal_in_a_repeat_and_af
 
 def test_existing_keys_are_overwritten_only_on_request(importer, source, target):
     for client, one, other in (source, "a", "b"), (target, "b", "a"):
-        client.pipeline([("SET", "string", one), ("RPUSH", "order", one, other), ("HSET", "hash", one, other), ("SET", "expiry", 1),
-                         ("ZADD", "score", 1, one, 2, other), ("RPUSH", "tail", *range(3000), one), ("XADD", "owner", "1-1", "f", "v"),
-                         ("XGROUP", "CREATE", "owner", "g", 0), ("XREADGROUP", "GROUP", "g", one, "STREAMS", "owner", ">")])
+        client.pipeline(
+            [
+                ("SET", "string", one),
+                ("RPUSH", "order", one, other),
+                ("HSET", "hash", one, other),
+                ("SET", "expiry", 1),
+                ("ZADD", "score", 1, one, 2, other),
+                ("RPUSH", "tail", *range(3000), one),
+                ("XADD", "owner", "1-1", "f", "v"),
+                ("XGROUP", "CREATE", "owner", "g", 0),
+                ("XREADGROUP", "GROUP", "g", one, "STREAMS", "owner", ">"),
+            ]
+        )
     source.pipeline([("SADD", "type", "x"), ("EXPIRE", "expiry", 5000)])
     target("SET", "type", "x")
     before = content(target)
@@ -237,7 +279,12 @@ def test_everything_that_is_not_copied_is_listed(importer, source, target):
     source.pipeline([("SELECT", 16), ("MSET", "a", 1, "b", 2), ("SELECT", 0)])
     result = importer.imported(status=1, copied=1, not_copied=7, error=None)
     source("FUNCTION", "FLUSH")
-    for key, text in ("\\xff\\x0a", "proto-max-bulk-len"), ("huge", "value-limit"), ("element", "proto-max-bulk-len"), ("k" * 256 + "...", "limit"):
+    for key, text in (
+        ("\\xff\\x0a", "proto-max-bulk-len"),
+        ("huge", "value-limit"),
+        ("element", "proto-max-bulk-len"),
+        ("k" * 256 + "...", "limit"),
+    ):
         assert text in result["reasons"][key], "the reason for %s: %r" % (key, result)
     assert "0 to 15" in str(result["skipped"]) and "FUNCTION" in str(result["skipped"]), "the list: %r" % result
     assert content(target) == {(0, b"small"): b"1"}, "a part of a key remains"
@@ -246,7 +293,13 @@ def test_everything_that_is_not_copied_is_listed(importer, source, target):
 def test_hyperloglogs_keep_their_counts_in_both_directions(importer, server, cluster, source, target):
     sizes = 0, 1, 300, 1700, 9000, 200_000
     for client, prefix in (source, "redis"), (target, "synod"):
-        client.pipeline([("PFADD", "%s:%d" % (prefix, size), *range(start, min(size, start + 500))) for size in sizes for start in range(0, size + 1, 500)])
+        client.pipeline(
+            [
+                ("PFADD", "%s:%d" % (prefix, size), *range(start, min(size, start + 500)))
+                for size in sizes
+                for start in range(0, size + 1, 500)
+            ]
+        )
     importer.imported("--extra-keys=keep", copied=len(sizes))
     result_of(importer.start_import(cluster.resp["a"], "--target=127.0.0.1:%d" % server.port), copied=len(sizes))
     source("PFCOUNT", "redis:300")
@@ -258,7 +311,16 @@ def test_hyperloglogs_keep_their_counts_in_both_directions(importer, server, clu
 
 
 def test_keys_that_redis_has_deleted_since_a_rehearsal_fail_the_import(importer, source, target):
-    source.pipeline([("RPUSH", "queue", "job"), ("SET", "stays", 1), ("SELECT", 5), ("SET", "other", 1), ("SELECT", 0), ("SET", "lock", 1, "EX", 50)])
+    source.pipeline(
+        [
+            ("RPUSH", "queue", "job"),
+            ("SET", "stays", 1),
+            ("SELECT", 5),
+            ("SET", "other", 1),
+            ("SELECT", 0),
+            ("SET", "lock", 1, "EX", 50),
+        ]
+    )
     importer.imported(copied=4)
     source.pipeline([("DEL", "queue", "lock"), ("SELECT", 5), ("FLUSHDB",), ("SELECT", 0)])
     assert set(importer.imported("--replace", status=1, extra=2)["reasons"]) == {"queue", "other"}
@@ -269,8 +331,17 @@ def test_keys_that_redis_has_deleted_since_a_rehearsal_fail_the_import(importer,
     source("FLUSHALL")
     assert "is empty" in importer.imported("--extra-keys=delete", status=1, deleted=0)["error"]
     source("ACL", "SETUSER", "narrow", "on", ">secret", "~a*", "+@all")
-    narrow = subprocess.Popen([CTL, "--config-file=" + importer.cluster.config, "--json", "import", "redis://narrow:secret@127.0.0.1:%d" % importer.server.port],
-                              stdout=subprocess.PIPE, text=True)
+    narrow = subprocess.Popen(
+        [
+            CTL,
+            "--config-file=" + importer.cluster.config,
+            "--json",
+            "import",
+            "redis://narrow:secret@127.0.0.1:%d" % importer.server.port,
+        ],
+        stdout=subprocess.PIPE,
+        text=True,
+    )
     assert "NOPERM" in result_of(narrow, 1, extra=1)["reasons"]["stays"]
 
 
@@ -351,7 +422,9 @@ def test_a_full_store_stops_the_import_and_a_full_source_does_not(importer, sour
 
 
 def test_one_node_of_a_redis_cluster_is_copied_with_a_warning(cluster):
-    with RedisServer("--cluster-enabled", "yes", "--cluster-require-full-coverage", "no", "--cluster-port", str(free_ports(1)[0])) as node:
+    with RedisServer(
+        "--cluster-enabled", "yes", "--cluster-require-full-coverage", "no", "--cluster-port", str(free_ports(1)[0])
+    ) as node:
         client = Client(node.port, 60)
         client("CLUSTER", "ADDSLOTS", client("CLUSTER", "KEYSLOT", "a"))
         wait_until(lambda: b"cluster_state:ok" in client("CLUSTER", "INFO"), "the node serves its slot", 60)
@@ -365,12 +438,14 @@ def test_passwords_come_from_the_url_or_the_environment_and_are_never_printed(se
     source("MSET", "allowed", 1, "hidden", 2)
     command = CTL, "import", "--target=127.0.0.1:%d" % cluster.resp["a"]
     at = "@127.0.0.1:%d" % server.port
-    for url, password, status, text in [("redis://some:p%40ss%2Fw:rd" + at, "", 1, 'key="hidden": NOPERM'),
-                                        ("redis://some" + at, "p@ss/w:rd", 1, "1 already equal"),
-                                        ("redis://some:w:rd" + at, "", 1, "WRONGPASS"),
-                                        ("redis://:w:rd@127.0.0.1:%d" % free_ports(1)[0], "", 1, "cannot connect"),
-                                        ("redis://:w:rd" + at + "/x", "", 2, "expected a URL"),
-                                        ("http://:w:rd" + at, "", 2, "expected a URL")]:
+    for url, password, status, text in [
+        ("redis://some:p%40ss%2Fw:rd" + at, "", 1, 'key="hidden": NOPERM'),
+        ("redis://some" + at, "p@ss/w:rd", 1, "1 already equal"),
+        ("redis://some:w:rd" + at, "", 1, "WRONGPASS"),
+        ("redis://:w:rd@127.0.0.1:%d" % free_ports(1)[0], "", 1, "cannot connect"),
+        ("redis://:w:rd" + at + "/x", "", 2, "expected a URL"),
+        ("http://:w:rd" + at, "", 2, "expected a URL"),
+    ]:
         ended = run(*command, url, SYNOD_SOURCE_PASSWORD=password)
         output = ended.stdout + ended.stderr
         assert ended.returncode == status and text in output and "w:rd" not in output, "%s: %s" % (url, output)
@@ -380,8 +455,18 @@ def test_both_sides_can_have_tls_and_users_with_the_documented_rights(importer, 
     with SecureCluster() as secure:
         make_certificate(secure.path("redis"))
         port = free_ports(1)[0]
-        source("CONFIG", "SET", "tls-cert-file", secure.path("redis.crt"), "tls-key-file", secure.path("redis.key"),
-               "tls-auth-clients", "no", "tls-port", port)
+        source(
+            "CONFIG",
+            "SET",
+            "tls-cert-file",
+            secure.path("redis.crt"),
+            "tls-key-file",
+            secure.path("redis.key"),
+            "tls-auth-clients",
+            "no",
+            "tls-port",
+            port,
+        )
         source("ACL", "SETUSER", "exporter", "on", ">secret", *re.search(r"\| rights \| `(.*?)`", PAGE)[1].split())
         write_private(secure.path("redis.password"), "secret\n")
         write_private(secure.path("synod.password"), PASSWORD["password"])
@@ -392,5 +477,7 @@ def test_both_sides_can_have_tls_and_users_with_the_documented_rights(importer, 
         run_example(TLS_EXAMPLE, secure.dir, port)
         assert secure.connect()("LRANGE", "long", 0, -1) == source("LRANGE", "long", 0, -1), "the list differs"
         for url, authority in ("rediss://127.0.0.1:%d", "server.crt"), ("rediss://localhost:%d", "redis.crt"):
-            ended = run(CTL, "--config-file=" + secure.config, "import", url % port, "--source-tls-authorities=" + secure.path(authority))
+            ended = run(
+                CTL, "--config-file=" + secure.config, "import", url % port, "--source-tls-authorities=" + secure.path(authority)
+            )
             assert ended.returncode == 1 and "TLS has failed" in ended.stderr, "a wrong certificate is accepted: " + ended.stderr

@@ -20,8 +20,9 @@ EXTRA = '\n[replica]\nsnapshot-after = "256KiB"\n[acceptor]\nsegment-size = "64K
 
 
 def ctl(cluster, *args):
-    done = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, *args],
-                          stdout=subprocess.PIPE, text=True, timeout=60)
+    done = subprocess.run(
+        [os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, *args], stdout=subprocess.PIPE, text=True, timeout=60
+    )
     return done.returncode, done.stdout
 
 
@@ -55,16 +56,23 @@ def test_status_prints_a_verdict_and_on_request_a_table_for_each_role(serving):
     leader = cluster.leader()
     text = clean_status(cluster)
     assert len(text.splitlines()) == 5 and re.search(r"leads under ballot \d+%s$" % leader, text, re.M), text
-    wait_until(lambda: ctl(cluster, "status")[1].startswith("The cluster is healthy, and survives 1 more failure.\n"), "the verdict")
+    wait_until(
+        lambda: ctl(cluster, "status")[1].startswith("The cluster is healthy, and survives 1 more failure.\n"), "the verdict"
+    )
     text = clean_status(cluster, "--tables")
     for title in ("node ", "leader ", "replica ", "acceptor ", "gateway "):
         assert len(re.findall("^" + title, text, re.M)) == 1, "expected one table per role:\n" + text
     assert len(re.findall("^[abc] ", text, re.M)) == 18, "expected one row per node in each of six tables:\n" + text
     assert "PROBLEM" not in text, text
-    wait_until(lambda: "synod_majority:yes\r\nsynod_leader:%s\r\nsynod_slots_behind:0\r\n" % leader
-               in cluster.client("c")("INFO", "replication").decode(), "INFO names the leader")
+    wait_until(
+        lambda: "synod_majority:yes\r\nsynod_leader:%s\r\nsynod_slots_behind:0\r\n" % leader
+        in cluster.client("c")("INFO", "replication").decode(),
+        "INFO names the leader",
+    )
     statuses = cluster.status()
-    assert all(x["resident bytes"] > 1 << 20 and x["uptime ms"] > 0 for x in statuses.values()), "memory and uptime: %s" % statuses
+    assert all(x["resident bytes"] > 1 << 20 and x["uptime ms"] > 0 for x in statuses.values()), (
+        "memory and uptime: %s" % statuses
+    )
 
 
 @pytest.mark.main_use
@@ -85,11 +93,22 @@ def test_explain_shows_the_steps_of_a_recent_slot_in_order(serving):
     accepted = [x for x in report["nodes"] if x["roles"]["acceptor"].get("ballot") == chosen["ballot"]]
     assert len(accepted) >= 2, "a majority must have accepted the value: %s" % report
     own = role(report, leader, "leader")
-    when = [before - 2, own["proposed at ms"], own["decided at ms"], role(report, leader, "replica")["performed at ms"] + 1, after + 1000]
+    when = [
+        before - 2,
+        own["proposed at ms"],
+        own["decided at ms"],
+        role(report, leader, "replica")["performed at ms"] + 1,
+        after + 1000,
+    ]
     assert when == sorted(when), "the times are out of order: %s" % when
     text = ctl(cluster, "explain", str(slot))[1]
-    for part in ("Slot %d: chosen under ballot %s, proposed by node %s" % (slot, re.search(r"\d+", chosen["ballot"])[0] + leader, leader), "SETRANGE",
-                 "starts a commander", "vote is durable", "performs the commands"):
+    for part in (
+        "Slot %d: chosen under ballot %s, proposed by node %s" % (slot, re.search(r"\d+", chosen["ballot"])[0] + leader, leader),
+        "SETRANGE",
+        "starts a commander",
+        "vote is durable",
+        "performs the commands",
+    ):
         assert part in text, "%r is not in\n%s" % (part, text)
 
 
@@ -141,7 +160,9 @@ def test_a_name_that_does_not_resolve_is_reported_as_that(start):
     cluster.kill("a", "b", "c")
     shutil.rmtree(cluster.data("a"))
     config = pathlib.Path(cluster.config)
-    config.write_text(config.read_text().replace("127.0.0.1:%d" % cluster.address["c"], "x" * 64 + ".invalid:1"))  # Needs no name server.
+    config.write_text(
+        config.read_text().replace("127.0.0.1:%d" % cluster.address["c"], "x" * 64 + ".invalid:1")
+    )  # Needs no name server.
     assert ".invalid does not resolve" in ctl(cluster, "status")[1]
     cluster.launch("a")
     wait_until(lambda: cluster.logged("a", ".invalid does not resolve"), "the node logs the cause", 60)
@@ -151,20 +172,30 @@ def test_nodes_are_asked_in_parallel(cluster):
     """Silent listeners replace two nodes. `status` must connect to both before it gives up on one."""
     for name in "abc":  # Node a would connect to the listeners too.
         cluster.terminate(name)
-    with socket.create_server(("127.0.0.1", cluster.address["b"])) as b, socket.create_server(("127.0.0.1", cluster.address["c"])) as c:
+    with socket.create_server(("127.0.0.1", cluster.address["b"])) as b, socket.create_server(
+        ("127.0.0.1", cluster.address["c"])
+    ) as c:
         for listener in b, c:
             listener.settimeout(30)
-        with subprocess.Popen([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "status"], stdout=subprocess.DEVNULL) as status:
+        with subprocess.Popen(
+            [os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "status"], stdout=subprocess.DEVNULL
+        ) as status:
             for accepted in [listener.accept()[0] for listener in (b, c)]:
                 with accepted, contextlib.suppress(BlockingIOError):
                     while True:
-                        assert accepted.recv(65536, socket.MSG_DONTWAIT), "status has given up on one node before it asked the other"
+                        assert accepted.recv(
+                            65536, socket.MSG_DONTWAIT
+                        ), "status has given up on one node before it asked the other"
             status.kill()
 
 
 def test_verify_shows_its_progress_only_on_a_terminal(cluster):
     directory, client = cluster.data("c"), cluster.client("c")
-    wait_until(lambda: client.retry("SET", "k", bytes(100_000)) and any(pathlib.Path(directory).glob("replica/*.snapshot")), "a snapshot", 60)
+    wait_until(
+        lambda: client.retry("SET", "k", bytes(100_000)) and any(pathlib.Path(directory).glob("replica/*.snapshot")),
+        "a snapshot",
+        60,
+    )
     cluster.terminate("c")
     args = [os.path.join(BIN, "synod-ctl"), "verify", directory]
     ours, theirs = pty.openpty()

@@ -40,15 +40,22 @@ def test_a_node_that_receives_less_than_the_others_write_is_reported_and_answers
             writer.set("large", bytes(1_000_000))
 
     load.run(write_17_mbit)
-    wait_until(lambda: "lagging" in hosts.run(slow, "curl", "--silent", "--noproxy", "*", "127.0.0.1:7401/readyz"), "/readyz fails", PATIENCE)
+    wait_until(
+        lambda: "lagging" in hosts.run(slow, "curl", "--silent", "--noproxy", "*", "127.0.0.1:7401/readyz"),
+        "/readyz fails",
+        PATIENCE,
+    )
     assert "replica-behind" in ctl(hosts.cluster, "status")[1]
     metrics = hosts.run(slow, "curl", "--silent", "--noproxy", "*", "127.0.0.1:7401/metrics").splitlines()
     assert [float(line.split()[-1]) >= 1 for line in metrics if line.startswith("synod_replica_lag_seconds")] == [True]
     status, *output = ctl(hosts.cluster, "ok-to-stop", other)
     assert status == 1 and "lags by" in "".join(output)
     refused(hosts.cluster, "lags by", "move-leader", slow)
-    wait_until(lambda: hosts.command(slow, "SET", "small", "1", limit=PATIENCE)[0] == "OK" and not hosts.uses_local_replicas(),
-               "the gateway uses another replica", PATIENCE)
+    wait_until(
+        lambda: hosts.command(slow, "SET", "small", "1", limit=PATIENCE)[0] == "OK" and not hosts.uses_local_replicas(),
+        "the gateway uses another replica",
+        PATIENCE,
+    )
     load.stop()
     wait_for_service(hosts)
 
@@ -58,7 +65,12 @@ def test_a_short_loss_of_all_packets_disconnects_no_client(hosts):
     clients = [redis.Connection(address, 7201, socket_timeout=PATIENCE) for address in HOSTS.values()]
 
     def set_ports(state):  # The bridge drops the packets silently, so TCP backs off.
-        subprocess.run(["bridge", "-batch", "-"], input="".join(f"link set dev {TAG}{name} state {state}\n" for name in HOSTS), text=True, check=True)
+        subprocess.run(
+            ["bridge", "-batch", "-"],
+            input="".join(f"link set dev {TAG}{name} state {state}\n" for name in HOSTS),
+            text=True,
+            check=True,
+        )
 
     for client in clients:
         client.connect()
@@ -82,7 +94,9 @@ def test_a_node_that_returns_before_its_address_for_clients_keeps_running(start_
     sessions = lambda: hosts.command("b", "INFO", "synod")[0].split()
     wait_until(lambda: "synod_replica_sessions:2" in sessions(), "the others close the node's session", PATIENCE)
     hosts.heal("a")
-    wait_until(lambda: "synod_replica_sessions:3" in sessions() or hosts.processes["a"].poll() is not None, "the node returns", PATIENCE)
+    wait_until(
+        lambda: "synod_replica_sessions:3" in sessions() or hosts.processes["a"].poll() is not None, "the node returns", PATIENCE
+    )
     assert hosts.processes["a"].poll() is None
     hosts.network.ip("a", "address", "add", "127.0.0.1/8", "dev", "lo")
     hosts.increment("a", 2, PATIENCE)

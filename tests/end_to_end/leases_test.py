@@ -24,7 +24,12 @@ class Register:
         self.key, self.acknowledged, self.tried = key, 0, 0
 
     def check_read(self, floor, value, where):
-        assert floor <= int(value or 0) <= self.tried, "%s is %s at %s, and %d was acknowledged before" % (self.key, value, where, floor)
+        assert floor <= int(value or 0) <= self.tried, "%s is %s at %s, and %d was acknowledged before" % (
+            self.key,
+            value,
+            where,
+            floor,
+        )
 
 
 def connected(cluster, node, load, use):
@@ -48,6 +53,7 @@ def write(cluster, node, load, register):
         n = register.tried
         c("SET", register.key, n)
         register.acknowledged = n
+
     connected(cluster, node, load, one)
 
 
@@ -57,6 +63,7 @@ def read(cluster, node, load, registers, counts):
             floor = each.acknowledged
             each.check_read(floor, c("GET", each.key), node)
             counts[node] = counts.get(node, 0) + 1
+
     connected(cluster, node, load, one)
 
 
@@ -137,10 +144,17 @@ def test_a_changed_lease_is_refused(cluster):
     for lease in ("2s", "0ms"):
         with open(changed, "w") as f:
             f.write(text.replace(EXTRA % "1s", EXTRA % lease))
-        done = subprocess.run([cluster.program, "--config-file=" + changed, "--node=" + name, "--data-dir=" + cluster.data(name)],
-                              capture_output=True, text=True, timeout=20)
-        assert done.returncode == 2 and "lease 1000 ms" in done.stderr, \
-            "with another lease %s started: %d, %s" % (name, done.returncode, done.stderr)
+        done = subprocess.run(
+            [cluster.program, "--config-file=" + changed, "--node=" + name, "--data-dir=" + cluster.data(name)],
+            capture_output=True,
+            text=True,
+            timeout=20,
+        )
+        assert done.returncode == 2 and "lease 1000 ms" in done.stderr, "with another lease %s started: %d, %s" % (
+            name,
+            done.returncode,
+            done.stderr,
+        )
     cluster.start(name)
     cluster.wait_for_service(limit=20)
 
@@ -177,8 +191,12 @@ def test_no_read_is_stale_when_the_lease_holder_is_suspended_killed_or_moved(clu
     leader = wait_for_lease(cluster, "abc")
     to = next(n for n in "abc" if n != leader)
     begin = time.monotonic()
-    subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "move-leader", to], check=True,
-                   stdout=subprocess.DEVNULL, timeout=60)
+    subprocess.run(
+        [os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "move-leader", to],
+        check=True,
+        stdout=subprocess.DEVNULL,
+        timeout=60,
+    )
     assert wait_for_lease(cluster, to) == to, "%s does not lead" % to
     print("moved from %s to %s, which holds the lease after %.2f s" % (leader, to, time.monotonic() - begin), flush=True)
     load.stop()

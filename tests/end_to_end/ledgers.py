@@ -11,7 +11,9 @@ ACCOUNTS, FIRST_BALANCE = 1000, 1_000_000
 # The nodes then report SQLite 4.0.0. The fixtures use this too, so that their directories open on every system.
 LATER_SQLITE = {"HAS_LATER_SQLITE": "1"}
 # Returns a line for each row of a database in tests/compatibility.
-SAMPLE_ROWS = "SELECT group_concat(printf('%s %d %s %s %s %Q', name, number, hex(bytes), time, fraction, absent), char(10)) FROM writes"
+SAMPLE_ROWS = (
+    "SELECT group_concat(printf('%s %d %s %s %s %Q', name, number, hex(bytes), time, fraction, absent), char(10)) FROM writes"
+)
 
 
 def numbers(count):
@@ -21,7 +23,9 @@ def numbers(count):
 
 class Ledger(Cluster):
     def __init__(self, extra="", **options):
-        super().__init__(program="sql-node", state_machine="ledger", extra='[gateway]\nrequest-timeout = "60s"\n' + extra, **options)
+        super().__init__(
+            program="sql-node", state_machine="ledger", extra='[gateway]\nrequest-timeout = "60s"\n' + extra, **options
+        )
 
     def call(self, node, *command):
         client = self.client(node, timeout=90)
@@ -65,7 +69,9 @@ class Transfers:
     """The library's client, in a process that is no member."""
 
     def __init__(self, cluster, clients):
-        self.process = subprocess.Popen([PROGRAM, "load", cluster.config, str(clients)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen(
+            [PROGRAM, "load", cluster.config, str(clients)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        )
         check(self.process.stdout.readline() == "started\n", "the load does not start")
 
     def stop(self):

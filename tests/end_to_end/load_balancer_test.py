@@ -92,8 +92,15 @@ def hosts(start_hosts):
 @pytest.fixture
 def haproxy(start, hosts):
     with open(hosts.dir + "/haproxy.cfg", "w") as config:
-        config.write(example("haproxy.cfg", {"127.0.0.1:%d port %d" % (7201 + i, 7401 + i): "%s:7201 port %d" % (address, HTTP_PORT)
-                                             for i, address in enumerate(HOSTS.values())}))
+        config.write(
+            example(
+                "haproxy.cfg",
+                {
+                    "127.0.0.1:%d port %d" % (7201 + i, 7401 + i): "%s:7201 port %d" % (address, HTTP_PORT)
+                    for i, address in enumerate(HOSTS.values())
+                },
+            )
+        )
     start(server(program("haproxy"), "-f", config.name))
 
 
@@ -127,7 +134,10 @@ def test_clients_continue_when_a_node_fails(hosts, haproxy, pytestconfig, fault)
         end(name)
         wait_until(lambda: is_ready(name), "node %s is ready again" % name, PATIENCE)
         pauses.append(clients.longest_pause)
-    print("a node is %s: longest pause %.2f s, median of %d trials %.2f s" % (fault, max(pauses), len(pauses), statistics.median(pauses)))
+    print(
+        "a node is %s: longest pause %.2f s, median of %d trials %.2f s"
+        % (fault, max(pauses), len(pauses), statistics.median(pauses))
+    )
 
 
 def test_other_hosts_need_a_login_for_the_metrics(hosts):
@@ -149,8 +159,16 @@ def test_other_hosts_need_a_login_for_the_metrics(hosts):
     write_private(hosts.dir + "/users", "scraper monitor {0}\napp read,write,admin {0}\n".format(PASSWORD["hash"]))
     tls = ssl.create_default_context(cadata=make_certificate(hosts.dir + "/server"))
     tls.check_hostname = False
-    restart('users-file = "users"\nhttp-tls = true\n',
-            '[resp-tls]\ncertificate = "server.crt"\nkey = "server.key"\nclient-authorities = "server.crt"\n')
-    found = [status("/livez"), status("/livez", tls=tls), status("/metrics", tls=tls), status("/metrics", "scraper", "wrong", tls),
-             status("/metrics", "app", tls=tls), status("/metrics", "scraper", tls=tls)]
+    restart(
+        'users-file = "users"\nhttp-tls = true\n',
+        '[resp-tls]\ncertificate = "server.crt"\nkey = "server.key"\nclient-authorities = "server.crt"\n',
+    )
+    found = [
+        status("/livez"),
+        status("/livez", tls=tls),
+        status("/metrics", tls=tls),
+        status("/metrics", "scraper", "wrong", tls),
+        status("/metrics", "app", tls=tls),
+        status("/metrics", "scraper", tls=tls),
+    ]
     assert found == [0, 200, 401, 401, 403, 200], "statuses with TLS and users: %s" % found

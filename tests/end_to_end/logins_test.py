@@ -42,12 +42,23 @@ def test_real_clients_log_in_over_tls(cluster):
     cli = ["redis-cli", "--tls", "--cacert", cluster.path("server.crt"), "-p", str(cluster.port)]
     assert run(*cli, "-3", "set", "k", "v", REDISCLI_AUTH=PASSWORD["password"]).stdout == "OK\n", "redis-cli --tls"
     assert "WRONGPASS" in run(*cli, "get", "k", REDISCLI_AUTH="wrong").stderr, "redis-cli with a wrong password"
-    python = lambda password: redis.from_url("rediss://reader:%s@127.0.0.1:%d" % (password, cluster.port),
-                                             ssl_ca_certs=cluster.path("server.crt"))
+    python = lambda password: redis.from_url(
+        "rediss://reader:%s@127.0.0.1:%d" % (password, cluster.port), ssl_ca_certs=cluster.path("server.crt")
+    )
     assert python(PASSWORD["password"]).get("k") == b"v", "redis-py"
     assert "invalid username-password" in failure_of(python("wrong").ping), "redis-py with a wrong password"
-    bench = [os.path.join(BIN, "synod-bench"), "--target=127.0.0.1:%d" % cluster.port, "--tls", "--requests=200", "--warm-up=0",
-             "--clients=4", "--pipeline=4", "--reads=50", "--keys=5", "--value-bytes=1-300000"]
+    bench = [
+        os.path.join(BIN, "synod-bench"),
+        "--target=127.0.0.1:%d" % cluster.port,
+        "--tls",
+        "--requests=200",
+        "--warm-up=0",
+        "--clients=4",
+        "--pipeline=4",
+        "--reads=50",
+        "--keys=5",
+        "--value-bytes=1-300000",
+    ]
     assert "TLS has failed" in run(*bench).stderr, "synod-bench trusts an unknown certificate"
     bench.append("--tls-authorities=" + cluster.path("server.crt"))
     assert "WRONGPASS" in run(*bench, SYNOD_PASSWORD="wrong").stderr, "synod-bench with a wrong password"
@@ -58,20 +69,39 @@ def test_real_clients_log_in_over_tls(cluster):
 
 @pytest.mark.main_use
 def test_each_command_needs_its_right(cluster):
-    needs = {("GET", "k"): "read", ("TTL", "k"): "read", ("WATCH", "k"): "read", ("SET", "k", "v"): "write", ("FLUSHALL",): "write",
-             ("CLIENT", "LIST"): "", ("CLIENT", "KILL", "ID", 9999): "admin", ("CONFIG", "GET", "port"): "admin", ("INFO",): "",
-             ("SENTINEL", "MASTERS"): "", ("ROLE",): "",
-             ("CONFIG", "GET", "*"): "admin", ("CONFIG", "SET", "maxmemory", "4gb"): "admin", ("SLOWLOG", "GET"): "admin"}
+    needs = {
+        ("GET", "k"): "read",
+        ("TTL", "k"): "read",
+        ("WATCH", "k"): "read",
+        ("SET", "k", "v"): "write",
+        ("FLUSHALL",): "write",
+        ("CLIENT", "LIST"): "",
+        ("CLIENT", "KILL", "ID", 9999): "admin",
+        ("CONFIG", "GET", "port"): "admin",
+        ("INFO",): "",
+        ("SENTINEL", "MASTERS"): "",
+        ("ROLE",): "",
+        ("CONFIG", "GET", "*"): "admin",
+        ("CONFIG", "SET", "maxmemory", "4gb"): "admin",
+        ("SLOWLOG", "GET"): "admin",
+    }
     for user, has in RIGHTS.items():
         client = cluster.connect(user)
         assert client("ACL", "WHOAMI") == user.encode(), "ACL WHOAMI"
         for command, needed in needs.items():
             assert reply_to(client, *command).startswith("NOPERM") == (needed not in has), "%s as %s" % (command, user)
     client = cluster.connect(None)
-    for command, expected in [(("HELLO", 3), "NOAUTH HELLO must"), (("AUTH", PASSWORD["hash"]), "WRONGPASS"), (("PING",), "NOAUTH"),
-                              (("HELLO", 3, "AUTH", "reader", PASSWORD["password"]), "{"), (("AUTH", "wrong"), "WRONGPASS"),
-                              (("PING",), "PONG"), (("RESET",), "RESET"), (("PING",), "NOAUTH"),
-                              (("MGET", *range(10)), "ERR Protocol error: unauthenticated multibulk length")]:
+    for command, expected in [
+        (("HELLO", 3), "NOAUTH HELLO must"),
+        (("AUTH", PASSWORD["hash"]), "WRONGPASS"),
+        (("PING",), "NOAUTH"),
+        (("HELLO", 3, "AUTH", "reader", PASSWORD["password"]), "{"),
+        (("AUTH", "wrong"), "WRONGPASS"),
+        (("PING",), "PONG"),
+        (("RESET",), "RESET"),
+        (("PING",), "NOAUTH"),
+        (("MGET", *range(10)), "ERR Protocol error: unauthenticated multibulk length"),
+    ]:
         assert reply_to(client, *command).startswith(expected), "%s: expected %s" % (command, expected)
 
 
@@ -87,7 +117,9 @@ def test_tls_carries_large_values_and_refuses_hostile_bytes(cluster):
 
 def test_only_clients_with_a_login_count_against_max_clients(cluster):
     client = cluster.connect()
-    unauthenticated = [socket.create_connection(("127.0.0.1", cluster.port)) for _ in range(40)] + [cluster.connect(None) for _ in range(40)]
+    unauthenticated = [socket.create_connection(("127.0.0.1", cluster.port)) for _ in range(40)] + [
+        cluster.connect(None) for _ in range(40)
+    ]
     assert cluster.connect()("PING") == client("PING") == "PONG", "unauthenticated clients lock out a user"
     users = [reply_to(each, "AUTH", PASSWORD["password"]) for each in unauthenticated[40:]]
     assert users.count("OK") < 30 and users[-1] == "ERR max number of clients reached", "logins exceed max-clients: %s" % users
@@ -112,7 +144,9 @@ def test_five_wrong_passwords_close_the_connection_and_are_counted(cluster):
     assert count() == before + 5, "INFO does not count the failures"
     assert reply_to(client, "SLOWLOG", "LEN").startswith("NOPERM")
     assert b"acl_access_denied_cmd:0" not in client("INFO", "stats"), "INFO does not count denied commands"
-    is_counted = lambda: any("wrong password; user=operator" in line and "suppressed: count=3" in line for line in open(cluster.log("a")))
+    is_counted = lambda: any(
+        "wrong password; user=operator" in line and "suppressed: count=3" in line for line in open(cluster.log("a"))
+    )
     wait_until(is_counted, "the suppressed failures are logged")
 
 
@@ -139,6 +173,7 @@ def test_a_storm_of_honest_clients_is_no_flood():
     """More clients than the listener holds connect at once, and log in only when all of them are connected.
 
     A handshake that waits for 5 s in a full queue counts as a flood. So the handshakes overlap, and the queue is short."""
+
     async def log_in(cluster, context):
         connections = [socket.create_connection(("127.0.0.1", cluster.port), 60) for _ in range(80)]
         handshakes = (asyncio.open_connection(sock=each, ssl=context, server_hostname="127.0.0.1") for each in connections)
@@ -149,8 +184,11 @@ def test_a_storm_of_honest_clients_is_no_flood():
         for _, writer in streams:
             writer.transport.abort()
         return replies
+
     cluster = SecureCluster()
-    write_private(cluster.path("limited"), '#!/bin/sh\nulimit -n 256\nexec %s "$@"' % cluster.program)  # The listener then holds 16.
+    write_private(
+        cluster.path("limited"), '#!/bin/sh\nulimit -n 256\nexec %s "$@"' % cluster.program
+    )  # The listener then holds 16.
     cluster.program = cluster.path("limited")
     os.chmod(cluster.program, 0o700)
     with cluster:
@@ -164,8 +202,14 @@ def test_unauthenticated_clients_use_bounded_memory_and_lock_out_no_user():
         before, unauthenticated = cluster.resident_bytes("a"), []
         for i in range(3000):
             unauthenticated.append(socket.create_connection(("127.0.0.1", cluster.port), 60))
-            unauthenticated[-1].sendall(b"a " * 8000 + b"\nx" if i % 3 == 0 else b"*3\r\n" + (b"$15000\r\n" + bytes(15000) + b"\r\n") * 2)
-        wait_until(lambda: cluster.logged("a", "the oldest of too many clients without a login"), "unauthenticated clients are evicted", 60)
+            unauthenticated[-1].sendall(
+                b"a " * 8000 + b"\nx" if i % 3 == 0 else b"*3\r\n" + (b"$15000\r\n" + bytes(15000) + b"\r\n") * 2
+            )
+        wait_until(
+            lambda: cluster.logged("a", "the oldest of too many clients without a login"),
+            "unauthenticated clients are evicted",
+            60,
+        )
         assert cluster.connect()("PING") == "PONG", "unauthenticated clients lock out a user"
         grown = cluster.resident_bytes("a") - before
         assert grown < 64 << 20, "unauthenticated clients hold %d MiB" % (grown >> 20)

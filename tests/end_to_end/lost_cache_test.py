@@ -58,7 +58,9 @@ def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts, kind):
                 client("CREATE")
             for i in range(KEYS):
                 assert client("OPEN" if is_sql else "SET", "key:%d" % i, i) == "OK", "a write failed"
-            wait_until(lambda: not is_sql or cluster.status()["a"]["roles"]["acceptor"]["first kept slot"] > 1, "the log is truncated")
+            wait_until(
+                lambda: not is_sql or cluster.status()["a"]["roles"]["acceptor"]["first kept slot"] > 1, "the log is truncated"
+            )
             cluster.signal("a", signal.SIGSTOP)
             shutil.copyfile(outer, after)  # Simulates the power failure.
             cluster.kill("a")
@@ -69,7 +71,9 @@ def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts, kind):
             mounted.append(mount_point)
             mount(os.path.join(mount_point, "device"), cluster.data("a"))
             mounted.append(cluster.data("a"))
-            assert not os.path.exists(not_synced) or os.path.getsize(not_synced) == 0, "unsynced data survived, so the test proves nothing"
+            assert (
+                not os.path.exists(not_synced) or os.path.getsize(not_synced) == 0
+            ), "unsynced data survived, so the test proves nothing"
             cluster.start("a")
             cluster.wait_for_service()
             client = cluster.client("a")

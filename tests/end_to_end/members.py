@@ -11,8 +11,12 @@ EXTRA = '\n[replica]\nsnapshot-after = "256KiB"\n[acceptor]\nsegment-size = "64K
 
 def ctl(cluster, *args, config=None, limit=90):
     """Runs synod-ctl. Returns the exit status, standard output and standard error."""
-    done = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + (config or cluster.config), *args],
-                          capture_output=True, text=True, timeout=limit)
+    done = subprocess.run(
+        [os.path.join(BIN, "synod-ctl"), "--config-file=" + (config or cluster.config), *args],
+        capture_output=True,
+        text=True,
+        timeout=limit,
+    )
     return done.returncode, done.stdout, done.stderr
 
 
@@ -29,6 +33,7 @@ def clean_status(cluster, *options):
     def succeeds():
         results.append(ctl(cluster, "status", *options))
         return results[-1][0] == 0
+
     wait_until(succeeds, "status reports no problem", 60)
     return results[-1][1]
 

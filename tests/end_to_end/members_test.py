@@ -18,10 +18,12 @@ LONGEST_PAUSE = 3.0
 
 def change_when_connected(cluster, *args):
     """Retries a change, because a node that has just started refuses changes until it has connected to a majority."""
+
     def changed():
         status, out, err = ctl(cluster, *args)
         assert status == 0 or "are reachable" in err, "%s: %s%s" % (" ".join(args), out, err)
         return status == 0
+
     wait_until(changed, "%s: a majority is reached" % " ".join(args))
 
 
@@ -65,8 +67,14 @@ class Writers:
         client = Client(self.cluster.resp[at], timeout=20)
         for me, count in self.acknowledged.items():
             have = int(client("GET", "counter:%d" % me))
-            assert count <= have <= count + self.unknown[me], \
-                "client %d: %d increments acknowledged, %d of unknown outcome, but the counter is %d" % (me, count, self.unknown[me], have)
+            assert (
+                count <= have <= count + self.unknown[me]
+            ), "client %d: %d increments acknowledged, %d of unknown outcome, but the counter is %d" % (
+                me,
+                count,
+                self.unknown[me],
+                have,
+            )
         client.close()
         return max(self.pauses.values())
 
@@ -137,7 +145,9 @@ def test_unsafe_changes_are_refused_and_a_name_can_be_used_again(cluster):
     refused(cluster, "node d does not answer", "apply", config=file_for(cluster, "d", "a"))
     refused(cluster, "unknown node 'q'; members are: ", "remove-node", "q")
     cluster.signal("b", signal.SIGSTOP)  # The node stays connected but does not answer.
-    refused(cluster, "no majority would be left: 1 of 2 acceptors are reachable, but 2 are needed", "remove-node", "c", "--node=a")
+    refused(
+        cluster, "no majority would be left: 1 of 2 acceptors are reachable, but 2 are needed", "remove-node", "c", "--node=a"
+    )
     cluster.signal("b", signal.SIGCONT)
     client("SET", "k", "u")
     join(cluster, "d", "a")
@@ -146,8 +156,13 @@ def test_unsafe_changes_are_refused_and_a_name_can_be_used_again(cluster):
     change(cluster, "remove-node", "c", "--node=a")  # Allowed, because both remaining nodes are reachable.
     client("SET", "k", "w")
     cluster.kill("b")
-    refused(cluster, "the current members cannot decide the change: 1 of 2 acceptors are reachable, but 2 are needed", "remove-node", "b",
-            "--node=a")
+    refused(
+        cluster,
+        "the current members cannot decide the change: 1 of 2 acceptors are reachable, but 2 are needed",
+        "remove-node",
+        "b",
+        "--node=a",
+    )
     cluster.start("b")
     cluster.wait_for_service(["a", "b"])
     # A node that was removed while it was down learns of its removal, and exits.
@@ -183,8 +198,15 @@ def metric(cluster, name, series):
 
 def wait_for_redundancy(cluster):
     """All nodes serve, can lose any one node, and hold the data of all former members."""
-    wait_until(lambda: all(metric(cluster, name, series) == 1 for name in "abc"
-                           for series in ("node_ready", "node_failures_tolerated", "node_self_sufficient")), "full redundancy", 120)
+    wait_until(
+        lambda: all(
+            metric(cluster, name, series) == 1
+            for name in "abc"
+            for series in ("node_ready", "node_failures_tolerated", "node_self_sufficient")
+        ),
+        "full redundancy",
+        120,
+    )
 
 
 @pytest.mark.main_use
@@ -208,7 +230,10 @@ def test_a_wiped_node_becomes_a_member_by_itself_but_not_twice_in_a_row(serving)
 def test_ten_wipes_under_load_lose_no_write(serving):
     """To measure, set SYNOD_WIPE_MEGABYTES=100 and pass -s."""
     cluster = serving(Cluster(top='healing-interval = "1s"\n', has_http=True))
-    batches = [{"data:%d:%d" % (i, j): os.urandom(10_000) for j in range(100)} for i in range(int(os.environ.get("SYNOD_WIPE_MEGABYTES", 1)))]
+    batches = [
+        {"data:%d:%d" % (i, j): os.urandom(10_000) for j in range(100)}
+        for i in range(int(os.environ.get("SYNOD_WIPE_MEGABYTES", 1)))
+    ]
     for batch in batches:
         cluster.client("a").retry("MSET", *(part for pair in batch.items() for part in pair))
     writers = Writers(cluster, "abc")
@@ -275,8 +300,9 @@ def test_the_old_host_is_unneeded_after_remove_node():
         restart_joined(cluster, "b")
         assert cluster.client("b").retry("EXISTS", *range(100)) == 100, "keys are lost"
         cluster.wait_for_service("b")
-        assert "no longer needed" in change(cluster, "remove-node", "a", config=file_for(cluster, "b", "")), \
-            "the repeated command fails"
+        assert "no longer needed" in change(
+            cluster, "remove-node", "a", config=file_for(cluster, "b", "")
+        ), "the repeated command fails"
 
 
 def test_status_reports_two_separately_restored_clusters():
@@ -288,7 +314,14 @@ def test_status_reports_two_separately_restored_clusters():
         cluster.kill("a", "b")
         for name in "ab":
             os.rename(cluster.data(name), cluster.data(name) + ".old")
-            change(cluster, "restore", "--past-gaps", cluster.data(name) + ".old", cluster.data(name), config=file_for(cluster, name, ""))
+            change(
+                cluster,
+                "restore",
+                "--past-gaps",
+                cluster.data(name) + ".old",
+                cluster.data(name),
+                config=file_for(cluster, name, ""),
+            )
         cluster.start("a", "b")
         assert "different-clusters" in cluster.problems(), "status reports only %s" % cluster.problems()
 
@@ -305,8 +338,10 @@ def test_status_is_correct_on_nodes_without_a_replica():
     del layout["c"]
     with Cluster(layout, extra=EXTRA) as cluster:
         client = cluster.client("b")
-        wait_until(lambda: client.retry("SET", "k", "x" * 100_000) and cluster.status()["a"]["roles"]["acceptor"]["first kept slot"] > 1,
-                   "the log is truncated")
+        wait_until(
+            lambda: client.retry("SET", "k", "x" * 100_000) and cluster.status()["a"]["roles"]["acceptor"]["first kept slot"] > 1,
+            "the log is truncated",
+        )
         cluster.kill("a", "b")
         shutil.rmtree(cluster.data("b"))
         cluster.start("a", "b")
@@ -318,7 +353,9 @@ def test_the_leader_and_a_node_can_move(cluster):
     cluster.leader()
     for each in "cab":
         change(cluster, "move-leader", each)
-        wait_until(lambda: cluster.leader() == each, "node %s leads" % each)  # The previous leader may notice its preemption later.
+        wait_until(
+            lambda: cluster.leader() == each, "node %s leads" % each
+        )  # The previous leader may notice its preemption later.
     cluster.terminate("c")
     with open(cluster.config) as f:
         text = f.read()

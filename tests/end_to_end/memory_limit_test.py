@@ -31,10 +31,20 @@ def test_a_node_warns_refuses_and_reports_but_stays_ready(set_limit, serving):
     assert [cluster.logged(name, "the kernel may kill") for name in "agw"] == [1, 0, 0]
 
     client = cluster.client("a")
-    expected = {"maxmemory 5gb": REFUSAL, "maxmemory 4gb": "OK", "maxmemory 2gb": "OK", "MaxMemory 3GB": REFUSAL,
-                "maxmemory 0": "0 is refused", "maxmemory x": "a memory value", "maxmemory 1mb": "OK", "maxmemory 250mb": "OK",
-                "maxmemory 251mb": REFUSAL, "timeout 0 maxmemory 5gb": "the only parameter",
-                "synod-script-memory 76mb": REFUSAL, "synod-script-memory 75mb": "OK"}
+    expected = {
+        "maxmemory 5gb": REFUSAL,
+        "maxmemory 4gb": "OK",
+        "maxmemory 2gb": "OK",
+        "MaxMemory 3GB": REFUSAL,
+        "maxmemory 0": "0 is refused",
+        "maxmemory x": "a memory value",
+        "maxmemory 1mb": "OK",
+        "maxmemory 250mb": "OK",
+        "maxmemory 251mb": REFUSAL,
+        "timeout 0 maxmemory 5gb": "the only parameter",
+        "synod-script-memory 76mb": REFUSAL,
+        "synod-script-memory 75mb": "OK",
+    }
     for (setting, part), reply in zip(expected.items(), replies(client, *["CONFIG SET " + each for each in expected])):
         assert part in reply, setting
     assert replies(client, "MULTI", "CONFIG SET maxmemory 1gb", "EXEC")[2].startswith("EXECABORT")
@@ -47,7 +57,9 @@ def test_a_node_warns_refuses_and_reports_but_stays_ready(set_limit, serving):
 
     client("SETRANGE", "large", 2 << 20, "x")
     set_limit(4)
-    texts = [problem["text"] for node in cluster.status().values() for problem in node["problems"] if problem["code"] == "memory-low"]
+    texts = [
+        problem["text"] for node in cluster.status().values() for problem in node["problems"] if problem["code"] == "memory-low"
+    ]
     for part in ["MiB of data", "the process of node g", "the process of node w"]:
         assert any(part in text for text in texts), texts
     wait_until(lambda: get(cluster.http["a"], "/readyz?write")[0] == 200, "the node is ready")
@@ -58,7 +70,9 @@ def test_a_node_warns_refuses_and_reports_but_stays_ready(set_limit, serving):
 def test_the_replicas_of_one_process_share_its_limit(set_limit):
     set_limit(300)
     port = free_ports(3)[0]
-    dev = subprocess.Popen([BIN + "/synod-dev", "--resp-port=%d" % port], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    dev = subprocess.Popen(
+        [BIN + "/synod-dev", "--resp-port=%d" % port], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    )
     assert "may kill" not in "".join(itertools.takewhile(lambda line: "Ctrl-C" not in line, dev.stdout))
     client = Client(port)
     assert client.retry("CONFIG", "GET", "maxmemory")[1] == b"%d" % (33 << 20)

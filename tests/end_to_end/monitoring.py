@@ -48,7 +48,11 @@ def server(*command):
 
 def get(port, path, host="127.0.0.1", method="GET", headers=None, tls=None):
     """Returns the status and the body. The status is 0 if the port does not answer."""
-    connection = http.client.HTTPSConnection(host, port, timeout=30, context=tls) if tls else http.client.HTTPConnection(host, port, timeout=30)
+    connection = (
+        http.client.HTTPSConnection(host, port, timeout=30, context=tls)
+        if tls
+        else http.client.HTTPConnection(host, port, timeout=30)
+    )
     try:
         connection.request(method, path, headers=headers or {})
         response = connection.getresponse()

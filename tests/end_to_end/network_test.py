@@ -163,7 +163,9 @@ def test_all_hosts_serve_while_the_leader_is_cut_off_from_one(hosts):
     victim = hosts.leader()
     other = [n for n in HOSTS if n != victim][0]
     hosts.command("a", "SET", "n", "0")
-    wait_until(hosts.uses_local_replicas, "a gateway does not return to its local replica", 60)  # The cut could hit a remote replica.
+    wait_until(
+        hosts.uses_local_replicas, "a gateway does not return to its local replica", 60
+    )  # The cut could hit a remote replica.
     hosts.cut(victim, other)
     for i in range(1, 31):
         hosts.increment("abc"[i % 3], i, 15)

@@ -90,8 +90,11 @@ def test_a_copy_on_another_host_exits_and_the_original_continues():
         cluster.address, cluster.resp = original_ports
         log = os.path.join(cluster.dir, "copy.log")
         with open(log, "w") as log_file:
-            second = subprocess.Popen([cluster.program, "--config-file=" + copy_config, "--node=c", "--data-dir=" + copy],
-                                      stdout=subprocess.PIPE, stderr=log_file)
+            second = subprocess.Popen(
+                [cluster.program, "--config-file=" + copy_config, "--node=c", "--data-dir=" + copy],
+                stdout=subprocess.PIPE,
+                stderr=log_file,
+            )
         check_exits_as_old_copy(second, log)
         assert cluster.processes["c"].poll() is None, "the original node has exited"
         cluster.kill("b")
@@ -118,8 +121,9 @@ def test_a_staging_clone_never_contacts_the_real_cluster():
                 staging.start("c")
                 assert staging.client("a").retry("FLUSHALL") == "OK", "staging does not serve"
                 staging.wait_for_service()
-                assert {node["address"] for node in staging.status().values()} == {"127.0.0.1:%d" % x for x in staging.address.values()}, \
-                    "synod-ctl ignores the addresses of its cluster file"
+                assert {node["address"] for node in staging.status().values()} == {
+                    "127.0.0.1:%d" % x for x in staging.address.values()
+                }, "synod-ctl ignores the addresses of its cluster file"
                 assert all(real.client(name)("EXISTS", "key:19") == 1 for name in "abc"), "the real cluster has lost data"
                 assert not any(real.logged(name, "cannot work with") for name in "abc"), "staging has contacted the real cluster"
             finally:

@@ -41,8 +41,15 @@ class System:
 
     def run(self, script, *arguments):
         """Returns the exit status. Sets `output`, and `engine_calls` to the commands that ran in the checkout."""
-        done = subprocess.run([self.top / script, *arguments], env=self.environment, cwd="/", text=True, timeout=120,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        done = subprocess.run(
+            [self.top / script, *arguments],
+            env=self.environment,
+            cwd="/",
+            text=True,
+            timeout=120,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
         self.output, self.engine_calls = done.stdout, re.findall(r"^engine: (.*)", done.stdout, re.M)
         print(done.stdout)
         return done.returncode
@@ -113,7 +120,9 @@ def test_the_container_gets_all_options_except_paths_and_ports(system):
     system.add_engine("podman")
     for options in "--nodes=5", "--log-json --nodes 5":
         assert system.run("apps/run", *options.split()) == 0
-        assert system.engine_calls[1].endswith("127.0.0.1:7100-7105:7100-7105 localhost/synod synod-dev --in-container " + options)
+        assert system.engine_calls[1].endswith(
+            "127.0.0.1:7100-7105:7100-7105 localhost/synod synod-dev --in-container " + options
+        )
     for options in "--data-dir=x", "--data-dir x", "--config-file=x", "--resp-port=1", "--http-port=1", "--nodes=10", "--nodes":
         assert system.run("apps/run", *options.split()) == 2 and not system.engine_calls
     assert system.run("apps/run", "synod-node") == 1 and not system.engine_calls
@@ -128,14 +137,16 @@ def test_a_compile_error_starts_no_container(system):
 def test_a_subproject_needs_no_lua_and_says_which_caf_it_needs(scratch):
     top = pathlib.Path(scratch)
     (top / "main.cpp").touch()
-    (top / "CMakeLists.txt").write_text(f"""cmake_minimum_required(VERSION 3.25)
+    (top / "CMakeLists.txt").write_text(
+        f"""cmake_minimum_required(VERSION 3.25)
 project(outer LANGUAGES CXX)
 include(FetchContent)
 FetchContent_Declare(synod SOURCE_DIR "{ROOT}")
 FetchContent_MakeAvailable(synod)
 add_executable(main main.cpp)
 target_link_libraries(main synod::synod synod::gateway synod::simulation)
-""")
+"""
+    )
 
     def errors(*options):
         done = subprocess.run(["cmake", "-G", "Ninja", "-B", "build", *options], cwd=top, capture_output=True, text=True)
@@ -145,6 +156,8 @@ target_link_libraries(main synod::synod synod::gateway synod::simulation)
     (top / "other/caf").mkdir(parents=True)
     for header in "all.hpp", "config.hpp":
         (top / "other/caf" / header).touch()
-    assert re.search("needs .* 0.17.6, but .* has another version", errors("-UCMAKE_IGNORE_PATH", f"-DCMAKE_INCLUDE_PATH={top}/other"))
+    assert re.search(
+        "needs .* 0.17.6, but .* has another version", errors("-UCMAKE_IGNORE_PATH", f"-DCMAKE_INCLUDE_PATH={top}/other")
+    )
     assert errors("-UCMAKE_INCLUDE_PATH") is None
     assert not re.findall(r"^[^/#=\n]*(?:lua|mpfr)", (top / "build/CMakeCache.txt").read_text(), re.I | re.M)

@@ -55,10 +55,14 @@ def test_a_witness_votes_and_stores_only_a_log():
         cluster.kill("a")
         cluster.wait_for_service("b")
         assert cluster.client("b")("INCR", "n") == 2, "one full node and the witness must be a majority"
-        wait_until(lambda: "snapshot of replica a;" in cluster.problems().get("truncation-blocked", ""), "status names the replica", 60)
+        wait_until(
+            lambda: "snapshot of replica a;" in cluster.problems().get("truncation-blocked", ""), "status names the replica", 60
+        )
         cluster.start("a")
         wait_until(lambda: not cluster.problems(), "the problem disappears", 60)
-        assert sorted(os.listdir(cluster.data("a"))) == sorted(os.listdir(cluster.data("w")) + ["replica"]), "a witness stores only a log"
+        assert sorted(os.listdir(cluster.data("a"))) == sorted(
+            os.listdir(cluster.data("w")) + ["replica"]
+        ), "a witness stores only a log"
 
 
 def test_a_read_replica_returns_the_latest_write_and_has_no_vote():
@@ -100,7 +104,9 @@ def test_a_missing_role_is_reported():
         cluster.start("c")
         cluster.config = whole
         wait_until(lambda: cluster.status()["c"].get("silent") == ["gateway"], "only the gateway of node c is missing")
-        result = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + whole, "status"], stdout=subprocess.PIPE, text=True)
+        result = subprocess.run(
+            [os.path.join(BIN, "synod-ctl"), "--config-file=" + whole, "status"], stdout=subprocess.PIPE, text=True
+        )
         assert "role gateway of node c is not running" in result.stdout, result.stdout
 
 
@@ -119,9 +125,11 @@ def test_clients_on_all_nodes_see_their_own_writes_and_cause_no_collisions():
                 n += 1
                 key = "%s:%d:%d" % (node, which, n % 50)
                 replies = c.pipeline([["SET", key, n], ["GET", key], ["APPEND", key, "x"], ["STRLEN", key], ["GET", key]])
-                assert replies == ["OK", str(n).encode(), len(str(n)) + 1, len(str(n)) + 1, b"%dx" % n], \
+                assert replies == ["OK", str(n).encode(), len(str(n)) + 1, len(str(n)) + 1, b"%dx" % n], (
                     "a connection must see its own writes in order: %s" % replies
+                )
                 assert c("GET", key) == b"%dx" % n, "a separate read must see the pipeline's writes"
+
         for node in "abc":
             for which in range(4):
                 load.run(client, node, which)
@@ -129,13 +137,15 @@ def test_clients_on_all_nodes_see_their_own_writes_and_cause_no_collisions():
         load.stop()
         for name, x in cluster.status().items():
             replica = x["roles"]["replica"]
-            print("node %s: %d commands, %d slots, %d collisions" % (name, replica["commands performed"], replica["slot_out"],
-                                                                      replica["slot collisions"]))
+            print(
+                "node %s: %d commands, %d slots, %d collisions"
+                % (name, replica["commands performed"], replica["slot_out"], replica["slot collisions"])
+            )
             assert replica["slot collisions"] == before[name], "slots collided without any fault"
 
 
 def test_nothing_is_acknowledged_without_a_majority():
-    with Cluster(extra="[gateway]\nrequest-timeout = \"700ms\"\n") as cluster:
+    with Cluster(extra='[gateway]\nrequest-timeout = "700ms"\n') as cluster:
         cluster.wait_for_service()
         c = cluster.client("a", timeout=60)
         c.retry("SET", "k", "v")

@@ -16,14 +16,26 @@ from cluster import BIN, CONFIG, Cluster
 from isolation import own_network
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-OPERATIONS, APPLICATIONS, EXAMPLE = "config/manual/start/operating.md", "config/manual/reference/commands.md", "config/manual/start/library-tutorial.md"
+OPERATIONS, APPLICATIONS, EXAMPLE = (
+    "config/manual/start/operating.md",
+    "config/manual/reference/commands.md",
+    "config/manual/start/library-tutorial.md",
+)
 RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
-    "config/manual/operators/%s.md" % task for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")]
+    "config/manual/operators/%s.md" % task
+    for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")
+]
 GUARANTEES = "config/manual/reference/guarantees.md"
 KUBERNETES = "config/manual/operators/kubernetes.md"
 CONTAINERS = "config/manual/operators/containers.md"
 CONTENTS = "config/manual/README.md"
-PAGES = [CONTENTS, *(os.path.normpath("config/manual/" + link) for link in re.findall(r"^- \[.*?\]\((.*?\.md)\)", (ROOT / CONTENTS).read_text(), re.M))]
+PAGES = [
+    CONTENTS,
+    *(
+        os.path.normpath("config/manual/" + link)
+        for link in re.findall(r"^- \[.*?\]\((.*?\.md)\)", (ROOT / CONTENTS).read_text(), re.M)
+    ),
+]
 
 # The sections whose commands are tested. commands() adds those that run here; other tests run the ones listed below.
 covered = {
@@ -107,8 +119,13 @@ def run(directory, *scripts):
     """Runs the scripts in one shell and returns their output. Fails if a command fails, and leaves no process."""
     script = "\n".join(scripts).replace("apps/run ", "")
     with tempfile.TemporaryFile("w+") as output:
-        shell = subprocess.Popen(["bash", "-euc", script], cwd=directory, stdout=output, start_new_session=True,
-                                 env={**os.environ, "PATH": os.path.abspath(BIN) + ":" + os.environ["PATH"]})
+        shell = subprocess.Popen(
+            ["bash", "-euc", script],
+            cwd=directory,
+            stdout=output,
+            start_new_session=True,
+            env={**os.environ, "PATH": os.path.abspath(BIN) + ":" + os.environ["PATH"]},
+        )
         try:
             status = shell.wait(400)
         finally:
@@ -161,8 +178,14 @@ def test_the_first_session_works_as_printed(directory):
 @pytest.mark.main_use
 @pytest.mark.parametrize("option", ["", "--log-level=info"])
 def test_synod_dev_starts_with_its_banner_and_logs_only_on_request(directory, option):
-    output = run(directory, "ulimit -n 1024; synod-dev %s >log 2>&1 &" % option, wait_for(7103),
-                 "until grep -q Ctrl-C log; do sleep 0.1; done", STOP_NODES, "cat log")
+    output = run(
+        directory,
+        "ulimit -n 1024; synod-dev %s >log 2>&1 &" % option,
+        wait_for(7103),
+        "until grep -q Ctrl-C log; do sleep 0.1; done",
+        STOP_NODES,
+        "cat log",
+    )
     assert output.startswith("Synod ") or option, output
     assert ("open files" in output) == ("started Synod" in output) == bool(option), output
 
@@ -192,20 +215,38 @@ def test_the_commands_for_monitoring_backups_and_disasters_work(directory):
     restore, start = RESTORE_SURVIVOR[0].splitlines()
     compare, repair = REPAIR_REPLICA
     # Node c may have connected late and missed slots. The web UI then advises --past-gaps.
-    accepted = "until synod-ctl --config-file=cluster.conf --node=c --json status | grep '\"highest slot\": *[1-9]'; do %s; done" % wait_for(7201)
+    accepted = (
+        "until synod-ctl --config-file=cluster.conf --node=c --json status | grep '\"highest slot\": *[1-9]'; do %s; done"
+        % wait_for(7201)
+    )
     # `status` fails while a disk write takes over 1 s.
     inspect = [re.sub(r"(?m)^synod-ctl .* status$", r"until \g<0>; do :; done", block) for block in INSPECT]
-    output = run(directory, *START_NODES, accepted, *inspect,
-                 *MONITOR, *RAISE_VERSION, compare,
-                 *BACK_UP, STOP_NODES, *RESTORE_COPIES,
-                 "%s || %s --past-gaps" % (restore, restore), start, wait_for(7201, "get"), STOP_NODES, repair)
+    output = run(
+        directory,
+        *START_NODES,
+        accepted,
+        *inspect,
+        *MONITOR,
+        *RAISE_VERSION,
+        compare,
+        *BACK_UP,
+        STOP_NODES,
+        *RESTORE_COPIES,
+        "%s || %s --past-gaps" % (restore, restore),
+        start,
+        wait_for(7201, "get"),
+        STOP_NODES,
+        repair
+    )
     assert "\nOK\nhello\n" in output and "leads under ballot" in output, "three processes: %s" % output
     assert "identity" in os.listdir(directory + "/data/restored"), "restore creates a data directory"
 
 
 def test_the_commands_for_undoing_a_flush_work(directory):
     mistake = "redis-cli -p 7201 flushall; until slot=$(grep -om1 'slot=[0-9]*$' <(grep FLUSHALL log)); do sleep 0.1; done; declare $slot"
-    output = run(directory, "{ %s } 2>log" % START_NODES[0], mistake, STOP_NODES, *UNDO_FLUSH, "redis-cli -p 7202 get greeting", STOP_NODES)
+    output = run(
+        directory, "{ %s } 2>log" % START_NODES[0], mistake, STOP_NODES, *UNDO_FLUSH, "redis-cli -p 7202 get greeting", STOP_NODES
+    )
     assert "FAILS: " in output and output.endswith("\nhello\n"), output
 
 
@@ -214,8 +255,15 @@ def test_the_commands_for_undoing_a_flush_work(directory):
 def test_the_commands_for_changing_members_work(directory):
     with open(directory + "/cluster.conf", "a") as config:
         config.write(*blocks(LEASES, "Leases", language="toml"))
-    output = run(directory, *START_NODES, "kill $!; wait $!; rm -r data/c", *CHANGE_MEMBERS,
-                 wait_for(7203), "redis-cli -p 7203 get greeting", STOP_NODES)
+    output = run(
+        directory,
+        *START_NODES,
+        "kill $!; wait $!; rm -r data/c",
+        *CHANGE_MEMBERS,
+        wait_for(7203),
+        "redis-cli -p 7203 get greeting",
+        STOP_NODES
+    )
     assert output.count("hello\n") == 2, "the new node has the data: %s" % output
 
 
@@ -242,7 +290,9 @@ def test_the_simulator_commands_pass(scratch):
 @pytest.mark.main_use
 def test_the_simulator_serves_and_exports_its_page(directory):
     view = VIEW[0].strip()
-    output = run(directory, view + " &", "curl -fsS --retry 30 --retry-connrefused --retry-delay 1 http://127.0.0.1:7110/", STOP_NODES)
+    output = run(
+        directory, view + " &", "curl -fsS --retry 30 --retry-connrefused --retry-delay 1 http://127.0.0.1:7110/", STOP_NODES
+    )
     assert "<title>Synod" in output, "the simulator's page: %s" % output
     run(directory, *EXPORT)
     assert "SET value kept" in open(directory + "/survives.html", encoding="utf-8").read(), "the exported page lacks the command"
@@ -258,10 +308,12 @@ def test_a_page_has_no_untested_command(page):
 @pytest.mark.main_use
 def test_each_guarantee_names_scenarios_mutants_or_tests_that_exist():
     scenarios = "".join(file.read_text() for file in ROOT.glob("*/simulation/scenarios/*scenarios.cpp"))
-    known = {"Scenarios": re.findall(r'^ +\{"([a-z-]+)",', scenarios, re.M),
-             "Mutants": re.findall(r"^\| `(.*?)`", (ROOT / "tests/simulation/mutants.md").read_text(), re.M)
-             + re.findall(r"^([\w-]+)\n(?:  .*\n)*  simulate:", (ROOT / "tests/tools/source-mutants.txt").read_text(), re.M),
-             "Tests": [file.name for file in ROOT.glob("tests/**/*_test.*")]}
+    known = {
+        "Scenarios": re.findall(r'^ +\{"([a-z-]+)",', scenarios, re.M),
+        "Mutants": re.findall(r"^\| `(.*?)`", (ROOT / "tests/simulation/mutants.md").read_text(), re.M)
+        + re.findall(r"^([\w-]+)\n(?:  .*\n)*  simulate:", (ROOT / "tests/tools/source-mutants.txt").read_text(), re.M),
+        "Tests": [file.name for file in ROOT.glob("tests/**/*_test.*")],
+    }
     promises = {title: text for title, text in sections(GUARANTEES).items() if title not in ("Guarantees", "Assumptions")}
     assert promises
     for title, text in promises.items():
@@ -273,24 +325,35 @@ def test_each_guarantee_names_scenarios_mutants_or_tests_that_exist():
 
 
 @pytest.mark.main_use
-@pytest.mark.parametrize("page, title", [("README.md", "A replicated counter"), (EXAMPLE, "The counter")], ids=["readme", "examples"])
+@pytest.mark.parametrize(
+    "page, title", [("README.md", "A replicated counter"), (EXAMPLE, "The counter")], ids=["readme", "examples"]
+)
 def test_the_counter_is_printed_completely_in_20_lines(page, title):
     source = (ROOT / "apps/examples/counter/counter.cpp").read_text()
     assert blocks(page, title, language="cpp")[0] == source and source.count("\n") <= 20
 
 
 @pytest.mark.main_use
-@pytest.mark.parametrize("title, file, language", [("Three nodes", "cluster.conf", "toml"), ("Simulating faults", "simulate.cpp", "cpp")])
+@pytest.mark.parametrize(
+    "title, file, language", [("Three nodes", "cluster.conf", "toml"), ("Simulating faults", "simulate.cpp", "cpp")]
+)
 def test_the_tutorial_quotes_the_files_of_the_counter(title, file, language):
     assert blocks(EXAMPLE, title, language=language)[0] in (ROOT / "apps/examples/counter" / file).read_text()
 
 
 @pytest.mark.main_use
-@pytest.mark.parametrize("title, file, language", [
-    ("A first role", "canary/canary.cpp", "cpp"), ("A first role", "canary/cluster.conf", "toml"),
-    ("A periodic task on one node", "scheduler/scheduler.cpp", "cpp"), ("An exporter", "scheduler/exporter.cpp", "cpp"),
-    ("Two roles that exchange messages", "scheduler/clocks.cpp", "cpp"), ("A role with a port", "tally/tally.cpp", "cpp"),
-    ("A learner", "bank/auditor.cpp", "cpp")])
+@pytest.mark.parametrize(
+    "title, file, language",
+    [
+        ("A first role", "canary/canary.cpp", "cpp"),
+        ("A first role", "canary/cluster.conf", "toml"),
+        ("A periodic task on one node", "scheduler/scheduler.cpp", "cpp"),
+        ("An exporter", "scheduler/exporter.cpp", "cpp"),
+        ("Two roles that exchange messages", "scheduler/clocks.cpp", "cpp"),
+        ("A role with a port", "tally/tally.cpp", "cpp"),
+        ("A learner", "bank/auditor.cpp", "cpp"),
+    ],
+)
 def test_the_role_tutorial_quotes_the_examples(title, file, language):
     source = (ROOT / "apps/examples" / file).read_text()
     assert {block in source for block in blocks("config/manual/developers/role-tutorial.md", title, language=language)} == {True}
@@ -298,16 +361,23 @@ def test_the_role_tutorial_quotes_the_examples(title, file, language):
 
 @pytest.mark.main_use
 def test_the_role_in_the_readme_is_that_of_the_example():
-    assert blocks("README.md", "A replicated counter", language="cpp")[1] in (ROOT / "apps/examples/canary/canary.cpp").read_text()
+    assert (
+        blocks("README.md", "A replicated counter", language="cpp")[1] in (ROOT / "apps/examples/canary/canary.cpp").read_text()
+    )
 
 
 @pytest.mark.main_use
 def test_the_database_in_the_readme_is_that_of_the_guide():
     shown = blocks("README.md", "A replicated counter", language="cpp")[2]
-    assert set(shown.splitlines()) <= set(blocks("config/manual/developers/sqlite.md", "The commands", language="cpp")[0].splitlines())
+    assert set(shown.splitlines()) <= set(
+        blocks("config/manual/developers/sqlite.md", "The commands", language="cpp")[0].splitlines()
+    )
 
 
 @pytest.mark.main_use
 def test_the_actor_and_the_coroutine_of_the_guide_are_those_of_a_unit_test():
     source = (ROOT / "tests/unit/library/embedding/own_threads_test.cpp").read_text()
-    assert [block in source for block in blocks("config/manual/reference/library.md", "Your own actors and coroutines", language="cpp")] == [True, True]
+    assert [
+        block in source
+        for block in blocks("config/manual/reference/library.md", "Your own actors and coroutines", language="cpp")
+    ] == [True, True]

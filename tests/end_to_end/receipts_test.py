@@ -14,7 +14,6 @@ from cluster import Cluster, wait_until
 from secure_cluster import SecureCluster
 
 
-
 def figure(client, name):
     return int(re.search(r"%s:(\d+)" % name, client("INFO", "all").decode())[1])
 

@@ -37,8 +37,15 @@ def test_causes_lead_from_the_reply_to_the_request():
     kinds = [frame["kind"] for frame in chain]
     assert kinds == ["command replies", "decision", "vote", "p2b", "io completed"], "the causes of the reply: %s" % kinds
     slot = str(chosen["slots"][0])
-    votes = [(frame["n"], value["durable"]) for frame in frames for key, value in changes_of(frame, r"acceptor \w accepted") if key == slot]
-    assert not votes[0][1] and sum(durable for n, durable in votes if n < chosen["n"]) == 2, "accepted, durable and chosen: %s" % votes
+    votes = [
+        (frame["n"], value["durable"])
+        for frame in frames
+        for key, value in changes_of(frame, r"acceptor \w accepted")
+        if key == slot
+    ]
+    assert not votes[0][1] and sum(durable for n, durable in votes if n < chosen["n"]) == 2, (
+        "accepted, durable and chosen: %s" % votes
+    )
     lives = [value for frame in frames for key, value in changes_of(frame, "children") if key == chain[2]["to"]]
     assert [value and len(value["answered"]) for value in lives] == [0, 1, 2, None], "the life of the commander: %s" % lives
 
@@ -77,7 +84,11 @@ def test_a_failure_ends_the_records():
 
 
 def test_bad_options_are_refused():
-    for args, status, text in [(["--export=/nowhere/page.html"], 2, "No such file"), (["--export=x", "--runs=2"], 2, "--runs=1"),
-                               (["--export=x", "--trace=y"], 2, "--trace"), (["--scenario=first-write", "--export=/dev/full"], 1, "No space")]:
+    for args, status, text in [
+        (["--export=/nowhere/page.html"], 2, "No such file"),
+        (["--export=x", "--runs=2"], 2, "--runs=1"),
+        (["--export=x", "--trace=y"], 2, "--trace"),
+        (["--scenario=first-write", "--export=/dev/full"], 1, "No space"),
+    ]:
         done = run("--seed=1", *args)
         assert done.returncode == status and text in done.stderr, "%s: %d %s" % (args, done.returncode, done.stderr)

@@ -24,8 +24,11 @@ class RedisServer:
     def __enter__(self):
         self.dir = tempfile.mkdtemp(prefix="redis-test-")
         self.port = free_ports(1)[0]
-        self.process = subprocess.Popen(["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--save", "",
-                                         "--dir", self.dir, *self.options], executable=REDIS_SERVER, stdout=subprocess.DEVNULL)
+        self.process = subprocess.Popen(
+            ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--save", "", "--dir", self.dir, *self.options],
+            executable=REDIS_SERVER,
+            stdout=subprocess.DEVNULL,
+        )
         deadline = time.monotonic() + PATIENCE
         while True:
             try:

@@ -95,7 +95,9 @@ def write(cluster, name, count):
     client.close()
 
 
-@pytest.mark.parametrize("outage", [replaced_while_one_was_away, removed_while_one_was_away, all_replaced_but_one, another_majority])
+@pytest.mark.parametrize(
+    "outage", [replaced_while_one_was_away, removed_while_one_was_away, all_replaced_but_one, another_majority]
+)
 @pytest.mark.parametrize("writes", [0, 50, 2000])
 def test_a_majority_serves_reads_and_then_writes(serving, outage, writes):
     cluster = serving(Cluster(extra=EXTRA))

@@ -144,8 +144,20 @@ def test_a_flush_cannot_be_undone_after_the_log_was_truncated(serving):
 
     def is_truncated():
         client.pipeline([["SET", "filler", bytes(10_000)]] * 20)
-        return all(int(os.path.basename(snapshots(cluster, name)[0]).split(".")[0]) > int(slot)
-                   and node["roles"]["acceptor"]["first kept slot"] > int(slot) + 20 for name, node in cluster.status().items())
+        return all(
+            int(os.path.basename(snapshots(cluster, name)[0]).split(".")[0]) > int(slot)
+            and node["roles"]["acceptor"]["first kept slot"] > int(slot) + 20
+            for name, node in cluster.status().items()
+        )
+
     wait_until(is_truncated, "all nodes have dropped the slot", 60)
     cluster.kill(*"abc")
-    refused(cluster, "too late for slot " + slot, "restore", "--past-gaps", "--fail-slot=" + slot, *map(cluster.data, "abc"), cluster.data("new"))
+    refused(
+        cluster,
+        "too late for slot " + slot,
+        "restore",
+        "--past-gaps",
+        "--fail-slot=" + slot,
+        *map(cluster.data, "abc"),
+        cluster.data("new"),
+    )

@@ -48,7 +48,15 @@ return {struct.pack('>bBhHi3I0lLTi12fd', -1, 255, -2, 3, -4, 5, -6, 2 ^ 63, 8, -
 return cjson.encode({{struct.unpack('dLc0', struct.pack('dLc0', 1.5, 2, 'ab'))}, {struct.unpack('>!2bhI3xsi3f', ('\255\1\0'):rep(9), 2)}, struct.size('!bdc3H')})
 local all = {} for _, f in ipairs({'?', 'i33', '!3', 'c0', 's', 'c9', 'Bc0'}) do all[#all + 1] = {{pcall(struct.unpack, f, 'ab')}, {pcall(struct.size, f)}} end return all
 return {('ab'):rep(3), ('ab'):rep(-1), tonumber('0x10'), tonumber(' 12 '), tonumber('z', 36), 'a' < 'B', 'a\0b' < 'a\0c', loadstring('return 2')()}
-""".strip().split("\n") + ["#!lua flags=no-writes\nreturn redis.call('del', 'k')", "#!lua flags=x\n", "#!other\n", "#!lua", "#!lua\nerror('line')"]
+""".strip().split(
+    "\n"
+) + [
+    "#!lua flags=no-writes\nreturn redis.call('del', 'k')",
+    "#!lua flags=x\n",
+    "#!other\n",
+    "#!lua",
+    "#!lua\nerror('line')",
+]
 
 PATTERN_FUNCTIONS = """
 local text, pattern, start, form = ARGV[1], ARGV[2], tonumber(ARGV[3]), ARGV[4]
@@ -57,7 +65,6 @@ return {{pcall(string.find, text, pattern, start)}, {pcall(string.find, text, pa
         {pcall(string.match, text, pattern, start)}, {pcall(string.gsub, text, pattern, form)},
         {pcall(string.gsub, text, pattern, {a = 'A', b = false}, start)}, {pcall(string.gsub, text, pattern, string.upper)}}"""
 PATTERN_PARTS = "a a b . . %a %d %S %W %z %. %% * * + - ? ( ) (.) (a*) () [ab] [^a] [a-c] [%d.] []] [^]] [a-] [ ] ^ $ %b() %baa %f[a] %f[%W] %1 %2 %".split()
-
 
 
 @pytest.fixture
@@ -72,22 +79,49 @@ def test_replies_equal_those_of_redis(cluster):
     rng = random.Random(1)
     sha = hashlib.sha1(b"return 7").hexdigest()
     commands = [(name, source, 1, "k", "v", "") for source in COMPARED for name in ["EVAL", "EVAL_RO"]]
-    commands += [("SCRIPT", "LOAD", "return 7"), ("SCRIPT", "EXISTS", sha.upper(), "x"), ("EVALSHA", sha.upper(), 0), ("EVALSHA_RO", sha, 0),
-                 ("EVALSHA", sha, 1), ("EVALSHA", sha, -1), ("EVALSHA", sha, "x"), ("SCRIPT", "FLUSH", "x"), ("SCRIPT", "FLUSH"), ("SCRIPT", "KILL"),
-                 ("EVALSHA", sha, 0), ("SCRIPT", "LOAD", "("), ("SCRIPT", "NOPE"), ("SELECT", 3), ("MULTI",),
-                 ("EVAL", "return redis.call('incr', 'in 3')", 0), ("EVAL", "error()", 0), ("EXEC",), ("SELECT", 0), ("EXISTS", "in 3")]
+    commands += [
+        ("SCRIPT", "LOAD", "return 7"),
+        ("SCRIPT", "EXISTS", sha.upper(), "x"),
+        ("EVALSHA", sha.upper(), 0),
+        ("EVALSHA_RO", sha, 0),
+        ("EVALSHA", sha, 1),
+        ("EVALSHA", sha, -1),
+        ("EVALSHA", sha, "x"),
+        ("SCRIPT", "FLUSH", "x"),
+        ("SCRIPT", "FLUSH"),
+        ("SCRIPT", "KILL"),
+        ("EVALSHA", sha, 0),
+        ("SCRIPT", "LOAD", "("),
+        ("SCRIPT", "NOPE"),
+        ("SELECT", 3),
+        ("MULTI",),
+        ("EVAL", "return redis.call('incr', 'in 3')", 0),
+        ("EVAL", "error()", 0),
+        ("EXEC",),
+        ("SELECT", 0),
+        ("EXISTS", "in 3"),
+    ]
     for _ in range(3000):
-        text, pattern = ("".join(rng.choices(parts, k=rng.randrange(count))) for parts, count in [("aaab1 .()]\0", 9), (PATTERN_PARTS, 6)])
-        commands.append(("EVAL", PATTERN_FUNCTIONS, 0, text, pattern, rng.randint(-4, 9), rng.choice(["", "x", "%0%1", "%2", "%%%a"])))
+        text, pattern = (
+            "".join(rng.choices(parts, k=rng.randrange(count))) for parts, count in [("aaab1 .()]\0", 9), (PATTERN_PARTS, 6)]
+        )
+        commands.append(
+            ("EVAL", PATTERN_FUNCTIONS, 0, text, pattern, rng.randint(-4, 9), rng.choice(["", "x", "%0%1", "%2", "%%%a"]))
+        )
     with RedisServer() as server:
         for protocol in 2, 3:
             sockets = [socket.create_connection(("127.0.0.1", port), timeout=60) for port in (server.port, cluster.resp["b"])]
             readers = [Reader(each) for each in sockets]
-            for command in [("HELLO", protocol), *commands[:None if protocol == 2 else -3000]]:
+            for command in [("HELLO", protocol), *commands[: None if protocol == 2 else -3000]]:
                 for each in sockets:
                     each.sendall(Client.encode(command))
                 theirs, ours = (each.reply() for each in readers)
-                assert theirs == ours or command[0] == "HELLO", "RESP%d %r\nRedis: %r\nSynod: %r" % (protocol, command, theirs, ours)
+                assert theirs == ours or command[0] == "HELLO", "RESP%d %r\nRedis: %r\nSynod: %r" % (
+                    protocol,
+                    command,
+                    theirs,
+                    ours,
+                )
 
 
 @pytest.mark.main_use
@@ -104,8 +138,9 @@ def test_replicas_agree(cluster):
     cluster.start("c")
     cluster.wait_for_service()
     cluster.client("c", timeout=90).retry("EVALSHA", sha, 0)
-    assert cluster.client("a", timeout=90)("LRANGE", "results", 0, -1) == cluster.client("c", timeout=90)("LRANGE", "results", 0, -1), \
-        "the results are equal"
+    assert cluster.client("a", timeout=90)("LRANGE", "results", 0, -1) == cluster.client("c", timeout=90)(
+        "LRANGE", "results", 0, -1
+    ), "the results are equal"
     deepest = cluster.client("b", timeout=90).pipeline([("MULTI",), ("EVAL", "local t = {} t[1] = t return t", 0), ("EXEC",)])[-1]
     assert "reached lua stack limit" in str(deepest), "the deepest reply reaches the client: %r" % deepest
 
@@ -124,11 +159,15 @@ def test_a_script_stops_at_the_known_step(cluster):
 @pytest.mark.main_use
 def test_bulk_calls_and_clean_ups_are_whole(cluster):
     client = cluster.client("b", timeout=90)
-    add = client("SCRIPT", "LOAD", "redis.call('hset', 'job:' .. ARGV[1], 'data', 1) redis.call('lpush', 'jobs', ARGV[1]) for i = 1, 9000 do end")
+    add = client(
+        "SCRIPT",
+        "LOAD",
+        "redis.call('hset', 'job:' .. ARGV[1], 'data', 1) redis.call('lpush', 'jobs', ARGV[1]) for i = 1, 9000 do end",
+    )
     client.pipeline([("MULTI",), *[("EVALSHA", add, 0, job) for job in range(5000)], ("EXEC",)])
     assert client("LLEN", "jobs") == 5000
     drain = "for _, job in ipairs(redis.call('lrange', 'jobs', 0, -1)) do redis.call('del', 'job:' .. job) end redis.call('del', 'jobs') "
-    error, = client.pipeline([("EVAL", drain + "local s = ('x'):rep(1e6) while true do s:find('y', 1, true) end", 0)])
+    (error,) = client.pipeline([("EVAL", drain + "local s = ('x'):rep(1e6) while true do s:find('y', 1, true) end", 0)])
     assert "synod-script-limit; nothing was changed" in str(error)
     assert client("EXISTS", "jobs", "job:0", "job:4999") == 3
     client("EVAL", drain, 0)

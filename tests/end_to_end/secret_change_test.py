@@ -30,7 +30,9 @@ def test_the_secret_changes_without_an_outage_and_excludes_a_node_with_the_old_o
     cluster.client("a")("SET", "kept", "yes")
     cluster.kill("c")
     for content in (old + new, new + old, new):
-        assert cluster.logged("a", "was deleted") + cluster.logged("b", "was deleted") == 0, "a link is closed before the last step"
+        assert (
+            cluster.logged("a", "was deleted") + cluster.logged("b", "was deleted") == 0
+        ), "a link is closed before the last step"
         for node in "ab":
             cluster.change(node, content)
             cluster.wait_for_service("ab")

@@ -17,8 +17,13 @@ RIGHTS = {"default": "read,write", "reader": "read", "writer": "write", "operato
 class SecureCluster(Cluster):
     def __init__(self, extra="", nodes="a", has_users=True, has_tls=True, rsa_bits=None, secret=None, has_http=False):
         """`extra` continues the table [resp-tls]."""
-        super().__init__({name: EVERY_ROLE for name in nodes}, top='users-file = "users"\n' * has_users, secret=secret, has_http=has_http,
-                         extra='[resp-tls]\ncertificate = "server.crt"\nkey = "server.key"\n' * has_tls + extra)
+        super().__init__(
+            {name: EVERY_ROLE for name in nodes},
+            top='users-file = "users"\n' * has_users,
+            secret=secret,
+            has_http=has_http,
+            extra='[resp-tls]\ncertificate = "server.crt"\nkey = "server.key"\n' * has_tls + extra,
+        )
         self.port, self.has_users, self.has_tls = self.resp["a"], has_users, has_tls
         self.certificate = make_certificate(self.path("server"), rsa_bits=rsa_bits)
         self.set_users(RIGHTS)
@@ -59,5 +64,12 @@ def is_disconnected(client):
 
 
 def run(*command, text="", **variables):
-    return subprocess.run(command, input=text, capture_output=True, text=True, errors="replace", timeout=120,
-                          env={**os.environ, **NO_HOST_POLICY, **variables})
+    return subprocess.run(
+        command,
+        input=text,
+        capture_output=True,
+        text=True,
+        errors="replace",
+        timeout=120,
+        env={**os.environ, **NO_HOST_POLICY, **variables},
+    )

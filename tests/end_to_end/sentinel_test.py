@@ -55,14 +55,24 @@ class Application:
 
 
 def connect(name, settings):
-    return redis.Redis(HOSTS[name], PORT, socket_timeout=PATIENCE, decode_responses=True, username=settings.get("user"),
-                       password=settings.get("password"), ssl="certificate" in settings, ssl_ca_certs=settings.get("certificate"))
+    return redis.Redis(
+        HOSTS[name],
+        PORT,
+        socket_timeout=PATIENCE,
+        decode_responses=True,
+        username=settings.get("user"),
+        password=settings.get("password"),
+        ssl="certificate" in settings,
+        ssl_ca_certs=settings.get("certificate"),
+    )
 
 
 def connect_to_sentinel(name, settings):
     if "has_sentinel_port" not in settings:
         return connect(name, settings)
-    return redis.Redis(HOSTS[name], SENTINEL_PORT, socket_timeout=PATIENCE, decode_responses=True, ssl=True, ssl_ca_certs=settings["certificate"])
+    return redis.Redis(
+        HOSTS[name], SENTINEL_PORT, socket_timeout=PATIENCE, decode_responses=True, ssl=True, ssl_ca_certs=settings["certificate"]
+    )
 
 
 def known_masters(name, settings):
@@ -112,7 +122,9 @@ def expect_unready(name, subscriber, settings):
         connect(name, settings).get("key")
     client = connect(name, settings)
     assert client.ping() and client.info("replication")["synod_ready"] == "no", "an unready node answers PING and INFO"
-    assert client.sentinel_get_master_addr_by_name("mymaster") is None and not client.sentinel_masters(), "an unready node names a master"
+    assert (
+        client.sentinel_get_master_addr_by_name("mymaster") is None and not client.sentinel_masters()
+    ), "an unready node names a master"
 
 
 @pytest.fixture(params=["plain", "users-and-tls", "sentinel-port"])
@@ -121,8 +133,23 @@ def settings(request, scratch):
     if request.param == "plain":
         return {}
     write_private(scratch + "/users", "app read,write %s\n" % PASSWORD["hash"])
-    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=nodes", "-keyout", scratch + "/key",
-            "-addext", "subjectAltName=" + ",".join("IP:" + address for address in HOSTS.values()), "-out", scratch + "/certificate")
+    openssl(
+        "req",
+        "-x509",
+        "-newkey",
+        "ec",
+        "-pkeyopt",
+        "ec_paramgen_curve:P-256",
+        "-noenc",
+        "-subj",
+        "/CN=nodes",
+        "-keyout",
+        scratch + "/key",
+        "-addext",
+        "subjectAltName=" + ",".join("IP:" + address for address in HOSTS.values()),
+        "-out",
+        scratch + "/certificate",
+    )
     secure = {"user": "app", "password": PASSWORD["password"], "certificate": scratch + "/certificate"}
     return {**secure, "has_sentinel_port": True} if request.param == "sentinel-port" else secure
 
@@ -131,9 +158,11 @@ def settings(request, scratch):
 def hosts(start_hosts, settings, scratch):
     if not settings:  # SENTINEL must not name a wildcard.
         return start_hosts(top="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:%d"' % PORT)
-    return start_hosts(top='users-file = "%s/users"\n' % scratch,
-                       extra='[resp-tls]\ncertificate = "{0}/certificate"\nkey = "{0}/key"\n'.format(scratch),
-                       ports='resp = "HOST:%d"\nsentinel = "HOST:%d"' % (PORT, SENTINEL_PORT))
+    return start_hosts(
+        top='users-file = "%s/users"\n' % scratch,
+        extra='[resp-tls]\ncertificate = "{0}/certificate"\nkey = "{0}/key"\n'.format(scratch),
+        ports='resp = "HOST:%d"\nsentinel = "HOST:%d"' % (PORT, SENTINEL_PORT),
+    )
 
 
 @pytest.mark.parametrize("fault", ["killed", "frozen", "cut-off-from-peers"])
@@ -144,7 +173,9 @@ def test_libraries_follow_the_new_master_and_lose_no_write(hosts, settings, pyte
     begin, end = hosts.fault(fault)
     ip("address", "add", "10.77.0.9/24", "dev", TAG)
     agreed_master(settings)
-    applications = [Application(library, {**settings, "sentinels": [(address, port) for address in HOSTS.values()]}) for library in libraries]
+    applications = [
+        Application(library, {**settings, "sentinels": [(address, port) for address in HOSTS.values()]}) for library in libraries
+    ]
     try:
         pauses = {application: [] for application in applications}
         for _ in range(5 if pytestconfig.getoption("measure") else 1):
@@ -165,8 +196,11 @@ def test_libraries_follow_the_new_master_and_lose_no_write(hosts, settings, pyte
             end(victim)
             wait_until(lambda: known_masters(victim, settings), "node %s is ready again" % victim, PATIENCE)
         for application, seconds in pauses.items():
-            print("%s, %s, node %s: longest pause %.2f s, median of %d trials %.2f s" % (
-                application.library, title, fault, max(seconds), len(seconds), statistics.median(seconds)), flush=True)
+            print(
+                "%s, %s, node %s: longest pause %.2f s, median of %d trials %.2f s"
+                % (application.library, title, fault, max(seconds), len(seconds), statistics.median(seconds)),
+                flush=True,
+            )
     finally:
         for application in applications:
             application.stop()

@@ -57,7 +57,9 @@ def test_core_dumps_are_off_unless_requested(request):
     resource.setrlimit(resource.RLIMIT_CORE, [resource.getrlimit(resource.RLIMIT_CORE)[1]] * 2)
     with single_node() as cluster:
         dumps_memory = lambda: int(open("/proc/%d/coredump_filter" % cluster.processes["a"].pid).read(), 16) != 0
-        assert resource.prlimit(cluster.processes["a"].pid, resource.RLIMIT_CORE)[0] == 0 and not dumps_memory(), "core dumps are allowed"
+        assert (
+            resource.prlimit(cluster.processes["a"].pid, resource.RLIMIT_CORE)[0] == 0 and not dumps_memory()
+        ), "core dumps are allowed"
         cluster.kill("a")
         cluster.launch("a", "--core-dumps")
         assert cluster.processes["a"].stdout.readline().startswith("ready") and dumps_memory(), "--core-dumps"
@@ -74,14 +76,20 @@ def test_files_that_everybody_can_change_are_refused():
 
 def test_a_node_listens_at_other_addresses_than_it_announces():
     cluster = single_node(secret="a secret, long enough")
-    inner, = free_ports(1)
-    edit(cluster, "resp = ", 'listen = "127.0.0.2"\nresp-listen = "127.1:%d"\nresp = ' % inner)  # Only the resolver knows this form.
+    (inner,) = free_ports(1)
+    edit(
+        cluster, "resp = ", 'listen = "127.0.0.2"\nresp-listen = "127.1:%d"\nresp = ' % inner
+    )  # Only the resolver knows this form.
     edit(cluster, "cluster = ", "allow-plain-traffic = true\ncluster = ")
     with cluster:
         socket.create_connection(("127.0.0.2", cluster.address["a"])).close()
         assert Client(inner)("PING") == "PONG", "resp-listen is not used"
-        assert cluster.logged("a", "listening for nodes: address=127.0.0.2:%d" % cluster.address["a"]), "the bound address is not logged"
-        assert cluster.logged("a", "the name 127.1 resolves to the loopback address 127.0.0.1"), "a name for loopback is not explained"
+        assert cluster.logged(
+            "a", "listening for nodes: address=127.0.0.2:%d" % cluster.address["a"]
+        ), "the bound address is not logged"
+        assert cluster.logged(
+            "a", "the name 127.1 resolves to the loopback address 127.0.0.1"
+        ), "a name for loopback is not explained"
 
 
 def test_an_open_port_without_passwords_causes_a_warning(start):
@@ -89,7 +97,9 @@ def test_an_open_port_without_passwords_causes_a_warning(start):
         pytest.skip("network namespaces are not available")
     cluster = single_node(secret="a secret, long enough", top="allow-plain-traffic = true\n")
     edit(cluster, "resp = ", 'listen = "0.0.0.0"\nresp-listen = "0.0.0.0:%d"\nresp = ' % free_ports(1)[0])
-    write_private(os.path.join(cluster.dir, "isolated"), '#!/bin/sh\nexec unshare --map-root-user --net %s "$@"' % cluster.program)
+    write_private(
+        os.path.join(cluster.dir, "isolated"), '#!/bin/sh\nexec unshare --map-root-user --net %s "$@"' % cluster.program
+    )
     cluster.program = os.path.join(cluster.dir, "isolated")
     os.chmod(cluster.program, 0o700)
     start(cluster)
@@ -115,7 +125,9 @@ def test_a_waiting_node_notifies_the_service_manager_and_a_piped_backup_is_resto
         cluster.client("a")("SET", "k", "v")
         backup = os.path.join(cluster.dir, "piped.backup")
         with open(backup, "w") as out:
-            subprocess.run([CTL, "--config-file=" + cluster.config, "backup", "-"], stdout=out, check=True, env={"TMPDIR": cluster.dir})
+            subprocess.run(
+                [CTL, "--config-file=" + cluster.config, "backup", "-"], stdout=out, check=True, env={"TMPDIR": cluster.dir}
+            )
         assert not [name for name in os.listdir(cluster.dir) if name.startswith("synod-backup")], "backup - leaves a file"
         cluster.kill("a", "b")
         for name in "ab":
@@ -128,6 +140,8 @@ def test_a_waiting_node_notifies_the_service_manager_and_a_piped_backup_is_resto
         ctl("--config-file=" + cluster.config, "restore", backup, cluster.data("a"))
         for name in "ab":
             cluster.launch(name)
-        wait_until(lambda: subprocess.run([CTL, "--config-file=" + cluster.config, "apply"]).returncode == 0, "node b is a member", 60)
+        wait_until(
+            lambda: subprocess.run([CTL, "--config-file=" + cluster.config, "apply"]).returncode == 0, "node b is a member", 60
+        )
         cluster.wait_for_service()
         assert cluster.client("b")("GET", "k") == b"v"

@@ -11,7 +11,9 @@ from cluster import BIN
 
 
 def run(*args, program="synod-sim"):
-    done = subprocess.run([os.path.join(BIN, program), *args], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=400)
+    done = subprocess.run(
+        [os.path.join(BIN, program), *args], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=400
+    )
     return done.returncode, done.stdout, done.stderr
 
 
@@ -58,8 +60,9 @@ def test_a_failure_is_shrunk_and_can_be_repeated(scratch):
     assert code == 1, "a faulty role must fail: %d %s %s" % (code, out, err)
     found = re.search(r"seed (\d+) breaks (\w+); making it smaller", out)
     assert found and found.group(2) == "A1", "expected a violation of A1: %s" % out
-    assert all(text in out for text in ("The last steps:", "STARTS (start ", "BROKEN: A1: acceptor", "had promised ballot")), \
+    assert all(text in out for text in ("The last steps:", "STARTS (start ", "BROKEN: A1: acceptor", "had promised ballot")), (
         "the report lacks the last steps: %s" % out
+    )
     commands = dict(re.findall(r"^(To repeat it|As it was found): +synod-sim (.*)$", out, re.M))
     small, original = commands["To repeat it"].split(), commands["As it was found"].split()
     assert small[0] == original[0] == "--seed=" + found.group(1), "shrinking changed the seed: %s" % out
@@ -75,10 +78,20 @@ def test_a_failure_is_shrunk_and_can_be_repeated(scratch):
 
 
 def test_bad_options_are_refused():
-    for args, text in [(["--seed=x"], "--seed"), (["--runs=0"], "--runs"), (["--nodes=8"], "--nodes"), (["--clients=0"], "--clients"),
-                       (["--faults=rain"], "unknown fault 'rain'"), (["--faults="], "fault"), (["--virtual-seconds=0"], "--virtual-seconds"),
-                       (["--jobs=0"], "--jobs"), (["--trace=x", "--runs=2"], "--trace"), (["--nope"], "--nope"), (["more"], "more"),
-                       (["--seed=18446744073709551615", "--runs=2"], "--seed")]:
+    for args, text in [
+        (["--seed=x"], "--seed"),
+        (["--runs=0"], "--runs"),
+        (["--nodes=8"], "--nodes"),
+        (["--clients=0"], "--clients"),
+        (["--faults=rain"], "unknown fault 'rain'"),
+        (["--faults="], "fault"),
+        (["--virtual-seconds=0"], "--virtual-seconds"),
+        (["--jobs=0"], "--jobs"),
+        (["--trace=x", "--runs=2"], "--trace"),
+        (["--nope"], "--nope"),
+        (["more"], "more"),
+        (["--seed=18446744073709551615", "--runs=2"], "--seed"),
+    ]:
         code, out, err = run(*args)
         assert code == 2 and text in err and not out, "%s: %d %s %s" % (args, code, out, err)
     code, out, _ = run("--help")

@@ -61,10 +61,12 @@ def damage(path):
 
 def wait_for_log(cluster, name, offset, text):
     """Waits for a log line. Replies can precede it, because a gateway may use a remote replica while the local one catches up."""
+
     def is_logged():
         with open(cluster.log(name), errors="replace") as f:
             f.seek(offset)
             return text in f.read()
+
     wait_until(is_logged, "'%s' in the log of %s" % (text, name), limit=30)
 
 
@@ -91,8 +93,10 @@ def test_disk_and_memory_use_stay_flat(cluster):
     for i in range(20):
         write(client, 10, "flat%d" % i)
         # The limit may be exceeded only while a snapshot is written, which takes longer on a busy machine.
-        wait_until(lambda: all(disk_bytes(cluster.data(name)) < limit for name in cluster.layout),
-                   "every data directory below %d bytes" % limit)
+        wait_until(
+            lambda: all(disk_bytes(cluster.data(name)) < limit for name in cluster.layout),
+            "every data directory below %d bytes" % limit,
+        )
     for name in cluster.layout:
         grown = memory_bytes(cluster.processes[name]) - before[name]
         assert grown < 32 << 20, "node %s has grown by %d bytes" % (name, grown)

@@ -199,7 +199,9 @@ def test_a_node_with_a_full_database_disk_stops_and_catches_up_later(mounts, sta
         cluster.fill(5)
         disk.fill(left=12 << 20)
         with pytest.raises(ReplyError, match="would fill the disk"):
-            cluster.number("c", "SELECT count(*) FROM (SELECT a.bytes, b.id FROM filler a, filler b ORDER BY 2, 1 LIMIT -1 OFFSET 1)")
+            cluster.number(
+                "c", "SELECT count(*) FROM (SELECT a.bytes, b.id FROM filler a, filler b ORDER BY 2, 1 LIMIT -1 OFFSET 1)"
+            )
         disk.fill()
         cluster.fill(20)
         cluster.must("--node=a", "backup", cluster.dir + "/backup")
@@ -274,8 +276,15 @@ def convert(*arguments):
 
 def contents(path):
     with contextlib.closing(sqlite3.connect(path)) as file:
-        return [file.execute(sql).fetchall() for sql in ("SELECT * FROM authors", "SELECT * FROM notes", "SELECT rowid FROM search('tea')",
-                                                         "SELECT name FROM sqlite_schema WHERE name NOT LIKE 'sqlite%' ORDER BY 1")]
+        return [
+            file.execute(sql).fetchall()
+            for sql in (
+                "SELECT * FROM authors",
+                "SELECT * FROM notes",
+                "SELECT rowid FROM search('tea')",
+                "SELECT name FROM sqlite_schema WHERE name NOT LIKE 'sqlite%' ORDER BY 1",
+            )
+        ]
 
 
 NOTES = """CREATE TABLE authors(id INTEGER PRIMARY KEY AUTOINCREMENT, name); INSERT INTO authors VALUES(7, 'Zoë');
@@ -306,10 +315,22 @@ def test_a_file_moves_in_is_migrated_and_moves_out(serving, tmp_path, source):
     assert "is never replaced" in convert("to-database", tmp_path / "out", tmp_path / "app.db").stderr
 
 
-@pytest.mark.parametrize("sql, errors", [
-    ("CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE TABLE u(a, b AS (c), c AS (b));", ["the table r:", "the table u:"]),
-    ("CREATE TABLE c(p REFERENCES p); INSERT INTO c(rowid, p) VALUES(9223372036854775807, 1);", ["without its parent", "highest rowid"]),
-    ("BEGIN;\nCREATE TABLE t(a);\n", ["incomplete"]), ("CREATE TABLE t(a);\nnonsense;\n", ["line 2"]), ("", ["no tables"])])
+@pytest.mark.parametrize(
+    "sql, errors",
+    [
+        (
+            "CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE TABLE u(a, b AS (c), c AS (b));",
+            ["the table r:", "the table u:"],
+        ),
+        (
+            "CREATE TABLE c(p REFERENCES p); INSERT INTO c(rowid, p) VALUES(9223372036854775807, 1);",
+            ["without its parent", "highest rowid"],
+        ),
+        ("BEGIN;\nCREATE TABLE t(a);\n", ["incomplete"]),
+        ("CREATE TABLE t(a);\nnonsense;\n", ["line 2"]),
+        ("", ["no tables"]),
+    ],
+)
 def test_a_conversion_names_each_problem_and_leaves_no_file(tmp_path, sql, errors):
     (tmp_path / "app.sql").write_text(sql)
     done = convert("to-backup", tmp_path / "app.sql", "ledger", tmp_path / "backup")
@@ -321,6 +342,7 @@ def test_an_idle_database_expires_a_token_commits_and_returns_space(ledger):
     def is_in_file():
         with contextlib.closing(sqlite3.connect("file:%s?mode=ro" % ledger.database("b"), uri=True)) as file:
             return file.execute("SELECT 1 FROM sqlite_schema WHERE name = 'tokens'").fetchall()
+
     ledger.sql("a", "CREATE TABLE tokens AS SELECT unixepoch() + 2 AS expiry")
     wait_until(is_in_file, "another program sees the write")
     wait_until(lambda: ledger.number("b", "SELECT count(*) FROM tokens WHERE expiry > unixepoch()") == 0, "the token expires")
@@ -344,6 +366,7 @@ def test_sqlite_changes_its_version_only_on_all_nodes(ledger):
         assert ledger.terminate(node) == 0
         ledger.environment[node] = LATER_SQLITE
         ledger.launch(node)
+
     restart("c")
     assert exit_of(ledger, "c") != 0 and ledger.logged("c", "this program has SQLite 4.0.0")
     ledger.environment.clear()
@@ -364,8 +387,14 @@ def test_sqlite_changes_its_version_only_on_all_nodes(ledger):
     assert ledger.call("a", "TRANSFER", 1, 2, 1) == 2
 
 
-@pytest.mark.parametrize("command, is_known_kind", [
-    (["CRASH"], True), (["CRASH"], False), (["SQL", "SELECT count(*) FROM accounts a, accounts b, accounts c, accounts d"], True)])
+@pytest.mark.parametrize(
+    "command, is_known_kind",
+    [
+        (["CRASH"], True),
+        (["CRASH"], False),
+        (["SQL", "SELECT count(*) FROM accounts a, accounts b, accounts c, accounts d"], True),
+    ],
+)
 def test_the_ordinary_programs_remove_a_command_that_crashes_or_hangs(serving, command, is_known_kind):
     cluster = serving(Ledger(SHORT_LOG, layout=ALONE))
     cluster.open_accounts()
@@ -412,16 +441,24 @@ def run_transfers_through_kills(cluster, kills, wipes):
         assert cluster.call(node, "TOTAL") == ACCOUNTS * FIRST_BALANCE
         assert cluster.number(node, "SELECT count(*) FROM transfers") == done["acknowledged"]
         assert cluster.number(node, "SELECT sum(id * amount) FROM transfers") == done["checksum"]
-    assert cluster.number("a", "SELECT count(*) FROM accounts LEFT JOIN (SELECT payer, sum(amount) AS paid FROM transfers GROUP BY 1) ON payer = name "
-                          "LEFT JOIN (SELECT payee, sum(amount) AS got FROM transfers GROUP BY 1) ON payee = name "
-                          "WHERE balance != %d - coalesce(paid, 0) + coalesce(got, 0)" % FIRST_BALANCE) == 0
+    assert (
+        cluster.number(
+            "a",
+            "SELECT count(*) FROM accounts LEFT JOIN (SELECT payer, sum(amount) AS paid FROM transfers GROUP BY 1) ON payer = name "
+            "LEFT JOIN (SELECT payee, sum(amount) AS got FROM transfers GROUP BY 1) ON payee = name "
+            "WHERE balance != %d - coalesce(paid, 0) + coalesce(got, 0)" % FIRST_BALANCE,
+        )
+        == 0
+    )
     cluster.must("compare-states")
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("kills, wipes", [(20, 1), pytest.param(200, 10, marks=pytest.mark.measurement)])
 def test_each_acknowledged_transfer_happens_once_through_kills_and_wipes(serving, kills, wipes):
-    cluster = serving(Ledger('[replica]\nsnapshot-after = "1MiB"\n[acceptor]\nsegment-size = "1MiB"\n', top='healing-interval = "1s"\n'))
+    cluster = serving(
+        Ledger('[replica]\nsnapshot-after = "1MiB"\n[acceptor]\nsegment-size = "1MiB"\n', top='healing-interval = "1s"\n')
+    )
     cluster.open_accounts()
     run_transfers_through_kills(cluster, kills, wipes)
 

@@ -37,8 +37,12 @@ class Checkout:
         self.commit()
 
     def git(self, *words):
-        return subprocess.check_output(["git", "-c", "user.name=test", "-c", "user.email=test@synod.invalid", *words],
-                                       cwd=self.top, env=self.environment, text=True)
+        return subprocess.check_output(
+            ["git", "-c", "user.name=test", "-c", "user.email=test@synod.invalid", *words],
+            cwd=self.top,
+            env=self.environment,
+            text=True,
+        )
 
     def commit(self):
         self.git("add", ".")
@@ -47,8 +51,14 @@ class Checkout:
 
     def run(self, *arguments, **variables):
         """Returns the exit status and the names of the steps that ran. Sets `table`, without the durations."""
-        done = subprocess.run([self.top / "tests/run", *arguments], env=self.environment | variables, stdout=subprocess.PIPE,
-                              text=True, start_new_session=True, timeout=120)
+        done = subprocess.run(
+            [self.top / "tests/run", *arguments],
+            env=self.environment | variables,
+            stdout=subprocess.PIPE,
+            text=True,
+            start_new_session=True,
+            timeout=120,
+        )
         self.table = [" ".join(re.sub(r"\d+:\d\d", "", row).split()) for row in done.stdout.split("====")[-1].splitlines()[1:]]
         return done.returncode, " ".join(re.findall(r"^runs (\w+)", done.stdout, re.M))
 
@@ -64,14 +74,19 @@ def test_each_stage_has_commands_and_is_documented():
     assert stages == re.findall(r"^\|[^|]*\| `(\S+)` \|", (TESTS / "README.md").read_text(), re.M)
 
 
-@pytest.mark.parametrize("interrupt", [INTERRUPT, "kill -TERM $$; while :; do sleep 1; done"], ids=["all processes", "only the script"])
+@pytest.mark.parametrize(
+    "interrupt", [INTERRUPT, "kill -TERM $$; while :; do sleep 1; done"], ids=["all processes", "only the script"]
+)
 def test_an_interrupted_group_resumes_and_prints_one_table(checkout, interrupt):
     assert checkout.run("release", two=interrupt) == (130, "one two")
     assert checkout.table == [f"one passed {checkout.head}", "two interrupted", "three not run"]
     assert checkout.run("release", three="false") == (1, "two three")
     assert checkout.run("release") == (0, "three")
-    assert checkout.table == [f"one passed {checkout.head} from an earlier run", f"two passed {checkout.head} from an earlier run",
-                              f"three passed {checkout.head} earlier failures: 1"]
+    assert checkout.table == [
+        f"one passed {checkout.head} from an earlier run",
+        f"two passed {checkout.head} from an earlier run",
+        f"three passed {checkout.head} earlier failures: 1",
+    ]
 
 
 def test_a_named_stage_always_runs_and_its_latest_result_counts(checkout):

@@ -22,8 +22,9 @@ WITH_GAPS = {"a": EVERY_ROLE, "b": EVERY_ROLE, "c": ["acceptor", "gateway"]}
 
 def ctl(cluster, *args):
     """Runs synod-ctl. Returns the exit status, standard output and standard error."""
-    done = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, *args],
-                          capture_output=True, text=True, timeout=90)
+    done = subprocess.run(
+        [os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, *args], capture_output=True, text=True, timeout=90
+    )
     return done.returncode, done.stdout, done.stderr
 
 
@@ -62,8 +63,12 @@ def write(cluster, node, prefix, count):
 
 def wait_for_acceptor(cluster, node):
     """Waits until the acceptor has caught up. Acceptors outside the thrifty quorum receive pvalues later."""
-    last = max(each["roles"]["acceptor"]["highest slot"] for each in cluster.status().values() if "acceptor" in each.get("roles", {}))
-    wait_until(lambda: cluster.status()[node]["roles"]["acceptor"]["highest slot"] >= last, "slot %d is accepted at %s" % (last, node))
+    last = max(
+        each["roles"]["acceptor"]["highest slot"] for each in cluster.status().values() if "acceptor" in each.get("roles", {})
+    )
+    wait_until(
+        lambda: cluster.status()[node]["roles"]["acceptor"]["highest slot"] >= last, "slot %d is accepted at %s" % (last, node)
+    )
 
 
 def check_data(client, prefix, count):
@@ -148,8 +153,9 @@ def test_a_restore_passes_a_gap_only_on_request():
                 break
         cluster.kill("a", "b", "c")
         status, out, err = ctl(cluster, "restore", kept, os.path.join(cluster.dir, "new"))
-        assert status == 1 and "GAP: slots" in out and "will perform" in out and "--past-gaps" in err, \
-            "restore must stop at a gap: %s%s" % (out, err)
+        assert (
+            status == 1 and "GAP: slots" in out and "will perform" in out and "--past-gaps" in err
+        ), "restore must stop at a gap: %s%s" % (out, err)
         report = restore(cluster, "c", [kept], "--past-gaps")
         cluster.start("c")
         cluster.wait_for_service(["c"], limit=20)
@@ -168,6 +174,7 @@ def test_a_restore_passes_a_gap_only_on_request():
 
 def hide_openings(cluster):
     """Node c accepts values that are never chosen. Nodes a and b restart, and open their sessions in the same slots."""
+
     def highest_slot():  # synod-ctl would wait for the frozen nodes, until node d refuses writes.
         return int(re.search(rb"synod_acceptor_highest_slot:(\d+)", cluster.client("c")("INFO", "synod"))[1])
 
@@ -178,7 +185,9 @@ def hide_openings(cluster):
     for name in "ab":
         cluster.signal(name, signal.SIGSTOP)
     for client in clients:
-        with contextlib.suppress(Failure, OSError):  # On a busy machine, d may notice the outage first. The caller then finds no gap.
+        with contextlib.suppress(
+            Failure, OSError
+        ):  # On a busy machine, d may notice the outage first. The caller then finds no gap.
             before = highest_slot()
             client.send(["SET", "in flight", "never chosen"])
             wait_until(lambda: highest_slot() > before, "only node c accepts a write", 3)
@@ -270,9 +279,11 @@ def test_invalid_restores_are_refused():
     with Cluster(extra=GATEWAY) as cluster:
         cluster.wait_for_service()
         new = os.path.join(cluster.dir, "new")
-        for why, status, args in (("another process uses", 1, ["restore", cluster.data("c"), new]),
-                                  ("creates only node 'a'", 2, ["--node=c", "restore", cluster.data("c"), new]),
-                                  ("is not empty", 1, ["restore", cluster.data("c"), cluster.data("b")]),
-                                  ("not a data directory", 2, ["restore", cluster.log("c"), cluster.data("b"), new])):
+        for why, status, args in (
+            ("another process uses", 1, ["restore", cluster.data("c"), new]),
+            ("creates only node 'a'", 2, ["--node=c", "restore", cluster.data("c"), new]),
+            ("is not empty", 1, ["restore", cluster.data("c"), cluster.data("b")]),
+            ("not a data directory", 2, ["restore", cluster.log("c"), cluster.data("b"), new]),
+        ):
             got, out, err = ctl(cluster, *args)
             assert got == status and why in err, "%s gave %d, %r: expected %r" % (" ".join(args), got, out + err, why)

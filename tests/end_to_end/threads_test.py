@@ -26,9 +26,29 @@ def load(port, clients, pipeline, seconds=SECONDS):
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         try:
-            subprocess.run(["redis-benchmark", "-p", str(port), "-t", "set,get,incr", "-c", str(clients), "-P", str(pipeline), "-n", "2000",
-                            "-r", "1000", "-d", "64", "-q"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                           timeout=deadline + 5 - time.monotonic())
+            subprocess.run(
+                [
+                    "redis-benchmark",
+                    "-p",
+                    str(port),
+                    "-t",
+                    "set,get,incr",
+                    "-c",
+                    str(clients),
+                    "-P",
+                    str(pipeline),
+                    "-n",
+                    "2000",
+                    "-r",
+                    "1000",
+                    "-d",
+                    "64",
+                    "-q",
+                ],
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.DEVNULL,
+                timeout=deadline + 5 - time.monotonic(),
+            )
         except subprocess.TimeoutExpired:
             pass  # redis-benchmark hangs if the node has stopped.
 
@@ -74,7 +94,9 @@ def test_nodes_have_no_data_race_under_load_and_faults():
     with Cluster() as cluster:
         cluster.wait_for_service(limit=60)
         ports = cluster.resp
-        threads = start_threads((load, ports["a"], 20, 1), (load, ports["b"], 20, 16), (abort_connections, ports["c"]), (poll_status, cluster))
+        threads = start_threads(
+            (load, ports["a"], 20, 1), (load, ports["b"], 20, 16), (abort_connections, ports["c"]), (poll_status, cluster)
+        )
         for t in threads:
             t.result()
         # Break and restore links under load: suspend and resume one node, kill and restart another.

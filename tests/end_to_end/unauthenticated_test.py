@@ -47,9 +47,25 @@ def openssl_client(port, name="", version="synod/13", key=None):
     """Starts a client that knows the secret, and sends its standard input after the handshake."""
     derive = lambda purpose: hmac.digest(purpose, SECRET.encode() + b"\ntest", hashlib.sha256).hex()
     identity = "\n".join([derive(b"Synod link key id")[:16], "process", name, "test"])
-    return subprocess.Popen(["openssl", "s_client", "-connect", "127.0.0.1:%d" % port, "-tls1_3", "-quiet", "-alpn", version,
-                             "-psk", key or derive(b"Synod link key"), "-psk_identity", identity],
-                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+    return subprocess.Popen(
+        [
+            "openssl",
+            "s_client",
+            "-connect",
+            "127.0.0.1:%d" % port,
+            "-tls1_3",
+            "-quiet",
+            "-alpn",
+            version,
+            "-psk",
+            key or derive(b"Synod link key"),
+            "-psk_identity",
+            identity,
+        ],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+    )
 
 
 def talk(port, data=b"", **options):
@@ -105,6 +121,7 @@ def start_load(cluster):
         while not load.stopping.is_set():
             n += 1
             assert c("INCR", "n:" + name) == n, "INCR at node %s" % name
+
     for name in "abc":
         load.run(client, name)
     return load
@@ -115,7 +132,10 @@ def frame_without_handshake(cluster):
         with connect(port) as s:
             s.sendall(b"\x01" + bytes(39))
             assert is_closed(s), "a connection without a handshake stays open"
-    wait_until(lambda: all("it is not a process of Synod" in open(cluster.log(name)).read() for name in "abc"), "the refusal is not logged")
+    wait_until(
+        lambda: all("it is not a process of Synod" in open(cluster.log(name)).read() for name in "abc"),
+        "the refusal is not logged",
+    )
 
 
 def random_bytes(cluster):
@@ -125,7 +145,7 @@ def random_bytes(cluster):
         with connect(cluster.address["a"]) as s:
             data = bytearray(rng.randbytes(rng.randint(1, 20000)))
             if i % 2:  # Start with a valid handshake in which one bit is flipped.
-                data[:len(valid)] = valid
+                data[: len(valid)] = valid
                 data[rng.randrange(len(valid))] ^= 1 << rng.randrange(8)
             try:
                 s.sendall(data)
@@ -179,8 +199,15 @@ def test_all_kinds_of_unauthenticated_clients_together_cost_little_memory_and_fa
         cluster.wait_for_service()
         before = {name: cluster.resident_bytes(name) for name in "abc"}
         load = start_load(cluster)
-        for part in (frame_without_handshake, random_bytes, silent_connections, half_handshakes, replayed_handshake, random_frames,
-                     other_version):
+        for part in (
+            frame_without_handshake,
+            random_bytes,
+            silent_connections,
+            half_handshakes,
+            replayed_handshake,
+            random_frames,
+            other_version,
+        ):
             part(cluster)
             assert not load.problems, "a client failed during %s: %s" % (part.__name__, load.problems)
         load.stop()
@@ -206,6 +233,7 @@ def test_a_restarted_node_connects_to_a_flooded_peer():
                 time.sleep(0.001)
             for s in held:
                 s.close()
+
         load.run(flood)
         cluster.start("b")
         wait_until(lambda: status_of(cluster, "c").get("connections", {}).get("b"), "node b cannot connect")
@@ -222,14 +250,19 @@ def test_a_node_refuses_impostors():
         context.load_cert_chain(stem + ".crt", stem + ".key")
         context.set_alpn_protocols(["synod/13"])
         with listen(cluster.address["b"]) as listener:
+
             def pretend():
                 with contextlib.suppress(OSError), context.wrap_socket(listener.accept()[0], server_side=True) as s:
                     s.sendall(b"process\nb\n")
                     assert s.recv(1) == b"", "a node talks to a server that does not know the secret"
                 return cluster.logged("a", NOT_PROVEN)
+
             wait_until(pretend, "a server with a certificate is not refused", 60)
-            wait_until(lambda: relay(listener, cluster.address["a"]) and cluster.logged("a", "leads back to this process"),
-                       "a reflected handshake is not refused", 60)
+            wait_until(
+                lambda: relay(listener, cluster.address["a"]) and cluster.logged("a", "leads back to this process"),
+                "a reflected handshake is not refused",
+                60,
+            )
 
 
 def test_status_does_not_blame_a_member_for_an_impostor_with_its_name():
@@ -259,7 +292,9 @@ def test_a_wrong_secret_is_refused_and_reported_on_both_sides():
         own = status_of(cluster, "b")
         assert own["reached"], "synod-ctl cannot reach node b with the same secret"
         wait_until(lambda: text in cluster.refusal("b", "c"), "node b does not report the wrong secret")
-        assert text in status_of(cluster, "a")["problem"], "synod-ctl does not report the wrong secret: %s" % status_of(cluster, "a")
+        assert text in status_of(cluster, "a")["problem"], "synod-ctl does not report the wrong secret: %s" % status_of(
+            cluster, "a"
+        )
         cluster.config = secrets["right"]
         # b connects to c, and a to b.
         wait_until(lambda: text in cluster.refusal("c", "b"), "node c does not report the wrong secret")
@@ -272,4 +307,7 @@ def test_a_wrong_secret_is_refused_and_reported_on_both_sides():
         cluster.kill("b")
         cluster.start("b")
         cluster.wait_for_service()
-        wait_until(lambda: not status_of(cluster, "a").get("problems") and not status_of(cluster, "c").get("problems"), "status still reports a problem")
+        wait_until(
+            lambda: not status_of(cluster, "a").get("problems") and not status_of(cluster, "c").get("problems"),
+            "status still reports a problem",
+        )

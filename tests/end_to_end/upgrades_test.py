@@ -122,7 +122,7 @@ def test_a_restore_from_survivors_keeps_the_version():
             cluster.kill(*cluster.processes)
             old = [cluster.data(name) + str(raises) for name in ("a" if raises else "abc")]
             for path in old:
-                os.rename(path[:-len(str(raises))], path)
+                os.rename(path[: -len(str(raises))], path)
             change(cluster, "--node=a", "restore", "--past-gaps", *old, cluster.data("a"))
             cluster.launch("a", config=file_for(cluster, "a", ""))
             cluster.wait_for_service("a")
@@ -137,4 +137,6 @@ def test_a_release_that_adds_a_command_without_a_version_is_refused():
     cluster.environment["c"]["ORDERS_FORGETS_VERSION"] = "1"
     with cluster:
         cluster.wait_for_service("ab")
-        wait_until(lambda: "order, arity 2, write, since version 1" in cluster.refusal("a", "c"), "a refuses c and names the command")
+        wait_until(
+            lambda: "order, arity 2, write, since version 1" in cluster.refusal("a", "c"), "a refuses c and names the command"
+        )

@@ -22,14 +22,21 @@ class Page:
     def __init__(self):
         self.http, *ports = free_ports(4)
         self.resp = dict(zip("abc", ports))
-        self.process = subprocess.Popen([os.path.join(BIN, "synod-dev"), "--resp-port=%d" % ports[0], "--log-level=warn"],
-                                        stdout=subprocess.PIPE, text=True)
-        assert any("http://127.0.0.1:%d\n" % self.http in line for line in self.process.stdout), "synod-dev prints the address of the web UI"
+        self.process = subprocess.Popen(
+            [os.path.join(BIN, "synod-dev"), "--resp-port=%d" % ports[0], "--log-level=warn"], stdout=subprocess.PIPE, text=True
+        )
+        assert any(
+            "http://127.0.0.1:%d\n" % self.http in line for line in self.process.stdout
+        ), "synod-dev prints the address of the web UI"
         self.token, self.position = "", 0
         self.token = self.request("about")["token"]
 
     def request(self, path, method="GET", **parameters):
-        address = "http://127.0.0.1:%d/data/%s?%s" % (self.http, path, urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote))
+        address = "http://127.0.0.1:%d/data/%s?%s" % (
+            self.http,
+            path,
+            urllib.parse.urlencode(parameters, quote_via=urllib.parse.quote),
+        )
         request = urllib.request.Request(address, method=method, headers={"Synod-Token": self.token})
         try:
             with urllib.request.urlopen(request, timeout=30) as response:
@@ -50,7 +57,9 @@ class Page:
 
     def switch(self, action, node):
         assert self.request("act", "POST", action=action, node=node) == {}, "the action is accepted"
-        self.wait_for_record("node %s %ss" % (node, action), lambda frame: (frame["kind"], frame.get("node")) == ("node %ss" % action, node))
+        self.wait_for_record(
+            "node %s %ss" % (node, action), lambda frame: (frame["kind"], frame.get("node")) == ("node %ss" % action, node)
+        )
 
 
 @pytest.fixture
@@ -92,7 +101,9 @@ def test_writes_survive_stops_and_starts(page):
     page.request("act", "POST", action="send", node="c", argument="PING")  # The command waits for the end of that start.
     page.wait_for_record("the node has started", lambda frame: frame.get("text") == "client: PING returns PONG")
     for port in page.resp.values():
-        assert 0 <= int(Client(port, 30).retry("GET", "n")) - counts["acknowledged"] <= counts["unknown"], "a write is lost: %s" % counts
+        assert 0 <= int(Client(port, 30).retry("GET", "n")) - counts["acknowledged"] <= counts["unknown"], (
+            "a write is lost: %s" % counts
+        )
 
 
 def test_a_failed_start_is_reported(page):
@@ -111,8 +122,11 @@ def test_a_failed_start_is_reported(page):
 @pytest.mark.main_use
 def test_bad_requests_change_nothing(page):
     Client(page.resp["a"], 30).retry("SET", "n", 1)
-    for method, parameters, status in [("GET", dict(action="stop", node="a"), 404), ("POST", dict(action="stop", node="z"), 400),
-                                       ("POST", dict(action="send", node="a", argument="GET a\r\nFLUSHALL"), 400)]:
+    for method, parameters, status in [
+        ("GET", dict(action="stop", node="a"), 404),
+        ("POST", dict(action="stop", node="z"), 400),
+        ("POST", dict(action="send", node="a", argument="GET a\r\nFLUSHALL"), 400),
+    ]:
         assert page.request("act", method, **parameters) == status, "%s %s" % (method, parameters)
     assert [page.request("slot", number=number) for number in ("0", "x", "9" * 30)] == [400] * 3, "wrong slots"
     assert Client(page.resp["a"], 30)("EXISTS", "n") == 1, "node a runs, and has its data"

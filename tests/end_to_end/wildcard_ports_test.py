@@ -36,9 +36,17 @@ def node_at(host, roles=EVERY_ROLE, top=""):
     return cluster
 
 
-@pytest.mark.parametrize("listens_at, client, status", [
-    ("0.0.0.0", "127.0.0.1", 401), ("[::]", "::1", 401), ("[::]", "127.0.0.1", 401), ("[::ffff:0.0.0.0]", "127.0.0.1", 401),
-    ("[::1]", "::1", 200), ("[::ffff:127.0.0.1]", "127.0.0.1", 200)])
+@pytest.mark.parametrize(
+    "listens_at, client, status",
+    [
+        ("0.0.0.0", "127.0.0.1", 401),
+        ("[::]", "::1", 401),
+        ("[::]", "127.0.0.1", 401),
+        ("[::ffff:0.0.0.0]", "127.0.0.1", 401),
+        ("[::1]", "::1", 200),
+        ("[::ffff:127.0.0.1]", "127.0.0.1", 200),
+    ],
+)
 def test_only_an_http_port_on_loopback_trusts_loopback(listens_at, client, status):
     if ":" in listens_at and not pathlib.Path("/proc/net/if_inet6").exists():
         pytest.skip("this kernel lacks IPv6")
@@ -52,8 +60,11 @@ def test_only_an_http_port_on_loopback_trusts_loopback(listens_at, client, statu
 
 def test_with_open_metrics_a_node_without_a_gateway_uses_the_users_file_if_it_has_one():
     with node_at("0.0.0.0", ["acceptor", "leader", "replica"], "metrics-open = true\n") as node:
+
         def statuses():
-            return [get(node.http["a"], path, headers=headers)[0] for path, headers in (("/metrics", {}), ("/", {}), ("/", LOGIN))]
+            return [
+                get(node.http["a"], path, headers=headers)[0] for path, headers in (("/metrics", {}), ("/", {}), ("/", LOGIN))
+            ]
 
         assert statuses() == [200, 401, 200]
         node.kill("a")
@@ -76,7 +87,11 @@ def test_in_a_container_synod_dev_waives_only_the_login(scratch):
         wait_until(lambda: request("/readyz")[0] == 200, "all nodes are ready", PATIENCE)
         for port in 7101, 7102, 7103:
             client = redis.Redis(OTHER_ADDRESS, port)
-            wait_until(lambda: (client.sentinel_get_master_addr_by_name("mymaster") or [None])[0] == b"127.0.0.1", "a master on loopback", PATIENCE)
+            wait_until(
+                lambda: (client.sentinel_get_master_addr_by_name("mymaster") or [None])[0] == b"127.0.0.1",
+                "a master on loopback",
+                PATIENCE,
+            )
         token = {"Synod-Token": json.loads(request("/data/about")[1])["token"]}
         assert request("/metrics")[0] == request("/data/frames?from=0", **token)[0] == 200
         for wrong in {}, {**token, "Host": "example.com:7100"}, {**token, "Origin": "http://example.com"}:

@@ -22,7 +22,10 @@ PAGE = "config/manual/operators/kubernetes.md"
 CHANGE = re.search(r"^change\(\).*\n", (ROOT / PAGE).read_text(), re.M)[0]
 PATIENCE = 300  # seconds
 
-pytestmark = [pytest.mark.skipif("SYNOD_OWN_KUBERNETES" not in os.environ, reason="needs tests/kubernetes/run"), pytest.mark.timeout(1200)]
+pytestmark = [
+    pytest.mark.skipif("SYNOD_OWN_KUBERNETES" not in os.environ, reason="needs tests/kubernetes/run"),
+    pytest.mark.timeout(1200),
+]
 namespaces = ("case-%d" % number for number in itertools.count(os.getpid() * 100))
 
 
@@ -60,8 +63,10 @@ class Namespace:
 
     def __init__(self):
         self.name, self.tls = next(namespaces), {}
-        shell("kubectl create namespace {0}; kubectl label namespace {0} pod-security.kubernetes.io/enforce=restricted;"
-              "kubectl config set-context --current --namespace {0}".format(self.name))
+        shell(
+            "kubectl create namespace {0}; kubectl label namespace {0} pod-security.kubernetes.io/enforce=restricted;"
+            "kubectl config set-context --current --namespace {0}".format(self.name)
+        )
         self.follow("The secret")
         self.password = base64.b64decode(shell("kubectl get secret synod -o jsonpath={.data.password}")).decode()
         self.acknowledged, self.longest_pause, self.last_check = [], 0, time.monotonic()
@@ -105,7 +110,11 @@ class Namespace:
         count = len(self.acknowledged)
         await_true(lambda: len(self.acknowledged) > count + 100)
         assert not set(self.acknowledged) - self.stored()
-        print("\n%s: %.0f s, %d writes, longest pause %.1f s" % (after, time.monotonic() - self.last_check, count, self.longest_pause), end="")
+        print(
+            "\n%s: %.0f s, %d writes, longest pause %.1f s"
+            % (after, time.monotonic() - self.last_check, count, self.longest_pause),
+            end="",
+        )
         self.longest_pause, self.last_check = 0, time.monotonic()
 
 
@@ -115,7 +124,9 @@ def space(request):
     yield made
     made.stopping.set()
     if request.session.testsfailed > failures:
-        print(status(), shell("kubectl get pods,pvc; kubectl logs --prefix --tail=15 -l app.kubernetes.io/name=synod", check=False))
+        print(
+            status(), shell("kubectl get pods,pvc; kubectl logs --prefix --tail=15 -l app.kubernetes.io/name=synod", check=False)
+        )
     shell("kubectl delete statefulsets,cronjobs,jobs,pods --all")
 
 
@@ -125,9 +136,18 @@ def test_each_procedure_of_the_page_is_followed():
     assert set(re.findall("^## (.*)", text, re.M)) <= followed
 
 
-@pytest.mark.parametrize("values, reason", [
-    ("replica=3", "replica"), ("replicas=0", "replicas"), ("memory=2G", "memory"), ("memory=64Mi", "at least"),
-    ("config.http-tls=true", "tls.secret"), ("config.auto-bootstrap=true", "autoBootstrap"), ("restore.survivors={synod-3}", "found synod-3")])
+@pytest.mark.parametrize(
+    "values, reason",
+    [
+        ("replica=3", "replica"),
+        ("replicas=0", "replicas"),
+        ("memory=2G", "memory"),
+        ("memory=64Mi", "at least"),
+        ("config.http-tls=true", "tls.secret"),
+        ("config.auto-bootstrap=true", "autoBootstrap"),
+        ("restore.survivors={synod-3}", "found synod-3"),
+    ],
+)
 def test_wrong_values_are_refused(values, reason):
     assert reason in shell("! helm template synod config/helm --set '%s' 2>&1" % values)
 
@@ -204,8 +224,10 @@ def test_after_the_deletion_of_all_claims_no_pod_serves_until_init(space):
 
 
 def test_gateways_and_read_replicas_serve_with_tls_and_are_monitored(space, tmp_path):
-    shell("cd %s; openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=synod -addext subjectAltName=DNS:%s,DNS:%s -keyout key -out crt;"
-          "kubectl create secret tls clients --key key --cert crt" % (tmp_path, space.host("synod"), space.host("*.synod-nodes")))
+    shell(
+        "cd %s; openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=synod -addext subjectAltName=DNS:%s,DNS:%s -keyout key -out crt;"
+        "kubectl create secret tls clients --key key --cert crt" % (tmp_path, space.host("synod"), space.host("*.synod-nodes"))
+    )
     space.tls = dict(ssl=True, ssl_ca_certs=tmp_path / "crt", ssl_check_hostname=True)
     space.writer.start()
     shell("helm install synod config/helm --wait --set tls.secret=clients,memory=1Gi; change --set gateways=1,readReplicas=1")
@@ -214,10 +236,28 @@ def test_gateways_and_read_replicas_serve_with_tls_and_are_monitored(space, tmp_
     with pytest.raises(urllib.error.HTTPError):
         urllib.request.urlopen(metrics)
     for kind in "PodMonitor", "PrometheusRule":  # Only the names of the operator's types.
-        version = dict(name="v1", served=True, storage=True, schema={"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}})
-        shell("kubectl apply -f - <<<'%s'" % json.dumps(dict(
-            apiVersion="apiextensions.k8s.io/v1", kind="CustomResourceDefinition", metadata={"name": kind.lower() + "s.monitoring.coreos.com"},
-            spec=dict(group="monitoring.coreos.com", scope="Namespaced", names={"kind": kind, "plural": kind.lower() + "s"}, versions=[version]))))
+        version = dict(
+            name="v1",
+            served=True,
+            storage=True,
+            schema={"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}},
+        )
+        shell(
+            "kubectl apply -f - <<<'%s'"
+            % json.dumps(
+                dict(
+                    apiVersion="apiextensions.k8s.io/v1",
+                    kind="CustomResourceDefinition",
+                    metadata={"name": kind.lower() + "s.monitoring.coreos.com"},
+                    spec=dict(
+                        group="monitoring.coreos.com",
+                        scope="Namespaced",
+                        names={"kind": kind, "plural": kind.lower() + "s"},
+                        versions=[version],
+                    ),
+                )
+            )
+        )
     shell("change --set memory=2Gi,sentinel=true")
     assert redis.Redis(space.host("synod"), 26379, **space.tls).sentinel_masters()["mymaster"]["port"] == 6379
     assert space.master().config_set("maxmemory", "768mb")
@@ -243,7 +283,10 @@ def test_a_client_that_writes_for_ever_gets_oom_and_the_nodes_stay_below_their_l
     for key in range(count - 10):  # Snapshots hold the old values meanwhile.
         client.set(key, b"x" * 1_000_000)
     await_true(lambda: "is healthy, and survives 1 more" in status())
-    peaks = [int(shell("kubectl exec synod-%d -- sh -c 'grep VmHWM /proc/$(pidof synod-node)/status'" % pod).split()[1]) >> 10 for pod in range(3)]
+    peaks = [
+        int(shell("kubectl exec synod-%d -- sh -c 'grep VmHWM /proc/$(pidof synod-node)/status'" % pod).split()[1]) >> 10
+        for pod in range(3)
+    ]
     print("\n%d MB of data, peaks of %s MiB" % (count, peaks), end="")
     assert max(peaks) < 2048
 

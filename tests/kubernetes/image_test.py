@@ -33,7 +33,9 @@ pytestmark = pytest.mark.skipif("SYNOD_OWN_KUBERNETES" not in os.environ, reason
 
 
 def shell(commands):
-    done = subprocess.run(["bash", "-ec", PRELUDE + commands], cwd=ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE)
+    done = subprocess.run(
+        ["bash", "-ec", PRELUDE + commands], cwd=ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE
+    )
     assert done.returncode == 0, commands + "\n" + done.stdout + done.stderr
     return done.stdout.strip()
 
@@ -69,7 +71,9 @@ def podman(monkeypatch):
 
 def test_the_image_adds_less_than_75_megabytes_to_its_base():
     """Debian's slim image has about as much, so the sum stays below 150 MB."""
-    image, base = (int(size) / 1e6 for size in shell("docker image inspect --format '{{.Size}}' localhost/synod localhost/base").split())
+    image, base = (
+        int(size) / 1e6 for size in shell("docker image inspect --format '{{.Size}}' localhost/synod localhost/base").split()
+    )
     print("the image has %.0f MB, of which its base has %.0f MB" % (image, base))
     assert image - base < 75
 
@@ -81,22 +85,32 @@ def test_all_programs_run_without_root_on_a_read_only_file_system():
     shell(run + "synod-sim --scenario=first-write --seed=1 --trace=write.trace")
 
 
-@pytest.mark.parametrize("program, options, started", [
-    ("synod-dev", "", "Ctrl-C stops"),
-    ("synod-node", "--config-file=/cluster.conf --node=a --data-dir=/data", "ready node=a"),
-    ("synod-sim", "--view", "Ctrl-C stops")])
+@pytest.mark.parametrize(
+    "program, options, started",
+    [
+        ("synod-dev", "", "Ctrl-C stops"),
+        ("synod-node", "--config-file=/cluster.conf --node=a --data-dir=/data", "ready node=a"),
+        ("synod-sim", "--view", "Ctrl-C stops"),
+    ],
+)
 def test_a_server_stops_cleanly_as_process_1(tmp_path, program, options, started):
     file = tmp_path / "cluster.conf"
-    file.write_text('cluster = "one"\nauto-bootstrap = true\nnode = [{name = "a", address = "127.0.0.1:7301", roles = ["replica", "leader", "acceptor"]}]')
+    file.write_text(
+        'cluster = "one"\nauto-bootstrap = true\nnode = [{name = "a", address = "127.0.0.1:7301", roles = ["replica", "leader", "acceptor"]}]'
+    )
     file.chmod(0o644)
-    shell("docker run --detach --name one --read-only --read-only-tmpfs=false --network none --volume %s:/cluster.conf:ro "
-          "--entrypoint %s localhost/synod %s" % (file, program, options))
+    shell(
+        "docker run --detach --name one --read-only --read-only-tmpfs=false --network none --volume %s:/cluster.conf:ro "
+        "--entrypoint %s localhost/synod %s" % (file, program, options)
+    )
     wait_until(lambda: started in shell("docker logs one"), program + " starts", PATIENCE)
     assert shell("docker stop --time 60 one >/dev/null; docker wait one") == "0"
 
 
 def test_sigterm_stops_a_program_without_a_signal_handler():
-    shell("docker run --detach --name one --network none localhost/synod sh -c 'echo started; exec synod-sim --seed=1 --runs=1000'")
+    shell(
+        "docker run --detach --name one --network none localhost/synod sh -c 'echo started; exec synod-sim --seed=1 --runs=1000'"
+    )
     wait_until(lambda: "started" in shell("docker logs one"), "the container starts", PATIENCE)
     assert int(shell("docker stop one >/dev/null; docker wait one")) == 128 + signal.SIGTERM
 
@@ -110,7 +124,12 @@ def test_one_command_gives_the_host_a_development_cluster():
         assert shell("docker port synod-dev").count("-> 127.0.0.1:") == 4
         assert "http://127.0.0.1:7100\n" in shell("docker logs synod-dev") and "<title>Synod" in get(7100, "/")[1]
         token = {"Synod-Token": json.loads(get(7100, "/data/about")[1])["token"]}
-        for headers, status in ({}, 403), ({**token, "Host": "example.com"}, 403), ({**token, "Origin": "http://example.com"}, 403), (token, 200):
+        for headers, status in (
+            ({}, 403),
+            ({**token, "Host": "example.com"}, 403),
+            ({**token, "Origin": "http://example.com"}, 403),
+            (token, 200),
+        ):
             assert get(7100, "/data/act?action=stop&node=a", method="POST", headers=headers)[0] == status, headers
         wait_until(lambda: get(7100, "/readyz?node=a")[1].startswith("stopped"), "node a stops", PATIENCE)
         wait_until(lambda: read_at_master("greeting", [7101, 7102, 7103]) == b"hello", "a failover", PATIENCE)
@@ -138,7 +157,11 @@ def test_the_nodes_of_compose_fail_over_and_keep_their_data():
         assert shell("docker ps --all --quiet") == ""
         assert shell(start).split() == ["2", password]
         shell(documented("Stopping the three nodes") + "; docker volume rm synod_data-{a,b,c}; " + COMPOSE + "up --detach a b c")
-        wait_until(lambda: shell(COMPOSE + "exec -T b synod-ctl status || true").count("not ready: waiting") == 3, "all nodes wait", PATIENCE)
+        wait_until(
+            lambda: shell(COMPOSE + "exec -T b synod-ctl status || true").count("not ready: waiting") == 3,
+            "all nodes wait",
+            PATIENCE,
+        )
         assert "synod-ctl" not in shell(COMPOSE + "exec -T a sh -c 'cat /proc/*/comm; true'")
 
 

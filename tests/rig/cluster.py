@@ -46,11 +46,15 @@ def write_private(path, text):
 
 def ctl(*args):
     """Returns what synod-ctl prints. It must succeed."""
-    return subprocess.run([os.path.join(BIN, "synod-ctl"), *args], stdout=subprocess.PIPE, text=True, timeout=60, check=True).stdout
+    return subprocess.run(
+        [os.path.join(BIN, "synod-ctl"), *args], stdout=subprocess.PIPE, text=True, timeout=60, check=True
+    ).stdout
 
 
 def openssl(*args, days_ago=0):
-    past = {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketime.so.1")[0], "FAKETIME": "%+fd" % -days_ago} if days_ago else {}
+    past = (
+        {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketime.so.1")[0], "FAKETIME": "%+fd" % -days_ago} if days_ago else {}
+    )
     subprocess.run(["openssl", *args], capture_output=True, check=True, env={**os.environ, **past})
 
 
@@ -58,8 +62,25 @@ def make_certificate(stem, days=30, days_ago=0, issuer=None, rsa_bits=None):
     """Writes STEM.key and STEM.crt for 127.0.0.1, which can also sign others. `issuer` is a stem too. Returns the certificate."""
     key = ["rsa:%d" % rsa_bits] if rsa_bits else ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
     signer = ["-CA", issuer + ".crt", "-CAkey", issuer + ".key"] if issuer else []
-    openssl("req", "-x509", "-newkey", *key, "-noenc", "-days", str(days), "-subj", "/CN=" + os.path.basename(stem), *signer,
-            "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", stem + ".key", "-out", stem + ".crt", days_ago=days_ago)
+    openssl(
+        "req",
+        "-x509",
+        "-newkey",
+        *key,
+        "-noenc",
+        "-days",
+        str(days),
+        "-subj",
+        "/CN=" + os.path.basename(stem),
+        *signer,
+        "-addext",
+        "subjectAltName=IP:127.0.0.1",
+        "-keyout",
+        stem + ".key",
+        "-out",
+        stem + ".crt",
+        days_ago=days_ago,
+    )
     with open(stem + ".crt") as f:
         return f.read()
 
@@ -209,8 +230,18 @@ class Cluster:
     auto_bootstrap = True  # False: the cluster needs synod-ctl init
     base_environment = NO_HOST_POLICY  # additional environment variables of all nodes
 
-    def __init__(self, layout=None, extra="", program="synod-node", state_machine=None, top="", secret=None, has_http=False,
-                 cluster_name="test", directory=None):
+    def __init__(
+        self,
+        layout=None,
+        extra="",
+        program="synod-node",
+        state_machine=None,
+        top="",
+        secret=None,
+        has_http=False,
+        cluster_name="test",
+        directory=None,
+    ):
         """`top` and `extra` are the first and the last lines of the cluster file. The default `directory` is a new one."""
         self.cluster_name = cluster_name
         self.dir = directory or tempfile.mkdtemp(prefix="synod-test-")
@@ -251,19 +282,28 @@ class Cluster:
                 path = self.log(name)
                 if os.path.exists(path):
                     print("---- log of node %s" % name)
-                    print(open(path, errors="replace").read()[-1_000_000 if LOG_LEVEL else -4000:])
+                    print(open(path, errors="replace").read()[-1_000_000 if LOG_LEVEL else -4000 :])
         if not self.keep:
             shutil.rmtree(self.dir, ignore_errors=True)
 
     def write_config(self, path, nodes):
         """Writes a cluster file with these nodes. Nodes that are not in the layout get every role."""
         with open(path, "w") as f:
-            f.write(self.top + 'cluster = "%s"\n' % self.cluster_name + ("auto-bootstrap = true\n" if self.auto_bootstrap else ""))
+            f.write(
+                self.top + 'cluster = "%s"\n' % self.cluster_name + ("auto-bootstrap = true\n" if self.auto_bootstrap else "")
+            )
             if self.state_machine:
                 f.write('state-machine = "%s"\n' % self.state_machine)
             for each in nodes:
-                f.write('[[node]]\nname = "%s"\naddress = "%s"\nroles = %s\n%s' % (
-                    self.node_name(each), self.peer_address(each), json.dumps(self.layout.get(each, EVERY_ROLE)), self.client_ports(each)))
+                f.write(
+                    '[[node]]\nname = "%s"\naddress = "%s"\nroles = %s\n%s'
+                    % (
+                        self.node_name(each),
+                        self.peer_address(each),
+                        json.dumps(self.layout.get(each, EVERY_ROLE)),
+                        self.client_ports(each),
+                    )
+                )
             f.write(self.extra)
 
     def peer_address(self, name):
@@ -271,7 +311,11 @@ class Cluster:
 
     def client_ports(self, name):
         """Returns the lines of the cluster file that open the node's ports for clients."""
-        return "".join('%s = "127.0.0.1:%d"\n' % (key, ports[name]) for key, ports in (("resp", self.resp), ("http", self.http)) if name in ports)
+        return "".join(
+            '%s = "127.0.0.1:%d"\n' % (key, ports[name])
+            for key, ports in (("resp", self.resp), ("http", self.http))
+            if name in ports
+        )
 
     def node_name(self, name):
         """Returns the node's name in the cluster file. The soak test overrides this."""
@@ -301,15 +345,25 @@ class Cluster:
         return []
 
     def node_command(self, name, config=None):
-        return [self.program, "--config-file=" + (config or self.config), "--node=" + self.node_name(name), "--data-dir=" + self.data(name)]
+        return [
+            self.program,
+            "--config-file=" + (config or self.config),
+            "--node=" + self.node_name(name),
+            "--data-dir=" + self.data(name),
+        ]
 
     def launch(self, name, *options, config=None):
         args = self.command_prefix(name) + self.node_command(name, config)
         if LOG_LEVEL:
             args.append("--log-level=" + LOG_LEVEL)
         with open(self.log(name), "a") as log:
-            self.processes[name] = subprocess.Popen([*args, *options], stdout=subprocess.PIPE, stderr=self.stderr.get(name, log),
-                                                    text=True, env={**os.environ, **self.base_environment, **self.environment.get(name, {})})
+            self.processes[name] = subprocess.Popen(
+                [*args, *options],
+                stdout=subprocess.PIPE,
+                stderr=self.stderr.get(name, log),
+                text=True,
+                env={**os.environ, **self.base_environment, **self.environment.get(name, {})},
+            )
 
     def launch_for_bootstrap(self, name, nodes):
         """The node answers the bootstrap node, but starts no role, because its own file has wrong addresses for the other `nodes`."""
@@ -351,15 +405,23 @@ class Cluster:
 
     def status(self):
         """Returns the output of `synod-ctl status --json`, by node name."""
-        ended = subprocess.run([os.path.join(BIN, "synod-ctl"), "--config-file=" + self.config, "--json", "status"],
-                               stdout=subprocess.PIPE, timeout=60, text=True)
+        ended = subprocess.run(
+            [os.path.join(BIN, "synod-ctl"), "--config-file=" + self.config, "--json", "status"],
+            stdout=subprocess.PIPE,
+            timeout=60,
+            text=True,
+        )
         if not ended.stdout:
             raise Failure("synod-ctl status printed nothing and exited with status %d" % ended.returncode)
         return {x["node"]: x for x in json.loads(ended.stdout)}
 
     def problems(self):
         """Returns the texts of the problems that `status` reports, by their code."""
-        return {problem["code"]: problem["text"] for node in self.status().values() for problem in node["consequences"] + node["problems"]}
+        return {
+            problem["code"]: problem["text"]
+            for node in self.status().values()
+            for problem in node["consequences"] + node["problems"]
+        }
 
     def causes(self):
         """Returns the codes of the problems that `status` prints."""
@@ -370,7 +432,7 @@ class Cluster:
         begin = "node %s cannot work with node %s: " % (at, of)
         node = self.status().get(at, {})
         texts = [x["text"] for x in node.get("problems", []) + node.get("consequences", [])]
-        return "".join(x[len(begin):] for x in texts if x.startswith(begin))
+        return "".join(x[len(begin) :] for x in texts if x.startswith(begin))
 
     def leader(self):
         """Waits for an active leader and returns its node."""
@@ -434,6 +496,7 @@ class Load:
             except Exception as problem:
                 self.problems.append(problem)
                 self.stopping.set()
+
         thread = threading.Thread(target=body, daemon=True)
         thread.start()
         self.threads.append(thread)

@@ -27,7 +27,8 @@ def own_namespaces():
 class Network:
     """Hosts on one bridge, for use inside own_namespaces().
 
-    The bridge is called `name`. A host's namespace and its port on the bridge are called `name + host`, and its own device is e0."""
+    The bridge is called `name`. A host's namespace and its port on the bridge are called `name + host`, and its own device is e0.
+    """
 
     def __init__(self, name, addresses, cleanup):
         """`addresses` maps the hosts to addresses of one /24 subnet. The ExitStack `cleanup` removes the network."""
@@ -37,7 +38,22 @@ class Network:
         for host, address in addresses.items():
             ip("netns", "add", name + host)
             cleanup.callback(ip, "netns", "delete", name + host)
-            ip("link", "add", "name", name + host, "up", "master", name, "type", "veth", "peer", "name", "e0", "netns", name + host)
+            ip(
+                "link",
+                "add",
+                "name",
+                name + host,
+                "up",
+                "master",
+                name,
+                "type",
+                "veth",
+                "peer",
+                "name",
+                "e0",
+                "netns",
+                name + host,
+            )
             cleanup.callback(ip, "link", "delete", name + host)  # Deleting a namespace removes its links only later.
             self.ip(host, "address", "add", address + "/24", "dev", "e0")
             for device in "e0", "lo":
@@ -53,7 +69,22 @@ class Network:
 
 def limit_rate(device, megabits_per_second, burst="20kb", latency="100ms", prefix=()):
     """Limits the device's outgoing traffic. `burst` and `latency` are those of tc-tbf, and `prefix` comes from Network.on()."""
-    run(*prefix, "tc", "qdisc", "add", "dev", device, "root", "tbf", "rate", "%dmbit" % megabits_per_second, "burst", burst, "latency", latency)
+    run(
+        *prefix,
+        "tc",
+        "qdisc",
+        "add",
+        "dev",
+        device,
+        "root",
+        "tbf",
+        "rate",
+        "%dmbit" % megabits_per_second,
+        "burst",
+        burst,
+        "latency",
+        latency
+    )
 
 
 def add_tun_device(name, cleanup, has_offload=False):

@@ -78,7 +78,12 @@ def check_register(operations):
         position = bisect.bisect_left(starts, zone.last.call) - 1  # the last forward zone that starts earlier
         if position >= 0 and zone.first.end < forward[position].last.call:
             held = forward[position]
-            return "a value took effect while the key must have held another one: %r; %r; %r; %r" % (zone.first, zone.last, held.first, held.last)
+            return "a value took effect while the key must have held another one: %r; %r; %r; %r" % (
+                zone.first,
+                zone.last,
+                held.first,
+                held.last,
+            )
     return None
 
 
@@ -113,7 +118,10 @@ def check_sequence(operations):
     unknown.sort(key=lambda each: each.call)
     if len(gaps) > len(unknown):
         return "%d more additions than clients sent: unexplained positions %s, but only %d additions without a result" % (
-            len(gaps) - len(unknown), gaps[:10], len(unknown))
+            len(gaps) - len(unknown),
+            gaps[:10],
+            len(unknown),
+        )
     performed = [each for each in unknown if each.end != UNKNOWN]
     for read in seen if performed else ():
         before_it = [each for each in performed if each.end < read.call]
@@ -169,13 +177,16 @@ def check_list(operations):
     counted = []
     for each in operations:
         if each.wrote is None:
-            if each.saw != longest[:len(each.saw)]:
+            if each.saw != longest[: len(each.saw)]:
                 return "reads contradict each other: %r; the longest is %r" % (each, longest)
             counted.append(Operation(each.client, each.call, each.end, None, len(each.saw)))
             continue
         position = position_of.get(each.wrote, each.saw)
         if each.saw is not None and (position != each.saw or (each.saw <= len(longest) and each.wrote not in position_of)):
-            return "an item is not at the position that APPEND returned: %r, but it was read at %s" % (each, position_of.get(each.wrote))
+            return "an item is not at the position that APPEND returned: %r, but it was read at %s" % (
+                each,
+                position_of.get(each.wrote),
+            )
         counted.append(Operation(each.client, each.call, each.end, each.wrote, position))
     return check_counter(counted)
 

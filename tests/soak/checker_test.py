@@ -92,15 +92,19 @@ def play_list(rng, operations):
             items += rng.choice([(each.wrote,)] * 9 + [(each.wrote, each.wrote), ("never written",)])
             each.saw = max(1, len(items) + rng.choice([0] * 9 + [-1]))
         else:
-            each.saw = items if rng.random() < 0.9 else tuple(rng.sample(items, len(items)))[:rng.randint(0, 3)]
+            each.saw = items if rng.random() < 0.9 else tuple(rng.sample(items, len(items)))[: rng.randint(0, 3)]
 
 
-@pytest.mark.parametrize("name, play, check, state, step, lost", [
-    ("register", play_register, check_register, (None,), register_step, 0.0),
-    ("counter", play_counter, check_sequence, 0, counter_step, 0.0),
-    ("list", play_list, check_list, (), list_step, 0.0),
-    ("counter with lost results", play_counter, check_sequence, 0, counter_step, 0.3),
-    ("list with lost results", play_list, check_list, (), list_step, 0.3)])
+@pytest.mark.parametrize(
+    "name, play, check, state, step, lost",
+    [
+        ("register", play_register, check_register, (None,), register_step, 0.0),
+        ("counter", play_counter, check_sequence, 0, counter_step, 0.0),
+        ("list", play_list, check_list, (), list_step, 0.0),
+        ("counter with lost results", play_counter, check_sequence, 0, counter_step, 0.3),
+        ("list with lost results", play_list, check_list, (), list_step, 0.3),
+    ],
+)
 def test_the_checker_agrees_with_an_exhaustive_search(name, play, check, state, step, lost):
     rng = random.Random(name)
     valid = overlooked = 0
@@ -108,11 +112,22 @@ def test_the_checker_agrees_with_an_exhaustive_search(name, play, check, state, 
         operations = random_history(rng, play, lost)
         problem, found = check(operations), is_linearizable(operations, state, step)
         overlooked += problem is None and not found
-        assert problem is None or not found, "%s: the checker reports '%s', but the search finds an order for %s" % (name, problem, operations)
-        assert lost or problem is not None or found, "%s: the checker accepts, but the search finds no order for %s" % (name, operations)
+        assert problem is None or not found, "%s: the checker reports '%s', but the search finds an order for %s" % (
+            name,
+            problem,
+            operations,
+        )
+        assert lost or problem is not None or found, "%s: the checker accepts, but the search finds no order for %s" % (
+            name,
+            operations,
+        )
         valid += found
     assert HISTORIES / 5 < valid < HISTORIES * 4 / 5, "%s: %d of %d histories are valid" % (name, valid, HISTORIES)
-    assert overlooked < (HISTORIES - valid) / 10, "%s: the checker accepts %d of %d invalid histories" % (name, overlooked, HISTORIES - valid)
+    assert overlooked < (HISTORIES - valid) / 10, "%s: the checker accepts %d of %d invalid histories" % (
+        name,
+        overlooked,
+        HISTORIES - valid,
+    )
 
 
 def test_pipelines_and_missing_results_are_judged_correctly():

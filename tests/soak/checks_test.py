@@ -50,8 +50,11 @@ def written_and_read(kind, words, wrote, written, read):
 
 def test_a_refused_write_must_have_no_effect():
     value = value_of("c0-1", 30).encode()
-    for kind, words, wrote, stored, reply in (("r", "SET", "c0-1", value, "OK"), ("c", "INCR", "c0-1", b"1", 1),
-                                             ("l", "APPEND", ITEM_OF_TEST, ITEM_OF_TEST.encode(), ITEM)):
+    for kind, words, wrote, stored, reply in (
+        ("r", "SET", "c0-1", value, "OK"),
+        ("c", "INCR", "c0-1", b"1", 1),
+        ("l", "APPEND", ITEM_OF_TEST, ITEM_OF_TEST.encode(), ITEM),
+    ):
         refused, unknown = ReplyError(DISKFULL), ReplyError(UNKNOWN_OUTCOME)
         assert written_and_read(kind, words, wrote, refused, None) is None
         assert written_and_read(kind, words, wrote, refused, stored) is not None, "%s was refused but is visible" % words
@@ -89,8 +92,14 @@ def request_of(kind, window, structure):
 
 
 def test_only_a_pop_without_a_result_explains_a_loss_and_only_an_element_is_progress():
-    for reply, passes in ((ReplyError(UNKNOWN_OUTCOME), True), (ReplyError(workload.RESULT_LOST), True), (b"c0-1", True),
-                          (ReplyError(DISKFULL), False), (ReplyError("TRYAGAIN"), False), (None, False)):
+    for reply, passes in (
+        (ReplyError(UNKNOWN_OUTCOME), True),
+        (ReplyError(workload.RESULT_LOST), True),
+        (b"c0-1", True),
+        (ReplyError(DISKFULL), False),
+        (ReplyError("TRYAGAIN"), False),
+        (None, False),
+    ):
         window = Window(1)
         queue = Queue(window)
         request_of("RPUSH", window, queue).answered(0, 1)
@@ -130,7 +139,10 @@ def test_a_directory_above_its_bound_is_found():
         for name in ("a", "a1"):  # a1 is a joining node.
             os.mkdir(os.path.join(directory, name))
             path = os.path.join(directory, name, "log")
-            for size, expected in ((disk_bound(0) * 0.9, ""), (disk_bound(0) * 1.1, "the data directory of node %s takes" % name)):
+            for size, expected in (
+                (disk_bound(0) * 0.9, ""),
+                (disk_bound(0) * 1.1, "the data directory of node %s takes" % name),
+            ):
                 with open(path, "wb") as f:
                     os.posix_fallocate(f.fileno(), 0, int(size))
                 message = fails(watch.sample, name)
@@ -151,7 +163,10 @@ def test_an_unexpected_exit_is_found():
 def test_leaks_are_found():
     def samples(process, **grows):
         each = {"memory": 20 * MIB, "descriptors": 24, "threads": 13, "disk": MIB}
-        return [Sample(t, process, **{what: value + t * grows.get(what, 0) for what, value in each.items()}) for t in range(3 * MIN_SAMPLES)]
+        return [
+            Sample(t, process, **{what: value + t * grows.get(what, 0) for what, value in each.items()})
+            for t in range(3 * MIN_SAMPLES)
+        ]
 
     with tempfile.TemporaryDirectory() as directory:
         for what, per_second in (("memory", 2 * MIB), ("descriptors", 1), ("threads", 1), ("disk", MIB)):

@@ -37,7 +37,7 @@ def seen_value(kind, reply):
         return int(reply or 0)
     if kind == "l":
         text = (reply or b"").decode()
-        return tuple(text[i:i + ITEM] for i in range(0, len(text), ITEM))
+        return tuple(text[i : i + ITEM] for i in range(0, len(text), ITEM))
     if reply is None:
         return None
     text = reply.decode()
@@ -51,7 +51,9 @@ class Window:
         self.number = number
         self.begin = time.monotonic()
         self.lock = threading.Lock()
-        self.operations = {self.key(kind, i): [] for kind, count in (("r", REGISTERS), ("c", COUNTERS), ("l", LISTS)) for i in range(count)}
+        self.operations = {
+            self.key(kind, i): [] for kind, count in (("r", REGISTERS), ("c", COUNTERS), ("l", LISTS)) for i in range(count)
+        }
         self.structures = [each(self) for each in STRUCTURES]
         self.final_states = {}  # by structure, then by node: the replies to its final reads
         self.succeeded = set()  # kinds of requests; a pop counts only if it has returned an element
@@ -110,7 +112,10 @@ class History:
         window = self.windows[0]
         deadline = time.monotonic() + PATIENCE
         while window.active_clients > 0 or not self.read(window):
-            check(time.monotonic() < deadline, "window %d cannot be read: %d clients still use it" % (window.number, window.active_clients))
+            check(
+                time.monotonic() < deadline,
+                "window %d cannot be read: %d clients still use it" % (window.number, window.active_clients),
+            )
             if stopping.wait(0.1):
                 return
         self.check(window)
@@ -177,7 +182,9 @@ class History:
             try:
                 counts = structure.check(*state)
             except Failure as problem:
-                raise Failure("the history of %s, with the final read at node %s: %s" % (", ".join(structure.keys), node, problem)) from None
+                raise Failure(
+                    "the history of %s, with the final read at node %s: %s" % (", ".join(structure.keys), node, problem)
+                ) from None
         self.checked.update(counts)
 
     def check_progress(self, since):

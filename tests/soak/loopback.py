@@ -55,7 +55,12 @@ def slow_ports(ports, megabits_per_second, round_trip_seconds):
     with contextlib.ExitStack() as cleanup:
         device = add_tun_device("slow", cleanup)
         # By default, the kernel accepts packets of 127.0.0.1 only from the loopback device.
-        for setting, value in ("slow/route_localnet", "1"), ("slow/accept_local", "1"), ("slow/rp_filter", "0"), ("all/rp_filter", "0"):
+        for setting, value in (
+            ("slow/route_localnet", "1"),
+            ("slow/accept_local", "1"),
+            ("slow/rp_filter", "0"),
+            ("all/rp_filter", "0"),
+        ):
             pathlib.Path("/proc/sys/net/ipv4/conf", setting).write_text(value)
         ip("link", "set", "slow", "up")
         limit_rate("slow", megabits_per_second)
@@ -64,5 +69,7 @@ def slow_ports(ports, megabits_per_second, round_trip_seconds):
         cleanup.callback(run, "tc", "qdisc", "delete", "dev", "lo", "ingress")
         for port in ports:
             for side in "sport", "dport":
-                run(*f"tc filter add dev lo ingress protocol ip u32 match ip {side} {port} 0xffff action mirred egress redirect dev slow".split())
+                run(
+                    *f"tc filter add dev lo ingress protocol ip u32 match ip {side} {port} 0xffff action mirred egress redirect dev slow".split()
+                )
         yield

@@ -29,8 +29,10 @@ SERVICE_LIMIT = 30.0  # seconds until every node acknowledges writes again
 @contextlib.contextmanager
 def time_limit(seconds, what):
     """Raises Failure if the block takes longer than `seconds`. Works only in the main thread."""
+
     def late(*_):
         raise Failure("%s takes longer than %d s" % (what, seconds))
+
     before = signal.signal(signal.SIGALRM, late)
     signal.alarm(seconds)
     try:
@@ -199,8 +201,11 @@ class ResetLinks(Fault):
 
 
 def reset_connections(port):
-    subprocess.run(["ss", "-K", "-tn", "src 127.0.0.1 and dst 127.0.0.1 and ( sport = :%d or dport = :%d )" % (port, port)],
-                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    subprocess.run(
+        ["ss", "-K", "-tn", "src 127.0.0.1 and dst 127.0.0.1 and ( sport = :%d or dport = :%d )" % (port, port)],
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+    )
 
 
 class ReplaceNode(Fault):
@@ -259,7 +264,20 @@ class AllDisksFull(FullDisk):
     name, affected, serves = "all disks full", 3, False
 
 
-FAULTS = (Kill, KillAll, Terminate, LoseSnapshot, Stop, PauseHost, SlowLinks, ResetClients, ResetLinks, ReplaceNode, FullDisk, AllDisksFull)
+FAULTS = (
+    Kill,
+    KillAll,
+    Terminate,
+    LoseSnapshot,
+    Stop,
+    PauseHost,
+    SlowLinks,
+    ResetClients,
+    ResetLinks,
+    ReplaceNode,
+    FullDisk,
+    AllDisksFull,
+)
 
 
 class Nemesis:
@@ -303,7 +321,10 @@ class Nemesis:
         faults, seconds = self.draw(), self.draw_duration()
         name = " and ".join(sorted(each.name for each in faults))
         self.pauses.begin_fault(name, [node for each in faults for node in each.nodes if not each.serves])
-        self.log("%s for %.1f s: %s" % (name, seconds, ", ".join(self.cluster.node_name(node) for each in faults for node in each.nodes) or "-"))
+        self.log(
+            "%s for %.1f s: %s"
+            % (name, seconds, ", ".join(self.cluster.node_name(node) for each in faults for node in each.nodes) or "-")
+        )
         with time_limit(START_LIMIT + 10, name):
             for each in faults:
                 each.begin()

@@ -65,7 +65,10 @@ def check_explained(anomaly, elements, push_of, deadlines, removals):
     unused = sorted((each for each in removals if each.saw is None), key=lambda each: each.end)
     for i, element in enumerate(sorted(elements, key=deadlines.get)):
         possible = [each for each in unused if each.call <= deadlines[element] and push_of[element].call <= each.end]
-        check(possible, "%s: %r; commands without a result explain only %d of %d such elements" % (anomaly, element, i, len(elements)))
+        check(
+            possible,
+            "%s: %r; commands without a result explain only %d of %d such elements" % (anomaly, element, i, len(elements)),
+        )
         unused.remove(possible[0])
 
 
@@ -84,8 +87,8 @@ def check_stream(additions, reads, entries):
     for each in reads:
         after, seen = each.saw
         start = ids.index(after)
-        check(seen == entries[start:start + len(seen)], "skipped or repeated: the final stream contradicts (%s)" % each)
-        history.append(Operation(each.client, each.call, each.end, None, elements[:start + len(seen)]))
+        check(seen == entries[start : start + len(seen)], "skipped or repeated: the final stream contradicts (%s)" % each)
+        history.append(Operation(each.client, each.call, each.end, None, elements[: start + len(seen)]))
     last = max((each.call if each.end == UNKNOWN else each.end for each in history), default=0)
     history.append(Operation("the last reader", last + 1, last + 2, None, elements))
     problem = check_list(sorted(history, key=lambda each: each.end))

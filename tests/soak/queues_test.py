@@ -23,28 +23,32 @@ def queue(text, remaining="", moved=""):
     return check_queue(*history.values(), list(remaining), list(moved))
 
 
-@pytest.mark.parametrize("anomaly, text, remaining, moved", [
-    ("lost", "+a", "", ""),
-    ("lost", "+a +b -?", "", ""),
-    ("lost", "+a >?", "", ""),
-    ("lost", "+a -? >a", "", ""),
-    ("lost", "+a +b -b -?", "", ""),
-    ("lost", "+a - -?", "", ""),
-    ("lost", "-! +a", "", ""),
-    ("never delivered", ">! +a", "", "a"),
-    ("never delivered", "+a +b >? -?", "", "ab"),
-    ("repeated", "+a -a -a", "", ""),
-    ("repeated", "+a? -a", "a", ""),
-    ("repeated", "+a >a >a", "", "a"),
-    ("repeated", "+a >?", "a", "a"),
-    ("unexpected", "-a", "", ""),
-    ("skipped", "+a +b -b -a", "", ""),
-    ("skipped", "+a +b -b", "a", ""),
-    ("skipped", "+a - -a", "", ""),
-    ("out of order", "-a +a", "", ""),
-    ("out of order", "+a +b", "ba", ""),
-    ("out of order", "+a +b >?", "a", "b"),
-    ("out of order", "+a? +b? >a >b", "", "ba")])
+@pytest.mark.parametrize(
+    "anomaly, text, remaining, moved",
+    [
+        ("lost", "+a", "", ""),
+        ("lost", "+a +b -?", "", ""),
+        ("lost", "+a >?", "", ""),
+        ("lost", "+a -? >a", "", ""),
+        ("lost", "+a +b -b -?", "", ""),
+        ("lost", "+a - -?", "", ""),
+        ("lost", "-! +a", "", ""),
+        ("never delivered", ">! +a", "", "a"),
+        ("never delivered", "+a +b >? -?", "", "ab"),
+        ("repeated", "+a -a -a", "", ""),
+        ("repeated", "+a? -a", "a", ""),
+        ("repeated", "+a >a >a", "", "a"),
+        ("repeated", "+a >?", "a", "a"),
+        ("unexpected", "-a", "", ""),
+        ("skipped", "+a +b -b -a", "", ""),
+        ("skipped", "+a +b -b", "a", ""),
+        ("skipped", "+a - -a", "", ""),
+        ("out of order", "-a +a", "", ""),
+        ("out of order", "+a +b", "ba", ""),
+        ("out of order", "+a +b >?", "a", "b"),
+        ("out of order", "+a? +b? >a >b", "", "ba"),
+    ],
+)
 def test_an_anomaly_of_a_queue_is_found(anomaly, text, remaining, moved):
     with pytest.raises(Failure, match="^" + anomaly):
         queue(text, remaining, moved)
@@ -87,26 +91,34 @@ def reads(*results):
     return [Operation(i, i, UNKNOWN if saw is None else i + 0.5, None, saw) for i, saw in enumerate(results, 3)]
 
 
-@pytest.mark.parametrize("anomaly, results, entries", [
-    ("lost", [], [B]),
-    ("out of order", [], [B, A]),
-    ("not linearizable", [], [A, B, (b"2-0", "a")]),
-    ("not linearizable", [], [A, B, (b"2-0", "refused")]),
-    ("not linearizable", [(A[0], [])], [A, B]),
-    ("skipped or repeated", [(FIRST_ID, [B])], [A, B]),
-    ("skipped or repeated", [(A[0], [A, B])], [A, B])])
+@pytest.mark.parametrize(
+    "anomaly, results, entries",
+    [
+        ("lost", [], [B]),
+        ("out of order", [], [B, A]),
+        ("not linearizable", [], [A, B, (b"2-0", "a")]),
+        ("not linearizable", [], [A, B, (b"2-0", "refused")]),
+        ("not linearizable", [(A[0], [])], [A, B]),
+        ("skipped or repeated", [(FIRST_ID, [B])], [A, B]),
+        ("skipped or repeated", [(A[0], [A, B])], [A, B]),
+    ],
+)
 def test_an_anomaly_of_a_stream_is_found(anomaly, results, entries):
     with pytest.raises(Failure, match="^" + anomaly):
         check_stream(ADDITIONS, reads(*results), entries)
 
 
-@pytest.mark.parametrize("anomaly, delivered, xack_of_a, pending", [
-    ("repeated", "aab", 1, [B[0]]),
-    ("out of order", "ba", 1, [B[0]]),
-    ("never delivered", "a", 1, [B[0]]),
-    ("lost", ["a", None], 1, []),
-    ("lost", "ab", 0, [B[0]]),
-    ("unexpected", "ab", 1, [A[0], B[0]])])
+@pytest.mark.parametrize(
+    "anomaly, delivered, xack_of_a, pending",
+    [
+        ("repeated", "aab", 1, [B[0]]),
+        ("out of order", "ba", 1, [B[0]]),
+        ("never delivered", "a", 1, [B[0]]),
+        ("lost", ["a", None], 1, []),
+        ("lost", "ab", 0, [B[0]]),
+        ("unexpected", "ab", 1, [A[0], B[0]]),
+    ],
+)
 def test_an_anomaly_of_a_group_is_found(anomaly, delivered, xack_of_a, pending):
     with pytest.raises(Failure, match="^" + anomaly):
         check_group(ADDITIONS, reads(*delivered), [Operation("c", 8, 9, A[0], xack_of_a)], [A, B], B[0], pending)

@@ -26,7 +26,12 @@ cache-size = "1MiB"
 disk-reserve = "%dMiB"
 [gateway]
 request-timeout = "3s"
-""" % (SNAPSHOT_AFTER >> 10, SEGMENT >> 10, SPARE >> 10, DISK_RESERVE >> 20)
+""" % (
+    SNAPSHOT_AFTER >> 10,
+    SEGMENT >> 10,
+    SPARE >> 10,
+    DISK_RESERVE >> 20,
+)
 WRITTEN_MEANWHILE = 4 << 20  # bytes logged while a snapshot is written; clients write less than 1 MB/s
 
 
@@ -41,8 +46,12 @@ class Sample(NamedTuple):
 
 # Allowed growth of the median from the second to the last quarter of the samples: (relative, absolute). It covers the noise:
 # memory grows in huge pages of 2 MiB, connections open and close, and a directory's size varies between snapshots.
-TOLERANCES = {"memory": (0.25, 32 * MIB), "descriptors": (0.0, 16), "threads": (0.0, 2),
-              "disk": (0.0, int(2.5 * SNAPSHOT_AFTER) + 10 * SEGMENT + WRITTEN_MEANWHILE)}
+TOLERANCES = {
+    "memory": (0.25, 32 * MIB),
+    "descriptors": (0.0, 16),
+    "threads": (0.0, 2),
+    "disk": (0.0, int(2.5 * SNAPSHOT_AFTER) + 10 * SEGMENT + WRITTEN_MEANWHILE),
+}
 MIN_SAMPLES = 24  # Fewer samples show no trend.
 
 
@@ -115,15 +124,20 @@ class Watch:
         process = self.cluster.processes.get(node)
         disk, snapshot = directory_bytes(self.cluster.data(node))
         self.snapshot = max(self.snapshot, snapshot)
-        check(disk <= disk_bound(self.snapshot), "the data directory of node %s takes %d bytes; the limit is %d with snapshots of %d bytes" % (
-            node, disk, disk_bound(self.snapshot), self.snapshot))
+        check(
+            disk <= disk_bound(self.snapshot),
+            "the data directory of node %s takes %d bytes; the limit is %d with snapshots of %d bytes"
+            % (node, disk, disk_bound(self.snapshot), self.snapshot),
+        )
         if process is None:
             return  # A fault has killed the node.
         try:
             seen = process_usage(process.pid)
         except (KeyError, OSError):  # The process has exited. A zombie has no VmRSS.
-            check(self.cluster.processes.get(node) is not process or process.poll() is None,
-                  "node %s exited unexpectedly with status %s" % (node, process.poll()))
+            check(
+                self.cluster.processes.get(node) is not process or process.poll() is None,
+                "node %s exited unexpectedly with status %s" % (node, process.poll()),
+            )
             return
         self.samples.setdefault(node, []).append(Sample(time.monotonic(), process.pid, *seen, disk))
 
@@ -138,7 +152,9 @@ class Watch:
     def medians(self, node, begin, end):
         """Returns the median of each resource between `begin` and `end`, or None if the node was not running."""
         selected = [each for each in self.samples[node] if begin <= each.at < end]
-        return {what: int(statistics.median(getattr(each, what) for each in selected)) for what in TOLERANCES} if selected else None
+        return (
+            {what: int(statistics.median(getattr(each, what) for each in selected)) for what in TOLERANCES} if selected else None
+        )
 
 
 def longest_lived(samples):
@@ -155,9 +171,11 @@ def grown(subject, samples):
     quarter = len(samples) // 4
     problems = []
     for what, (share, more) in TOLERANCES.items():
-        before = statistics.median(getattr(each, what) for each in samples[quarter:2 * quarter])
+        before = statistics.median(getattr(each, what) for each in samples[quarter : 2 * quarter])
         after = statistics.median(getattr(each, what) for each in samples[-quarter:])
         if after > before * (1 + share) + more:
-            problems.append("%s: %s has grown from %d to %d, between the second and the last quarter of %d s" % (
-                subject, what, before, after, samples[-1].at - samples[0].at))
+            problems.append(
+                "%s: %s has grown from %d to %d, between the second and the last quarter of %d s"
+                % (subject, what, before, after, samples[-1].at - samples[0].at)
+            )
     return problems

@@ -26,8 +26,12 @@ class Transaction:
         self.client, self.call, self.end, self.steps = client, call, end, steps
 
     def __repr__(self):
-        steps = ["append %r to %s" % (step.appended, step.key) if step.appended else
-                 "read %s elements of %s" % ("the" if step.saw is None else len(step.saw), step.key) for step in self.steps]
+        steps = [
+            "append %r to %s" % (step.appended, step.key)
+            if step.appended
+            else "read %s elements of %s" % ("the" if step.saw is None else len(step.saw), step.key)
+            for step in self.steps
+        ]
         return "[%s from %s to %s: %s]" % (self.client, self.call, self.end, ", ".join(steps))
 
 
@@ -64,7 +68,10 @@ def positions(transaction, final):
         else:
             continue
         if step.saw not in (None, expected):
-            raise Failure("incompatible order: %s got %r for %s, but the final list implies %r" % (transaction, step.saw, step.key, expected))
+            raise Failure(
+                "incompatible order: %s got %r for %s, but the final list implies %r"
+                % (transaction, step.saw, step.key, expected)
+            )
         if lengths.get(step.key, length) != length:
             raise Failure("not isolated: %s changed between two steps of %s" % (step.key, transaction))
         lengths[step.key] = length + bool(step.appended)

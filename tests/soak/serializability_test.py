@@ -16,26 +16,30 @@ def tx(text, call=0, end=9, client=None):
     return Transaction(client or text, call, end, steps)
 
 
-@pytest.mark.parametrize("anomaly, history, x, y", [
-    ("^cycle.*ww.*ww", [tx("x+a y+b"), tx("x+c y+d")], "ac", "db"),
-    ("^cycle.*wr.*wr", [tx("x+a y=b"), tx("y+b x=a")], "a", "b"),
-    ("^cycle.*rw.*rw", [tx("x= y+b"), tx("y= x+a")], "a", "b"),
-    ("^cycle(?=.*wr)(?=.*rw)", [tx("x+a y+b", end=UNKNOWN), tx("x=a y=")], "a", "b"),
-    ("^cycle.*same client", [tx("x+a", 0, 1, "c"), tx("x+b", 0, 2, "c")], "ba", ""),
-    ("real-time cycle", [tx("x+a", 0, 1), tx("x=", 2, 3)], "a", ""),
-    ("real-time cycle", [tx("x+a", 0, 1), tx("y+b", 2, 3), tx("x= y=b")], "a", "b"),
-    ("real-time cycle", [tx("x=a", 0, 1), tx("x+a", 2, UNKNOWN)], "a", ""),
-    ("aborted read", [tx("x=a")], "a", ""),
-    ("intermediate read", [tx("x+a x+b"), tx("x=a")], "ab", ""),
-    ("partial transaction", [tx("x+a y+b")], "a", ""),
-    ("partial transaction", [tx("x+a y+b", end=UNKNOWN)], "", "b"),
-    ("lost transaction", [tx("x+a y+b")], "", ""),
-    ("duplicate", [tx("x+a", end=UNKNOWN)], "aa", ""),
-    ("incompatible order", [tx("x+a"), tx("x+b"), tx("x=ba")], "ab", ""),
-    ("incompatible order", [tx("x+a", end=UNKNOWN), tx("x=a")], "", ""),
-    ("incompatible order", [Transaction("c", 0, 1, [Step("x", "a", 2)])], "a", ""),
-    ("not isolated", [tx("x+a x=")], "a", ""),
-    ("not isolated", [tx("x= x+b"), tx("x+a")], "ab", "")])
+@pytest.mark.parametrize(
+    "anomaly, history, x, y",
+    [
+        ("^cycle.*ww.*ww", [tx("x+a y+b"), tx("x+c y+d")], "ac", "db"),
+        ("^cycle.*wr.*wr", [tx("x+a y=b"), tx("y+b x=a")], "a", "b"),
+        ("^cycle.*rw.*rw", [tx("x= y+b"), tx("y= x+a")], "a", "b"),
+        ("^cycle(?=.*wr)(?=.*rw)", [tx("x+a y+b", end=UNKNOWN), tx("x=a y=")], "a", "b"),
+        ("^cycle.*same client", [tx("x+a", 0, 1, "c"), tx("x+b", 0, 2, "c")], "ba", ""),
+        ("real-time cycle", [tx("x+a", 0, 1), tx("x=", 2, 3)], "a", ""),
+        ("real-time cycle", [tx("x+a", 0, 1), tx("y+b", 2, 3), tx("x= y=b")], "a", "b"),
+        ("real-time cycle", [tx("x=a", 0, 1), tx("x+a", 2, UNKNOWN)], "a", ""),
+        ("aborted read", [tx("x=a")], "a", ""),
+        ("intermediate read", [tx("x+a x+b"), tx("x=a")], "ab", ""),
+        ("partial transaction", [tx("x+a y+b")], "a", ""),
+        ("partial transaction", [tx("x+a y+b", end=UNKNOWN)], "", "b"),
+        ("lost transaction", [tx("x+a y+b")], "", ""),
+        ("duplicate", [tx("x+a", end=UNKNOWN)], "aa", ""),
+        ("incompatible order", [tx("x+a"), tx("x+b"), tx("x=ba")], "ab", ""),
+        ("incompatible order", [tx("x+a", end=UNKNOWN), tx("x=a")], "", ""),
+        ("incompatible order", [Transaction("c", 0, 1, [Step("x", "a", 2)])], "a", ""),
+        ("not isolated", [tx("x+a x=")], "a", ""),
+        ("not isolated", [tx("x= x+b"), tx("x+a")], "ab", ""),
+    ],
+)
 def test_an_anomaly_is_found(anomaly, history, x, y):
     with pytest.raises(Failure, match=anomaly):
         check_transactions(history, {"x": x, "y": y})
@@ -66,9 +70,12 @@ def random_history(rng):
 
 def explains(order, history, final):
     lists = {"x": "", "y": ""}
-    return (all(each in order or each.end == UNKNOWN for each in history)
-            and all(a.call <= b.end for a, b in itertools.combinations(order, 2))
-            and all(step.saw in (None, perform(step, lists)) for each in order for step in each.steps) and lists == final)
+    return (
+        all(each in order or each.end == UNKNOWN for each in history)
+        and all(a.call <= b.end for a, b in itertools.combinations(order, 2))
+        and all(step.saw in (None, perform(step, lists)) for each in order for step in each.steps)
+        and lists == final
+    )
 
 
 def test_the_checker_agrees_with_an_exhaustive_search():

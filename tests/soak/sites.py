@@ -114,7 +114,11 @@ class Sites(Cluster):
         for site in sites:
             self.disks[site].free()
         wait_until(lambda: self.all_report(sites, full="no"), "the disks of %s have free space" % sites)
-        self.reported_until, self.filled_before, self.filled = time.monotonic_ns() + int(FULL_REPORT_LIFETIME * 1e9), self.filled, 0
+        self.reported_until, self.filled_before, self.filled = (
+            time.monotonic_ns() + int(FULL_REPORT_LIFETIME * 1e9),
+            self.filled,
+            0,
+        )
 
     def all_report(self, sites, full):
         """Returns whether the acceptors of all these sites report this value for `full`."""

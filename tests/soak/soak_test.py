@@ -13,8 +13,9 @@ RUN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "run")
 @pytest.mark.long
 def test_a_minute_of_faults_passes_all_checks():
     # `timeout` sends its signals to the nodes as well, so a run that hangs leaves no process.
-    done = subprocess.run(["timeout", "--kill-after=30", "500", sys.executable, RUN, "--minutes=1", "--seed=7"],
-                          stdout=subprocess.PIPE, text=True)
+    done = subprocess.run(
+        ["timeout", "--kill-after=30", "500", sys.executable, RUN, "--minutes=1", "--seed=7"], stdout=subprocess.PIPE, text=True
+    )
     print(done.stdout)
     assert done.returncode == 0
     for line in done.stdout.splitlines():

@@ -21,6 +21,7 @@ def recorder(history, wrote=None, result_of=lambda reply: reply):
     def record(operation, reply):
         operation.wrote, operation.saw = wrote, None if reply is NO_RESULT else result_of(reply)
         history.append(operation)
+
     return record
 
 
@@ -38,7 +39,11 @@ return replies"""
         self.history = []
 
     def draw(self, kind, rng, name):
-        appended = [None] if kind == "LRANGE" else [rng.choice([None, b"%s.%d" % (name, i)]) for i in range(rng.randint(2, self.MAX_STEPS))]
+        appended = (
+            [None]
+            if kind == "LRANGE"
+            else [rng.choice([None, b"%s.%d" % (name, i)]) for i in range(rng.randint(2, self.MAX_STEPS))]
+        )
         keys = rng.choices(self.keys, k=len(appended))
 
         def record(operation, reply):
@@ -92,7 +97,9 @@ def entries_of(reply):
 
 class Stream:
     MIX = {"XADD": 4, "XREAD": 1, "XREADGROUP": 4, "XACK": 3}
-    CREATE = "if redis.call('EXISTS', KEYS[1]) == 0 then redis.call('XGROUP', 'CREATE', KEYS[1], 'group', 0, 'MKSTREAM') end return 1"
+    CREATE = (
+        "if redis.call('EXISTS', KEYS[1]) == 0 then redis.call('XGROUP', 'CREATE', KEYS[1], 'group', 0, 'MKSTREAM') end return 1"
+    )
 
     def __init__(self, window):
         self.key = window.key("s", 0)
@@ -109,16 +116,20 @@ class Stream:
         block = rng.choice([[], ["BLOCK", rng.choice(BLOCK_MS)]])
         if kind == "XREAD":
             after = rng.choice([each.saw for each in self.additions[-3:] if each.saw] or [FIRST_ID])
-            return ([[kind, *block, "STREAMS", self.key, after]],
-                    recorder(self.reads, result_of=lambda reply: (after, entries_of(reply[0][1]) if reply else [])))
+            return (
+                [[kind, *block, "STREAMS", self.key, after]],
+                recorder(self.reads, result_of=lambda reply: (after, entries_of(reply[0][1]) if reply else [])),
+            )
         if kind == "XACK":
             try:
                 entry_id = self.unacknowledged.get_nowait()
                 return [[kind, self.key, "group", entry_id]], recorder(self.acknowledgements, entry_id)
             except queue.Empty:
                 pass  # Fetch an entry instead.
-        return ([["XREADGROUP", "GROUP", "group", rng.choice("xyz"), "COUNT", 1, *block, "STREAMS", self.key, ">"]],
-                recorder(self.deliveries, result_of=self.receive))
+        return (
+            [["XREADGROUP", "GROUP", "group", rng.choice("xyz"), "COUNT", 1, *block, "STREAMS", self.key, ">"]],
+            recorder(self.deliveries, result_of=self.receive),
+        )
 
     def record_creation(self, _, reply):
         if reply is not NO_RESULT:
@@ -139,8 +150,14 @@ class Stream:
             return {}
         entries, [group] = entries_of(entries), groups
         check_stream(self.additions, [each for each in self.reads if each.saw], entries)
-        check_group(self.additions, self.deliveries, self.acknowledgements, entries, group[group.index(b"last-delivered-id") + 1],
-                    [each[0] for each in pending])
+        check_group(
+            self.additions,
+            self.deliveries,
+            self.acknowledgements,
+            entries,
+            group[group.index(b"last-delivered-id") + 1],
+            [each[0] for each in pending],
+        )
         return {"stream entries": len(entries)}
 
 

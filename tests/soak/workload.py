@@ -37,8 +37,18 @@ class Resets:
 class Counts:
     def __init__(self):
         self.lock = threading.Lock()
-        self.of = dict.fromkeys(("acknowledged writes", "reads", "performed with a lost result", "writes of unknown outcome",
-                                 "not performed", "refused by full disks", "refused by one full disk"), 0)
+        self.of = dict.fromkeys(
+            (
+                "acknowledged writes",
+                "reads",
+                "performed with a lost result",
+                "writes of unknown outcome",
+                "not performed",
+                "refused by full disks",
+                "refused by one full disk",
+            ),
+            0,
+        )
 
     def add(self, what, count=1):
         with self.lock:

@@ -6,9 +6,10 @@ import { createRequire } from "node:module";
 import { createServer } from "node:net";
 import { resolve } from "node:path";
 
-const installed = createRequire(resolve("package.json")), { chromium } = installed("playwright-core");
+const installed = createRequire(resolve("package.json")),
+  { chromium } = installed("playwright-core");
 const executablePath = spawnSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).stdout.trim();
-const pathOf = (program) => program.startsWith("redis") ? program : resolve(process.env.SYNOD_BIN, program);
+const pathOf = (program) => (program.startsWith("redis") ? program : resolve(process.env.SYNOD_BIN, program));
 const running = new Set();
 process.on("exit", () => running.forEach((child) => child.kill("SIGKILL")));
 
@@ -17,11 +18,13 @@ export const run = (program, ...options) => spawnSync(pathOf(program), options, 
 
 /** Starts a program, and waits until its output matches. Returns the match and a function that stops the program. */
 export async function start(program, options, ready) {
-  const child = spawn(pathOf(program), options), exit = once(child, "exit");
+  const child = spawn(pathOf(program), options),
+    exit = once(child, "exit");
   let output = "";
   running.add(child);
   const match = await new Promise((found, failed) => {
-    for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (output += text).match(ready) && found(output.match(ready)));
+    for (const stream of [child.stdout, child.stderr])
+      stream.on("data", (text) => (output += text).match(ready) && found(output.match(ready)));
     exit.then(() => failed(new Error(`${program} has exited: ${output}`)));
   });
   const stop = async (signal = "SIGTERM") => {
@@ -36,23 +39,35 @@ export const redis = (port, ...command) => run("redis-cli", "-p", port, ...comma
 
 /** Returns the first of ten free ports. They lie below those of the other tests and of outgoing connections. */
 export async function freePorts() {
-  const isFree = (port) => new Promise((done) => {
-    const server = createServer().on("error", () => done(false)).listen(port, "127.0.0.1", () => server.close(() => done(true)));
-  });
+  const isFree = (port) =>
+    new Promise((done) => {
+      const server = createServer()
+        .on("error", () => done(false))
+        .listen(port, "127.0.0.1", () => server.close(() => done(true)));
+    });
   for (let first = 8000; ; first += 10)
     if ((await Promise.all(Array.from({ length: 10 }, (_, i) => isFree(first + i)))).every(Boolean)) return first;
 }
 
 /** Calls `use` with a page, and takes a screenshot. Fails on any error of the web UI, and on any request to another address. */
 export async function withPage(name, address, use, options = {}) {
-  const page = await browser.newPage({ viewport: { width: 1366, height: 768 }, ...options }), problems = [];
+  const page = await browser.newPage({ viewport: { width: 1366, height: 768 }, ...options }),
+    problems = [];
   page.setDefaultTimeout(60_000);
   page.on("pageerror", (error) => problems.push(error.stack));
   page.on("console", (message) => message.text().startsWith("Failed to load resource") || problems.push(message.text()));
-  page.on("request", (request) => request.url().startsWith("data:") || request.url().startsWith(address.split("#")[0]) || problems.push(request.url()));
+  page.on(
+    "request",
+    (request) =>
+      request.url().startsWith("data:") || request.url().startsWith(address.split("#")[0]) || problems.push(request.url()),
+  );
   try {
-    await page.addInitScript(() => { // The web UI plays only when a test calls `playUntil`, so a slow machine misses no step.
-      Object.assign(window, { setInterval: (tick) => (window.playStep = tick) && 1, clearInterval: () => window.playStep = undefined });
+    await page.addInitScript(() => {
+      // The web UI plays only when a test calls `playUntil`, so a slow machine misses no step.
+      Object.assign(window, {
+        setInterval: (tick) => (window.playStep = tick) && 1,
+        clearInterval: () => (window.playStep = undefined),
+      });
     });
     await page.goto(address);
     await page.waitForSelector("main:visible h1");
@@ -74,8 +89,11 @@ export async function pressUntil(page, key, expected) {
 }
 
 /** Lets a page that is playing go on. */
-export const playUntil = (page, expected) => page.waitForFunction((pattern) =>
-  RegExp(pattern).test(document.querySelector("#story h1").textContent) || void window.playStep?.(), expected.source);
+export const playUntil = (page, expected) =>
+  page.waitForFunction(
+    (pattern) => RegExp(pattern).test(document.querySelector("#story h1").textContent) || void window.playStep?.(),
+    expected.source,
+  );
 
 /** Clicks a button or a link of the panel that a button of the header opens. */
 export async function choose(page, panel, selector) {
@@ -91,33 +109,47 @@ export async function sendCommand(page, node, command) {
 }
 
 /** Returns the median time of 40 key presses in milliseconds, including the layout and the next frame. */
-export const stepTime = (page, options) => page.evaluate(async (more) => {
-  const times = [];
-  while (times.length < 40) {
-    await new Promise(requestAnimationFrame);
-    const start = performance.now();
-    dispatchEvent(new KeyboardEvent("keydown", more));
-    await new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
-    times.push(performance.now() - start);
-  }
-  return Math.round(times.sort((a, b) => a - b)[20]);
-}, options);
+export const stepTime = (page, options) =>
+  page.evaluate(async (more) => {
+    const times = [];
+    while (times.length < 40) {
+      await new Promise(requestAnimationFrame);
+      const start = performance.now();
+      dispatchEvent(new KeyboardEvent("keydown", more));
+      await new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
+      times.push(performance.now() - start);
+    }
+    return Math.round(times.sort((a, b) => a - b)[20]);
+  }, options);
 
 /** Fails if axe-core finds a violation of its usual rules, or a name that differs from the visible label. */
 export async function assertAccessible(page) {
   await page.evaluate(installed("axe-core").source);
-  const { violations } = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"], rules: { "label-content-name-mismatch": { enabled: true } } }));
-  assert.deepEqual(violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`)), []);
+  const { violations } = await page.evaluate(() =>
+    window.axe.run({ resultTypes: ["violations"], rules: { "label-content-name-mismatch": { enabled: true } } }),
+  );
+  assert.deepEqual(
+    violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`)),
+    [],
+  );
 }
 
 /** Goes forward by some steps. Fails if two labels of the pictures overlap at one of them. */
-export const assertLegible = async (page, steps) => assert.deepEqual(await page.evaluate((count) => {
-  const problems = new Set(), lineGap = 3.5; // The box of a text is higher than its letters.
-  for (let step = 0; step < count; step++, dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowRight" }))) {
-    const labels = [...document.querySelectorAll("main svg text")].map((label) => [label.textContent, label.getBoundingClientRect()]).filter(([, box]) => box.width);
-    for (const [i, [one, a]] of labels.entries())
-      for (const [other, b] of labels.slice(0, i))
-        if (a.left < b.right && b.left < a.right && a.top < b.bottom - lineGap && b.top < a.bottom - lineGap) problems.add(`${one} covers ${other}`);
-  }
-  return [...problems];
-}, steps), []);
+export const assertLegible = async (page, steps) =>
+  assert.deepEqual(
+    await page.evaluate((count) => {
+      const problems = new Set(),
+        lineGap = 3.5; // The box of a text is higher than its letters.
+      for (let step = 0; step < count; step++, dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowRight" }))) {
+        const labels = [...document.querySelectorAll("main svg text")]
+          .map((label) => [label.textContent, label.getBoundingClientRect()])
+          .filter(([, box]) => box.width);
+        for (const [i, [one, a]] of labels.entries())
+          for (const [other, b] of labels.slice(0, i))
+            if (a.left < b.right && b.left < a.right && a.top < b.bottom - lineGap && b.top < a.bottom - lineGap)
+              problems.add(`${one} covers ${other}`);
+      }
+      return [...problems];
+    }, steps),
+    [],
+  );

@@ -14,77 +14,116 @@ async function withExport(name, options, use, { program = "synod-sim", edit = (t
 
 const scenario = (name) => [`--scenario=${name}`, "--seed=1"];
 
-test("a write is accepted, durable, chosen, performed and answered", () => withExport("write", scenario("first-write"), async (page) => {
-  for (const expected of [/sends SET greeting hello/, /proposes SET/, /accepts slot/, /on disk/, /is chosen/, /performs/, /returns OK/])
-    await pressUntil(page, "ArrowRight", expected);
-}));
+test("a write is accepted, durable, chosen, performed and answered", () =>
+  withExport("write", scenario("first-write"), async (page) => {
+    for (const expected of [
+      /sends SET greeting hello/,
+      /proposes SET/,
+      /accepts slot/,
+      /on disk/,
+      /is chosen/,
+      /performs/,
+      /returns OK/,
+    ])
+      await pressUntil(page, "ArrowRight", expected);
+  }));
 
-test("a replica's value changes when it performs the slot", () => withExport("values", scenario("first-write"), async (page) => {
-  const holders = () => page.locator("#slots .values", { hasText: "greeting = hello" }).count();
-  await pressUntil(page, "ArrowRight", /is chosen/);
-  assert.match(await page.textContent("#slots .chosen.current"), /SET greeting hello/);
-  assert.equal(await holders(), 0);
-  await pressUntil(page, "ArrowRight", /performs/);
-  assert.equal(await holders(), 1);
-}));
+test("a replica's value changes when it performs the slot", () =>
+  withExport("values", scenario("first-write"), async (page) => {
+    const holders = () => page.locator("#slots .values", { hasText: "greeting = hello" }).count();
+    await pressUntil(page, "ArrowRight", /is chosen/);
+    assert.match(await page.textContent("#slots .chosen.current"), /SET greeting hello/);
+    assert.equal(await holders(), 0);
+    await pressUntil(page, "ArrowRight", /performs/);
+    assert.equal(await holders(), 1);
+  }));
 
-test("housekeeping is shown only on request, and no labels overlap", () => withExport("labels", scenario("first-write"), async (page) => {
-  await pressUntil(page, "Shift+ArrowLeft", /wins the election/);
-  await pressUntil(page, "ArrowRight", /proposes/);
-  assert.match(await headline(page), /proposes SET/);
-  await page.getByLabel("Housekeeping").check();
-  await pressUntil(page, "ArrowLeft", /proposes the opening of a session/);
-  await assertLegible(page, 60);
-}));
+test("housekeeping is shown only on request, and no labels overlap", () =>
+  withExport("labels", scenario("first-write"), async (page) => {
+    await pressUntil(page, "Shift+ArrowLeft", /wins the election/);
+    await pressUntil(page, "ArrowRight", /proposes/);
+    assert.match(await headline(page), /proposes SET/);
+    await page.getByLabel("Housekeeping").check();
+    await pressUntil(page, "ArrowLeft", /proposes the opening of a session/);
+    await assertLegible(page, 60);
+  }));
 
-test("the web UI says why a write waits", () => withExport("frozen", scenario("majority-freezes"), (page) =>
-  pressUntil(page, "ArrowRight", /^Slot \d+ has 1 of 2 votes; b and c are frozen\.$/)));
+test("the web UI says why a write waits", () =>
+  withExport("frozen", scenario("majority-freezes"), (page) =>
+    pressUntil(page, "ArrowRight", /^Slot \d+ has 1 of 2 votes; b and c are frozen\.$/),
+  ));
 
-test("a slot's history names the ballot that chose it", () => withExport("survives", scenario("value-survives-its-leader"), async (page) => {
-  await pressUntil(page, "Shift+ArrowRight", /is chosen/);
-  await page.click(`[data-select="slot ${(await headline(page)).match(/\d+/)}"]`);
-  assert.match(await page.innerText("#inspector"), /SET value kept[^]*under 0a[^]*scout of 1\w finds[^]*Chosen under 1\w/);
-}));
+test("a slot's history names the ballot that chose it", () =>
+  withExport("survives", scenario("value-survives-its-leader"), async (page) => {
+    await pressUntil(page, "Shift+ArrowRight", /is chosen/);
+    await page.click(`[data-select="slot ${(await headline(page)).match(/\d+/)}"]`);
+    assert.match(await page.innerText("#inspector"), /SET value kept[^]*under 0a[^]*scout of 1\w finds[^]*Chosen under 1\w/);
+  }));
 
-test("going back restores the state, and the address restores the step", () => withExport("back", scenario("replica-catches-up"), async (page) => {
-  const picture = async () => await page.innerHTML("aside") + await page.innerHTML("#slots") + await headline(page);
-  const first = await picture();
-  for (const button of ["forward", "back"])
-    for (let i = 0; i < 30; i++) await page.click(`[data-move="${button}"]`);
-  assert.equal(await picture(), first);
-  await pressUntil(page, "ArrowRight", /Replica c performs slots/);
-  const [later, oldAddress] = [await picture(), page.url()];
-  await page.waitForURL((address) => address.href !== oldAddress);
-  await page.reload();
-  await page.waitForSelector("h1");
-  assert.equal(await picture(), later);
-}));
+test("going back restores the state, and the address restores the step", () =>
+  withExport("back", scenario("replica-catches-up"), async (page) => {
+    const picture = async () => (await page.innerHTML("aside")) + (await page.innerHTML("#slots")) + (await headline(page));
+    const first = await picture();
+    for (const button of ["forward", "back"]) for (let i = 0; i < 30; i++) await page.click(`[data-move="${button}"]`);
+    assert.equal(await picture(), first);
+    await pressUntil(page, "ArrowRight", /Replica c performs slots/);
+    const [later, oldAddress] = [await picture(), page.url()];
+    await page.waitForURL((address) => address.href !== oldAddress);
+    await page.reload();
+    await page.waitForSelector("h1");
+    assert.equal(await picture(), later);
+  }));
 
 test("a failing run opens at its failure", () => {
   const mutant = ["--run", "forgets-ballot"];
-  const options = run("find-mutants", ...mutant, "--seed=1", "--runs=50").stdout.match(/To repeat it: +synod-sim (.*)/)[1].split(" ");
-  return withExport("failure", [...mutant, ...options], async (page) => {
-    assert.match(await headline(page), /“A1” fails/);
-    assert.match(await page.textContent("#verdict"), /A1 is broken/);
-  }, { program: "find-mutants" });
+  const options = run("find-mutants", ...mutant, "--seed=1", "--runs=50")
+    .stdout.match(/To repeat it: +synod-sim (.*)/)[1]
+    .split(" ");
+  return withExport(
+    "failure",
+    [...mutant, ...options],
+    async (page) => {
+      assert.match(await headline(page), /“A1” fails/);
+      assert.match(await page.textContent("#verdict"), /A1 is broken/);
+    },
+    { program: "find-mutants" },
+  );
 });
 
-test("a key is shown as text", () => withExport("markup", scenario("first-write"), async (page) => {
-  await pressUntil(page, "ArrowRight", /proposes SET <img src=x>/);
-  assert.equal(await page.locator("img").count(), 0);
-}, { edit: (text) => text.replaceAll("SET greeting", "SET \\u003cimg src=x>") }));
+test("a key is shown as text", () =>
+  withExport(
+    "markup",
+    scenario("first-write"),
+    async (page) => {
+      await pressUntil(page, "ArrowRight", /proposes SET <img src=x>/);
+      assert.equal(await page.locator("img").count(), 0);
+    },
+    { edit: (text) => text.replaceAll("SET greeting", "SET \\u003cimg src=x>") },
+  ));
 
-for (const [seed, nodes] of [[1, 1], [2, 3], [3, 7]])
+for (const [seed, nodes] of [
+  [1, 1],
+  [2, 3],
+  [3, 7],
+])
   test(`steps of all kinds have a sentence, with ${nodes} acceptors`, (context) =>
     withExport(`nodes-${nodes}`, [`--seed=${seed}`, `--nodes=${nodes}`], async (page) => {
       const bad = await page.evaluate(async () => {
-        const { frames, moveTo } = await import("recording.js"), { story } = await import("story.js"), { assessment } = await import("health.js");
+        const { frames, moveTo } = await import("recording.js"),
+          { story } = await import("story.js"),
+          { assessment } = await import("health.js");
         const textOf = ({ index, sample }) => moveTo(index) ?? (sample ? assessment() : story()).text;
-        return frames.filter((frame) => /undefined|null|NaN|\[object|<h1>\s*</.test(textOf(frame))).slice(0, 3).map(textOf);
+        return frames
+          .filter((frame) => /undefined|null|NaN|\[object|<h1>\s*</.test(textOf(frame)))
+          .slice(0, 3)
+          .map(textOf);
       });
       assert.deepEqual(bad, []);
-      context.diagnostic(`a step to the next key event takes ${await stepTime(page, { key: "ArrowRight", shiftKey: true })} ms (median of 40)`);
-      const { x, y, width } = await page.locator("#timeline").boundingBox(), before = await page.textContent("#position");
+      context.diagnostic(
+        `a step to the next key event takes ${await stepTime(page, { key: "ArrowRight", shiftKey: true })} ms (median of 40)`,
+      );
+      const { x, y, width } = await page.locator("#timeline").boundingBox(),
+        before = await page.textContent("#position");
       await page.mouse.click(x + 0.7 * width, y + 60);
       assert.notEqual(await page.textContent("#position"), before);
     }));

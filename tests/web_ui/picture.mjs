@@ -3,8 +3,13 @@
 import { browser, pressUntil, start, withPage } from "./browser.mjs";
 
 const server = await start("synod-sim", ["--view", "--http-port=0"], /http:\S+/);
-await withPage("picture", `${server.match[0]}/#scenario=value-survives-its-leader&seed=2`, async (page) => {
-  await pressUntil(page, "Shift+ArrowRight", /wins the election/);
-  await pressUntil(page, "Shift+ArrowRight", /is chosen/);
-}, { viewport: { width: 1540, height: 860 } });
+await withPage(
+  "picture",
+  `${server.match[0]}/#scenario=value-survives-its-leader&seed=2`,
+  async (page) => {
+    await pressUntil(page, "Shift+ArrowRight", /wins the election/);
+    await pressUntil(page, "Shift+ArrowRight", /is chosen/);
+  },
+  { viewport: { width: 1540, height: 860 } },
+);
 await Promise.all([server.stop(), browser.close()]);

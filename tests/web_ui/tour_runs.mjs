@@ -3,11 +3,13 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { freePorts, redis, run, startDev } from "./browser.mjs";
 
-const [blue, orange] = ["SET color blue", "SET color orange"], longWaitUs = 250_000;
+const [blue, orange] = ["SET color blue", "SET color orange"],
+  longWaitUs = 250_000;
 
 /** Each replica is a cluster of its own, so no consensus connects them. The scripts take the place of the network. */
 async function withoutConsensus(...scripts) {
-  const first = await freePorts(), ports = { a: first, b: first + 5 };
+  const first = await freePorts(),
+    ports = { a: first, b: first + 5 };
   const stores = await Promise.all(Object.values(ports).map((port) => startDev(port, "--nodes=1")));
   const send = (client, command) => ({ kind: "sends", client, command, replicas: Object.keys(ports) });
   const deliver = (replica, command) => {
@@ -28,17 +30,23 @@ const nodeOf = (actor) => actor.split(" ")[1];
 const commandIn = (text) => [blue, orange].find((command) => text?.includes(command));
 
 function* eventsOf({ kind, text, sender, to, node, slots, voters, lost, changes = [] }, earlier) {
-  const command = commandIn(text), sent = earlier.find((x) => x.kind === "sends" && x.command === command);
+  const command = commandIn(text),
+    sent = earlier.find((x) => x.kind === "sends" && x.command === command);
   if (kind === "client" && command)
-    yield sent ? { kind: "replies", client: sent.client, replica: sent.replicas[0], reply: text.split(" returns ")[1] }
+    yield sent
+      ? { kind: "replies", client: sent.client, replica: sent.replicas[0], reply: text.split(" returns ")[1] }
       : { kind: "sends", client: command === blue ? 1 : 2, command, replicas: [text.match(/-> (\w)/)[1]] };
-  if (kind === "propose" && command) yield { kind: "proposes", replica: nodeOf(sender), node: nodeOf(to), slot: slots[0], command, lost };
+  if (kind === "propose" && command)
+    yield { kind: "proposes", replica: nodeOf(sender), node: nodeOf(to), slot: slots[0], command, lost };
   if (kind === "chosen" && command) yield { kind, slot: slots[0], command, voters };
   if (kind === "node stops" || kind === "node starts") yield { kind: kind === "node stops" ? "stops" : "restarts", node };
   for (const [table, key, value] of changes) {
-    if (value?.durable && commandIn(value.value)) yield { kind: "votes", node: nodeOf(table), slot: Number(key), command: commandIn(value.value) };
-    if (key === "mode" && ["candidate", "active"].includes(value)) yield { kind: value === "active" ? "leads" : "campaigns", node: nodeOf(table) };
-    if (key === "values") yield { kind: "performs", replica: nodeOf(table), slot: slots[0], command, state: value[0].join(" = ") };
+    if (value?.durable && commandIn(value.value))
+      yield { kind: "votes", node: nodeOf(table), slot: Number(key), command: commandIn(value.value) };
+    if (key === "mode" && ["candidate", "active"].includes(value))
+      yield { kind: value === "active" ? "leads" : "campaigns", node: nodeOf(table) };
+    if (key === "values")
+      yield { kind: "performs", replica: nodeOf(table), slot: slots[0], command, state: value[0].join(" = ") };
   }
 }
 
@@ -46,7 +54,8 @@ function simulated(scenario) {
   assert.equal(run("synod-sim", `--scenario=${scenario}`, "--seed=1", `--export=${scenario}.html`).status, 0);
   const { frames } = JSON.parse(readFileSync(`${scenario}.html`, "utf8").match(/id="recording">(.*?)<\/script>/s)[1]);
   const [start, end] = ["script", "end"].map((name) => frames.findIndex(({ kind }) => kind === name));
-  const before = frames.slice(0, start).flatMap(({ changes }) => changes ?? []), events = [];
+  const before = frames.slice(0, start).flatMap(({ changes }) => changes ?? []),
+    events = [];
   let latestUs;
   for (const frame of frames.slice(start, end))
     for (const event of eventsOf(frame, events)) {
@@ -56,15 +65,37 @@ function simulated(scenario) {
       events.push(event);
       latestUs = frame.t;
     }
-  return { scenario, nodes: before.findLast(([table]) => table === "cluster")[2], leader: nodeOf(before.findLast(([, , value]) => value === "active")[0]), events };
+  return {
+    scenario,
+    nodes: before.findLast(([table]) => table === "cluster")[2],
+    leader: nodeOf(before.findLast(([, , value]) => value === "active")[0]),
+    events,
+  };
 }
 
 /** Returns the text of actors/web_ui/static/tour_runs.js. */
 export async function recordTour() {
-  const runs = [...await withoutConsensus(
-    (send, deliver) => [send(1, blue), deliver("a", blue), deliver("b", blue), send(1, orange), deliver("b", orange), deliver("a", orange)],
-    (send, deliver) => [send(1, blue), send(2, orange), deliver("a", blue), deliver("b", orange), deliver("a", orange), deliver("b", blue)]),
-  ...["tour-two-clients", "tour-leader-fails", "tour-majority-fails"].map(simulated)];
+  const runs = [
+    ...(await withoutConsensus(
+      (send, deliver) => [
+        send(1, blue),
+        deliver("a", blue),
+        deliver("b", blue),
+        send(1, orange),
+        deliver("b", orange),
+        deliver("a", orange),
+      ],
+      (send, deliver) => [
+        send(1, blue),
+        send(2, orange),
+        deliver("a", blue),
+        deliver("b", orange),
+        deliver("a", orange),
+        deliver("b", blue),
+      ],
+    )),
+    ...["tour-two-clients", "tour-leader-fails", "tour-majority-fails"].map(simulated),
+  ];
   return `// Recorded by tests/web_ui/tour_runs.mjs. To renew this file: SYNOD_RENEW_TOUR=1 tests/run web-ui
 export const runs = [\n${runs.map((each) => JSON.stringify(each).replaceAll('{"kind"', '\n  {"kind"')).join(",\n")}\n];\n`;
 }

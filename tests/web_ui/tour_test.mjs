@@ -3,13 +3,27 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { test } from "node:test";
-import { assertAccessible, assertLegible, awaitHeadline, freePorts, playUntil, pressUntil, startDev, withPage } from "./browser.mjs";
+import {
+  assertAccessible,
+  assertLegible,
+  awaitHeadline,
+  freePorts,
+  playUntil,
+  pressUntil,
+  startDev,
+  withPage,
+} from "./browser.mjs";
 import { recordTour } from "./tour_runs.mjs";
 
 test("the tour's runs are those that the programs make", async () => {
-  const file = new URL("../../actors/web_ui/static/tour_runs.js", import.meta.url), recorded = await recordTour();
+  const file = new URL("../../actors/web_ui/static/tour_runs.js", import.meta.url),
+    recorded = await recordTour();
   if (process.env.SYNOD_RENEW_TOUR) writeFileSync(file, recorded);
-  assert.equal(readFileSync(file, "utf8"), recorded, "the runs have changed; run SYNOD_RENEW_TOUR=1 tests/run web-ui, and then tests/run web-ui");
+  assert.equal(
+    readFileSync(file, "utf8"),
+    recorded,
+    "the runs have changed; run SYNOD_RENEW_TOUR=1 tests/run web-ui, and then tests/run web-ui",
+  );
 });
 
 async function takeTour(page) {
@@ -22,8 +36,14 @@ async function takeTour(page) {
   assert.equal(await statesAfter(), "color = orange, color = orange, = same state");
   await page.getByRole("button", { name: "Go to step 2" }).click();
   assert.equal(await statesAfter(/have diverged/), "color = orange, color = blue, ≠ different states");
-  assert.match(await statesAfter(/for slot \d+ too/, /is chosen/, /is chosen/, /the same order/), /^(color = \w+), \1, = same state$/);
-  assert.equal(await statesAfter(/crashes/, /new leader/, /reply OK/, /no command is lost/), "color = orange, color = orange, = same state");
+  assert.match(
+    await statesAfter(/for slot \d+ too/, /is chosen/, /is chosen/, /the same order/),
+    /^(color = \w+), \1, = same state$/,
+  );
+  assert.equal(
+    await statesAfter(/crashes/, /new leader/, /reply OK/, /no command is lost/),
+    "color = orange, color = orange, = same state",
+  );
   assert.equal(await statesAfter(/only 1 vote/), "no color, no color, = same state");
   assert.equal(await page.locator("#picture .fault").count(), 2);
   await assertAccessible(page);
@@ -31,14 +51,18 @@ async function takeTour(page) {
 }
 
 test("one click opens the tour, which shows its five claims, also as one file", async () => {
-  const dev = await startDev(await freePorts()), file = resolve("why-paxos.html");
+  const dev = await startDev(await freePorts()),
+    file = resolve("why-paxos.html");
   await withPage("tour", `${dev.match[1]}/`, async (page) => {
     await page.getByRole("link", { name: "Why Paxos?" }).click();
     await awaitHeadline(page, /Two replicas keep/);
     await assertLegible(page, 70);
     await page.getByRole("link", { name: "The leader fails" }).click();
     await awaitHeadline(page, /can fail too/);
-    const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "Save as one file" }).click()]);
+    const [download] = await Promise.all([
+      page.waitForEvent("download"),
+      page.getByRole("link", { name: "Save as one file" }).click(),
+    ]);
     await download.saveAs(file);
   }).finally(dev.stop);
   await withPage("tour-file", `file://${file}`, takeTour);

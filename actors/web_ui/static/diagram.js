@@ -3,7 +3,12 @@
 import { cross, duration, gutter, html, lowerBound, narrow, widthOf } from "./markup.js";
 import { children, hue, moments, nodeOf, nodesWith, periods, present, frames, roleOf, usersRoles } from "./recording.js";
 
-const column = 30, pauseWidth = 36, pauseUs = 5000, childRows = 2, childHeight = 17, laterArrows = 60;
+const column = 30,
+  pauseWidth = 36,
+  pauseUs = 5000,
+  childRows = 2,
+  childHeight = 17,
+  laterArrows = 60;
 const lanesOf = (role) => nodesWith(role).map((node) => `${role} ${node}`);
 const groupsOf = () => [
   { title: "Clients", lanes: ["clients"] },
@@ -15,18 +20,23 @@ const groupsOf = () => [
   { title: "Chosen slots", lanes: ["chosen"] },
 ];
 const [topMargin, bottomMargin, groupGap] = [46, 34, 0.55];
-const weightOf = (lane) => lane.startsWith("row") ? 1.5 : 1; // Scouts and commanders are bars, not lines.
+const weightOf = (lane) => (lane.startsWith("row") ? 1.5 : 1); // Scouts and commanders are bars, not lines.
 const laneCount = () => groupsOf().reduce((sum, group) => sum + group.lanes.length + groupGap, 0) - groupGap;
 const labels = { "io completed": "sync", "command replies": "reply", "query replies": "reply" };
 
 export const minHeight = () => topMargin + bottomMargin + laneCount() * (laneCount() > 18 ? 9.5 : 14);
 
-let layout, scroll = 0;
+let layout,
+  scroll = 0;
 
 /** Gives each visible frame a column, each hidden one a place between two columns, and each scout and commander a row. */
 function arrange(visible) {
-  const xs = new Float64Array(frames.length), pauses = [], rows = new Map(), rowEnds = Array(childRows).fill(-Infinity);
-  let x = 0, next = 0;
+  const xs = new Float64Array(frames.length),
+    pauses = [],
+    rows = new Map(),
+    rowEnds = Array(childRows).fill(-Infinity);
+  let x = 0,
+    next = 0;
   for (const frame of frames) {
     const previous = visible[next - 1];
     if (previous && frame.t - previous.t > pauseUs && pauses.at(-1)?.after !== previous) {
@@ -48,7 +58,8 @@ function arrange(visible) {
 }
 
 function lanePositions(height) {
-  const spacing = (height - topMargin - bottomMargin) / laneCount(), ys = new Map();
+  const spacing = (height - topMargin - bottomMargin) / laneCount(),
+    ys = new Map();
   let y = topMargin;
   for (const group of groupsOf()) {
     for (const lane of group.lanes) [y] = [y + spacing * weightOf(lane), ys.set(lane, Math.round(y) + 0.5)];
@@ -58,55 +69,88 @@ function lanePositions(height) {
 }
 
 function arrow(frame, from, to, label, style) {
-  const reach = frame.lost ? 0.96 : 1, angle = Math.atan2(to.y - from.y, to.x - from.x), isDown = to.y > from.y;
-  const x = from.x + (to.x - from.x) * reach, y = from.y + (to.y - from.y) * reach;
+  const reach = frame.lost ? 0.96 : 1,
+    angle = Math.atan2(to.y - from.y, to.x - from.x),
+    isDown = to.y > from.y;
+  const x = from.x + (to.x - from.x) * reach,
+    y = from.y + (to.y - from.y) * reach;
   const labelY = to.isChild ? y + 10 : y + (isDown ? 9 : -9);
   return html`<g class="message ${style}" data-step="${frame.index}">
     <line x1="${from.x}" y1="${from.y}" x2="${x - 5 * Math.cos(angle)}" y2="${y - 5 * Math.sin(angle)}"/>
-    ${frame.lost ? cross(x, y) : html`<path class="head" d="M-1 0l-7 -3v6z" transform="translate(${x} ${y}) rotate(${angle * 180 / Math.PI})"/>`}
+    ${frame.lost ? cross(x, y) : html`<path class="head" d="M-1 0l-7 -3v6z" transform="translate(${x} ${y}) rotate(${(angle * 180) / Math.PI})"/>`}
     ${!children.has(frame.sender) && html`<circle cx="${from.x}" cy="${from.y}" r="1.8"/>`}
     ${label && html`<text class="${!to.isChild && "end"} halo" x="${x + 2}" y="${labelY}">${label}</text>`}
-    ${frame.kind === "p1b" && frame.slots && html`<g class="cell" transform="translate(${(from.x + x) / 2} ${(from.y + y) / 2})">
-      <rect x="-22" y="-8" width="44" height="16" rx="4"/><text>${frame.slots.length > 1 || frame.slots[0] > 99 ? "votes" : `slot ${frame.slots[0]}`}</text></g>`}</g>`;
+    ${
+      frame.kind === "p1b" &&
+      frame.slots &&
+      html`<g class="cell" transform="translate(${(from.x + x) / 2} ${(from.y + y) / 2})">
+      <rect x="-22" y="-8" width="44" height="16" rx="4"/><text>${frame.slots.length > 1 || frame.slots[0] > 99 ? "votes" : `slot ${frame.slots[0]}`}</text></g>`
+    }</g>`;
 }
 
 /** Removes each label that the picture's edge cuts, or that touches a more important or a later one. Only the browser knows their sizes. */
 export function removeCoveredLabels(container) {
-  const { left, right } = container.getBoundingClientRect(), kept = [];
+  const { left, right } = container.getBoundingClientRect(),
+    kept = [];
   const rankOf = (label) => [".current", ".cell", ".child", ".major", "svg"].findIndex((selector) => label.closest(selector));
-  const labels = [...container.querySelectorAll("svg svg text")].map((label) => ({ label, rank: rankOf(label), box: label.getBoundingClientRect() }));
+  const labels = [...container.querySelectorAll("svg svg text")].map((label) => ({
+    label,
+    rank: rankOf(label),
+    box: label.getBoundingClientRect(),
+  }));
   const touch = (a, b) => a.left < b.right + 3 && b.left < a.right + 3 && a.top < b.bottom - 2 && b.top < a.bottom - 2;
   for (const { label, box } of labels.reverse().sort((a, b) => a.rank - b.rank))
-    if (box.left < left + gutter + 8 || box.right > right || kept.some((other) => touch(box, other))) (label.closest(".cell") ?? label).remove();
+    if (box.left < left + gutter + 8 || box.right > right || kept.some((other) => touch(box, other)))
+      (label.closest(".cell") ?? label).remove();
     else kept.push(box);
 }
 
 export function diagram(visible, selected, width, height) {
   if (layout?.visible !== visible) layout = arrange(visible);
-  const { xs, pauses, rows } = layout, ys = lanePositions(height), room = width - gutter, step = present().index, now = xs[step];
+  const { xs, pauses, rows } = layout,
+    ys = lanePositions(height),
+    room = width - gutter,
+    step = present().index,
+    now = xs[step];
   // The picture moves only when the present step nears an edge, so that the eye can follow a step.
   if (now < scroll + 2 * column || now > scroll + room - 2 * column) scroll = Math.max(0, now - 0.6 * room);
   const xOf = (frame) => xs[frame?.index] ?? layout.end;
   const yOf = (actor) => ys.get(rows.has(actor) ? `row${rows.get(actor)}` : actor) ?? ys.get("clients");
   const inView = (from, to = from) => to > scroll - 60 && from < scroll + room + 60;
   const clipped = (x) => Math.min(Math.max(x, scroll - 20), scroll + room + 20);
-  const near = visible.slice(lowerBound(visible, (x) => xOf(x) >= scroll + column), lowerBound(visible, (x) => xOf(x) > scroll + room) + laterArrows);
-  const nearChildren = [...children.values()].filter(({ name, start, end }) => rows.has(name) && inView(xs[start], xs[end] ?? layout.end));
+  const near = visible.slice(
+    lowerBound(visible, (x) => xOf(x) >= scroll + column),
+    lowerBound(visible, (x) => xOf(x) > scroll + room) + laterArrows,
+  );
+  const nearChildren = [...children.values()].filter(
+    ({ name, start, end }) => rows.has(name) && inView(xs[start], xs[end] ?? layout.end),
+  );
   // A selected slot hides the others. Otherwise, slots that overlap the present one step back a little.
-  const focus = roleOf(selected) === "slot" && Number(nodeOf(selected)), current = present().slots;
-  const dim = (slots) => focus ? !slots?.includes(focus) && (slots ? "dim" : "aside") : current && slots && !slots.some((slot) => current.includes(slot)) && "aside";
-  const [top, chosenY] = [30, ys.get("chosen")], bottom = chosenY + 13;
+  const focus = roleOf(selected) === "slot" && Number(nodeOf(selected)),
+    current = present().slots;
+  const dim = (slots) =>
+    focus
+      ? !slots?.includes(focus) && (slots ? "dim" : "aside")
+      : current && slots && !slots.some((slot) => current.includes(slot)) && "aside";
+  const [top, chosenY] = [30, ys.get("chosen")],
+    bottom = chosenY + 13;
 
   const period = ({ node, role, state, ballot, from, to }) => {
     const [x1, x2] = [clipped(xOf(from)), clipped(xOf(to))];
     if (state === "up" || x1 === x2) return "";
-    if (role !== "node") return html`<line class="lane ${state} ${hue(ballot)}" x1="${x1}" x2="${x2}" y1="${yOf(`${role} ${node}`)}" y2="${yOf(`${role} ${node}`)}"/>`;
-    return [...ys].filter(([lane]) => nodeOf(lane) === node).map(([, y]) => html`<rect x="${x1}" y="${y - 4.5}" width="${x2 - x1}" height="9" fill="var(--page)"/>
-      <rect class="down" x="${x1}" y="${y - 4.5}" width="${x2 - x1}" height="9"/>${state === "down" && cross(xOf(from), y)}`);
+    if (role !== "node")
+      return html`<line class="lane ${state} ${hue(ballot)}" x1="${x1}" x2="${x2}" y1="${yOf(`${role} ${node}`)}" y2="${yOf(`${role} ${node}`)}"/>`;
+    return [...ys]
+      .filter(([lane]) => nodeOf(lane) === node)
+      .map(
+        ([, y]) => html`<rect x="${x1}" y="${y - 4.5}" width="${x2 - x1}" height="9" fill="var(--page)"/>
+      <rect class="down" x="${x1}" y="${y - 4.5}" width="${x2 - x1}" height="9"/>${state === "down" && cross(xOf(from), y)}`,
+      );
   };
 
   const message = (frame, i) => {
-    const { kind, index, sender } = frame, isCurrent = index === step;
+    const { kind, index, sender } = frame,
+      isCurrent = index === step;
     const style = `${hue(frame.ballot)} ${frame.lost ? "lost" : ""} ${frame.layer ? "minor" : ""} ${isCurrent ? "current" : ""} ${dim(frame.slots) || ""}`;
     const to = { x: xOf(frame), y: yOf(frame.to), isChild: rows.has(frame.to) && !frame.lost };
     const from = { x: frame.cause ? xOf(frame.cause) : to.x - 0.6 * column, y: yOf(sender) };
@@ -123,38 +167,51 @@ export function diagram(visible, selected, width, height) {
     if (from.y === to.y || kind === "tick" || !(sender || ["request", "read"].includes(kind)))
       return html`<g class="message ${style}" data-step="${index}"><circle cx="${to.x}" cy="${to.y}" r="${to.isChild ? 2 : 3}"/>
         ${kind === "io completed" && html`<text class="middle halo" x="${to.x}" y="${to.y + 9}">${label}</text>`}</g>`;
-    const towards = Math.sign(to.y - from.y) * childHeight / 2;
+    const towards = (Math.sign(to.y - from.y) * childHeight) / 2;
     if (rows.has(sender)) from.y += towards;
     if (rows.has(frame.to)) to.y -= towards;
     return arrow(frame, from, to, label, style);
   };
 
   // Arrows pass over the bodies of scouts and commanders, but under their names.
-  const child = (part) => ({ name, role, node, ballot, slot, start, end }) => {
-    const [x1, x2, y] = [clipped(xs[start]), clipped(xs[end] ?? layout.end), yOf(name)], pad = x2 - x1 < 3 * column ? 16 : 11;
-    return html`<g class="child ${hue(ballot)} ${name === selected && "selected"} ${slot && dim([slot])} ${part === "name" && start > step && "dim"}" data-select="${name}">
-      ${part === "body" ? html`<line x1="${x1}" x2="${x1}" y1="${yOf(`leader ${node}`)}" y2="${y}"/>
+  const child =
+    (part) =>
+    ({ name, role, node, ballot, slot, start, end }) => {
+      const [x1, x2, y] = [clipped(xs[start]), clipped(xs[end] ?? layout.end), yOf(name)],
+        pad = x2 - x1 < 3 * column ? 16 : 11;
+      return html`<g class="child ${hue(ballot)} ${name === selected && "selected"} ${slot && dim([slot])} ${part === "name" && start > step && "dim"}" data-select="${name}">
+      ${
+        part === "body"
+          ? html`<line x1="${x1}" x2="${x1}" y1="${yOf(`leader ${node}`)}" y2="${y}"/>
         <rect x="${x1 - pad}" y="${y - childHeight / 2}" width="${x2 - x1 + 2 * pad}" height="${childHeight}" rx="${childHeight / 2}"/>`
-      : x2 > scroll + 60 && html`<text class="middle" x="${(x1 + x2) / 2}" y="${y}">${role} ${slot}</text>`}</g>`;
-  };
+          : x2 > scroll + 60 && html`<text class="middle" x="${(x1 + x2) / 2}" y="${y}">${role} ${slot}</text>`
+      }</g>`;
+    };
 
   const nearMoments = moments.filter(({ frame }) => inView(xOf(frame)));
   const flag = ({ frame, label, style }) => {
-    const x = xOf(frame), half = widthOf(label) / 2, start = style ? x - half : x - 12; // A command's steps follow its flag.
-    const middle = x > scroll && x < scroll + room ? Math.min(Math.max(start, scroll + 18), scroll + room - 2 * half - 24) + half : x;
+    const x = xOf(frame),
+      half = widthOf(label) / 2,
+      start = style ? x - half : x - 12; // A command's steps follow its flag.
+    const middle =
+      x > scroll && x < scroll + room ? Math.min(Math.max(start, scroll + 18), scroll + room - 2 * half - 24) + half : x;
     return html`<g class="${style} ${style && "major"} ${frame.index > step && "aside"}" data-step="${frame.index}">
       <text class="hue middle" x="${middle}" y="17">${label}</text><line class="flag" x1="${x}" x2="${x}" y1="26" y2="34"/></g>`;
   };
 
   const gutterOf = ({ title, hint, lanes }) => html`<text class="name" y="${ys.get(lanes[0])}">${title}</text>
-    ${lanes.length > 1 && html`<text y="${ys.get(lanes[0]) + 15}">${hint}</text>`}${lanes.filter(nodeOf).map((lane) => html`
-    <text class="middle lane-name ${lane === selected && "strong"}" x="${gutter - 14}" y="${ys.get(lane)}" data-select="${lane}">${narrow(nodeOf(lane))}</text>`)}`;
+    ${lanes.length > 1 && html`<text y="${ys.get(lanes[0]) + 15}">${hint}</text>`}${lanes.filter(nodeOf).map(
+      (lane) => html`
+    <text class="middle lane-name ${lane === selected && "strong"}" x="${gutter - 14}" y="${ys.get(lane)}" data-select="${lane}">${narrow(nodeOf(lane))}</text>`,
+    )}`;
   const nearPauses = pauses.filter(({ x }) => x > scroll && inView(x));
 
   return html`<svg class="${laneCount() > 18 && "tight"}" width="${width}" height="${height}" role="img" aria-label="Space-time diagram">${groupsOf().map(gutterOf)}
     <svg x="${gutter}" width="${room}" height="${height}" viewBox="0 0 ${room} ${height}"><g transform="translate(${-scroll})">
-      ${nearPauses.map(({ x, waited }) => html`<rect class="pause-band" x="${x}" y="${top}" width="${pauseWidth}" height="${bottom - top}"/>
-        ${x < now && html`<text class="middle" x="${x + pauseWidth / 2}" y="${bottom + 9}">+${duration(waited)}</text>`}`)}
+      ${nearPauses.map(
+        ({ x, waited }) => html`<rect class="pause-band" x="${x}" y="${top}" width="${pauseWidth}" height="${bottom - top}"/>
+        ${x < now && html`<text class="middle" x="${x + pauseWidth / 2}" y="${bottom + 9}">+${duration(waited)}</text>`}`,
+      )}
       <rect class="now" x="${now - column / 2}" y="${top}" width="${column}" height="${bottom - top}" rx="5"/>
       ${[...ys].filter(([lane]) => !/^(row\d|chosen)$/.test(lane)).map(([, y]) => html`<line class="lane" x1="${scroll}" x2="${scroll + room}" y1="${y}" y2="${y}"/>`)}
       ${periods.filter((x) => x.role !== "node").map(period)}${periods.filter((x) => x.role === "node").map(period)}

@@ -1,23 +1,47 @@
 // The selected actor's variables as the paper names them, or the selected slot's history.
 import { capital, html, list, seconds } from "./markup.js";
-import { changesOf, children, chip, commandOf, hashOf, majority, nodeOf, present, frames, roleOf, statusOf, table, voters } from "./recording.js";
+import {
+  changesOf,
+  children,
+  chip,
+  commandOf,
+  hashOf,
+  majority,
+  nodeOf,
+  present,
+  frames,
+  roleOf,
+  statusOf,
+  table,
+  voters,
+} from "./recording.js";
 
 const maxRows = 4;
-const row = (value, note, isChanged) => html`<p class="${isChanged && "changed"}"><span>${value}</span><small>${note}</small></p>`;
+const row = (value, note, isChanged) =>
+  html`<p class="${isChanged && "changed"}"><span>${value}</span><small>${note}</small></p>`;
 const variable = (name, meaning, rows) => html`<div class="variable"><div><code>${name}</code>${meaning}</div>${rows}</div>`;
-const pvalue = (slot, { ballot, value }) => html`⟨ ${chip(ballot)}, ${slot}, <code title="${commandOf(value)}">${hashOf(value)}</code> ⟩`;
+const pvalue = (slot, { ballot, value }) =>
+  html`⟨ ${chip(ballot)}, ${slot}, <code title="${commandOf(value)}">${hashOf(value)}</code> ⟩`;
 
 function scalar(actor, name, meaning, view = (value) => value ?? "none") {
   const [change] = changesOf(present(), actor, name);
-  return variable(name, meaning, row(view(table(actor).get(name)), change?.was && html`was ${view(change.was)}`, Boolean(change)));
+  return variable(
+    name,
+    meaning,
+    row(view(table(actor).get(name)), change?.was && html`was ${view(change.was)}`, Boolean(change)),
+  );
 }
 
 /** `entries` has pairs of a slot and a pvalue. `noteOf` returns a text for the entries that the present step has changed. */
 function pvalues(name, meaning, entries, noteOf = () => "") {
   const latest = [...entries].sort(([a], [b]) => b - a);
-  const first = Math.max(0, latest.findIndex(([slot]) => noteOf(slot)) - 1), shown = latest.slice(first, first + maxRows), rest = latest.length - shown.length;
-  return variable(name, meaning, [shown.map(([slot, x]) => row(pvalue(slot, x), noteOf(slot) || (x.durable === false && "not on disk"), Boolean(noteOf(slot)))),
-    (rest > 0 || !latest.length) && row(html`<span class="quiet">${rest ? `and ${rest} more` : "empty"}</span>`)]);
+  const first = Math.max(0, latest.findIndex(([slot]) => noteOf(slot)) - 1),
+    shown = latest.slice(first, first + maxRows),
+    rest = latest.length - shown.length;
+  return variable(name, meaning, [
+    shown.map(([slot, x]) => row(pvalue(slot, x), noteOf(slot) || (x.durable === false && "not on disk"), Boolean(noteOf(slot)))),
+    (rest > 0 || !latest.length) && row(html`<span class="quiet">${rest ? `and ${rest} more` : "empty"}</span>`),
+  ]);
 }
 
 function changeIn(name) {
@@ -29,45 +53,104 @@ function changeIn(name) {
 }
 
 function child(actor) {
-  const first = children.get(actor), state = table("children").get(actor), { ballot, slot, acceptors, needed } = first;
-  const life = state ? `It ends when ${needed ?? majority()} acceptors have answered.` : present().index < first.start ? "It has not started." : "It has ended.";
-  const waitfor = state && variable("waitfor", "acceptors that have not answered",
-    row(list((acceptors ?? voters()).filter((node) => !state.answered.includes(node))), "", changesOf(present(), "children", actor).length > 0));
-  return slot ? [`Runs phase 2 for one slot. ${life}`, [pvalues("⟨b, s, c⟩", "ballot, slot and value", [[slot, first]]), waitfor]]
-    : [`Runs phase 1 for one ballot. ${life}`, [variable("b", "the ballot", row(chip(ballot))), waitfor,
-      state && pvalues("pvalues", "votes reported so far", state.pvalues.map((x) => [x.slot, x]))]];
+  const first = children.get(actor),
+    state = table("children").get(actor),
+    { ballot, slot, acceptors, needed } = first;
+  const life = state
+    ? `It ends when ${needed ?? majority()} acceptors have answered.`
+    : present().index < first.start
+      ? "It has not started."
+      : "It has ended.";
+  const waitfor =
+    state &&
+    variable(
+      "waitfor",
+      "acceptors that have not answered",
+      row(
+        list((acceptors ?? voters()).filter((node) => !state.answered.includes(node))),
+        "",
+        changesOf(present(), "children", actor).length > 0,
+      ),
+    );
+  return slot
+    ? [`Runs phase 2 for one slot. ${life}`, [pvalues("⟨b, s, c⟩", "ballot, slot and value", [[slot, first]]), waitfor]]
+    : [
+        `Runs phase 1 for one ballot. ${life}`,
+        [
+          variable("b", "the ballot", row(chip(ballot))),
+          waitfor,
+          state &&
+            pvalues(
+              "pvalues",
+              "votes reported so far",
+              state.pvalues.map((x) => [x.slot, x]),
+            ),
+        ],
+      ];
 }
 
 function role(actor) {
   const node = nodeOf(actor);
   if (statusOf(node) === "down" && roleOf(actor) !== "acceptor") return ["Its node is down."];
   switch (roleOf(actor)) {
-    case "acceptor": return ["The cluster's memory. It writes each promise and vote to disk before it answers.", [
-      scalar(actor, "ballot_num", "refuses all lower ballots", chip),
-      pvalues("accepted", "its votes: ballot, slot, value", table(`${actor} accepted`), changeIn(`${actor} accepted`))]];
-    case "leader": return ["Gets proposals decided.", [
-      scalar(actor, "ballot_num", "its latest ballot", chip),
-      scalar(actor, "mode", "active after a majority's promise"),
-      pvalues("proposals", "each has a commander", [...table("children").values()].filter((x) => x.node === node && x.slot).map((x) => [x.slot, x]))]];
-    case "replica": return ["Holds a copy of the state, and performs the decided commands in slot order.", [
-      table(actor).has("values") && variable("state", "keys of the latest commands",
-        table(actor).get("values").map(([key, value], i) => row(`${key} = ${value}`, "", i === 0 && changesOf(present(), actor, "values").length > 0))),
-      scalar(actor, "slot_in", "next slot to propose"),
-      scalar(actor, "slot_out", "next slot to perform"),
-      pvalues("decisions", "waiting for an earlier slot", table(`${actor} decisions`), changeIn(`${actor} decisions`))]];
-    case "gateway": return ["Talks to the clients, and passes their commands to a replica."];
-    default: return ["This actor has no variables of the paper."];
+    case "acceptor":
+      return [
+        "The cluster's memory. It writes each promise and vote to disk before it answers.",
+        [
+          scalar(actor, "ballot_num", "refuses all lower ballots", chip),
+          pvalues("accepted", "its votes: ballot, slot, value", table(`${actor} accepted`), changeIn(`${actor} accepted`)),
+        ],
+      ];
+    case "leader":
+      return [
+        "Gets proposals decided.",
+        [
+          scalar(actor, "ballot_num", "its latest ballot", chip),
+          scalar(actor, "mode", "active after a majority's promise"),
+          pvalues(
+            "proposals",
+            "each has a commander",
+            [...table("children").values()].filter((x) => x.node === node && x.slot).map((x) => [x.slot, x]),
+          ),
+        ],
+      ];
+    case "replica":
+      return [
+        "Holds a copy of the state, and performs the decided commands in slot order.",
+        [
+          table(actor).has("values") &&
+            variable(
+              "state",
+              "keys of the latest commands",
+              table(actor)
+                .get("values")
+                .map(([key, value], i) =>
+                  row(`${key} = ${value}`, "", i === 0 && changesOf(present(), actor, "values").length > 0),
+                ),
+            ),
+          scalar(actor, "slot_in", "next slot to propose"),
+          scalar(actor, "slot_out", "next slot to perform"),
+          pvalues("decisions", "waiting for an earlier slot", table(`${actor} decisions`), changeIn(`${actor} decisions`)),
+        ],
+      ];
+    case "gateway":
+      return ["Talks to the clients, and passes their commands to a replica."];
+    default:
+      return ["This actor has no variables of the paper."];
   }
 }
 
 function slotHistory(slot) {
   const entries = new Map();
-  const note = (frame, key, text) => (entries.get(key) ?? entries.set(key, { frame, text, nodes: new Set() }).get(key)).nodes.add(nodeOf(frame.to));
-  const who = (noun, nodes, one, several) => `${noun}${nodes.size > 1 ? "s" : ""} ${list([...nodes].sort())} ${nodes.size > 1 ? several : one}`;
+  const note = (frame, key, text) =>
+    (entries.get(key) ?? entries.set(key, { frame, text, nodes: new Set() }).get(key)).nodes.add(nodeOf(frame.to));
+  const who = (noun, nodes, one, several) =>
+    `${noun}${nodes.size > 1 ? "s" : ""} ${list([...nodes].sort())} ${nodes.size > 1 ? several : one}`;
   let value;
   for (let i = 0; i <= present().index; i++) {
     const frame = frames[i];
-    if (frame.kind === "chosen" && frame.slots[0] === slot) note(frame, `chosen ${i}`, () => html`<b>Chosen under ${chip(frame.ballot)}.</b>`);
+    if (frame.kind === "chosen" && frame.slots[0] === slot)
+      note(frame, `chosen ${i}`, () => html`<b>Chosen under ${chip(frame.ballot)}.</b>`);
     if (frame.kind === "p1b" && children.has(frame.to) && frame.slots?.includes(slot))
       note(frame, `found ${frame.ballot}`, () => html`The scout of ${chip(frame.ballot)} finds a vote.`);
     for (const { table: name, key, is, was } of frame.changes) {
@@ -77,20 +160,30 @@ function slotHistory(slot) {
       } else if (key === "slot_out" && was && was <= slot && slot < is) {
         note(frame, "performed", (nodes) => `${who("Replica", nodes, "performs", "perform")} it.`);
       } else if (is && Number(key) === slot && name.endsWith(" accepted")) {
-        note(frame, `${is.durable} ${is.ballot}`, (nodes) => is.durable ? html`${who("Acceptor", nodes, "has", "have")} the vote under ${chip(is.ballot)} on disk.`
-          : html`${who("Acceptor", nodes, "accepts", "accept")} under ${chip(is.ballot)}.`);
+        note(frame, `${is.durable} ${is.ballot}`, (nodes) =>
+          is.durable
+            ? html`${who("Acceptor", nodes, "has", "have")} the vote under ${chip(is.ballot)} on disk.`
+            : html`${who("Acceptor", nodes, "accepts", "accept")} under ${chip(is.ballot)}.`,
+        );
       }
     }
   }
   value = table("chosen").get(String(slot))?.value ?? value;
-  return [value ? html`Value <code>${hashOf(value)}</code>: ${commandOf(value)}` : "No proposal for this slot is recorded up to this step.",
-    html`<dl class="history">${[...entries.values()].map(({ frame, text, nodes }) => html`
-      <dt data-step="${frame.index}">${seconds(frame.t)}<dd data-step="${frame.index}">${text(nodes)}`)}</dl>`];
+  return [
+    value
+      ? html`Value <code>${hashOf(value)}</code>: ${commandOf(value)}`
+      : "No proposal for this slot is recorded up to this step.",
+    html`<dl class="history">${[...entries.values()].map(
+      ({ frame, text, nodes }) => html`
+      <dt data-step="${frame.index}">${seconds(frame.t)}<dd data-step="${frame.index}">${text(nodes)}`,
+    )}</dl>`,
+  ];
 }
 
 export function inspector(selected, isPinned) {
   const known = children.get(selected);
-  const [purpose, body] = roleOf(selected) === "slot" ? slotHistory(Number(nodeOf(selected))) : known ? child(selected) : role(selected);
+  const [purpose, body] =
+    roleOf(selected) === "slot" ? slotHistory(Number(nodeOf(selected))) : known ? child(selected) : role(selected);
   return html`<h2>${capital(known ? `${known.role} of leader ${known.node}` : nodeOf(selected) === "client" ? "client" : selected)}
     ${isPinned ? html`<button data-select="">Close ✕</button>` : html`<span>follows the present step</span>`}</h2><p>${purpose}</p>${body}`;
 }

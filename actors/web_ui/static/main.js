@@ -7,15 +7,34 @@ import { inspector } from "./inspector.js";
 import { capital, clock, element, html, lowerBound, seconds, show } from "./markup.js";
 import { add, failure, moments, moveTo, nodes, nodesWith, present, frameOf, recording, frames, samples } from "./recording.js";
 import { slots } from "./slots.js";
-import { Refusal, actOnCluster, connect, embeddedRecording, isLive, notify, poll, simulate, slotHistory, source } from "./sources.js";
+import {
+  Refusal,
+  actOnCluster,
+  connect,
+  embeddedRecording,
+  isLive,
+  notify,
+  poll,
+  simulate,
+  slotHistory,
+  source,
+} from "./sources.js";
 import { story } from "./story.js";
 import { span, timeAt, timeline } from "./timeline.js";
 
-const playIntervalMs = 700, maxFrames = 100_000, maxLag = { frames: 2000, us: 15e6 };
+const playIntervalMs = 700,
+  maxFrames = 100_000,
+  maxLag = { frames: 2000, us: 15e6 };
 const boxes = [...document.querySelectorAll("[data-layer]")];
 /** `follows`: the web UI moves to what happens next in a running cluster. `run`: the simulated run, with the viewer's `actions`. */
 const view = { step: 0, select: "", layers: "", tab: "protocol", follows: true, run: { actions: [] } };
-let visible, player, addressTimer, branches = [], wantedRun, remembered, seen = -1;
+let visible,
+  player,
+  addressTimer,
+  branches = [],
+  wantedRun,
+  remembered,
+  seen = -1;
 
 // -- drawing ------------------------------------------------------------------------
 
@@ -24,33 +43,53 @@ const isReply = ({ kind, text }) => kind === "client" && text.startsWith("client
 const isControlled = () => source.kind === "dev" || Boolean(view.run.scenario && frames.length);
 
 function filter() {
-  const isShown = ({ layer, kind }) => !layer || view.layers.includes(layer) || (view.layers.includes("details") && !["health sample", "branch"].includes(kind))
-    || (layer === "housekeeping" && failure); // Any slot may have caused the failure.
+  const isShown = ({ layer, kind }) =>
+    !layer ||
+    view.layers.includes(layer) ||
+    (view.layers.includes("details") && !["health sample", "branch"].includes(kind)) ||
+    (layer === "housekeeping" && failure); // Any slot may have caused the failure.
   visible = view.tab === "health" ? [...samples] : frames.filter(isShown);
   if (visible.length === 0) visible = [...frames];
 }
 
 function actorOf({ kind, voters, lost, sender, to, node, text }) {
-  const [named] = kind === "broken" && text.match(/(acceptor|leader|replica) [a-z]\b/) || [];
+  const [named] = (kind === "broken" && text.match(/(acceptor|leader|replica) [a-z]\b/)) || [];
   if (named) return named;
   if (kind === "chosen") return `acceptor ${voters.at(-1)}`;
   return (lost ? sender : to) ?? `acceptor ${nodesWith("acceptor").includes(node) ? node : nodesWith("acceptor")[0]}`;
 }
 
 function drawHeader() {
-  const { scenario, mutant, actions } = view.run, offers = [source.kind, source.scenarios?.length && "scenarios", scenario && "script"];
-  for (const part of document.querySelectorAll("[data-only]")) part.hidden = !part.dataset.only.split(" ").some((x) => offers.includes(x));
+  const { scenario, mutant, actions } = view.run,
+    offers = [source.kind, source.scenarios?.length && "scenarios", scenario && "script"];
+  for (const part of document.querySelectorAll("[data-only]"))
+    part.hidden = !part.dataset.only.split(" ").some((x) => offers.includes(x));
   for (const tab of document.querySelectorAll("[data-tab]")) tab.ariaPressed = String(tab.dataset.tab === view.tab);
   document.querySelector("header nav").hidden = source.kind === "node";
   element("live").ariaPressed = String(view.follows && (Boolean(player) || !(moments.at(-1)?.frame.index > view.step)));
-  const title = isLive() ? `Cluster ${recording.title}` : scenario ? titleOf(scenario) + (actions.length ? ", your branch" : "") : html`<code>${recording.title}</code>`;
-  show(element("source"), html`${title}${
-    recording.omitted > 0 && source.kind !== "node" && `; the first ${recording.omitted.toLocaleString("en")} frames are omitted`}`);
+  const title = isLive()
+    ? `Cluster ${recording.title}`
+    : scenario
+      ? titleOf(scenario) + (actions.length ? ", your branch" : "")
+      : html`<code>${recording.title}</code>`;
+  show(
+    element("source"),
+    html`${title}${
+      recording.omitted > 0 &&
+      source.kind !== "node" &&
+      `; the first ${recording.omitted.toLocaleString("en")} frames are omitted`
+    }`,
+  );
   element("source").title = element("source").textContent;
   show(element("mutant"), mutant ? html`<b class="fault">Bug: ${mutant}</b>` : "Try to break it");
   element("mutant").ariaLabel = mutant ? `Try to break it. Bug: ${mutant}` : null;
   const name = failure?.text.split(":")[0];
-  show(element("verdict"), failure ? html`<b class="fault">✕ ${name === "scenario" ? "The scenario fails" : `${name} is broken`}</b>` : frames.length > 0 && "✓ No invariant is broken");
+  show(
+    element("verdict"),
+    failure
+      ? html`<b class="fault">✕ ${name === "scenario" ? "The scenario fails" : `${name} is broken`}</b>`
+      : frames.length > 0 && "✓ No invariant is broken",
+  );
   if (!source.scenarios?.length) return;
   show(element("menu"), scenarioMenu(view.run));
   show(element("menu-mutants"), mutantMenu(view.run));
@@ -60,7 +99,10 @@ function draw() {
   drawHeader();
   if (nodes.length === 0) return;
   moveTo(view.step);
-  const isHealth = view.tab === "health", { t } = present(), selected = isHealth ? "" : view.select || actorOf(present()), width = element("timeline").clientWidth;
+  const isHealth = view.tab === "health",
+    { t } = present(),
+    selected = isHealth ? "" : view.select || actorOf(present()),
+    width = element("timeline").clientWidth;
   [element("health").hidden, element("protocol").hidden] = [!isHealth, isHealth];
   show(element("cluster"), cluster(selected, isControlled()));
   if (isHealth) {
@@ -77,12 +119,20 @@ function draw() {
   }
   if (isControlled()) {
     show(element("faults"), faults(view.run, branches));
-    show(element("command").elements.node, nodesWith("gateway").map((node) => html`<option value="${node}">at node ${node}`));
+    show(
+      element("command").elements.node,
+      nodesWith("gateway").map((node) => html`<option value="${node}">at node ${node}`),
+    );
   }
   show(element("timeline"), timeline(width));
   const place = lowerBound(visible, (x) => x.index > view.step);
   show(element("position"), html`<b>${seconds(t)}</b><span>${isHealth ? "sample" : "step"} ${place} of ${visible.length}</span>`);
-  Object.assign(element("timeline"), { ariaValueMin: span().begin, ariaValueNow: t, ariaValueMax: span().end, ariaValueText: seconds(t) });
+  Object.assign(element("timeline"), {
+    ariaValueMin: span().begin,
+    ariaValueNow: t,
+    ariaValueMax: span().end,
+    ariaValueText: seconds(t),
+  });
 }
 
 function change(changes) {
@@ -90,8 +140,13 @@ function change(changes) {
   if ("layers" in changes || "tab" in changes) filter();
   for (const box of boxes) box.checked = view.layers.includes(box.dataset.layer);
   draw();
-  const address = addressOf({ ...view.run, tab: view.tab === "health" && source.kind !== "node" && view.tab, frame: !(isLive() && view.follows) && frames[view.step]?.n,
-    select: view.select, layers: view.layers });
+  const address = addressOf({
+    ...view.run,
+    tab: view.tab === "health" && source.kind !== "node" && view.tab,
+    frame: !(isLive() && view.follows) && frames[view.step]?.n,
+    select: view.select,
+    layers: view.layers,
+  });
   clearTimeout(addressTimer); // Browsers limit how often a page may change its address.
   const known = location.hash; // A link may change the address before the timer runs, and `hashchange` may come after it.
   addressTimer = setTimeout(() => location.hash === known && history.replaceState(null, "", `#${address}`), 200);
@@ -114,11 +169,13 @@ function move(target) {
 /** Plays up to the last frame, or up to one for which `isLast` holds. */
 function play(isOn, isLast = () => false) {
   clearInterval(player);
-  player = isOn && setInterval(() => {
-    const next = targetOf("forward");
-    if (next) change({ step: next.index });
-    if (!next || isLast(next)) play(false);
-  }, playIntervalMs);
+  player =
+    isOn &&
+    setInterval(() => {
+      const next = targetOf("forward");
+      if (next) change({ step: next.index });
+      if (!next || isLast(next)) play(false);
+    }, playIntervalMs);
   element("play").classList.toggle("playing", isOn);
 }
 
@@ -128,7 +185,8 @@ function togglePlay() {
 }
 
 function seek({ clientX, buttons }) {
-  const { left, width } = element("timeline").getBoundingClientRect(), time = timeAt(clientX - left, width);
+  const { left, width } = element("timeline").getBoundingClientRect(),
+    time = timeAt(clientX - left, width);
   if (buttons === 1 && frames.length && time >= span().begin) move(frames[lastVisible((frame) => frame.t > time)]);
 }
 
@@ -155,7 +213,8 @@ async function reporting(work) {
 
 /** Loads a simulated run, unless the web UI has it. Returns whether the web UI then has it. */
 async function load(run) {
-  const name = ({ actions, ...rest }) => `${addressOf(rest)}`, wanted = wantedRun = `${addressOf(run)}`;
+  const name = ({ actions, ...rest }) => `${addressOf(rest)}`,
+    wanted = (wantedRun = `${addressOf(run)}`);
   if (frames.length && wanted === `${addressOf(view.run)}`) return true;
   const result = await reporting(() => simulate(run, () => wantedRun === wanted));
   if (!result) return false;
@@ -167,18 +226,29 @@ async function load(run) {
 }
 
 async function readAddress() {
-  const address = new URLSearchParams(location.hash.slice(1)), names = ["scenario", "seed", "nodes", "mutant"].filter((name) => address.get(name));
-  const run = { ...address.has("scenario") ? Object.fromEntries(names.map((name) => [name, address.get(name)])) : source.first, actions: address.getAll("do") };
+  const address = new URLSearchParams(location.hash.slice(1)),
+    names = ["scenario", "seed", "nodes", "mutant"].filter((name) => address.get(name));
+  const run = {
+    ...(address.has("scenario") ? Object.fromEntries(names.map((name) => [name, address.get(name)])) : source.first),
+    actions: address.getAll("do"),
+  };
   clearTimeout(addressTimer);
   play(false);
-  if (source.kind === "simulator" && !await load(run)) {
-    if (frames.length === 0) show(element("story"), html`<h1>This address names no run.</h1><p>Choose one under “Scenarios”.</p>`);
+  if (source.kind === "simulator" && !(await load(run))) {
+    if (frames.length === 0)
+      show(element("story"), html`<h1>This address names no run.</h1><p>Choose one under “Scenarios”.</p>`);
     return drawHeader();
   }
-  const select = address.get("select") ?? "", named = frameOf(Number(address.get("frame")));
-  Object.assign(view, { layers: address.get("layers") ?? "", tab: source.kind === "node" || address.get("tab") === "health" ? "health" : "protocol" });
+  const select = address.get("select") ?? "",
+    named = frameOf(Number(address.get("frame")));
+  Object.assign(view, {
+    layers: address.get("layers") ?? "",
+    tab: source.kind === "node" || address.get("tab") === "health" ? "health" : "protocol",
+  });
   filter();
-  const isKnown = /^(slot [1-9]\d{0,14}|(scout|commander) \d+)$/.test(select) || (!select.startsWith("slot ") && nodes.includes(select.split(" ")[1]));
+  const isKnown =
+    /^(slot [1-9]\d{0,14}|(scout|commander) \d+)$/.test(select) ||
+    (!select.startsWith("slot ") && nodes.includes(select.split(" ")[1]));
   change({ step: (named ?? opening()).index, select: isKnown ? select : "", follows: !named });
 }
 
@@ -191,11 +261,16 @@ async function act(action, node, argument) {
     change({ follows: true });
     return reporting(() => actOnCluster(action, node, argument));
   }
-  const later = frames.find(({ kind, index }) => kind === "branch" && index > view.step), last = frames.findLast(({ kind }) => kind === "branch");
-  const ordinal = ({ text }) => Number(text.match(/\d+/)), kept = later ? ordinal(later) - 1 : last ? ordinal(last) : 0;
-  const run = { ...view.run, actions: [...view.run.actions.slice(0, kept), [present().n, action, node, argument].join(":").replace(/:+$/, "")] };
+  const later = frames.find(({ kind, index }) => kind === "branch" && index > view.step),
+    last = frames.findLast(({ kind }) => kind === "branch");
+  const ordinal = ({ text }) => Number(text.match(/\d+/)),
+    kept = later ? ordinal(later) - 1 : last ? ordinal(last) : 0;
+  const run = {
+    ...view.run,
+    actions: [...view.run.actions.slice(0, kept), [present().n, action, node, argument].join(":").replace(/:+$/, "")],
+  };
   clearTimeout(addressTimer);
-  if (!await load(run)) return;
+  if (!(await load(run))) return;
   history.pushState(null, "", `#${addressOf(run)}`);
   filter();
   change({ step: (action === "wait" ? visible.at(-1) : opening()).index });
@@ -221,7 +296,9 @@ function goLive() {
 
 /** The web UI drops its frames only while it follows. So a viewer who has paused keeps them, and gets no further ones at a limit. */
 function watch() {
-  let isOpen = false, isNew = false, isOvertaken = false;
+  let isOpen = false,
+    isNew = false,
+    isOvertaken = false;
   const wants = () => {
     const isFull = isOvertaken || frames.length >= maxFrames;
     notify("limit", isFull && !view.follows ? "The web UI gets no further frames until you press Live." : "");
@@ -236,7 +313,7 @@ function watch() {
     if (result.before) view.step = 0;
     filter();
     if (hasMore || nodes.length === 0) return;
-    if (!isOpen) readAddress().then(() => seen = frames.length - 1);
+    if (!isOpen) readAddress().then(() => (seen = frames.length - 1));
     else if (isNew) goLive();
     else if (view.follows) follow();
     else draw();
@@ -277,7 +354,8 @@ function onKey(event) {
   if (event.key === "ArrowLeft") move(targetOf(event.shiftKey ? "previous-moment" : "back"));
   else if (event.key === "ArrowRight") move(targetOf(event.shiftKey ? "next-moment" : "forward"));
   else if (event.key === " " && !event.target.matches("button, input, summary")) togglePlay();
-  else if (event.key === "s" && view.tab === "protocol") change({ select: `slot ${frames.findLast(({ index, slots }) => slots && index <= view.step)?.slots[0] ?? 1}` });
+  else if (event.key === "s" && view.tab === "protocol")
+    change({ select: `slot ${frames.findLast(({ index, slots }) => slots && index <= view.step)?.slots[0] ?? 1}` });
   else if (/^Arrow(Up|Down)$/.test(event.key) && view.select.startsWith("slot "))
     change({ select: `slot ${Math.max(1, Number(view.select.slice(5)) + (event.key === "ArrowUp" ? 1 : -1))}` });
   else if (event.key === "Escape") change({ select: "" });
@@ -316,7 +394,12 @@ element("theme").addEventListener("click", () => {
 });
 for (const box of boxes)
   box.addEventListener("change", () => {
-    change({ layers: boxes.filter((each) => each.checked).map((each) => each.dataset.layer).join() });
+    change({
+      layers: boxes
+        .filter((each) => each.checked)
+        .map((each) => each.dataset.layer)
+        .join(),
+    });
     if (nodes.length) change({ step: lastVisible((frame) => frame.index > view.step) });
   });
 

@@ -1,6 +1,8 @@
 // Templates that escape every value, because keys and values come from clients.
 class Markup {
-  constructor(text) { this.text = text; }
+  constructor(text) {
+    this.text = text;
+  }
 }
 
 function escaped(value) {
@@ -17,7 +19,8 @@ const shownTexts = new WeakMap();
 
 /** Replaces the content of an element if it differs, and keeps the keyboard focus on the same button. */
 export function show(target, markup) {
-  const text = escaped(markup), buttons = () => [...target.querySelectorAll("button, a, summary")];
+  const text = escaped(markup),
+    buttons = () => [...target.querySelectorAll("button, a, summary")];
   if (shownTexts.get(target) === text) return;
   const focused = target.contains(document.activeElement) ? buttons().indexOf(document.activeElement) : -1;
   shownTexts.set(target, text);
@@ -32,7 +35,13 @@ export const widthOf = (text) => ruler.measureText(text).width;
 
 export function shortened(text, width) {
   if (widthOf(text) <= width) return text;
-  return `${text.slice(0, lowerBound(Array.from(text, (_, i) => i), (i) => widthOf(`${text.slice(0, i + 1)}…`) > width))}…`;
+  return `${text.slice(
+    0,
+    lowerBound(
+      Array.from(text, (_, i) => i),
+      (i) => widthOf(`${text.slice(0, i + 1)}…`) > width,
+    ),
+  )}…`;
 }
 
 export const excerpt = (text) => text.replace(/^(.{40}).+/, "$1…");
@@ -41,15 +50,32 @@ export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 /** With `startedMs`, times are shown as the time of day. */
 export const clock = {};
 export const timeOfDay = (ms) => new Date(ms).toLocaleTimeString("en-GB");
-export const seconds = (us, digits = 3) => clock.startedMs ? timeOfDay(clock.startedMs + us / 1e3) : `${(us / 1e6).toFixed(digits)} s`;
-export const duration = (us) => us < 1e4 ? `${(us / 1e3).toFixed(1)} ms` : us < 1e6 ? `${Math.round(us / 1e3)} ms` : us < 120e6 ? `${(us / 1e6).toFixed(1)} s`
-  : us < 7200e6 ? `${Math.round(us / 60e6)} min` : us < 172_800e6 ? `${Math.round(us / 3600e6)} h` : `${Math.round(us / 86_400e6)} d`;
-export const list = (items) => items.length < 2 ? `${items[0] ?? "none"}` : `${items.slice(0, -1).join(", ")} and ${items.at(-1)}`;
+export const seconds = (us, digits = 3) =>
+  clock.startedMs ? timeOfDay(clock.startedMs + us / 1e3) : `${(us / 1e6).toFixed(digits)} s`;
+export const duration = (us) =>
+  us < 1e4
+    ? `${(us / 1e3).toFixed(1)} ms`
+    : us < 1e6
+      ? `${Math.round(us / 1e3)} ms`
+      : us < 120e6
+        ? `${(us / 1e6).toFixed(1)} s`
+        : us < 7200e6
+          ? `${Math.round(us / 60e6)} min`
+          : us < 172_800e6
+            ? `${Math.round(us / 3600e6)} h`
+            : `${Math.round(us / 86_400e6)} d`;
+export const list = (items) =>
+  items.length < 2 ? `${items[0] ?? "none"}` : `${items.slice(0, -1).join(", ")} and ${items.at(-1)}`;
 /** Returns a name for a narrow place. Numbered names, such as "node-1", differ at their end. */
-export const narrow = (name) => name.length <= 2 ? name : html`${(/\d$/.test(name) ? name.slice(-2) : name.slice(0, 2)).replace(/\W/, "")}<title>${name}</title>`;
+export const narrow = (name) =>
+  name.length <= 2
+    ? name
+    : html`${(/\d$/.test(name) ? name.slice(-2) : name.slice(0, 2)).replace(/\W/, "")}<title>${name}</title>`;
 export const count = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
-export const slotsText = (slots) => slots.length > 3 ? `${slots.length} slots` : `slot${slots.length > 1 ? "s" : ""} ${list(slots)}`;
-export const cross = (x, y, r = 3.5) => html`<path class="cross" d="M${x - r} ${y - r}l${2 * r} ${2 * r}m0 ${-2 * r}l${-2 * r} ${2 * r}"/>`;
+export const slotsText = (slots) =>
+  slots.length > 3 ? `${slots.length} slots` : `slot${slots.length > 1 ? "s" : ""} ${list(slots)}`;
+export const cross = (x, y, r = 3.5) =>
+  html`<path class="cross" d="M${x - r} ${y - r}l${2 * r} ${2 * r}m0 ${-2 * r}l${-2 * r} ${2 * r}"/>`;
 
 /** Returns the index of the first item for which `isLater` holds, or the length. It must hold for all following items too. */
 export function lowerBound(items, isLater) {

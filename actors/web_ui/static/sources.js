@@ -1,7 +1,11 @@
 // Where the frames come from: the file itself, a running cluster, or the simulator. Requests are repeated until they succeed.
 import { element } from "./markup.js";
 
-const retryMs = 1000, pollMs = 400, simulationPollMs = 40, requestTimeoutMs = 4000, runTimeoutMs = 20_000;
+const retryMs = 1000,
+  pollMs = 400,
+  simulationPollMs = 40,
+  requestTimeoutMs = 4000,
+  runTimeoutMs = 20_000;
 const embedded = element("recording");
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 let token;
@@ -22,9 +26,15 @@ export class Refusal extends Error {}
 
 /** Returns the JSON of the response, or undefined if the server is still working. */
 async function requestOnce(path, parameters = {}, method = "GET") {
-  const query = Object.entries(parameters).map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&");
+  const query = Object.entries(parameters)
+    .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
+    .join("&");
   const address = new URL(`data/${path}?${query}`, location.origin + location.pathname); // Without a user name, which fetch refuses.
-  const response = await fetch(address, { method, headers: { "Synod-Token": token ?? "" }, signal: AbortSignal.timeout(path === "run" ? runTimeoutMs : requestTimeoutMs) });
+  const response = await fetch(address, {
+    method,
+    headers: { "Synod-Token": token ?? "" },
+    signal: AbortSignal.timeout(path === "run" ? runTimeoutMs : requestTimeoutMs),
+  });
   if (response.status === 202) return;
   if (response.ok) return response.json();
   throw new ([400, 429, 431].includes(response.status) ? Refusal : Error)(await response.text());
@@ -74,7 +84,9 @@ export async function simulate({ actions, ...run }, isWanted) {
 
 /** Turns a sample into the changes that steps would have made, so that the picture and the slider work without steps. */
 function addChangesOfSample(frame, previous) {
-  const { nodes } = frame.changes?.[0][2] ?? {}, entries = new Map(), set = (table, key, value) => entries.set(`${table}/${key}`, [table, key, value ?? null]);
+  const { nodes } = frame.changes?.[0][2] ?? {},
+    entries = new Map(),
+    set = (table, key, value) => entries.set(`${table}/${key}`, [table, key, value ?? null]);
   if (!nodes) return previous;
   for (const { name, roles, reached, mode, ballot, promised, slot_out: slotOut, connected = [] } of nodes) {
     set("roles", name, roles);
@@ -85,7 +97,11 @@ function addChangesOfSample(frame, previous) {
     set(`replica ${name}`, "slot_out", slotOut);
     for (const other of connected) set("links", `${name} ${other}`, true);
   }
-  set("cluster", "acceptors", nodes.filter(({ roles }) => roles.includes("acceptor")).map(({ name }) => name));
+  set(
+    "cluster",
+    "acceptors",
+    nodes.filter(({ roles }) => roles.includes("acceptor")).map(({ name }) => name),
+  );
   for (const [id, [table, key]] of previous) if (!entries.has(id)) frame.changes.push([table, key, null]);
   for (const [id, change] of entries) if (JSON.stringify(change) !== JSON.stringify(previous.get(id))) frame.changes.push(change);
   return entries;
@@ -99,7 +115,7 @@ export async function poll(wants, use) {
   for (let from, entries; ;) {
     const wanted = wants();
     if (wanted === "all") from = undefined;
-    const result = wanted !== "nothing" && await persistently(() => requestOnce("frames", from === undefined ? {} : { from }));
+    const result = wanted !== "nothing" && (await persistently(() => requestOnce("frames", from === undefined ? {} : { from })));
     if (result?.frames?.length) {
       if (result.before) entries = new Map();
       if (source.kind === "node") for (const frame of result.frames) entries = addChangesOfSample(frame, entries);

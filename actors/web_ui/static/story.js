@@ -1,14 +1,34 @@
 // One sentence on what happens at the present step, and one or two on why.
 import { capital, count, duration, element, excerpt, html, list, slotsText } from "./markup.js";
-import { changesOf, children, chip, commandOf, majority, nodeOf, owner, present, recording, frames, roleOf, statusOf, table, voters } from "./recording.js";
+import {
+  changesOf,
+  children,
+  chip,
+  commandOf,
+  majority,
+  nodeOf,
+  owner,
+  present,
+  recording,
+  frames,
+  roleOf,
+  statusOf,
+  table,
+  voters,
+} from "./recording.js";
 import { source } from "./sources.js";
 
 const longWaitUs = 50_000;
 const rule = (name) => html`<button class="rule" popovertarget="invariants" title="The invariant at work">${name}</button>`;
-const nameOf = (actor) => !actor ? "a client" : children.has(actor) ? `the ${roleOf(actor)}` : nodeOf(actor) === "client" ? "a client" : actor;
+const nameOf = (actor) =>
+  !actor ? "a client" : children.has(actor) ? `the ${roleOf(actor)}` : nodeOf(actor) === "client" ? "a client" : actor;
 const isOrAre = (nodes) => `${list(nodes)} ${nodes.length > 1 ? "are" : "is"}`;
 const sentence = (text) => capital(text).replace(/[^.]$/, "$&.");
-const claim = () => recording.script?.text.match(/: (.+)/)?.slice(1).map(sentence)[0];
+const claim = () =>
+  recording.script?.text
+    .match(/: (.+)/)
+    ?.slice(1)
+    .map(sentence)[0];
 const eventOf = (frame, state) => frame.events.find((x) => x.kind === "changed" && x.subject === state);
 const isCut = (a, b) => table("cuts").has(`${a} ${b}`) || table("cuts").has(`${b} ${a}`);
 
@@ -17,11 +37,18 @@ export function waiting() {
   const [name, child] = [...table("children")].sort(([a], [b]) => children.get(a).start - children.get(b).start)[0] ?? [];
   if (!name || present().t - frames[children.get(name).start].t < longWaitUs) return;
   const missing = (child.acceptors ?? voters()).filter((node) => !child.answered.includes(node));
-  const causeOf = (node) => statusOf(node) === "frozen" ? "frozen" : statusOf(node) !== "up" ? "down" : isCut(node, child.node) ? "cut off" : "silent";
-  const causes = [...Map.groupBy(missing, causeOf)].map(([cause, affected]) => cause === "cut off" ? `${child.node} is cut off from ${list(affected)}`
-    : cause === "silent" ? `no answer of ${list(affected)} has arrived` : `${isOrAre(affected)} ${cause}`);
+  const causeOf = (node) =>
+    statusOf(node) === "frozen" ? "frozen" : statusOf(node) !== "up" ? "down" : isCut(node, child.node) ? "cut off" : "silent";
+  const causes = [...Map.groupBy(missing, causeOf)].map(([cause, affected]) =>
+    cause === "cut off"
+      ? `${child.node} is cut off from ${list(affected)}`
+      : cause === "silent"
+        ? `no answer of ${list(affected)} has arrived`
+        : `${isOrAre(affected)} ${cause}`,
+  );
   const progress = `${child.answered.length} of ${child.needed ?? majority()}`;
-  if (table("chosen").has(String(child.slot))) return `The commander of slot ${child.slot} has received ${progress} votes; ${causes.join(", and ")}.`;
+  if (table("chosen").has(String(child.slot)))
+    return `The commander of slot ${child.slot} has received ${progress} votes; ${causes.join(", and ")}.`;
   return `${child.slot ? `Slot ${child.slot} has ${progress} votes` : `Ballot ${child.ballot} has ${progress} promises`}; ${causes.join(", and ")}.`;
 }
 
@@ -31,175 +58,426 @@ function lost({ kind, sender, to }) {
     p2b: "The vote stays on the acceptor's disk, where a later request or a scout can find it.",
     decision: "Decisions are not sent twice. The replica will notice the hole and learn the value from the acceptors.",
   }[kind];
-  const cause = statusOf(nodeOf(to)) === "down" ? `Node ${nodeOf(to)} is down. ` : isCut(nodeOf(sender), nodeOf(to)) ? "The link is cut. " : "";
-  return [`The message “${kind}” from ${nameOf(sender)} to ${nameOf(to)} is lost.`,
-    cause + (recovery ?? "Paxos tolerates the loss of any message. Timers repeat whatever is still needed.")];
+  const cause =
+    statusOf(nodeOf(to)) === "down"
+      ? `Node ${nodeOf(to)} is down. `
+      : isCut(nodeOf(sender), nodeOf(to))
+        ? "The link is cut. "
+        : "";
+  return [
+    `The message “${kind}” from ${nameOf(sender)} to ${nameOf(to)} is lost.`,
+    cause + (recovery ?? "Paxos tolerates the loss of any message. Timers repeat whatever is still needed."),
+  ];
 }
 
 /** A change of a leader's mode or of a replica's progress matters more than the message that caused it. */
 function change(frame) {
-  const { to } = frame, [mode] = changesOf(frame, to, "mode"), ballot = table(to).get("ballot_num");
+  const { to } = frame,
+    [mode] = changesOf(frame, to, "mode"),
+    ballot = table(to).get("ballot_num");
   if (table(to).get("mode") === "candidate" && (mode || changesOf(frame, to, "ballot_num").length))
-    return [html`${capital(to)} starts an election with ballot ${chip(ballot)}.`,
-      `The reason: ${eventOf(frame, "candidate")?.fields.cause?.replace("is connected, but", "seems connected, but") ?? "unknown"}. A ballot is a round and a node. The leader spawns a scout, which asks the acceptors to promise this ballot.`];
+    return [
+      html`${capital(to)} starts an election with ballot ${chip(ballot)}.`,
+      `The reason: ${eventOf(frame, "candidate")?.fields.cause?.replace("is connected, but", "seems connected, but") ?? "unknown"}. A ballot is a round and a node. The leader spawns a scout, which asks the acceptors to promise this ballot.`,
+    ];
   if (mode?.is === "active")
-    return [html`${capital(to)} wins the election: a majority has promised ${chip(ballot)}.`,
-      frame.slots ? html`The scout found a vote for ${slotsText(frame.slots)}. Such a value may be chosen already, so the leader must propose it again. ${rule("C2")}`
-        : recording.mutant === "ignores-adopted" ? "Because of its bug, the leader knows of no votes, and believes that it may propose any value."
-        : html`Ballot ${chip(ballot)} is node ${owner(ballot)}'s attempt to lead in round ${parseInt(ballot)}. No acceptor reported a vote for an open slot, so the leader may propose any value.`];
+    return [
+      html`${capital(to)} wins the election: a majority has promised ${chip(ballot)}.`,
+      frame.slots
+        ? html`The scout found a vote for ${slotsText(frame.slots)}. Such a value may be chosen already, so the leader must propose it again. ${rule("C2")}`
+        : recording.mutant === "ignores-adopted"
+          ? "Because of its bug, the leader knows of no votes, and believes that it may propose any value."
+          : html`Ballot ${chip(ballot)} is node ${owner(ballot)}'s attempt to lead in round ${parseInt(ballot)}. No acceptor reported a vote for an open slot, so the leader may propose any value.`,
+    ];
   if (mode?.was && mode.is === "passive")
-    return [frame.kind === "preempted" ? html`${capital(to)} is preempted by ballot ${chip(frame.ballot)}.` : `${capital(to)} becomes passive.`,
-      `The reason: ${eventOf(frame, "passive")?.reason ?? "unknown"}. A passive leader watches the active one, instead of competing with a higher ballot.`];
+    return [
+      frame.kind === "preempted"
+        ? html`${capital(to)} is preempted by ballot ${chip(frame.ballot)}.`
+        : `${capital(to)} becomes passive.`,
+      `The reason: ${eventOf(frame, "passive")?.reason ?? "unknown"}. A passive leader watches the active one, instead of competing with a higher ballot.`,
+    ];
   const [out] = changesOf(frame, to, "slot_out");
   if (out?.was && out.is > out.was)
-    return [`${capital(to)} ${frame.kind === "io completed" ? "advances past" : "performs"} ${out.is - out.was > 1 ? `slots ${out.was} to ${out.is - 1}` : `slot ${out.was}`}.`,
-      html`${frame.kind === "learned" && "The reports of the acceptors prove which values are chosen. "}All replicas perform the same commands in the same order, so they reach the same state. ${rule("R3")}`];
+    return [
+      `${capital(to)} ${frame.kind === "io completed" ? "advances past" : "performs"} ${out.is - out.was > 1 ? `slots ${out.was} to ${out.is - 1}` : `slot ${out.was}`}.`,
+      html`${frame.kind === "learned" && "The reports of the acceptors prove which values are chosen. "}All replicas perform the same commands in the same order, so they reach the same state. ${rule("R3")}`,
+    ];
 }
 
 function decision({ to, events: [first] }) {
-  const up = voters().filter((node) => statusOf(node) === "up").length, shortage = ` Only ${up} of ${voters().length} acceptors ${up === 1 ? "runs" : "run"}, and a decision needs ${majority()}.`;
-  return first?.kind && first.kind !== "changed"
-    && [`${capital(nameOf(to))} has ${first.kind} the message “${first.subject}”.`, sentence(first.reason) + (up < majority() ? shortage : "")];
+  const up = voters().filter((node) => statusOf(node) === "up").length,
+    shortage = ` Only ${up} of ${voters().length} acceptors ${up === 1 ? "runs" : "run"}, and a decision needs ${majority()}.`;
+  return (
+    first?.kind &&
+    first.kind !== "changed" && [
+      `${capital(nameOf(to))} has ${first.kind} the message “${first.subject}”.`,
+      sentence(first.reason) + (up < majority() ? shortage : ""),
+    ]
+  );
 }
 
-const refusal = ({ to, ballot }) => [html`${capital(to)} refuses ballot ${chip(ballot)}.`,
-  html`It has promised the higher ballot ${chip(table(to).get("ballot_num"))}, and says so. The sender's leader is then preempted. ${rule("A1")}`];
+const refusal = ({ to, ballot }) => [
+  html`${capital(to)} refuses ballot ${chip(ballot)}.`,
+  html`It has promised the higher ballot ${chip(table(to).get("ballot_num"))}, and says so. The sender's leader is then preempted. ${rule("A1")}`,
+];
 
 const stories = {
-  "node starts": (frame) => changesOf(frame, "nodes")[0]?.was
-    ? [`Node ${frame.node} restarts.`, "Its roles remember only what is on its disk. An acceptor must find its promise and its votes there."]
-    : [`Node ${frame.node} starts.`, table("cluster").has("acceptors") && !voters().includes(frame.node) && table("chosen").size > 0
-      ? "It is not a member, so it does not vote. It copies the state, and waits until the cluster decides to add it."
-      : table("chosen").size > 0 ? "It connects to the other nodes, and learns the slots that are decided." : `Nothing can be decided until a majority, ${majority()} of ${voters().length} acceptors, is connected and has a leader.`],
+  "node starts": (frame) =>
+    changesOf(frame, "nodes")[0]?.was
+      ? [
+          `Node ${frame.node} restarts.`,
+          "Its roles remember only what is on its disk. An acceptor must find its promise and its votes there.",
+        ]
+      : [
+          `Node ${frame.node} starts.`,
+          table("cluster").has("acceptors") && !voters().includes(frame.node) && table("chosen").size > 0
+            ? "It is not a member, so it does not vote. It copies the state, and waits until the cluster decides to add it."
+            : table("chosen").size > 0
+              ? "It connects to the other nodes, and learns the slots that are decided."
+              : `Nothing can be decided until a majority, ${majority()} of ${voters().length} acceptors, is connected and has a leader.`,
+        ],
   "node stops": (frame) => {
-    const open = changesOf(frame, "children").flatMap((x) => x.was.slot ?? []), [mode] = changesOf(frame, `leader ${frame.node}`, "mode");
-    return [`Node ${frame.node} ${frame.text}${mode?.was === "active" ? " while it leads" : ""}.`,
-      open.length ? `It leaves ${slotsText(open)} unfinished. Messages that it has sent may still arrive, and the next leader must find out what they achieved.`
-        : "Only what it has synced to disk is sure to survive."];
+    const open = changesOf(frame, "children").flatMap((x) => x.was.slot ?? []),
+      [mode] = changesOf(frame, `leader ${frame.node}`, "mode");
+    return [
+      `Node ${frame.node} ${frame.text}${mode?.was === "active" ? " while it leads" : ""}.`,
+      open.length
+        ? `It leaves ${slotsText(open)} unfinished. Messages that it has sent may still arrive, and the next leader must find out what they achieved.`
+        : "Only what it has synced to disk is sure to survive.",
+    ];
   },
-  "node freezes": ({ node }) => [`Node ${node} freezes.`, "Its messages wait in their mailboxes. The other nodes cannot tell whether it is slow or dead."],
-  "node resumes": ({ node }) => [`Node ${node} resumes.`, "It handles the messages that have waited. Ballots protect it from acting on old knowledge."],
-  "connected": ({ node, other }) => [`Node ${node} is connected with ${other}.`, "Their roles can now exchange messages."],
-  "disconnected": ({ node, other }) => [`Node ${node} loses its connection with ${other}.`, "It keeps trying to connect again."],
-  "cut": ({ node, other }) => [`The link between ${list([node, other].sort())} is cut.`,
-    "The nodes keep running, and notice the missing messages only by a timeout."],
-  "repaired": ({ node, other }) => [`The link between ${list([node, other].sort())} works again.`, "The nodes connect again if their connection has ended."],
-  "fault": ({ text }) => [`Fault: ${text.toLowerCase()}.`, "The simulator injects faults, and checks the invariants after every step."],
-  "operator": ({ text }) => [`${text.replace("THE OPERATOR RUNS", "An operator runs")}.`, "The cluster keeps serving while an operator changes it."],
-  "disk slows": ({ node }) => [`The disk of node ${node} becomes slow.`, "Each write now takes 200 ms longer. A leader asks the fastest majority first, so it can avoid one slow disk."],
+  "node freezes": ({ node }) => [
+    `Node ${node} freezes.`,
+    "Its messages wait in their mailboxes. The other nodes cannot tell whether it is slow or dead.",
+  ],
+  "node resumes": ({ node }) => [
+    `Node ${node} resumes.`,
+    "It handles the messages that have waited. Ballots protect it from acting on old knowledge.",
+  ],
+  connected: ({ node, other }) => [`Node ${node} is connected with ${other}.`, "Their roles can now exchange messages."],
+  disconnected: ({ node, other }) => [`Node ${node} loses its connection with ${other}.`, "It keeps trying to connect again."],
+  cut: ({ node, other }) => [
+    `The link between ${list([node, other].sort())} is cut.`,
+    "The nodes keep running, and notice the missing messages only by a timeout.",
+  ],
+  repaired: ({ node, other }) => [
+    `The link between ${list([node, other].sort())} works again.`,
+    "The nodes connect again if their connection has ended.",
+  ],
+  fault: ({ text }) => [
+    `Fault: ${text.toLowerCase()}.`,
+    "The simulator injects faults, and checks the invariants after every step.",
+  ],
+  operator: ({ text }) => [
+    `${text.replace("THE OPERATOR RUNS", "An operator runs")}.`,
+    "The cluster keeps serving while an operator changes it.",
+  ],
+  "disk slows": ({ node }) => [
+    `The disk of node ${node} becomes slow.`,
+    "Each write now takes 200 ms longer. A leader asks the fastest majority first, so it can avoid one slow disk.",
+  ],
   "disk recovers": ({ node }) => [`The disk of node ${node} is fast again.`, "Its acceptor can vote without delay."],
-  "failure": ({ text }) => ["The action has failed.", sentence(text)],
-  "gap": ({ length, changes }) => {
+  failure: ({ text }) => ["The action has failed.", sentence(text)],
+  gap: ({ length, changes }) => {
     const { was, is } = changes.find((x) => x.key === "slot_out" && x.was) ?? {};
-    return [`The frames omit ${duration(length)}${is ? `, in which ${count(is - was, "slot")} ${is - was > 1 ? "were" : "was"} performed` : ""}.`,
-      "One write takes about 18 messages. Under load, the web UI gets windows of consecutive steps, so that the cluster keeps its speed."];
+    return [
+      `The frames omit ${duration(length)}${is ? `, in which ${count(is - was, "slot")} ${is - was > 1 ? "were" : "was"} performed` : ""}.`,
+      "One write takes about 18 messages. Under load, the web UI gets windows of consecutive steps, so that the cluster keeps its speed.",
+    ];
   },
-  "end": () => claim() && !frames.some(({ kind }) => kind === "branch")
-    ? ["The story is over.", `${claim()} ${source.kind === "file" ? "" : "Go back to any step, and change the story with “Commands and faults”."}`]
-    : [waiting() ?? "The simulation has run up to here.", "Send a command or inject a fault with “Commands and faults”, here or at any earlier step. “Scenarios” has stories to watch."],
-  "script": () => [claim() ?? "The cluster is ready.", "The cluster has a leader, and has chosen its first slots for sessions and one write at each node. Press space to play, or → for one step."],
-  "narration": ({ text }) => text.split(" | "),
-  "client": ({ text }) => {
-    const [, node, command] = text.match(/^client -> (\S+): (.*)/) ?? [], [, whole, reply] = text.match(/^client: (.*?) returns (.*)/) ?? [];
-    if (node) return [`A client sends ${excerpt(command)} to node ${node}.`, "The node's gateway passes the command to a replica. Any node accepts any command."];
-    const asked = excerpt(whole), [, fault, detail] = reply.match(/^(UNKNOWN|TIMEOUT|TRYAGAIN|ERR|NOAUTH|WRONGTYPE) (.*)/) ?? [];
-    if (/^\((connection \w+|no reply)\)$/.test(reply)) return [`${asked} gets no reply: ${reply.slice(1, -1)}.`, "A client must then connect to another node. It cannot know whether a write was performed."];
-    return fault ? [`${asked} returns the error ${fault}.`, sentence(detail.trim())]
-      : [`${asked} returns ${excerpt(reply) || "an empty string"}.`, "A reply reflects every write that was acknowledged before the command was sent."];
+  end: () =>
+    claim() && !frames.some(({ kind }) => kind === "branch")
+      ? [
+          "The story is over.",
+          `${claim()} ${source.kind === "file" ? "" : "Go back to any step, and change the story with “Commands and faults”."}`,
+        ]
+      : [
+          waiting() ?? "The simulation has run up to here.",
+          "Send a command or inject a fault with “Commands and faults”, here or at any earlier step. “Scenarios” has stories to watch.",
+        ],
+  script: () => [
+    claim() ?? "The cluster is ready.",
+    "The cluster has a leader, and has chosen its first slots for sessions and one write at each node. Press space to play, or → for one step.",
+  ],
+  narration: ({ text }) => text.split(" | "),
+  client: ({ text }) => {
+    const [, node, command] = text.match(/^client -> (\S+): (.*)/) ?? [],
+      [, whole, reply] = text.match(/^client: (.*?) returns (.*)/) ?? [];
+    if (node)
+      return [
+        `A client sends ${excerpt(command)} to node ${node}.`,
+        "The node's gateway passes the command to a replica. Any node accepts any command.",
+      ];
+    const asked = excerpt(whole),
+      [, fault, detail] = reply.match(/^(UNKNOWN|TIMEOUT|TRYAGAIN|ERR|NOAUTH|WRONGTYPE) (.*)/) ?? [];
+    if (/^\((connection \w+|no reply)\)$/.test(reply))
+      return [
+        `${asked} gets no reply: ${reply.slice(1, -1)}.`,
+        "A client must then connect to another node. It cannot know whether a write was performed.",
+      ];
+    return fault
+      ? [`${asked} returns the error ${fault}.`, sentence(detail.trim())]
+      : [
+          `${asked} returns ${excerpt(reply) || "an empty string"}.`,
+          "A reply reflects every write that was acknowledged before the command was sent.",
+        ];
   },
-  "broken": ({ text }) => {
-    const [, name, details] = text.match(/^(.*?): (.*)/s), definition = [...element("invariants").querySelectorAll("dt")].find((x) => x.textContent === name)?.nextSibling.textContent.trim();
+  broken: ({ text }) => {
+    const [, name, details] = text.match(/^(.*?): (.*)/s),
+      definition = [...element("invariants").querySelectorAll("dt")]
+        .find((x) => x.textContent === name)
+        ?.nextSibling.textContent.trim();
     const plainer = details.replace(/<(\d+\w+),(\d+),(#\w+|no-op)[^>]*>/g, "⟨$1, $2, $3⟩");
-    return [name === "scenario" ? "The scenario does not go as its script expects." : `The check “${name}” fails.`,
-      `${definition ? `${name} says: ${definition} Here: ${plainer}.` : sentence(plainer)} Step back to see how it happened.`];
+    return [
+      name === "scenario" ? "The scenario does not go as its script expects." : `The check “${name}” fails.`,
+      `${definition ? `${name} says: ${definition} Here: ${plainer}.` : sentence(plainer)} Step back to see how it happened.`,
+    ];
   },
-  "p1a": (frame) => changesOf(frame, frame.to, "ballot_num").length
-    ? [html`${capital(frame.to)} promises ballot ${chip(frame.ballot)}.`, html`From now on it refuses all lower ballots, so an earlier leader can get no more votes from it. ${rule("A1")}`]
-    : frame.events[0]?.kind === "refused" ? refusal(frame) : decision(frame) || [`The scout asks ${frame.to} for its votes.`, html`The acceptor has promised ${chip(table(frame.to).get("ballot_num"))}.`],
-  "p1b": ({ sender, to, ballot, slots }) => {
-    if (!children.has(to)) return [`The answer of ${nameOf(sender)} arrives after the scout has ended.`, "The leader ignores it."];
-    if (ballot !== children.get(to).ballot) return [html`The scout learns that ${nameOf(sender)} has promised ${chip(ballot)}.`, "One higher ballot is enough to end the election."];
+  p1a: (frame) =>
+    changesOf(frame, frame.to, "ballot_num").length
+      ? [
+          html`${capital(frame.to)} promises ballot ${chip(frame.ballot)}.`,
+          html`From now on it refuses all lower ballots, so an earlier leader can get no more votes from it. ${rule("A1")}`,
+        ]
+      : frame.events[0]?.kind === "refused"
+        ? refusal(frame)
+        : decision(frame) || [
+            `The scout asks ${frame.to} for its votes.`,
+            html`The acceptor has promised ${chip(table(frame.to).get("ballot_num"))}.`,
+          ],
+  p1b: ({ sender, to, ballot, slots }) => {
+    if (!children.has(to))
+      return [`The answer of ${nameOf(sender)} arrives after the scout has ended.`, "The leader ignores it."];
+    if (ballot !== children.get(to).ballot)
+      return [
+        html`The scout learns that ${nameOf(sender)} has promised ${chip(ballot)}.`,
+        "One higher ballot is enough to end the election.",
+      ];
     if (recording.mutant === "ignores-adopted")
-      return [html`${capital(nameOf(sender))} confirms ${chip(ballot)}, and the leader throws any reported votes away.`, "That is the bug. One of these votes may be for a chosen value."];
-    if (!slots) return [html`${capital(nameOf(sender))} confirms its promise of ${chip(ballot)} and reports no votes.`, "It has accepted nothing for the slots that are still open."];
-    return [`${capital(nameOf(sender))} confirms its promise and reports its ${slots.length > 1 ? "votes" : "vote"} for ${slotsText(slots)}.`,
-      "The scout cannot know whether a reported value is chosen. It keeps the value with the highest ballot for each slot."];
+      return [
+        html`${capital(nameOf(sender))} confirms ${chip(ballot)}, and the leader throws any reported votes away.`,
+        "That is the bug. One of these votes may be for a chosen value.",
+      ];
+    if (!slots)
+      return [
+        html`${capital(nameOf(sender))} confirms its promise of ${chip(ballot)} and reports no votes.`,
+        "It has accepted nothing for the slots that are still open.",
+      ];
+    return [
+      `${capital(nameOf(sender))} confirms its promise and reports its ${slots.length > 1 ? "votes" : "vote"} for ${slotsText(slots)}.`,
+      "The scout cannot know whether a reported value is chosen. It keeps the value with the highest ballot for each slot.",
+    ];
   },
-  "request": (frame) => decision(frame) || [`${capital(frame.to)} receives ${frame.text}.`, "The replica may perform a write only after the cluster has agreed on its slot."],
-  "forward": ({ sender, to }) => [`${capital(nameOf(sender))} forwards the request to ${to}.`, "Only the replica on the leader's node proposes, so that replicas do not compete for slots."],
-  "propose": (frame) => {
-    const { sender, text, slots: [slot], lostSlot } = frame, what = `${capital(nameOf(sender))} proposes ${commandOf(text)} for slot ${slot}`;
+  request: (frame) =>
+    decision(frame) || [
+      `${capital(frame.to)} receives ${frame.text}.`,
+      "The replica may perform a write only after the cluster has agreed on its slot.",
+    ],
+  forward: ({ sender, to }) => [
+    `${capital(nameOf(sender))} forwards the request to ${to}.`,
+    "Only the replica on the leader's node proposes, so that replicas do not compete for slots.",
+  ],
+  propose: (frame) => {
+    const {
+        sender,
+        text,
+        slots: [slot],
+        lostSlot,
+      } = frame,
+      what = `${capital(nameOf(sender))} proposes ${commandOf(text)} for slot ${slot}`;
     const rival = [...table("children").values()].find((child) => child.slot === slot) ?? table("chosen").get(String(slot));
     if (changesOf(frame, "children").length > 0)
-      return [`${what}.`, commandOf(text).startsWith("configuration") ? "A membership change is a value like any other. It applies WINDOW slots later, so all nodes agree on the acceptors of each slot."
-        : lostSlot ? `Another command has won slot ${lostSlot}, so the replica tries again. All replicas will perform both commands in this order.`
-        : "The leader spawns a commander, whose only task is to get this value accepted by a majority."];
-    if (rival && commandOf(rival.value) === commandOf(text)) return [`${what} again.`, "It has received no decision. The leader has this proposal already."];
-    return rival && [`${what} too.`,
-      html`The leader has ${commandOf(rival.value)} for this slot already, and ignores the second proposal. A slot gets only one value. ${rule("C1")}`];
+      return [
+        `${what}.`,
+        commandOf(text).startsWith("configuration")
+          ? "A membership change is a value like any other. It applies WINDOW slots later, so all nodes agree on the acceptors of each slot."
+          : lostSlot
+            ? `Another command has won slot ${lostSlot}, so the replica tries again. All replicas will perform both commands in this order.`
+            : "The leader spawns a commander, whose only task is to get this value accepted by a majority.",
+      ];
+    if (rival && commandOf(rival.value) === commandOf(text))
+      return [`${what} again.`, "It has received no decision. The leader has this proposal already."];
+    return (
+      rival && [
+        `${what} too.`,
+        html`The leader has ${commandOf(rival.value)} for this slot already, and ignores the second proposal. A slot gets only one value. ${rule("C1")}`,
+      ]
+    );
   },
-  "p2a": (frame) => {
+  p2a: (frame) => {
     const [vote] = changesOf(frame, `${frame.to} accepted`);
     const chosen = table("chosen").get(vote?.key);
-    if (!vote?.is) return /higher ballot/.test(frame.events[0]?.reason) ? refusal(frame)
-      : decision(frame) || [`${capital(frame.to)} is asked again for its vote for slot ${frame.slots[0]}.`, "It has voted already, and repeats its answer."];
-    return [html`${capital(frame.to)} accepts slot ${vote.key} under ballot ${chip(frame.ballot)}.`,
-      chosen && chosen.ballot !== frame.ballot ? html`The slot was chosen under ${chip(chosen.ballot)}, but this leader cannot know that. So it must propose the same value again. ${rule("C2")}`
-        : statusOf(nodeOf(frame.sender)) === "down" ? "The sender is dead, but its message was already in the network. Nobody will receive this vote."
-        : vote.was && vote.was.ballot !== frame.ballot ? html`The vote replaces its vote under ${chip(vote.was.ballot)}. ${rule("A2")}`
-        : table("chosen").has(vote.key) ? "The slot is chosen already. The leader asks the fastest majority first, and the other acceptors up to 20 ms later."
-        : html`It has promised no higher ballot. The vote is only in memory so far, and does not count yet. ${rule("A2")}`];
+    if (!vote?.is)
+      return /higher ballot/.test(frame.events[0]?.reason)
+        ? refusal(frame)
+        : decision(frame) || [
+            `${capital(frame.to)} is asked again for its vote for slot ${frame.slots[0]}.`,
+            "It has voted already, and repeats its answer.",
+          ];
+    return [
+      html`${capital(frame.to)} accepts slot ${vote.key} under ballot ${chip(frame.ballot)}.`,
+      chosen && chosen.ballot !== frame.ballot
+        ? html`The slot was chosen under ${chip(chosen.ballot)}, but this leader cannot know that. So it must propose the same value again. ${rule("C2")}`
+        : statusOf(nodeOf(frame.sender)) === "down"
+          ? "The sender is dead, but its message was already in the network. Nobody will receive this vote."
+          : vote.was && vote.was.ballot !== frame.ballot
+            ? html`The vote replaces its vote under ${chip(vote.was.ballot)}. ${rule("A2")}`
+            : table("chosen").has(vote.key)
+              ? "The slot is chosen already. The leader asks the fastest majority first, and the other acceptors up to 20 ms later."
+              : html`It has promised no higher ballot. The vote is only in memory so far, and does not count yet. ${rule("A2")}`,
+    ];
   },
-  "io completed": ({ to, slots }) => slots && [`${capital(to)} has its vote for ${slotsText(slots)} on disk.`, html`Now the vote survives a power cut, so the acceptor may report it. ${rule("A3")}`],
-  "chosen": ({ slots: [slot], ballot, voters: names, firstBallot }) => [
+  "io completed": ({ to, slots }) =>
+    slots && [
+      `${capital(to)} has its vote for ${slotsText(slots)} on disk.`,
+      html`Now the vote survives a power cut, so the acceptor may report it. ${rule("A3")}`,
+    ],
+  chosen: ({ slots: [slot], ballot, voters: names, firstBallot }) => [
     `Slot ${slot} is chosen: ${names.length > 1 ? `acceptors ${list(names)} have` : `acceptor ${names[0]} has`} its value on disk.`,
-    firstBallot ? html`Leader ${owner(firstBallot)} proposed this value under ballot ${chip(firstBallot)} and did not finish. Leader ${owner(ballot)} has proposed the same value again under ${chip(ballot)}. ${rule("C2")}`
-      : html`That is a majority under ballot ${chip(ballot)}, so no later ballot can choose another value. No actor knows this until the votes arrive. ${rule("A5")}`],
-  "p2b": (frame) => {
-    const { sender, to, slots, ballot } = frame, child = children.get(to);
-    if (!child) return slots && [`The vote of ${nameOf(sender)} for ${slotsText(slots)} arrives.`, "No commander waits for it, so it changes nothing."];
-    if (ballot !== child.ballot) return [html`The commander learns that ${nameOf(sender)} has promised ${chip(ballot)}.`, "It tells its leader, and ends."];
+    firstBallot
+      ? html`Leader ${owner(firstBallot)} proposed this value under ballot ${chip(firstBallot)} and did not finish. Leader ${owner(ballot)} has proposed the same value again under ${chip(ballot)}. ${rule("C2")}`
+      : html`That is a majority under ballot ${chip(ballot)}, so no later ballot can choose another value. No actor knows this until the votes arrive. ${rule("A5")}`,
+  ],
+  p2b: (frame) => {
+    const { sender, to, slots, ballot } = frame,
+      child = children.get(to);
+    if (!child)
+      return (
+        slots && [
+          `The vote of ${nameOf(sender)} for ${slotsText(slots)} arrives.`,
+          "No commander waits for it, so it changes nothing.",
+        ]
+      );
+    if (ballot !== child.ballot)
+      return [html`The commander learns that ${nameOf(sender)} has promised ${chip(ballot)}.`, "It tells its leader, and ends."];
     if (frame.chosenBallot)
-      return [`Slot ${child.slot} is decided, with the value that was chosen before.`, html`It was first chosen under ${chip(frame.chosenBallot)}. Any two majorities share an acceptor, so the scout of ${chip(ballot)} had to find it. ${rule("C2")}`];
+      return [
+        `Slot ${child.slot} is decided, with the value that was chosen before.`,
+        html`It was first chosen under ${chip(frame.chosenBallot)}. Any two majorities share an acceptor, so the scout of ${chip(ballot)} had to find it. ${rule("C2")}`,
+      ];
     if (child.end === frame.index && 2 * child.needed <= child.acceptors.length)
-      return [`The commander decides slot ${child.slot} with ${child.needed} of ${child.acceptors.length} votes.`, "That is the bug. Without a majority, the next leader may never find this value."];
+      return [
+        `The commander decides slot ${child.slot} with ${child.needed} of ${child.acceptors.length} votes.`,
+        "That is the bug. Without a majority, the next leader may never find this value.",
+      ];
     return child.end === frame.index
-      ? [`The vote of ${nameOf(sender)} completes a majority for slot ${child.slot}.`, "The commander sends the decision to all replicas, and ends."]
-      : [`The vote of ${nameOf(sender)} for slot ${child.slot} arrives.`, `A decision needs ${child.needed} of ${child.acceptors.length} votes.`];
+      ? [
+          `The vote of ${nameOf(sender)} completes a majority for slot ${child.slot}.`,
+          "The commander sends the decision to all replicas, and ends.",
+        ]
+      : [
+          `The vote of ${nameOf(sender)} for slot ${child.slot} arrives.`,
+          `A decision needs ${child.needed} of ${child.acceptors.length} votes.`,
+        ];
   },
-  "decision": (frame) => changesOf(frame, `${frame.to} decisions`).length > 0 && [`${capital(frame.to)} receives the decision for slot ${frame.slots[0]}.`,
-    html`It must wait, because it lacks slot ${table(frame.to).get("slot_out")}. ${rule("R2")}`],
-  "tick": ({ to }) => children.has(to) && [waiting() ?? `The ${roleOf(to)} still waits for answers.`, `It needs answers from ${majority()} of the ${voters().length} acceptors, because the other nodes might decide differently. It sends reminders.`],
-  "opened": ({ sender }) => [`${capital(nameOf(sender))} has opened a session.`, "A session lets the replicas perform each command at most once."],
-  "command replies": ({ sender, to, text }) => [`${capital(nameOf(sender))} answers ${nameOf(to)}${text ? ` with ${text}` : ""}.`, "A replica confirms a write only after it is on a majority of the disks."],
-  "learn": ({ sender, to }) => [`${capital(nameOf(sender))} asks ${to} for its votes.`, "A replica can catch up without the leader."],
-  "learned": ({ sender, to }) => [`${capital(nameOf(sender))} reports its votes to ${to}.`, "A value counts as chosen if a majority reports the same ballot, or if the acceptor knows that the slot is decided."],
-  "decide again": ({ sender }) => [`${capital(nameOf(sender))} asks the leader to decide some slots again.`, "The acceptors that have answered do not prove which values are chosen."],
-  "read": ({ to, text }) => [`${capital(to)} receives ${text}.`, "A read needs no slot. The replica asks a majority for the highest accepted slot, and waits until it has performed that slot."],
-  "ask highest": ({ sender, to }) => sender && [`${capital(sender)} asks ${to} for its highest slot.`, "Every acknowledged write is on a majority, so any majority knows of it."],
-  "highest": ({ sender, to }) => [`${capital(nameOf(sender))} reports its highest slot to ${to}.`, `The read needs ${majority()} of ${voters().length} answers.`],
-  "query replies": ({ sender, text }) => [`${capital(nameOf(sender))} answers the read${text ? ` with ${text}` : ""}.`, "The answer reflects every write that was acknowledged before the read started."],
-  "ping": ({ sender, to }) => sender && [`${capital(sender)} pings ${to}.`, "Leaders watch each other. A long silence of the active leader starts an election."],
-  "take over": ({ sender, to }) => sender && [`${capital(sender)} asks ${to} to take over.`, "The sender transfers its leadership, or cannot reach the active leader."],
-  "pong": ({ sender, to }) => [`${capital(nameOf(sender))} answers the ping of ${to}.`, "While the active leader answers, the others stay passive."],
-  "leading": ({ sender, to }) => [`${capital(nameOf(sender))} reports its progress to ${to}.`, "The replica learns who leads and which slots are decided."],
-  "heartbeat": ({ sender, to }) => [`${capital(nameOf(sender))} sends a heartbeat to ${to}.`, "Heartbeats overtake large values, so a slow leader is not taken for a dead one."],
-  "heartbeat reply": ({ sender, to }) => [`${capital(nameOf(sender))} answers the heartbeat of ${to}.`, "A leader that gets no answers from a majority may be replaced."],
-  "ask pre vote": ({ sender, to }) => [`${capital(nameOf(sender))} asks ${to} whether it has lost the active leader too.`, "One bad link must not cause an election, so a majority has to agree first."],
-  "pre vote": ({ sender, to }) => [`${capital(nameOf(sender))} agrees that ${to} may start an election.`, "This is no promise. It only says that no working leader sends heartbeats."],
-  "reminder": ({ sender, to }) => [`${capital(nameOf(sender))} reminds ${to} of an earlier message.`, "A value may be large and only late, so a timer repeats just its name."],
-  "resend": ({ sender, to }) => [`${capital(nameOf(sender))} asks ${to} for another copy.`, "The reminder has arrived without its message, so that message is lost."],
+  decision: (frame) =>
+    changesOf(frame, `${frame.to} decisions`).length > 0 && [
+      `${capital(frame.to)} receives the decision for slot ${frame.slots[0]}.`,
+      html`It must wait, because it lacks slot ${table(frame.to).get("slot_out")}. ${rule("R2")}`,
+    ],
+  tick: ({ to }) =>
+    children.has(to) && [
+      waiting() ?? `The ${roleOf(to)} still waits for answers.`,
+      `It needs answers from ${majority()} of the ${voters().length} acceptors, because the other nodes might decide differently. It sends reminders.`,
+    ],
+  opened: ({ sender }) => [
+    `${capital(nameOf(sender))} has opened a session.`,
+    "A session lets the replicas perform each command at most once.",
+  ],
+  "command replies": ({ sender, to, text }) => [
+    `${capital(nameOf(sender))} answers ${nameOf(to)}${text ? ` with ${text}` : ""}.`,
+    "A replica confirms a write only after it is on a majority of the disks.",
+  ],
+  learn: ({ sender, to }) => [
+    `${capital(nameOf(sender))} asks ${to} for its votes.`,
+    "A replica can catch up without the leader.",
+  ],
+  learned: ({ sender, to }) => [
+    `${capital(nameOf(sender))} reports its votes to ${to}.`,
+    "A value counts as chosen if a majority reports the same ballot, or if the acceptor knows that the slot is decided.",
+  ],
+  "decide again": ({ sender }) => [
+    `${capital(nameOf(sender))} asks the leader to decide some slots again.`,
+    "The acceptors that have answered do not prove which values are chosen.",
+  ],
+  read: ({ to, text }) => [
+    `${capital(to)} receives ${text}.`,
+    "A read needs no slot. The replica asks a majority for the highest accepted slot, and waits until it has performed that slot.",
+  ],
+  "ask highest": ({ sender, to }) =>
+    sender && [
+      `${capital(sender)} asks ${to} for its highest slot.`,
+      "Every acknowledged write is on a majority, so any majority knows of it.",
+    ],
+  highest: ({ sender, to }) => [
+    `${capital(nameOf(sender))} reports its highest slot to ${to}.`,
+    `The read needs ${majority()} of ${voters().length} answers.`,
+  ],
+  "query replies": ({ sender, text }) => [
+    `${capital(nameOf(sender))} answers the read${text ? ` with ${text}` : ""}.`,
+    "The answer reflects every write that was acknowledged before the read started.",
+  ],
+  ping: ({ sender, to }) =>
+    sender && [
+      `${capital(sender)} pings ${to}.`,
+      "Leaders watch each other. A long silence of the active leader starts an election.",
+    ],
+  "take over": ({ sender, to }) =>
+    sender && [
+      `${capital(sender)} asks ${to} to take over.`,
+      "The sender transfers its leadership, or cannot reach the active leader.",
+    ],
+  pong: ({ sender, to }) => [
+    `${capital(nameOf(sender))} answers the ping of ${to}.`,
+    "While the active leader answers, the others stay passive.",
+  ],
+  leading: ({ sender, to }) => [
+    `${capital(nameOf(sender))} reports its progress to ${to}.`,
+    "The replica learns who leads and which slots are decided.",
+  ],
+  heartbeat: ({ sender, to }) => [
+    `${capital(nameOf(sender))} sends a heartbeat to ${to}.`,
+    "Heartbeats overtake large values, so a slow leader is not taken for a dead one.",
+  ],
+  "heartbeat reply": ({ sender, to }) => [
+    `${capital(nameOf(sender))} answers the heartbeat of ${to}.`,
+    "A leader that gets no answers from a majority may be replaced.",
+  ],
+  "ask pre vote": ({ sender, to }) => [
+    `${capital(nameOf(sender))} asks ${to} whether it has lost the active leader too.`,
+    "One bad link must not cause an election, so a majority has to agree first.",
+  ],
+  "pre vote": ({ sender, to }) => [
+    `${capital(nameOf(sender))} agrees that ${to} may start an election.`,
+    "This is no promise. It only says that no working leader sends heartbeats.",
+  ],
+  reminder: ({ sender, to }) => [
+    `${capital(nameOf(sender))} reminds ${to} of an earlier message.`,
+    "A value may be large and only late, so a timer repeats just its name.",
+  ],
+  resend: ({ sender, to }) => [
+    `${capital(nameOf(sender))} asks ${to} for another copy.`,
+    "The reminder has arrived without its message, so that message is lost.",
+  ],
 };
 
 /** Describes any step, also those of users' roles. */
 function plain({ kind, sender, to, text, events: [first] }) {
-  return [kind === "begin" ? `${capital(nameOf(to))} starts.` : `${capital(nameOf(to))} handles “${kind}”${sender ? ` from ${nameOf(sender)}` : ""}.`,
-    first ? `It is now ${first.subject}: ${first.reason}.` : text];
+  return [
+    kind === "begin"
+      ? `${capital(nameOf(to))} starts.`
+      : `${capital(nameOf(to))} handles “${kind}”${sender ? ` from ${nameOf(sender)}` : ""}.`,
+    first ? `It is now ${first.subject}: ${first.reason}.` : text,
+  ];
 }
 
 export function story() {
   const frame = present();
-  const [what, why] = frame.lost ? lost(frame)
-    : (frame.to && change(frame)) || (Object.hasOwn(stories, frame.kind) && stories[frame.kind](frame)) || decision(frame) || plain(frame);
+  const [what, why] = frame.lost
+    ? lost(frame)
+    : (frame.to && change(frame)) ||
+      (Object.hasOwn(stories, frame.kind) && stories[frame.kind](frame)) ||
+      decision(frame) ||
+      plain(frame);
   return html`<h1>${what}</h1><p>${why}</p>`;
 }

@@ -7,21 +7,45 @@ import { sentencesOf, steps } from "./tour_story.js";
 const playIntervalMs = 3000;
 /** Returns the scenes of a run: its start, each event that has a sentence, and its end. A scene has the events up to it. */
 function scenesOf({ events }, step) {
-  const middle = events.map((event, i) => ({ event, past: events.slice(0, i + 1), sentences: sentencesOf(event, events.slice(0, i)) }));
-  return [{ past: [], sentences: steps[step].start }, ...middle.filter(({ sentences }) => sentences), { past: events, sentences: steps[step].end }];
+  const middle = events.map((event, i) => ({
+    event,
+    past: events.slice(0, i + 1),
+    sentences: sentencesOf(event, events.slice(0, i)),
+  }));
+  return [
+    { past: [], sentences: steps[step].start },
+    ...middle.filter(({ sentences }) => sentences),
+    { past: events, sentences: steps[step].end },
+  ];
 }
 const scenes = runs.map(scenesOf);
-const withColours = (text) => text.split(/(SET color \w+)/).map((part, i) => i % 2 ? html`<span class="ballot ${hueOf(part)}">${part}</span>` : part);
+const withColours = (text) =>
+  text.split(/(SET color \w+)/).map((part, i) => (i % 2 ? html`<span class="ballot ${hueOf(part)}">${part}</span>` : part));
 let step, scene, player;
 
 function go(wantedStep, wantedScene) {
   step = scenes[wantedStep] ? wantedStep : 0;
   scene = scenes[step][wantedScene] ? wantedScene : 0;
-  const { sentences: [what, why], past, event } = scenes[step][scene], last = scenes[step].length - 1, { scenario } = runs[step];
-  show(element("steps"), steps.map(({ title, lesson }, i) => html`<a href="#${i + 1}" aria-current="${i === step ? "step" : "false"}">
-    <i>${i + 1}</i><div><b>${title}</b>${i === step && lesson.map((text) => html`<p>${text}</p>`)}</div></a>`));
-  show(element("origin"), scenario ? html`Recorded from Synod's real roles. To see all messages, run <code>apps/run synod-sim --view</code> <code>--scenario=${scenario} --seed=1</code>`
-    : "Recorded from two real Synod stores that are not connected. A script has delivered the commands in this order.");
+  const {
+      sentences: [what, why],
+      past,
+      event,
+    } = scenes[step][scene],
+    last = scenes[step].length - 1,
+    { scenario } = runs[step];
+  show(
+    element("steps"),
+    steps.map(
+      ({ title, lesson }, i) => html`<a href="#${i + 1}" aria-current="${i === step ? "step" : "false"}">
+    <i>${i + 1}</i><div><b>${title}</b>${i === step && lesson.map((text) => html`<p>${text}</p>`)}</div></a>`,
+    ),
+  );
+  show(
+    element("origin"),
+    scenario
+      ? html`Recorded from Synod's real roles. To see all messages, run <code>apps/run synod-sim --view</code> <code>--scenario=${scenario} --seed=1</code>`
+      : "Recorded from two real Synod stores that are not connected. A script has delivered the commands in this order.",
+  );
   show(element("story"), html`<h1>${withColours(what)}</h1><p>${why}</p>`);
   show(element("picture"), picture(runs[step], past, event));
   Object.assign(element("scene"), { max: last, value: scene });
@@ -31,8 +55,8 @@ function go(wantedStep, wantedScene) {
   history.replaceState(null, "", `#${step + 1}.${scene}`);
 }
 
-const next = () => scenes[step][scene + 1] ? go(step, scene + 1) : go(step + 1, 0);
-const back = () => scene > 0 ? go(step, scene - 1) : step > 0 && go(step - 1, scenes[step - 1].length - 1);
+const next = () => (scenes[step][scene + 1] ? go(step, scene + 1) : go(step + 1, 0));
+const back = () => (scene > 0 ? go(step, scene - 1) : step > 0 && go(step - 1, scenes[step - 1].length - 1));
 
 /** Plays up to the end of a step. */
 function play(isOn) {

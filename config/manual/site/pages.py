@@ -99,7 +99,10 @@ def add_to_navigation(path):
 def on_config(config):
     config["nav"] = [{"Contents": add_to_navigation(CONTENTS)}]
     for section in (ROOT / CONTENTS).read_text().split("\n## ")[1:]:
-        entries = [{title: add_to_navigation(resolve(CONTENTS, link))} for title, link in re.findall(r"^- \[(.*?)\]\((.*?)\)", section, re.M)]
+        entries = [
+            {title: add_to_navigation(resolve(CONTENTS, link))}
+            for title, link in re.findall(r"^- \[(.*?)\]\((.*?)\)", section, re.M)
+        ]
         if entries:
             config["nav"].append({section.splitlines()[0]: entries})
 

@@ -38,8 +38,10 @@ def total(numbers):
 
 def main():
     for number, url in enumerate(CONSUMERS):
-        subprocess.Popen([sys.executable, "-m", "celery", "--app=celery_tasks", "worker", "--pool=solo", "--hostname=worker%d" % number],
-                         env={**os.environ, "WORKER_URL": url})
+        subprocess.Popen(
+            [sys.executable, "-m", "celery", "--app=celery_tasks", "worker", "--pool=solo", "--hostname=worker%d" % number],
+            env={**os.environ, "WORKER_URL": url},
+        )
     wait_until(lambda: len(app.control.ping(timeout=1, limit=2)) == 2, "both workers answer a broadcast")
     start = time.time()
     late, retried = delayed.apply_async(countdown=1), flaky.delay()

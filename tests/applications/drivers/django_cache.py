@@ -4,8 +4,12 @@ from common import CONSUMERS, PRODUCER, check, check_equal, wait_until
 from django.conf import settings
 from django.core.cache import caches
 
-settings.configure(CACHES={name: {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": url}
-                           for name, url in (("default", PRODUCER), ("other", CONSUMERS[0]))})
+settings.configure(
+    CACHES={
+        name: {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": url}
+        for name, url in (("default", PRODUCER), ("other", CONSUMERS[0]))
+    }
+)
 one, other = caches["default"], caches["other"]
 
 values = {"key%d" % n: {"n": n} for n in range(200)}

@@ -29,8 +29,18 @@ def flaky():
 def main():
     queue, start = Queue(connection=redis.from_url(PRODUCER)), time.time()
     for url in CONSUMERS:
-        subprocess.Popen([sys.executable, "-m", "rq.cli", "worker", "--quiet", "--worker-class=rq.worker.SimpleWorker", "--with-scheduler",
-                          "--url=" + url])
+        subprocess.Popen(
+            [
+                sys.executable,
+                "-m",
+                "rq.cli",
+                "worker",
+                "--quiet",
+                "--worker-class=rq.worker.SimpleWorker",
+                "--with-scheduler",
+                "--url=" + url,
+            ]
+        )
     wait_until(lambda: Worker.count(queue=queue) == 2, "two workers are registered")
     late = queue.enqueue_in(datetime.timedelta(seconds=2), "rq_jobs.delayed")
     retried = queue.enqueue("rq_jobs.flaky", retry=Retry(max=3))
