@@ -45,7 +45,7 @@ stage_default() {
   build release synod-{node,dev,ctl,bench,sim} counter scheduler submit hiredis-client orders-node sql-node && overlap release main_use default_ctest
 }
 
-stage_lint() { (enter_npm_directory lint pyflakes3 shellcheck) && tests/lint/check; }
+stage_lint() { (enter_npm_directory lint black pyflakes3 shellcheck) && tests/lint/check; }
 
 stage_manual() { tests/end_to_end/manual; }
 
