@@ -14,7 +14,7 @@ namespace {
 [[gnu::used, gnu::section(".gnu.warning.__wrap__ZN3caf4core24init_global_meta_objectsEv")]] const char second_caf_text[] =
   "this program uses a later version of CAF, but Synod needs CAF 0.17.6, and a program cannot contain two";
 
-/// The linker does not see the calls within a shared library.
+/// The linker does not see every shared library, such as those of a program that loads Synod as a plugin.
 [[gnu::constructor(101)]] void refuse_second_caf() {
   if (::dlsym(RTLD_DEFAULT, "_ZN3caf4core24init_global_meta_objectsEv")) {
     std::fputs("error: this program has loaded a later version of CAF, but Synod needs CAF 0.17.6\n", stderr);
