@@ -20,36 +20,57 @@ import { source } from "./sources.js";
 
 const longWaitUs = 50_000;
 const rule = (name) => html`<button class="rule" popovertarget="invariants" title="The invariant at work">${name}</button>`;
-const nameOf = (actor) =>
-  !actor ? "a client" : children.has(actor) ? `the ${roleOf(actor)}` : nodeOf(actor) === "client" ? "a client" : actor;
+/** Joins texts and markup with spaces. */
+const paragraph = (...parts) => parts.reduce((joined, part) => html`${joined} ${part}`);
 const isOrAre = (nodes) => `${list(nodes)} ${nodes.length > 1 ? "are" : "is"}`;
 const sentence = (text) => capital(text).replace(/[^.]$/, "$&.");
-const claim = () =>
-  recording.script?.text
-    .match(/: (.+)/)
-    ?.slice(1)
-    .map(sentence)[0];
+const slotOf = ({ slots: [slot] }) => slot;
 const eventOf = (frame, state) => frame.events.find((x) => x.kind === "changed" && x.subject === state);
 const isCut = (a, b) => table("cuts").has(`${a} ${b}`) || table("cuts").has(`${b} ${a}`);
 
+function nameOf(actor) {
+  if (children.has(actor)) return `the ${roleOf(actor)}`;
+  return !actor || nodeOf(actor) === "client" ? "a client" : actor;
+}
+
+/** Returns the sentence that the scenario demonstrates, or undefined if the run has none. */
+function claim() {
+  const [, text] = recording.script?.text.match(/: (.+)/) ?? [];
+  return text && sentence(text);
+}
+
+/** Returns why the scout or commander on `asker` has no answers from the `missing` nodes. */
+function whyMissing(missing, asker) {
+  const causeOf = (node) => {
+    if (statusOf(node) === "frozen") return "frozen";
+    if (statusOf(node) !== "up") return "down";
+    return isCut(node, asker) ? "cut off" : "silent";
+  };
+  const describe = ([cause, affected]) => {
+    if (cause === "cut off") return `${asker} is cut off from ${list(affected)}`;
+    if (cause === "silent") return `no answer of ${list(affected)} has arrived`;
+    return `${isOrAre(affected)} ${cause}`;
+  };
+  return [...Map.groupBy(missing, causeOf)].map(describe).join(", and ");
+}
+
 /** Returns a sentence on the scout or commander that has waited longest, or nothing if none has waited long. */
 export function waiting() {
-  const [name, child] = [...table("children")].sort(([a], [b]) => children.get(a).start - children.get(b).start)[0] ?? [];
+  const [oldest] = [...table("children")].sort(([a], [b]) => children.get(a).start - children.get(b).start);
+  const [name, child] = oldest ?? [];
   if (!name || present().t - frames[children.get(name).start].t < longWaitUs) return;
   const missing = (child.acceptors ?? voters()).filter((node) => !child.answered.includes(node));
-  const causeOf = (node) =>
-    statusOf(node) === "frozen" ? "frozen" : statusOf(node) !== "up" ? "down" : isCut(node, child.node) ? "cut off" : "silent";
-  const causes = [...Map.groupBy(missing, causeOf)].map(([cause, affected]) =>
-    cause === "cut off"
-      ? `${child.node} is cut off from ${list(affected)}`
-      : cause === "silent"
-        ? `no answer of ${list(affected)} has arrived`
-        : `${isOrAre(affected)} ${cause}`,
-  );
+  const causes = whyMissing(missing, child.node);
   const progress = `${child.answered.length} of ${child.needed ?? majority()}`;
   if (table("chosen").has(String(child.slot)))
-    return `The commander of slot ${child.slot} has received ${progress} votes; ${causes.join(", and ")}.`;
-  return `${child.slot ? `Slot ${child.slot} has ${progress} votes` : `Ballot ${child.ballot} has ${progress} promises`}; ${causes.join(", and ")}.`;
+    return `The commander of slot ${child.slot} has received ${progress} votes; ${causes}.`;
+  if (child.slot) return `Slot ${child.slot} has ${progress} votes; ${causes}.`;
+  return `Ballot ${child.ballot} has ${progress} promises; ${causes}.`;
+}
+
+function whyLost(fromNode, toNode) {
+  if (statusOf(toNode) === "down") return `Node ${toNode} is down. `;
+  return isCut(fromNode, toNode) ? "The link is cut. " : "";
 }
 
 function lost({ kind, sender, to }) {
@@ -58,15 +79,44 @@ function lost({ kind, sender, to }) {
     p2b: "The vote stays on the acceptor's disk, where a later request or a scout can find it.",
     decision: "Decisions are not sent twice. The replica will notice the hole and learn the value from the acceptors.",
   }[kind];
-  const cause =
-    statusOf(nodeOf(to)) === "down"
-      ? `Node ${nodeOf(to)} is down. `
-      : isCut(nodeOf(sender), nodeOf(to))
-        ? "The link is cut. "
-        : "";
+  const cause = whyLost(nodeOf(sender), nodeOf(to));
   return [
     `The message “${kind}” from ${nameOf(sender)} to ${nameOf(to)} is lost.`,
     cause + (recovery ?? "Paxos tolerates the loss of any message. Timers repeat whatever is still needed."),
+  ];
+}
+
+function explainElection(frame) {
+  const cause = eventOf(frame, "candidate")?.fields.cause?.replace("is connected, but", "seems connected, but");
+  return paragraph(
+    `The reason: ${cause ?? "unknown"}.`,
+    "A ballot is a round and a node. The leader spawns a scout, which asks the acceptors to promise this ballot.",
+  );
+}
+
+function explainAdoption({ slots }, ballot) {
+  if (slots)
+    return paragraph(
+      `The scout found a vote for ${slotsText(slots)}.`,
+      "Such a value may be chosen already, so the leader must propose it again.",
+      rule("C2"),
+    );
+  if (recording.mutant === "ignores-adopted")
+    return "Because of its bug, the leader knows of no votes, and believes that it may propose any value.";
+  return paragraph(
+    html`Ballot ${chip(ballot)} is node ${owner(ballot)}'s attempt to lead in round ${parseInt(ballot)}.`,
+    "No acceptor reported a vote for an open slot, so the leader may propose any value.",
+  );
+}
+
+/** Describes a replica whose slot_out has grown from `was` to `is`. */
+function performed({ kind, to }, { was, is }) {
+  const verb = kind === "io completed" ? "advances past" : "performs";
+  const slots = is - was > 1 ? `slots ${was} to ${is - 1}` : `slot ${was}`;
+  const proof = kind === "learned" && "The reports of the acceptors prove which values are chosen. ";
+  return [
+    `${capital(to)} ${verb} ${slots}.`,
+    html`${proof}All replicas perform the same commands in the same order, so they reach the same state. ${rule("R3")}`,
   ];
 }
 
@@ -76,32 +126,21 @@ function change(frame) {
     [mode] = changesOf(frame, to, "mode"),
     ballot = table(to).get("ballot_num");
   if (table(to).get("mode") === "candidate" && (mode || changesOf(frame, to, "ballot_num").length))
-    return [
-      html`${capital(to)} starts an election with ballot ${chip(ballot)}.`,
-      `The reason: ${eventOf(frame, "candidate")?.fields.cause?.replace("is connected, but", "seems connected, but") ?? "unknown"}. A ballot is a round and a node. The leader spawns a scout, which asks the acceptors to promise this ballot.`,
-    ];
+    return [html`${capital(to)} starts an election with ballot ${chip(ballot)}.`, explainElection(frame)];
   if (mode?.is === "active")
-    return [
-      html`${capital(to)} wins the election: a majority has promised ${chip(ballot)}.`,
-      frame.slots
-        ? html`The scout found a vote for ${slotsText(frame.slots)}. Such a value may be chosen already, so the leader must propose it again. ${rule("C2")}`
-        : recording.mutant === "ignores-adopted"
-          ? "Because of its bug, the leader knows of no votes, and believes that it may propose any value."
-          : html`Ballot ${chip(ballot)} is node ${owner(ballot)}'s attempt to lead in round ${parseInt(ballot)}. No acceptor reported a vote for an open slot, so the leader may propose any value.`,
-    ];
+    return [html`${capital(to)} wins the election: a majority has promised ${chip(ballot)}.`, explainAdoption(frame, ballot)];
   if (mode?.was && mode.is === "passive")
     return [
       frame.kind === "preempted"
         ? html`${capital(to)} is preempted by ballot ${chip(frame.ballot)}.`
         : `${capital(to)} becomes passive.`,
-      `The reason: ${eventOf(frame, "passive")?.reason ?? "unknown"}. A passive leader watches the active one, instead of competing with a higher ballot.`,
+      paragraph(
+        `The reason: ${eventOf(frame, "passive")?.reason ?? "unknown"}.`,
+        "A passive leader watches the active one, instead of competing with a higher ballot.",
+      ),
     ];
-  const [out] = changesOf(frame, to, "slot_out");
-  if (out?.was && out.is > out.was)
-    return [
-      `${capital(to)} ${frame.kind === "io completed" ? "advances past" : "performs"} ${out.is - out.was > 1 ? `slots ${out.was} to ${out.is - 1}` : `slot ${out.was}`}.`,
-      html`${frame.kind === "learned" && "The reports of the acceptors prove which values are chosen. "}All replicas perform the same commands in the same order, so they reach the same state. ${rule("R3")}`,
-    ];
+  const [slotOut] = changesOf(frame, to, "slot_out");
+  if (slotOut?.was && slotOut.is > slotOut.was) return performed(frame, slotOut);
 }
 
 function decision({ to, events: [first] }) {
@@ -118,31 +157,86 @@ function decision({ to, events: [first] }) {
 
 const refusal = ({ to, ballot }) => [
   html`${capital(to)} refuses ballot ${chip(ballot)}.`,
-  html`It has promised the higher ballot ${chip(table(to).get("ballot_num"))}, and says so. The sender's leader is then preempted. ${rule("A1")}`,
+  paragraph(
+    html`It has promised the higher ballot ${chip(table(to).get("ballot_num"))}, and says so.`,
+    "The sender's leader is then preempted.",
+    rule("A1"),
+  ),
 ];
 
+function explainFirstStart(node) {
+  const quorum = `${majority()} of ${voters().length} acceptors`;
+  if (table("chosen").size === 0) return `Nothing can be decided until a majority, ${quorum}, is connected and has a leader.`;
+  if (table("cluster").has("acceptors") && !voters().includes(node))
+    return "It is not a member, so it does not vote. It copies the state, and waits until the cluster decides to add it.";
+  return "It connects to the other nodes, and learns the slots that are decided.";
+}
+
+function explainProposal({ text, lostSlot }) {
+  if (commandOf(text).startsWith("configuration"))
+    return paragraph(
+      "A membership change is a value like any other.",
+      "It applies WINDOW slots later, so all nodes agree on the acceptors of each slot.",
+    );
+  if (lostSlot)
+    return paragraph(
+      `Another command has won slot ${lostSlot}, so the replica tries again.`,
+      "All replicas will perform both commands in this order.",
+    );
+  return "The leader spawns a commander, whose only task is to get this value accepted by a majority.";
+}
+
+function explainVote({ sender, ballot }, { key: slot, was: earlierVote }) {
+  const chosen = table("chosen").get(slot);
+  if (chosen && chosen.ballot !== ballot)
+    return paragraph(
+      html`The slot was chosen under ${chip(chosen.ballot)}, but this leader cannot know that.`,
+      "So it must propose the same value again.",
+      rule("C2"),
+    );
+  if (statusOf(nodeOf(sender)) === "down")
+    return "The sender is dead, but its message was already in the network. Nobody will receive this vote.";
+  if (earlierVote && earlierVote.ballot !== ballot)
+    return html`The vote replaces its vote under ${chip(earlierVote.ballot)}. ${rule("A2")}`;
+  if (chosen)
+    return "The slot is chosen already. The leader asks the fastest majority first, and the other acceptors up to 20 ms later.";
+  return html`It has promised no higher ballot. The vote is only in memory so far, and does not count yet. ${rule("A2")}`;
+}
+
+function explainChoice(ballot, firstBallot) {
+  if (firstBallot)
+    return paragraph(
+      html`Leader ${owner(firstBallot)} proposed this value under ballot ${chip(firstBallot)} and did not finish.`,
+      html`Leader ${owner(ballot)} has proposed the same value again under ${chip(ballot)}.`,
+      rule("C2"),
+    );
+  return paragraph(
+    html`That is a majority under ballot ${chip(ballot)}, so no later ballot can choose another value.`,
+    "No actor knows this until the votes arrive.",
+    rule("A5"),
+  );
+}
+
+/** For each kind of frame, a function that returns what happens and why, or nothing if a general description is enough. */
 const stories = {
-  "node starts": (frame) =>
-    changesOf(frame, "nodes")[0]?.was
-      ? [
-          `Node ${frame.node} restarts.`,
-          "Its roles remember only what is on its disk. An acceptor must find its promise and its votes there.",
-        ]
-      : [
-          `Node ${frame.node} starts.`,
-          table("cluster").has("acceptors") && !voters().includes(frame.node) && table("chosen").size > 0
-            ? "It is not a member, so it does not vote. It copies the state, and waits until the cluster decides to add it."
-            : table("chosen").size > 0
-              ? "It connects to the other nodes, and learns the slots that are decided."
-              : `Nothing can be decided until a majority, ${majority()} of ${voters().length} acceptors, is connected and has a leader.`,
-        ],
+  "node starts": (frame) => {
+    const [status] = changesOf(frame, "nodes");
+    if (!status?.was) return [`Node ${frame.node} starts.`, explainFirstStart(frame.node)];
+    return [
+      `Node ${frame.node} restarts.`,
+      "Its roles remember only what is on its disk. An acceptor must find its promise and its votes there.",
+    ];
+  },
   "node stops": (frame) => {
     const open = changesOf(frame, "children").flatMap((x) => x.was.slot ?? []),
       [mode] = changesOf(frame, `leader ${frame.node}`, "mode");
     return [
       `Node ${frame.node} ${frame.text}${mode?.was === "active" ? " while it leads" : ""}.`,
       open.length
-        ? `It leaves ${slotsText(open)} unfinished. Messages that it has sent may still arrive, and the next leader must find out what they achieved.`
+        ? paragraph(
+            `It leaves ${slotsText(open)} unfinished.`,
+            "Messages that it has sent may still arrive, and the next leader must find out what they achieved.",
+          )
         : "Only what it has synced to disk is sure to survive.",
     ];
   },
@@ -180,24 +274,36 @@ const stories = {
   failure: ({ text }) => ["The action has failed.", sentence(text)],
   gap: ({ length, changes }) => {
     const { was, is } = changes.find((x) => x.key === "slot_out" && x.was) ?? {};
+    const verb = is - was > 1 ? "were" : "was";
+    const progress = is ? `, in which ${count(is - was, "slot")} ${verb} performed` : "";
     return [
-      `The frames omit ${duration(length)}${is ? `, in which ${count(is - was, "slot")} ${is - was > 1 ? "were" : "was"} performed` : ""}.`,
-      "One write takes about 18 messages. Under load, the web UI gets windows of consecutive steps, so that the cluster keeps its speed.",
+      `The frames omit ${duration(length)}${progress}.`,
+      paragraph(
+        "One write takes about 18 messages.",
+        "Under load, the web UI gets windows of consecutive steps, so that the cluster keeps its speed.",
+      ),
     ];
   },
-  end: () =>
-    claim() && !frames.some(({ kind }) => kind === "branch")
-      ? [
-          "The story is over.",
-          `${claim()} ${source.kind === "file" ? "" : "Go back to any step, and change the story with “Commands and faults”."}`,
-        ]
-      : [
-          waiting() ?? "The simulation has run up to here.",
-          "Send a command or inject a fault with “Commands and faults”, here or at any earlier step. “Scenarios” has stories to watch.",
-        ],
+  end: () => {
+    if (claim() && !frames.some(({ kind }) => kind === "branch"))
+      return [
+        "The story is over.",
+        `${claim()} ${source.kind === "file" ? "" : "Go back to any step, and change the story with “Commands and faults”."}`,
+      ];
+    return [
+      waiting() ?? "The simulation has run up to here.",
+      paragraph(
+        "Send a command or inject a fault with “Commands and faults”, here or at any earlier step.",
+        "“Scenarios” has stories to watch.",
+      ),
+    ];
+  },
   script: () => [
     claim() ?? "The cluster is ready.",
-    "The cluster has a leader, and has chosen its first slots for sessions and one write at each node. Press space to play, or → for one step.",
+    paragraph(
+      "The cluster has a leader, and has chosen its first slots for sessions and one write at each node.",
+      "Press space to play, or → for one step.",
+    ),
   ],
   narration: ({ text }) => text.split(" | "),
   client: ({ text }) => {
@@ -233,18 +339,21 @@ const stories = {
       `${definition ? `${name} says: ${definition} Here: ${plainer}.` : sentence(plainer)} Step back to see how it happened.`,
     ];
   },
-  p1a: (frame) =>
-    changesOf(frame, frame.to, "ballot_num").length
-      ? [
-          html`${capital(frame.to)} promises ballot ${chip(frame.ballot)}.`,
-          html`From now on it refuses all lower ballots, so an earlier leader can get no more votes from it. ${rule("A1")}`,
-        ]
-      : frame.events[0]?.kind === "refused"
-        ? refusal(frame)
-        : decision(frame) || [
-            `The scout asks ${frame.to} for its votes.`,
-            html`The acceptor has promised ${chip(table(frame.to).get("ballot_num"))}.`,
-          ],
+  p1a: (frame) => {
+    if (changesOf(frame, frame.to, "ballot_num").length)
+      return [
+        html`${capital(frame.to)} promises ballot ${chip(frame.ballot)}.`,
+        html`From now on it refuses all lower ballots, so an earlier leader can get no more votes from it. ${rule("A1")}`,
+      ];
+    const [event] = frame.events;
+    if (event?.kind === "refused") return refusal(frame);
+    return (
+      decision(frame) || [
+        `The scout asks ${frame.to} for its votes.`,
+        html`The acceptor has promised ${chip(table(frame.to).get("ballot_num"))}.`,
+      ]
+    );
+  },
   p1b: ({ sender, to, ballot, slots }) => {
     if (!children.has(to))
       return [`The answer of ${nameOf(sender)} arrives after the scout has ended.`, "The leader ignores it."];
@@ -263,8 +372,9 @@ const stories = {
         html`${capital(nameOf(sender))} confirms its promise of ${chip(ballot)} and reports no votes.`,
         "It has accepted nothing for the slots that are still open.",
       ];
+    const votes = slots.length > 1 ? "votes" : "vote";
     return [
-      `${capital(nameOf(sender))} confirms its promise and reports its ${slots.length > 1 ? "votes" : "vote"} for ${slotsText(slots)}.`,
+      `${capital(nameOf(sender))} confirms its promise and reports its ${votes} for ${slotsText(slots)}.`,
       "The scout cannot know whether a reported value is chosen. It keeps the value with the highest ballot for each slot.",
     ];
   },
@@ -278,66 +388,46 @@ const stories = {
     "Only the replica on the leader's node proposes, so that replicas do not compete for slots.",
   ],
   propose: (frame) => {
-    const {
-        sender,
-        text,
-        slots: [slot],
-        lostSlot,
-      } = frame,
+    const { sender, text } = frame,
+      [slot] = frame.slots,
       what = `${capital(nameOf(sender))} proposes ${commandOf(text)} for slot ${slot}`;
     const rival = [...table("children").values()].find((child) => child.slot === slot) ?? table("chosen").get(String(slot));
-    if (changesOf(frame, "children").length > 0)
-      return [
-        `${what}.`,
-        commandOf(text).startsWith("configuration")
-          ? "A membership change is a value like any other. It applies WINDOW slots later, so all nodes agree on the acceptors of each slot."
-          : lostSlot
-            ? `Another command has won slot ${lostSlot}, so the replica tries again. All replicas will perform both commands in this order.`
-            : "The leader spawns a commander, whose only task is to get this value accepted by a majority.",
-      ];
+    if (changesOf(frame, "children").length > 0) return [`${what}.`, explainProposal(frame)];
     if (rival && commandOf(rival.value) === commandOf(text))
       return [`${what} again.`, "It has received no decision. The leader has this proposal already."];
     return (
       rival && [
         `${what} too.`,
-        html`The leader has ${commandOf(rival.value)} for this slot already, and ignores the second proposal. A slot gets only one value. ${rule("C1")}`,
+        paragraph(
+          `The leader has ${commandOf(rival.value)} for this slot already, and ignores the second proposal.`,
+          "A slot gets only one value.",
+          rule("C1"),
+        ),
       ]
     );
   },
   p2a: (frame) => {
     const [vote] = changesOf(frame, `${frame.to} accepted`);
-    const chosen = table("chosen").get(vote?.key);
-    if (!vote?.is)
-      return /higher ballot/.test(frame.events[0]?.reason)
-        ? refusal(frame)
-        : decision(frame) || [
-            `${capital(frame.to)} is asked again for its vote for slot ${frame.slots[0]}.`,
-            "It has voted already, and repeats its answer.",
-          ];
-    return [
-      html`${capital(frame.to)} accepts slot ${vote.key} under ballot ${chip(frame.ballot)}.`,
-      chosen && chosen.ballot !== frame.ballot
-        ? html`The slot was chosen under ${chip(chosen.ballot)}, but this leader cannot know that. So it must propose the same value again. ${rule("C2")}`
-        : statusOf(nodeOf(frame.sender)) === "down"
-          ? "The sender is dead, but its message was already in the network. Nobody will receive this vote."
-          : vote.was && vote.was.ballot !== frame.ballot
-            ? html`The vote replaces its vote under ${chip(vote.was.ballot)}. ${rule("A2")}`
-            : table("chosen").has(vote.key)
-              ? "The slot is chosen already. The leader asks the fastest majority first, and the other acceptors up to 20 ms later."
-              : html`It has promised no higher ballot. The vote is only in memory so far, and does not count yet. ${rule("A2")}`,
-    ];
+    if (vote?.is)
+      return [html`${capital(frame.to)} accepts slot ${vote.key} under ballot ${chip(frame.ballot)}.`, explainVote(frame, vote)];
+    const [event] = frame.events;
+    if (/higher ballot/.test(event?.reason)) return refusal(frame);
+    return (
+      decision(frame) || [
+        `${capital(frame.to)} is asked again for its vote for slot ${slotOf(frame)}.`,
+        "It has voted already, and repeats its answer.",
+      ]
+    );
   },
   "io completed": ({ to, slots }) =>
     slots && [
       `${capital(to)} has its vote for ${slotsText(slots)} on disk.`,
       html`Now the vote survives a power cut, so the acceptor may report it. ${rule("A3")}`,
     ],
-  chosen: ({ slots: [slot], ballot, voters: names, firstBallot }) => [
-    `Slot ${slot} is chosen: ${names.length > 1 ? `acceptors ${list(names)} have` : `acceptor ${names[0]} has`} its value on disk.`,
-    firstBallot
-      ? html`Leader ${owner(firstBallot)} proposed this value under ballot ${chip(firstBallot)} and did not finish. Leader ${owner(ballot)} has proposed the same value again under ${chip(ballot)}. ${rule("C2")}`
-      : html`That is a majority under ballot ${chip(ballot)}, so no later ballot can choose another value. No actor knows this until the votes arrive. ${rule("A5")}`,
-  ],
+  chosen: ({ slots: [slot], ballot, voters: names, firstBallot }) => {
+    const acceptorsHave = names.length > 1 ? `acceptors ${list(names)} have` : `acceptor ${list(names)} has`;
+    return [`Slot ${slot} is chosen: ${acceptorsHave} its value on disk.`, explainChoice(ballot, firstBallot)];
+  },
   p2b: (frame) => {
     const { sender, to, slots, ballot } = frame,
       child = children.get(to);
@@ -353,7 +443,11 @@ const stories = {
     if (frame.chosenBallot)
       return [
         `Slot ${child.slot} is decided, with the value that was chosen before.`,
-        html`It was first chosen under ${chip(frame.chosenBallot)}. Any two majorities share an acceptor, so the scout of ${chip(ballot)} had to find it. ${rule("C2")}`,
+        paragraph(
+          html`It was first chosen under ${chip(frame.chosenBallot)}.`,
+          html`Any two majorities share an acceptor, so the scout of ${chip(ballot)} had to find it.`,
+          rule("C2"),
+        ),
       ];
     if (child.end === frame.index && 2 * child.needed <= child.acceptors.length)
       return [
@@ -372,13 +466,16 @@ const stories = {
   },
   decision: (frame) =>
     changesOf(frame, `${frame.to} decisions`).length > 0 && [
-      `${capital(frame.to)} receives the decision for slot ${frame.slots[0]}.`,
+      `${capital(frame.to)} receives the decision for slot ${slotOf(frame)}.`,
       html`It must wait, because it lacks slot ${table(frame.to).get("slot_out")}. ${rule("R2")}`,
     ],
   tick: ({ to }) =>
     children.has(to) && [
       waiting() ?? `The ${roleOf(to)} still waits for answers.`,
-      `It needs answers from ${majority()} of the ${voters().length} acceptors, because the other nodes might decide differently. It sends reminders.`,
+      paragraph(
+        `It needs answers from ${majority()} of the ${voters().length} acceptors,`,
+        "because the other nodes might decide differently. It sends reminders.",
+      ),
     ],
   opened: ({ sender }) => [
     `${capital(nameOf(sender))} has opened a session.`,
@@ -402,7 +499,10 @@ const stories = {
   ],
   read: ({ to, text }) => [
     `${capital(to)} receives ${text}.`,
-    "A read needs no slot. The replica asks a majority for the highest accepted slot, and waits until it has performed that slot.",
+    paragraph(
+      "A read needs no slot.",
+      "The replica asks a majority for the highest accepted slot, and waits until it has performed that slot.",
+    ),
   ],
   "ask highest": ({ sender, to }) =>
     sender && [
@@ -463,12 +563,9 @@ const stories = {
 
 /** Describes any step, also those of users' roles. */
 function plain({ kind, sender, to, text, events: [first] }) {
-  return [
-    kind === "begin"
-      ? `${capital(nameOf(to))} starts.`
-      : `${capital(nameOf(to))} handles “${kind}”${sender ? ` from ${nameOf(sender)}` : ""}.`,
-    first ? `It is now ${first.subject}: ${first.reason}.` : text,
-  ];
+  const origin = sender ? ` from ${nameOf(sender)}` : "";
+  const action = kind === "begin" ? "starts" : `handles “${kind}”${origin}`;
+  return [`${capital(nameOf(to))} ${action}.`, first ? `It is now ${first.subject}: ${first.reason}.` : text];
 }
 
 export function story() {

@@ -23,6 +23,18 @@ const withColours = (text) =>
   text.split(/(SET color \w+)/).map((part, i) => (i % 2 ? html`<span class="ballot ${hueOf(part)}">${part}</span>` : part));
 let step, scene, player;
 
+function originOf(scenario) {
+  if (!scenario)
+    return "Recorded from two real Synod stores that are not connected. A script has delivered the commands in this order.";
+  const command = html`<code>apps/run synod-sim --view</code> <code>--scenario=${scenario} --seed=1</code>`;
+  return html`Recorded from Synod's real roles. To see all messages, run ${command}`;
+}
+
+function nextButtonLabel() {
+  if (scenes[step][scene + 1]) return "Next";
+  return scenes[step + 1] ? `Go to step ${step + 2}` : "Start again";
+}
+
 function go(wantedStep, wantedScene) {
   step = scenes[wantedStep] ? wantedStep : 0;
   scene = scenes[step][wantedScene] ? wantedScene : 0;
@@ -40,17 +52,12 @@ function go(wantedStep, wantedScene) {
     <i>${i + 1}</i><div><b>${title}</b>${i === step && lesson.map((text) => html`<p>${text}</p>`)}</div></a>`,
     ),
   );
-  show(
-    element("origin"),
-    scenario
-      ? html`Recorded from Synod's real roles. To see all messages, run <code>apps/run synod-sim --view</code> <code>--scenario=${scenario} --seed=1</code>`
-      : "Recorded from two real Synod stores that are not connected. A script has delivered the commands in this order.",
-  );
+  show(element("origin"), originOf(scenario));
   show(element("story"), html`<h1>${withColours(what)}</h1><p>${why}</p>`);
   show(element("picture"), picture(runs[step], past, event));
   Object.assign(element("scene"), { max: last, value: scene });
   element("back").disabled = step === 0 && scene === 0;
-  element("next").textContent = scene < last ? "Next" : scenes[step + 1] ? `Go to step ${step + 2}` : "Start again";
+  element("next").textContent = nextButtonLabel();
   if (scene === last) play(false);
   history.replaceState(null, "", `#${step + 1}.${scene}`);
 }

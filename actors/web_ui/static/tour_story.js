@@ -6,7 +6,8 @@ export const steps = [
     title: "One client",
     lesson: [
       "A service survives a crash if several machines keep a copy of its state. These copies are the replicas.",
-      "Replicas that perform the same commands in the same order reach the same state. Together, they are a replicated state machine.",
+      "Replicas that perform the same commands in the same order reach the same state. " +
+        "Together, they are a replicated state machine.",
     ],
     start: [
       "Two replicas keep the same data, so that one of them may fail.",
@@ -20,7 +21,8 @@ export const steps = [
   {
     title: "Two clients, no consensus",
     lesson: [
-      "A network delays each message by a different time. Commands that are sent at once can therefore reach the replicas in different orders.",
+      "A network delays each message by a different time. " +
+        "Commands that are sent at once can therefore reach the replicas in different orders.",
       "Each replica works correctly, and their states still diverge.",
     ],
     start: [
@@ -29,7 +31,8 @@ export const steps = [
     ],
     end: [
       "The replicas have diverged, although nothing has failed.",
-      "A reader gets orange from replica a and blue from replica b. The replicas must agree on one order before they perform a command.",
+      "A reader gets orange from replica a and blue from replica b. " +
+        "The replicas must agree on one order before they perform a command.",
     ],
   },
   {
@@ -71,35 +74,39 @@ export const steps = [
     start: ["Now two of the three nodes fail.", "Three nodes tolerate only one failure. Should the last node decide alone?"],
     end: [
       "Paxos keeps one order, and makes progress while a majority works.",
-      "The tour ends here. In a usual Synod cluster, each node has a replica and also runs Paxos. The part that votes is called the acceptor.",
+      "The tour ends here. In a usual Synod cluster, each node has a replica and also runs Paxos. " +
+        "The part that votes is called the acceptor.",
     ],
   },
 ];
 
+function explainSending(replicas, previousEvent) {
+  if (previousEvent?.kind === "sends") return "The other client's command is still in flight. Which one comes first?";
+  if (replicas.length > 1) return "The two messages travel separately, and one may take longer.";
+  return "One replica is enough, because Paxos passes each chosen command to both.";
+}
+
+function explainProposal(previousAttempt) {
+  if (!previousAttempt) return "The replica waits for the decision before it performs the command. The leader asks for votes.";
+  if (previousAttempt.lost) return "This time, the proposal goes to the new leader.";
+  return `Another command has won slot ${previousAttempt.slot}, so the replica tries the next slot.`;
+}
+
+const voteCount = (events, slot) => events.filter((event) => event.kind === "votes" && event.slot === slot).length;
+
 const stories = {
   sends: ({ client, command, replicas }, earlier) => [
     `Client ${client} sends ${command} to ${replicas.length > 1 ? "both replicas" : `replica ${replicas[0]}`}.`,
-    earlier.at(-1)?.kind === "sends"
-      ? "The other client's command is still in flight. Which one comes first?"
-      : replicas.length > 1
-        ? "The two messages travel separately, and one may take longer."
-        : "One replica is enough, because Paxos passes each chosen command to both.",
+    explainSending(replicas, earlier.at(-1)),
   ],
   proposes: ({ replica, command, slot, node, lost }, earlier) => {
     const what = `Replica ${replica} proposes ${command} for slot ${slot}`,
       proposals = earlier.filter(({ kind }) => kind === "proposes");
-    const own = proposals.findLast((x) => x.command === command);
+    const previousAttempt = proposals.findLast((x) => x.command === command);
     if (lost) return [`${what}, and gets no answer.`, `The replica cannot know that node ${node} is down. It keeps the command.`];
     if (proposals.some((x) => x.slot === slot && x.command !== command))
       return [`${what} too.`, "Two commands compete for one slot. The leader keeps the first proposal."];
-    return [
-      `${what}.`,
-      !own
-        ? "The replica waits for the decision before it performs the command. The leader asks for votes."
-        : own.lost
-          ? "This time, the proposal goes to the new leader."
-          : `Another command has won slot ${own.slot}, so the replica tries the next slot.`,
-    ];
+    return [`${what}.`, explainProposal(previousAttempt)];
   },
   chosen: ({ slot, command, voters }) => [
     `${command} is chosen for slot ${slot}.`,
@@ -121,12 +128,14 @@ const stories = {
   ],
   campaigns: ({ node }) => [
     `Node ${node} suspects the silent leader, and starts an election.`,
-    "The leader might only be slow. So this node picks a higher number, a ballot. A majority promises to refuse lower ballots, and reports its votes.",
+    "The leader might only be slow. So this node picks a higher number, a ballot. " +
+      "A majority promises to refuse lower ballots, and reports its votes.",
   ],
   leads: ({ node }) => [`Node ${node} is the new leader.`, "A majority has promised. All chosen commands keep their slots."],
   waits: ({ slot, us }, earlier) => [
-    `After ${duration(us)}, slot ${slot} still has only ${earlier.filter((x) => x.kind === "votes" && x.slot === slot).length} vote. The cluster waits.`,
-    "A decision needs 2 votes. After a long wait, the client learns only that the outcome is unknown: the command may still be chosen.",
+    `After ${duration(us)}, slot ${slot} still has only ${voteCount(earlier, slot)} vote. The cluster waits.`,
+    "A decision needs 2 votes. " +
+      "After a long wait, the client learns only that the outcome is unknown: the command may still be chosen.",
   ],
   restarts: ({ node }) => [`Node ${node} restarts.`, "The node finds its earlier votes on its disk. A majority can vote again."],
 };
