@@ -24,7 +24,9 @@ const weightOf = (lane) => (lane.startsWith("row") ? 1.5 : 1); // Scouts and com
 const laneCount = () => groupsOf().reduce((sum, group) => sum + group.lanes.length + groupGap, 0) - groupGap;
 const labels = { "io completed": "sync", "command replies": "reply", "query replies": "reply" };
 
-export const minHeight = () => topMargin + bottomMargin + laneCount() * (laneCount() > 18 ? 9.5 : 14);
+const isTight = () => laneCount() > 18;
+
+export const minHeight = () => topMargin + bottomMargin + laneCount() * (isTight() ? 9.5 : 14);
 
 let layout,
   scroll = 0;
@@ -43,7 +45,10 @@ function arrange(visible) {
       pauses.push({ x: x + column / 2, after: previous, waited: (visible[next] ?? frame).t - previous.t });
       x += pauseWidth;
     }
-    if (frame === visible[next]) [x, next] = [x + column, next + 1];
+    if (frame === visible[next]) {
+      x += column;
+      next++;
+    }
     xs[frame.index] = frame === visible[next - 1] ? x : x + column / 2;
   }
   const actors = new Set(visible.flatMap(({ sender, to }) => [sender, to]));
@@ -62,10 +67,32 @@ function lanePositions(height) {
     ys = new Map();
   let y = topMargin;
   for (const group of groupsOf()) {
-    for (const lane of group.lanes) [y] = [y + spacing * weightOf(lane), ys.set(lane, Math.round(y) + 0.5)];
+    for (const lane of group.lanes) {
+      ys.set(lane, Math.round(y) + 0.5);
+      y += spacing * weightOf(lane);
+    }
     y += groupGap * spacing;
   }
   return ys;
+}
+
+function messageName({ kind, lost }) {
+  if (lost) return `${kind} lost`;
+  return Object.hasOwn(labels, kind) ? labels[kind] : kind;
+}
+
+/** Returns the badge on the arrow of a p1b that reports votes. */
+function votesBadge(slots, x, y) {
+  const [slot] = slots;
+  const label = slots.length > 1 || slot > 99 ? "votes" : `slot ${slot}`;
+  return html`<g class="cell" transform="translate(${x} ${y})">
+    <rect x="-22" y="-8" width="44" height="16" rx="4"/><text>${label}</text></g>`;
+}
+
+function chosenCell(slot, x, y, isCurrent) {
+  const label = slot < 1000 ? slot : `…${String(slot).slice(-2)}`;
+  return html`<g class="cell chosen ${isCurrent && "current"}">
+    <rect x="${x - 13}" y="${y - 9}" width="26" height="18" rx="4"/><text x="${x}" y="${y}">${label}</text></g>`;
 }
 
 function arrow(frame, from, to, label, style) {
@@ -74,21 +101,21 @@ function arrow(frame, from, to, label, style) {
     isDown = to.y > from.y;
   const x = from.x + (to.x - from.x) * reach,
     y = from.y + (to.y - from.y) * reach;
-  const labelY = to.isChild ? y + 10 : y + (isDown ? 9 : -9);
+  const pastHead = isDown ? 9 : -9,
+    labelY = y + (to.isChild ? 10 : pastHead);
+  const head = html`<path class="head" d="M-1 0l-7 -3v6z" transform="translate(${x} ${y}) rotate(${(angle * 180) / Math.PI})"/>`;
   return html`<g class="message ${style}" data-step="${frame.index}">
     <line x1="${from.x}" y1="${from.y}" x2="${x - 5 * Math.cos(angle)}" y2="${y - 5 * Math.sin(angle)}"/>
-    ${frame.lost ? cross(x, y) : html`<path class="head" d="M-1 0l-7 -3v6z" transform="translate(${x} ${y}) rotate(${(angle * 180) / Math.PI})"/>`}
+    ${frame.lost ? cross(x, y) : head}
     ${!children.has(frame.sender) && html`<circle cx="${from.x}" cy="${from.y}" r="1.8"/>`}
     ${label && html`<text class="${!to.isChild && "end"} halo" x="${x + 2}" y="${labelY}">${label}</text>`}
-    ${
-      frame.kind === "p1b" &&
-      frame.slots &&
-      html`<g class="cell" transform="translate(${(from.x + x) / 2} ${(from.y + y) / 2})">
-      <rect x="-22" y="-8" width="44" height="16" rx="4"/><text>${frame.slots.length > 1 || frame.slots[0] > 99 ? "votes" : `slot ${frame.slots[0]}`}</text></g>`
-    }</g>`;
+    ${frame.kind === "p1b" && frame.slots && votesBadge(frame.slots, (from.x + x) / 2, (from.y + y) / 2)}</g>`;
 }
 
-/** Removes each label that the picture's edge cuts, or that touches a more important or a later one. Only the browser knows their sizes. */
+/**
+ * Removes each label that the picture's edge cuts, or that touches a more important or a later one.
+ * Call this after drawing, because only the browser knows the sizes of the labels.
+ */
 export function removeCoveredLabels(container) {
   const { left, right } = container.getBoundingClientRect(),
     kept = [];
@@ -128,18 +155,21 @@ export function diagram(visible, selected, width, height) {
   // A selected slot hides the others. Otherwise, slots that overlap the present one step back a little.
   const focus = roleOf(selected) === "slot" && Number(nodeOf(selected)),
     current = present().slots;
-  const dim = (slots) =>
-    focus
-      ? !slots?.includes(focus) && (slots ? "dim" : "aside")
-      : current && slots && !slots.some((slot) => current.includes(slot)) && "aside";
+  const dim = (slots) => {
+    if (!focus) return current && slots && !slots.some((slot) => current.includes(slot)) && "aside";
+    if (!slots) return "aside";
+    return !slots.includes(focus) && "dim";
+  };
   const [top, chosenY] = [30, ys.get("chosen")],
     bottom = chosenY + 13;
 
   const period = ({ node, role, state, ballot, from, to }) => {
     const [x1, x2] = [clipped(xOf(from)), clipped(xOf(to))];
     if (state === "up" || x1 === x2) return "";
-    if (role !== "node")
-      return html`<line class="lane ${state} ${hue(ballot)}" x1="${x1}" x2="${x2}" y1="${yOf(`${role} ${node}`)}" y2="${yOf(`${role} ${node}`)}"/>`;
+    if (role !== "node") {
+      const y = yOf(`${role} ${node}`);
+      return html`<line class="lane ${state} ${hue(ballot)}" x1="${x1}" x2="${x2}" y1="${y}" y2="${y}"/>`;
+    }
     return [...ys]
       .filter(([lane]) => nodeOf(lane) === node)
       .map(
@@ -151,18 +181,20 @@ export function diagram(visible, selected, width, height) {
   const message = (frame, i) => {
     const { kind, index, sender } = frame,
       isCurrent = index === step;
-    const style = `${hue(frame.ballot)} ${frame.lost ? "lost" : ""} ${frame.layer ? "minor" : ""} ${isCurrent ? "current" : ""} ${dim(frame.slots) || ""}`;
+    const emphasis = html`${frame.layer && "minor"} ${isCurrent && "current"} ${dim(frame.slots)}`;
+    const style = html`${hue(frame.ballot)} ${frame.lost && "lost"} ${emphasis}`;
     const to = { x: xOf(frame), y: yOf(frame.to), isChild: rows.has(frame.to) && !frame.lost };
     const from = { x: frame.cause ? xOf(frame.cause) : to.x - 0.6 * column, y: yOf(sender) };
-    const repeats = near[i - 1]?.kind === kind && (near[i - 1].to === frame.to || kind === "decision") && !isCurrent;
-    const name = frame.lost ? `${kind} lost` : Object.hasOwn(labels, kind) ? labels[kind] : kind;
-    const label = !repeats && index <= step && name;
+    const previous = near[i - 1];
+    const repeats = previous?.kind === kind && (previous.to === frame.to || kind === "decision") && !isCurrent;
+    const label = !repeats && index <= step && messageName(frame);
     if (!inView(from.x, to.x) || !(frame.to || ["chosen", "client"].includes(kind))) return "";
     if (kind === "chosen") {
       const voterYs = frame.voters.map((node) => yOf(`acceptor ${node}`));
-      return html`<g class="message ${style}" data-step="${index}"><line x1="${to.x}" x2="${to.x}" y1="${Math.min(...voterYs)}" y2="${chosenY}"/>
-        ${voterYs.map((y) => html`<circle cx="${to.x}" cy="${y}" r="3.6"/>`)}<g class="cell chosen ${isCurrent && "current"}">
-        <rect x="${to.x - 13}" y="${chosenY - 9}" width="26" height="18" rx="4"/><text x="${to.x}" y="${chosenY}">${frame.slots[0] < 1000 ? frame.slots[0] : `…${String(frame.slots[0]).slice(-2)}`}</text></g></g>`;
+      const [slot] = frame.slots;
+      return html`<g class="message ${style}" data-step="${index}">
+        <line x1="${to.x}" x2="${to.x}" y1="${Math.min(...voterYs)}" y2="${chosenY}"/>
+        ${voterYs.map((y) => html`<circle cx="${to.x}" cy="${y}" r="3.6"/>`)}${chosenCell(slot, to.x, chosenY, isCurrent)}</g>`;
     }
     if (from.y === to.y || kind === "tick" || !(sender || ["request", "read"].includes(kind)))
       return html`<g class="message ${style}" data-step="${index}"><circle cx="${to.x}" cy="${to.y}" r="${to.isChild ? 2 : 3}"/>
@@ -179,13 +211,13 @@ export function diagram(visible, selected, width, height) {
     ({ name, role, node, ballot, slot, start, end }) => {
       const [x1, x2, y] = [clipped(xs[start]), clipped(xs[end] ?? layout.end), yOf(name)],
         pad = x2 - x1 < 3 * column ? 16 : 11;
-      return html`<g class="child ${hue(ballot)} ${name === selected && "selected"} ${slot && dim([slot])} ${part === "name" && start > step && "dim"}" data-select="${name}">
-      ${
-        part === "body"
-          ? html`<line x1="${x1}" x2="${x1}" y1="${yOf(`leader ${node}`)}" y2="${y}"/>
-        <rect x="${x1 - pad}" y="${y - childHeight / 2}" width="${x2 - x1 + 2 * pad}" height="${childHeight}" rx="${childHeight / 2}"/>`
-          : x2 > scroll + 60 && html`<text class="middle" x="${(x1 + x2) / 2}" y="${y}">${role} ${slot}</text>`
-      }</g>`;
+      const body = html`<line x1="${x1}" x2="${x1}" y1="${yOf(`leader ${node}`)}" y2="${y}"/>
+        <rect x="${x1 - pad}" y="${y - childHeight / 2}"
+          width="${x2 - x1 + 2 * pad}" height="${childHeight}" rx="${childHeight / 2}"/>`;
+      const caption = x2 > scroll + 60 && html`<text class="middle" x="${(x1 + x2) / 2}" y="${y}">${role} ${slot}</text>`;
+      const isFutureName = part === "name" && start > step;
+      const emphasis = html`${name === selected && "selected"} ${slot && dim([slot])} ${isFutureName && "dim"}`;
+      return html`<g class="child ${hue(ballot)} ${emphasis}" data-select="${name}">${part === "body" ? body : caption}</g>`;
     };
 
   const nearMoments = moments.filter(({ frame }) => inView(xOf(frame)));
@@ -199,27 +231,38 @@ export function diagram(visible, selected, width, height) {
       <text class="hue middle" x="${middle}" y="17">${label}</text><line class="flag" x1="${x}" x2="${x}" y1="26" y2="34"/></g>`;
   };
 
-  const gutterOf = ({ title, hint, lanes }) => html`<text class="name" y="${ys.get(lanes[0])}">${title}</text>
-    ${lanes.length > 1 && html`<text y="${ys.get(lanes[0]) + 15}">${hint}</text>`}${lanes.filter(nodeOf).map(
-      (lane) => html`
-    <text class="middle lane-name ${lane === selected && "strong"}" x="${gutter - 14}" y="${ys.get(lane)}" data-select="${lane}">${narrow(nodeOf(lane))}</text>`,
-    )}`;
-  const nearPauses = pauses.filter(({ x }) => x > scroll && inView(x));
+  const laneName = (lane) => html`<text class="middle lane-name ${lane === selected && "strong"}"
+    x="${gutter - 14}" y="${ys.get(lane)}" data-select="${lane}">${narrow(nodeOf(lane))}</text>`;
+  const gutterOf = ({ title, hint, lanes }) => {
+    const [firstLane] = lanes,
+      y = ys.get(firstLane);
+    return html`<text class="name" y="${y}">${title}</text>
+      ${lanes.length > 1 && html`<text y="${y + 15}">${hint}</text>`}${lanes.filter(nodeOf).map(laneName)}`;
+  };
+  const laneLines = [...ys]
+    .filter(([lane]) => !/^(row\d|chosen)$/.test(lane))
+    .map(([, y]) => html`<line class="lane" x1="${scroll}" x2="${scroll + room}" y1="${y}" y2="${y}"/>`);
 
-  return html`<svg class="${laneCount() > 18 && "tight"}" width="${width}" height="${height}" role="img" aria-label="Space-time diagram">${groupsOf().map(gutterOf)}
+  const nearPauses = pauses.filter(({ x }) => x > scroll && inView(x));
+  const pauseBand = ({ x, waited }) => html`
+    <rect class="pause-band" x="${x}" y="${top}" width="${pauseWidth}" height="${bottom - top}"/>
+    ${x < now && html`<text class="middle" x="${x + pauseWidth / 2}" y="${bottom + 9}">+${duration(waited)}</text>`}`;
+  const isRightAfterPause = nearPauses.some(({ x }) => x < now && now - x < 70);
+
+  return html`<svg class="${isTight() && "tight"}" width="${width}" height="${height}" role="img" aria-label="Space-time diagram">
+    ${groupsOf().map(gutterOf)}
     <svg x="${gutter}" width="${room}" height="${height}" viewBox="0 0 ${room} ${height}"><g transform="translate(${-scroll})">
-      ${nearPauses.map(
-        ({ x, waited }) => html`<rect class="pause-band" x="${x}" y="${top}" width="${pauseWidth}" height="${bottom - top}"/>
-        ${x < now && html`<text class="middle" x="${x + pauseWidth / 2}" y="${bottom + 9}">+${duration(waited)}</text>`}`,
-      )}
+      ${nearPauses.map(pauseBand)}
       <rect class="now" x="${now - column / 2}" y="${top}" width="${column}" height="${bottom - top}" rx="5"/>
-      ${[...ys].filter(([lane]) => !/^(row\d|chosen)$/.test(lane)).map(([, y]) => html`<line class="lane" x1="${scroll}" x2="${scroll + room}" y1="${y}" y2="${y}"/>`)}
+      ${laneLines}
       ${periods.filter((x) => x.role !== "node").map(period)}${periods.filter((x) => x.role === "node").map(period)}
       ${nearChildren.map(child("body"))}${near.map((frame, i) => frame.index > step && message(frame, i))}
       <rect class="veil" x="${now + column / 2}" width="${room}" height="${height}"/>
       ${near.map((frame, i) => frame.index <= step && message(frame, i))}${nearChildren.map(child("name"))}
       ${nearMoments.map(flag)}
-      ${!nearPauses.some(({ x }) => x < now && now - x < 70) && html`<text class="strong middle" x="${now}" y="${bottom + 9}">now</text>`}
-      </g><rect class="edge" width="18" height="${height}"/><rect class="edge" x="${-room}" width="36" height="${height}" transform="scale(-1 1)"/>
+      ${!isRightAfterPause && html`<text class="strong middle" x="${now}" y="${bottom + 9}">now</text>`}
+    </g>
+    <rect class="edge" width="18" height="${height}"/>
+    <rect class="edge" x="${-room}" width="36" height="${height}" transform="scale(-1 1)"/>
     </svg></svg>`;
 }

@@ -48,19 +48,22 @@ function changeIn(name) {
   const changes = new Map(changesOf(present(), name).map((change) => [change.key, change]));
   return (slot) => {
     const { is, was } = changes.get(slot) ?? {};
-    return is && (!was ? "new" : was.ballot !== is.ballot ? html`was ${chip(was.ballot)}` : "now on disk");
+    if (!is) return;
+    if (!was) return "new";
+    return was.ballot !== is.ballot ? html`was ${chip(was.ballot)}` : "now on disk";
   };
+}
+
+function lifeOf({ start, needed }, isRunning) {
+  if (isRunning) return `It ends when ${needed ?? majority()} acceptors have answered.`;
+  return present().index < start ? "It has not started." : "It has ended.";
 }
 
 function child(actor) {
   const first = children.get(actor),
     state = table("children").get(actor),
-    { ballot, slot, acceptors, needed } = first;
-  const life = state
-    ? `It ends when ${needed ?? majority()} acceptors have answered.`
-    : present().index < first.start
-      ? "It has not started."
-      : "It has ended.";
+    { ballot, slot, acceptors } = first;
+  const life = lifeOf(first, Boolean(state));
   const waitfor =
     state &&
     variable(
@@ -72,21 +75,18 @@ function child(actor) {
         changesOf(present(), "children", actor).length > 0,
       ),
     );
-  return slot
-    ? [`Runs phase 2 for one slot. ${life}`, [pvalues("⟨b, s, c⟩", "ballot, slot and value", [[slot, first]]), waitfor]]
-    : [
-        `Runs phase 1 for one ballot. ${life}`,
-        [
-          variable("b", "the ballot", row(chip(ballot))),
-          waitfor,
-          state &&
-            pvalues(
-              "pvalues",
-              "votes reported so far",
-              state.pvalues.map((x) => [x.slot, x]),
-            ),
-        ],
-      ];
+  if (slot)
+    return [`Runs phase 2 for one slot. ${life}`, [pvalues("⟨b, s, c⟩", "ballot, slot and value", [[slot, first]]), waitfor]];
+  const votes = state?.pvalues.map((vote) => [vote.slot, vote]);
+  const reported = votes && pvalues("pvalues", "votes reported so far", votes);
+  return [`Runs phase 1 for one ballot. ${life}`, [variable("b", "the ballot", row(chip(ballot))), waitfor, reported]];
+}
+
+function replicaState(actor) {
+  const values = table(actor).get("values"),
+    isChanged = changesOf(present(), actor, "values").length > 0;
+  const rows = values.map(([key, value], i) => row(`${key} = ${value}`, "", i === 0 && isChanged));
+  return variable("state", "keys of the latest commands", rows);
 }
 
 function role(actor) {
@@ -118,16 +118,7 @@ function role(actor) {
       return [
         "Holds a copy of the state, and performs the decided commands in slot order.",
         [
-          table(actor).has("values") &&
-            variable(
-              "state",
-              "keys of the latest commands",
-              table(actor)
-                .get("values")
-                .map(([key, value], i) =>
-                  row(`${key} = ${value}`, "", i === 0 && changesOf(present(), actor, "values").length > 0),
-                ),
-            ),
+          table(actor).has("values") && replicaState(actor),
           scalar(actor, "slot_in", "next slot to propose"),
           scalar(actor, "slot_out", "next slot to perform"),
           pvalues("decisions", "waiting for an earlier slot", table(`${actor} decisions`), changeIn(`${actor} decisions`)),
@@ -142,14 +133,17 @@ function role(actor) {
 
 function slotHistory(slot) {
   const entries = new Map();
-  const note = (frame, key, text) =>
-    (entries.get(key) ?? entries.set(key, { frame, text, nodes: new Set() }).get(key)).nodes.add(nodeOf(frame.to));
+  const note = (frame, key, text) => {
+    if (!entries.has(key)) entries.set(key, { frame, text, nodes: new Set() });
+    entries.get(key).nodes.add(nodeOf(frame.to));
+  };
   const who = (noun, nodes, one, several) =>
     `${noun}${nodes.size > 1 ? "s" : ""} ${list([...nodes].sort())} ${nodes.size > 1 ? several : one}`;
   let value;
   for (let i = 0; i <= present().index; i++) {
-    const frame = frames[i];
-    if (frame.kind === "chosen" && frame.slots[0] === slot)
+    const frame = frames[i],
+      [frameSlot] = frame.slots ?? [];
+    if (frame.kind === "chosen" && frameSlot === slot)
       note(frame, `chosen ${i}`, () => html`<b>Chosen under ${chip(frame.ballot)}.</b>`);
     if (frame.kind === "p1b" && children.has(frame.to) && frame.slots?.includes(slot))
       note(frame, `found ${frame.ballot}`, () => html`The scout of ${chip(frame.ballot)} finds a vote.`);
@@ -169,21 +163,30 @@ function slotHistory(slot) {
     }
   }
   value = table("chosen").get(String(slot))?.value ?? value;
+  const historyRow = ({ frame, text, nodes }) => html`
+    <dt data-step="${frame.index}">${seconds(frame.t)}<dd data-step="${frame.index}">${text(nodes)}`;
   return [
     value
       ? html`Value <code>${hashOf(value)}</code>: ${commandOf(value)}`
       : "No proposal for this slot is recorded up to this step.",
-    html`<dl class="history">${[...entries.values()].map(
-      ({ frame, text, nodes }) => html`
-      <dt data-step="${frame.index}">${seconds(frame.t)}<dd data-step="${frame.index}">${text(nodes)}`,
-    )}</dl>`,
+    html`<dl class="history">${[...entries.values()].map(historyRow)}</dl>`,
   ];
 }
 
-export function inspector(selected, isPinned) {
+/** Returns a sentence on the selected slot or actor, and the markup below that sentence. */
+function contentOf(selected) {
+  if (roleOf(selected) === "slot") return slotHistory(Number(nodeOf(selected)));
+  return children.has(selected) ? child(selected) : role(selected);
+}
+
+function headingOf(selected) {
   const known = children.get(selected);
-  const [purpose, body] =
-    roleOf(selected) === "slot" ? slotHistory(Number(nodeOf(selected))) : known ? child(selected) : role(selected);
-  return html`<h2>${capital(known ? `${known.role} of leader ${known.node}` : nodeOf(selected) === "client" ? "client" : selected)}
-    ${isPinned ? html`<button data-select="">Close ✕</button>` : html`<span>follows the present step</span>`}</h2><p>${purpose}</p>${body}`;
+  if (known) return `${known.role} of leader ${known.node}`;
+  return nodeOf(selected) === "client" ? "client" : selected;
+}
+
+export function inspector(selected, isPinned) {
+  const [purpose, body] = contentOf(selected);
+  const closeOrHint = isPinned ? html`<button data-select="">Close ✕</button>` : html`<span>follows the present step</span>`;
+  return html`<h2>${capital(headingOf(selected))} ${closeOrHint}</h2><p>${purpose}</p>${body}`;
 }

@@ -26,7 +26,10 @@ const playIntervalMs = 700,
   maxFrames = 100_000,
   maxLag = { frames: 2000, us: 15e6 };
 const boxes = [...document.querySelectorAll("[data-layer]")];
-/** `follows`: the web UI moves to what happens next in a running cluster. `run`: the simulated run, with the viewer's `actions`. */
+/**
+ * `follows`: the web UI moves to what happens next in a running cluster.
+ * `run`: the simulated run, with the viewer's `actions`.
+ */
 const view = { step: 0, select: "", layers: "", tab: "protocol", follows: true, run: { actions: [] } };
 let visible,
   player,
@@ -56,40 +59,40 @@ function actorOf({ kind, voters, lost, sender, to, node, text }) {
   const [named] = (kind === "broken" && text.match(/(acceptor|leader|replica) [a-z]\b/)) || [];
   if (named) return named;
   if (kind === "chosen") return `acceptor ${voters.at(-1)}`;
-  return (lost ? sender : to) ?? `acceptor ${nodesWith("acceptor").includes(node) ? node : nodesWith("acceptor")[0]}`;
+  const acceptors = nodesWith("acceptor"),
+    [firstAcceptor] = acceptors;
+  return (lost ? sender : to) ?? `acceptor ${acceptors.includes(node) ? node : firstAcceptor}`;
+}
+
+function sourceTitle() {
+  const { scenario, actions } = view.run;
+  if (isLive()) return `Cluster ${recording.title}`;
+  if (scenario) return titleOf(scenario) + (actions.length ? ", your branch" : "");
+  return html`<code>${recording.title}</code>`;
+}
+
+function verdict() {
+  if (!failure) return frames.length > 0 && "✓ No invariant is broken";
+  const [check] = failure.text.split(":");
+  return html`<b class="fault">✕ ${check === "scenario" ? "The scenario fails" : `${check} is broken`}</b>`;
 }
 
 function drawHeader() {
-  const { scenario, mutant, actions } = view.run,
+  const { scenario, mutant } = view.run,
     offers = [source.kind, source.scenarios?.length && "scenarios", scenario && "script"];
   for (const part of document.querySelectorAll("[data-only]"))
     part.hidden = !part.dataset.only.split(" ").some((x) => offers.includes(x));
   for (const tab of document.querySelectorAll("[data-tab]")) tab.ariaPressed = String(tab.dataset.tab === view.tab);
   document.querySelector("header nav").hidden = source.kind === "node";
-  element("live").ariaPressed = String(view.follows && (Boolean(player) || !(moments.at(-1)?.frame.index > view.step)));
-  const title = isLive()
-    ? `Cluster ${recording.title}`
-    : scenario
-      ? titleOf(scenario) + (actions.length ? ", your branch" : "")
-      : html`<code>${recording.title}</code>`;
-  show(
-    element("source"),
-    html`${title}${
-      recording.omitted > 0 &&
-      source.kind !== "node" &&
-      `; the first ${recording.omitted.toLocaleString("en")} frames are omitted`
-    }`,
-  );
+  const hasLaterMoment = moments.at(-1)?.frame.index > view.step;
+  element("live").ariaPressed = String(view.follows && (Boolean(player) || !hasLaterMoment));
+  const omitsFrames = recording.omitted > 0 && source.kind !== "node";
+  const omission = omitsFrames && `; the first ${recording.omitted.toLocaleString("en")} frames are omitted`;
+  show(element("source"), html`${sourceTitle()}${omission}`);
   element("source").title = element("source").textContent;
   show(element("mutant"), mutant ? html`<b class="fault">Bug: ${mutant}</b>` : "Try to break it");
   element("mutant").ariaLabel = mutant ? `Try to break it. Bug: ${mutant}` : null;
-  const name = failure?.text.split(":")[0];
-  show(
-    element("verdict"),
-    failure
-      ? html`<b class="fault">✕ ${name === "scenario" ? "The scenario fails" : `${name} is broken`}</b>`
-      : frames.length > 0 && "✓ No invariant is broken",
-  );
+  show(element("verdict"), verdict());
   if (!source.scenarios?.length) return;
   show(element("menu"), scenarioMenu(view.run));
   show(element("menu-mutants"), mutantMenu(view.run));
@@ -190,7 +193,7 @@ function seek({ clientX, buttons }) {
   if (buttons === 1 && frames.length && time >= span().begin) move(frames[lastVisible((frame) => frame.t > time)]);
 }
 
-/** Returns a step that is worth seeing: the failure, the viewer's latest action, the start of a scenario, or the first election. */
+/** Returns the step to open on: the failure, the viewer's latest action, the start of a scenario, or the first election. */
 function opening() {
   const marker = frames.findLast(({ kind }) => kind === "branch");
   const hasWrites = source.kind === "dev" && visible.some(({ kind, layer }) => kind === "chosen" && !layer);
@@ -246,10 +249,19 @@ async function readAddress() {
     tab: source.kind === "node" || address.get("tab") === "health" ? "health" : "protocol",
   });
   filter();
+  const [, selectedNode] = select.split(" ");
   const isKnown =
-    /^(slot [1-9]\d{0,14}|(scout|commander) \d+)$/.test(select) ||
-    (!select.startsWith("slot ") && nodes.includes(select.split(" ")[1]));
+    /^(slot [1-9]\d{0,14}|(scout|commander) \d+)$/.test(select) || (!select.startsWith("slot ") && nodes.includes(selectedNode));
   change({ step: (named ?? opening()).index, select: isKnown ? select : "", follows: !named });
+}
+
+/** Returns how many of the viewer's actions have happened up to the present step. */
+function pastActionCount() {
+  const ordinal = ({ text }) => Number(text.match(/\d+/));
+  const later = frames.find(({ kind, index }) => kind === "branch" && index > view.step);
+  if (later) return ordinal(later) - 1;
+  const last = frames.findLast(({ kind }) => kind === "branch");
+  return last ? ordinal(last) : 0;
 }
 
 /** Starts a branch after the present step, or acts on the running cluster. */
@@ -261,14 +273,9 @@ async function act(action, node, argument) {
     change({ follows: true });
     return reporting(() => actOnCluster(action, node, argument));
   }
-  const later = frames.find(({ kind, index }) => kind === "branch" && index > view.step),
-    last = frames.findLast(({ kind }) => kind === "branch");
-  const ordinal = ({ text }) => Number(text.match(/\d+/)),
-    kept = later ? ordinal(later) - 1 : last ? ordinal(last) : 0;
-  const run = {
-    ...view.run,
-    actions: [...view.run.actions.slice(0, kept), [present().n, action, node, argument].join(":").replace(/:+$/, "")],
-  };
+  const pastActions = view.run.actions.slice(0, pastActionCount());
+  const newAction = [present().n, action, node, argument].join(":").replace(/:+$/, "");
+  const run = { ...view.run, actions: [...pastActions, newAction] };
   clearTimeout(addressTimer);
   if (!(await load(run))) return;
   history.pushState(null, "", `#${addressOf(run)}`);
@@ -294,7 +301,7 @@ function goLive() {
   change({ follows: true, step: visible.at(-1).index });
 }
 
-/** The web UI drops its frames only while it follows. So a viewer who has paused keeps them, and gets no further ones at a limit. */
+/** Polls a running cluster. A viewer who has paused keeps all frames, and gets no further ones at a limit. */
 function watch() {
   let isOpen = false,
     isNew = false,
@@ -302,7 +309,8 @@ function watch() {
   const wants = () => {
     const isFull = isOvertaken || frames.length >= maxFrames;
     notify("limit", isFull && !view.follows ? "The web UI gets no further frames until you press Live." : "");
-    return !isFull ? "more" : view.follows ? "all" : "nothing";
+    if (!isFull) return "more";
+    return view.follows ? "all" : "nothing";
   };
   poll(wants, (result, hasMore) => {
     isOvertaken = Boolean(result.before) && isOpen && !view.follows;
@@ -330,8 +338,9 @@ function closePanel(panel) {
   document.activeElement.blur();
 }
 
-function onClick({ target, detail }) {
-  if (detail > 0 && !target.closest("[popovertarget], form")) target.closest("button, input")?.blur(); // After a click, the space bar plays.
+function onClick({ target, detail: clickCount }) {
+  // Remove the focus after a mouse click, so that the space bar plays.
+  if (clickCount > 0 && !target.closest("[popovertarget], form")) target.closest("button, input")?.blur();
   const data = target.closest("[data-move], [data-step], [data-select], [data-act], [data-tab]")?.dataset ?? {};
   if (target.closest("[popover] a")) closePanel(target.closest("[popover]"));
   if (nodes.length === 0) return;
@@ -349,15 +358,17 @@ function onClick({ target, detail }) {
   }
 }
 
+const latestSlot = () => frames.findLast(({ index, slots }) => slots && index <= view.step)?.slots[0] ?? 1;
+const selectedSlot = () => Number(view.select.slice("slot ".length));
+
 function onKey(event) {
   if (event.altKey || event.ctrlKey || event.metaKey || event.target.matches?.("form *") || nodes.length === 0) return;
   if (event.key === "ArrowLeft") move(targetOf(event.shiftKey ? "previous-moment" : "back"));
   else if (event.key === "ArrowRight") move(targetOf(event.shiftKey ? "next-moment" : "forward"));
   else if (event.key === " " && !event.target.matches("button, input, summary")) togglePlay();
-  else if (event.key === "s" && view.tab === "protocol")
-    change({ select: `slot ${frames.findLast(({ index, slots }) => slots && index <= view.step)?.slots[0] ?? 1}` });
+  else if (event.key === "s" && view.tab === "protocol") change({ select: `slot ${latestSlot()}` });
   else if (/^Arrow(Up|Down)$/.test(event.key) && view.select.startsWith("slot "))
-    change({ select: `slot ${Math.max(1, Number(view.select.slice(5)) + (event.key === "ArrowUp" ? 1 : -1))}` });
+    change({ select: `slot ${Math.max(1, selectedSlot() + (event.key === "ArrowUp" ? 1 : -1))}` });
   else if (event.key === "Escape") change({ select: "" });
   else return;
   if (event.key !== "Escape") event.preventDefault(); // These keys would also scroll.
@@ -381,7 +392,8 @@ onSubmit("lookup", async ({ slot }) => {
 });
 element("timeline").addEventListener("pointermove", seek);
 element("timeline").addEventListener("pointerdown", (event) => {
-  if (event.target.dataset.step) return move(frames[event.target.dataset.step]); // New frames may replace the pin before a click ends.
+  // Move at once, because new frames may replace the pin before a click ends.
+  if (event.target.dataset.step) return move(frames[event.target.dataset.step]);
   element("timeline").setPointerCapture(event.pointerId);
   seek(event);
 });

@@ -35,13 +35,9 @@ export const widthOf = (text) => ruler.measureText(text).width;
 
 export function shortened(text, width) {
   if (widthOf(text) <= width) return text;
-  return `${text.slice(
-    0,
-    lowerBound(
-      Array.from(text, (_, i) => i),
-      (i) => widthOf(`${text.slice(0, i + 1)}…`) > width,
-    ),
-  )}…`;
+  const lengths = Array.from(text, (_, i) => i);
+  const fittingLength = lowerBound(lengths, (length) => widthOf(`${text.slice(0, length + 1)}…`) > width);
+  return `${text.slice(0, fittingLength)}…`;
 }
 
 export const excerpt = (text) => text.replace(/^(.{40}).+/, "$1…");
@@ -52,28 +48,38 @@ export const clock = {};
 export const timeOfDay = (ms) => new Date(ms).toLocaleTimeString("en-GB");
 export const seconds = (us, digits = 3) =>
   clock.startedMs ? timeOfDay(clock.startedMs + us / 1e3) : `${(us / 1e6).toFixed(digits)} s`;
-export const duration = (us) =>
-  us < 1e4
-    ? `${(us / 1e3).toFixed(1)} ms`
-    : us < 1e6
-      ? `${Math.round(us / 1e3)} ms`
-      : us < 120e6
-        ? `${(us / 1e6).toFixed(1)} s`
-        : us < 7200e6
-          ? `${Math.round(us / 60e6)} min`
-          : us < 172_800e6
-            ? `${Math.round(us / 3600e6)} h`
-            : `${Math.round(us / 86_400e6)} d`;
+
+export function duration(us) {
+  const millisecond = 1e3,
+    second = 1e6,
+    minute = 60 * second,
+    hour = 60 * minute,
+    day = 24 * hour;
+  if (us < 10 * millisecond) return `${(us / millisecond).toFixed(1)} ms`;
+  if (us < second) return `${Math.round(us / millisecond)} ms`;
+  if (us < 2 * minute) return `${(us / second).toFixed(1)} s`;
+  if (us < 2 * hour) return `${Math.round(us / minute)} min`;
+  if (us < 2 * day) return `${Math.round(us / hour)} h`;
+  return `${Math.round(us / day)} d`;
+}
+
 export const list = (items) =>
   items.length < 2 ? `${items[0] ?? "none"}` : `${items.slice(0, -1).join(", ")} and ${items.at(-1)}`;
+
 /** Returns a name for a narrow place. Numbered names, such as "node-1", differ at their end. */
-export const narrow = (name) =>
-  name.length <= 2
-    ? name
-    : html`${(/\d$/.test(name) ? name.slice(-2) : name.slice(0, 2)).replace(/\W/, "")}<title>${name}</title>`;
+export function narrow(name) {
+  if (name.length <= 2) return name;
+  const letters = /\d$/.test(name) ? name.slice(-2) : name.slice(0, 2);
+  return html`${letters.replace(/\W/, "")}<title>${name}</title>`;
+}
+
 export const count = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
-export const slotsText = (slots) =>
-  slots.length > 3 ? `${slots.length} slots` : `slot${slots.length > 1 ? "s" : ""} ${list(slots)}`;
+
+export function slotsText(slots) {
+  if (slots.length > 3) return `${slots.length} slots`;
+  return `${slots.length > 1 ? "slots" : "slot"} ${list(slots)}`;
+}
+
 export const cross = (x, y, r = 3.5) =>
   html`<path class="cross" d="M${x - r} ${y - r}l${2 * r} ${2 * r}m0 ${-2 * r}l${-2 * r} ${2 * r}"/>`;
 

@@ -1,7 +1,10 @@
 // The frames, and the state after any of them. The state is the sum of the recorded changes, so no module imitates a role.
 import { excerpt, gutter, html, shortened } from "./markup.js";
 
-/** The title, the number of `omitted` frames, the `mutant`, the `script` frame, and `showsRequests`: whether any client's request is a key event. */
+/**
+ * The title, the number of `omitted` frames, the `mutant`, the `script` frame, and `showsRequests`: whether any client's request
+ * is a key event.
+ */
 export const recording = {};
 export const frames = [];
 /** The frames that have a sample of the health. */
@@ -51,16 +54,29 @@ export const majority = () => Math.floor(voters().length / 2) + 1;
 // -- ballots ------------------------------------------------------------------------
 
 const hues = new Map();
-export const hue = (ballot) => (ballot ? (hues.get(ballot) ?? hues.set(ballot, `b${hues.size % 4}`).get(ballot)) : "");
+
+/** Returns the CSS class for the colour of a ballot. Ballots get the four colours in turn. */
+export function hue(ballot) {
+  if (!ballot) return "";
+  if (!hues.has(ballot)) hues.set(ballot, `b${hues.size % 4}`);
+  return hues.get(ballot);
+}
+
 export const owner = (ballot) => ballot.replace(/^\d+\/?|\.\d+$/g, "");
-export const chip = (ballot) =>
-  !ballot
-    ? "none"
-    : html`<span class="ballot ${hue(ballot)}" title="Ballot of round ${parseInt(ballot)}, led by node ${owner(ballot)}">${ballot}</span>`;
+
+export function chip(ballot) {
+  if (!ballot) return "none";
+  const title = `Ballot of round ${parseInt(ballot)}, led by node ${owner(ballot)}`;
+  return html`<span class="ballot ${hue(ballot)}" title="${title}">${ballot}</span>`;
+}
+
 export const hashOf = (value) => value.split(" ")[0];
 export const commandOf = (value) => withoutPrefixes(value.slice(value.indexOf(" ") + 1));
 
-/** Returns a command as its client sent it. `for_gateways` in actors/redis/protocol/store_contract.hpp lists what gateways add. */
+/**
+ * Returns a command as its client sent it.
+ * `for_gateways` in actors/redis/protocol/store_contract.hpp lists what gateways add.
+ */
 function withoutPrefixes(text) {
   const [, name, database, rest, more = ""] = text.match(/^gateway\|(\w+) (\d+) ?(.*?)( and \d+ more)?$/) ?? [];
   if (!name) return text.replace(/^config\|/, "CONFIG ");
@@ -78,11 +94,13 @@ function withoutPrefixes(text) {
 const layers = new Map(
   Object.entries({
     reads: "read, ask highest, highest, query replies",
-    heartbeats:
-      "heartbeat, heartbeat reply, ask pre vote, pre vote, ping, pong, take over, lead, leading, ask lease, lease, leased, connected, disconnected",
+    heartbeats: `heartbeat, heartbeat reply, ask pre vote, pre vote, ping, pong, take over, lead, leading, ask lease, lease,
+      leased, connected, disconnected`,
     housekeeping: "decide again, open, opened",
-    details: `alive, ask received, awaiting, begin, branch, close, compare, credit, decided, down msg, durable, error, exit msg, explain, follow, health, health sample, io completed, last record, later,
-    learn, learned, message, peer, peer view, perform, performed, probe, query, received, record, reminder, repair log, resend, role status, send blocked, state digest, status, sync, tick, wake`,
+    details: `alive, ask received, awaiting, begin, branch, close, compare, credit, decided, down msg, durable, error, exit msg,
+      explain, follow, health, health sample, io completed, last record, later, learn, learned, message, peer, peer view,
+      perform, performed, probe, query, received, record, reminder, repair log, resend, role status, send blocked,
+      state digest, status, sync, tick, wake`,
   }).flatMap(([layer, kinds]) => kinds.split(/,\s+/).map((kind) => [kind, layer])),
 );
 const receivers = { p1a: "acceptor", p2a: "acceptor", learn: "acceptor", p1b: "leader", p2b: "leader", propose: "leader" };
@@ -97,11 +115,15 @@ const byNumber = new Map(),
 const housekeepingSlots = new Set(),
   sessionRequest = /^(the \w+ of a (silent )?session|a keep-alive)$/;
 export const frameOf = (number) => byNumber.get(number);
+/** Returns the slot of a frame that concerns exactly one. */
+const slotOf = ({ slots: [slot] }) => slot;
 
 function enter(node, role, frame, state, ballot) {
   const open = openPeriods.get(`${role} ${node}`);
   if (open) open.to = frame;
-  openPeriods.set(`${role} ${node}`, state && periods[periods.push({ node, role, state, ballot, from: frame }) - 1]);
+  const period = state && { node, role, state, ballot, from: frame };
+  if (period) periods.push(period);
+  openPeriods.set(`${role} ${node}`, period);
 }
 
 /** Follows one change. Returns whether it is important enough to show its frame by default. */
@@ -109,7 +131,8 @@ function follow(frame, { table: name, key, is, was }) {
   const [role, node, set] = name.split(" ");
   if (name === "children" && is && !children.has(key)) {
     children.set(key, { ...is, name: key, role: roleOf(key), start: frame.index });
-    housekeepingSlots[is.housekeeping ? "add" : "delete"](is.slot);
+    if (is.housekeeping) housekeepingSlots.add(is.slot);
+    else housekeepingSlots.delete(is.slot);
     if (is.slot && !firstBallots.has(`${is.slot} ${is.value}`)) firstBallots.set(`${is.slot} ${is.value}`, is.ballot);
   }
   if (name === "children" && !is) children.get(key).end = frame.index;
@@ -117,7 +140,9 @@ function follow(frame, { table: name, key, is, was }) {
   if (role === "leader")
     enter(node, role, frame, table(name).get("mode") !== "passive" && table(name).get("mode"), table(name).get("ballot_num"));
   if (role === "acceptor" && key === "ballot_num") enter(node, role, frame, is && "held", is);
-  return name === "children" ? !was : set === "accepted" ? is : ["mode", "ballot_num", "slot_out"].includes(key);
+  if (name === "children") return !was;
+  if (set === "accepted") return Boolean(is);
+  return ["mode", "ballot_num", "slot_out"].includes(key);
 }
 
 /** A leader only passes messages between the acceptors and its scouts and commanders. The views draw one arrow for both hops. */
@@ -125,7 +150,7 @@ function shortenPath(frame) {
   const { cause } = frame;
   if (cause?.kind === "begin" && children.has(cause.to)) frame.cause = frames[children.get(cause.to).start];
   if (frame.kind === "p2a" && cause)
-    frame.sender = changesOf(cause, "children").find((x) => x.is?.slot === frame.slots[0])?.key ?? frame.sender;
+    frame.sender = changesOf(cause, "children").find((x) => x.is?.slot === slotOf(frame))?.key ?? frame.sender;
   if (children.has(frame.to) && ["p1b", "p2b"].includes(cause?.kind)) {
     const { slot } = children.get(frame.to);
     Object.assign(
@@ -157,7 +182,8 @@ function hasWaitedLonger({ kind, to, t }) {
 function repeats({ index, kind, to, slots, ballot, text, lost, events, changes, t }) {
   if (changes.length || !(lost || events.length || ["p1a", "p2a"].includes(kind)) || frames[index - 1]?.kind === "branch")
     return false;
-  const key = [kind, to, slots, ballot, text, lost, events[0]?.reason].join(),
+  const [event] = events;
+  const key = [kind, to, slots, ballot, text, lost, event?.reason].join(),
     isRepeated = t - repetitions.get(key) < maxRepetitionGapUs;
   repetitions.set(key, t);
   return isRepeated;
@@ -193,10 +219,14 @@ function momentOf(frame) {
   if (mode?.is === "active") return [`node ${nodeOf(frame.to)} leads`, hue(leader)];
   if (table(frame.to).get("mode") === "candidate" && (mode || ballot)) return [`election by ${nodeOf(frame.to)}`, hue(leader)];
   if (mode?.was && mode.is === "passive") return [`leader ${nodeOf(frame.to)} gives up`, hue(leader)];
-  if (kind === "chosen" && frame.firstBallot) return [`slot ${frame.slots[0]} survives`, hue(frame.ballot)];
-  if (frame.chosenBallot) return [`slot ${frame.slots[0]} stays chosen`, hue(frame.ballot)];
+  const [slot] = frame.slots ?? [];
+  if (kind === "chosen" && frame.firstBallot) return [`slot ${slot} survives`, hue(frame.ballot)];
+  if (frame.chosenBallot) return [`slot ${slot} stays chosen`, hue(frame.ballot)];
   if (kind === "node starts") return frame.changes.some((x) => x.was === "down") && [`node ${node} restarts`, ""];
-  if (kind === "node stops") return [`node ${node} ${text.split(":")[0]}`, "fault"];
+  if (kind === "node stops") {
+    const [how] = text.split(":");
+    return [`node ${node} ${how}`, "fault"];
+  }
   if (kind === "client" && text.startsWith("client ->")) return [briefly(text.slice(text.indexOf(": ") + 2)), ""];
   if (kind === "health sample") return momentOfSample(frame);
   const isFirstRequest =
@@ -223,6 +253,16 @@ function momentOf(frame) {
   );
 }
 
+/** Returns the layer that the viewer must switch on to see a frame, or undefined if the frame is always shown. */
+function layerOf(frame, next, isProbe) {
+  const { kind } = frame;
+  const isOfClient = recording.showsRequests && ["read", "query replies"].includes(kind) && !isProbe;
+  if (frame.isImportant || isOfClient || hasWaitedLonger(frame)) return undefined;
+  const isRepeated = ["cut", "repaired"].includes(kind) && next?.kind === kind && next.t === frame.t;
+  if (isProbe || isRepeated || repeats(frame)) return "details";
+  return layers.get(kind);
+}
+
 function load(frame, next) {
   const { kind } = frame,
     index = frames.push(frame) - 1;
@@ -237,26 +277,21 @@ function load(frame, next) {
     frame.changes.filter((change) => follow(frame, change)).length > 0 && !["begin", "health sample"].includes(kind);
   const isProbe =
     kind === "read" ? frame.text === "a read of versions" : layers.get(kind) === "reads" && (!frame.cause || frame.cause.isProbe);
-  const isRepeated = ["cut", "repaired"].includes(kind) && next?.kind === kind && next.t === frame.t;
-  const isOfClient = recording.showsRequests && ["read", "query replies"].includes(kind) && !isProbe;
   frame.isProbe = isProbe || kind === "probe";
-  frame.layer =
-    frame.isImportant || isOfClient || hasWaitedLonger(frame)
-      ? undefined
-      : isProbe || isRepeated || repeats(frame)
-        ? "details"
-        : layers.get(kind);
+  frame.layer = layerOf(frame, next, isProbe);
   if (frame.lost && statusOf(nodeOf(frame.to)) === "down" && kind !== "p2b") frame.layer ??= "details";
   if (kind === "learned" && frame.isImportant) showLearning(frame);
   if (roleOf(frame.to) === "node") frame.to = `${receivers[kind] ?? "replica"} ${nodeOf(frame.to)}`;
   if (kind === "io completed" && frame.isImportant) {
     const synced = changesOf(frame, `${frame.to} accepted`).filter((x) => x.is);
-    if (synced.length) Object.assign(frame, { slots: synced.map((x) => Number(x.key)), ballot: synced[0].is.ballot });
+    const [firstVote] = synced;
+    if (firstVote) Object.assign(frame, { slots: synced.map((x) => Number(x.key)), ballot: firstVote.is.ballot });
   }
-  const firstBallot = kind === "chosen" && firstBallots.get(`${frame.slots[0]} ${frame.text}`);
+  const firstBallot = kind === "chosen" && firstBallots.get(`${slotOf(frame)} ${frame.text}`);
   if (firstBallot && firstBallot !== frame.ballot) frame.firstBallot = firstBallot;
   if (kind === "propose") {
-    const [key, [slot]] = [`${frame.sender} ${commandOf(frame.text)}`, frame.slots],
+    const key = `${frame.sender} ${commandOf(frame.text)}`,
+      [slot] = frame.slots,
       earlier = proposedSlots.get(key);
     if (earlier?.wasIgnored && earlier.slot !== slot) frame.lostSlot = earlier.slot;
     proposedSlots.set(key, { slot, wasIgnored: !frame.isImportant });
@@ -270,7 +305,7 @@ function load(frame, next) {
     chosen = ending && table("chosen").get(String(ending.slot));
   if (frame.kind === "p2b" && chosen && frame.ballot === ending.ballot && chosen.ballot !== ending.ballot)
     frame.chosenBallot = chosen.ballot;
-  hue(frame.ballot);
+  hue(frame.ballot); // Assign colours in the order of the frames, whichever step is drawn first.
   if (!frame.layer && isHousekeeping(frame)) frame.layer = "housekeeping";
   const [label, style] = (frame.layer !== "housekeeping" && momentOf(frame)) || [];
   if (label) moments.push({ frame, label, style });
@@ -288,9 +323,12 @@ export function add({ title, omitted, before, frames: added }) {
     Object.assign(recording, { title, omitted, script: undefined });
   }
   tables = latest;
-  if (before && added.length)
+  const [firstFrame] = added;
+  if (before && firstFrame) {
+    firstFrame.index = 0;
     for (const [name, entries] of [...tables])
-      for (const [key, is] of entries) follow(Object.assign(added[0], { index: 0 }), { table: name, key, is, was: null });
+      for (const [key, is] of entries) follow(firstFrame, { table: name, key, is, was: null });
+  }
   added.forEach((frame, i) => load(frame, added[i + 1]));
   nodes = [...table("roles").keys()].sort();
   usersRoles = [...new Set([...table("roles").values()].flat())].filter(

@@ -27,11 +27,24 @@ function columnOf(slot) {
 /** Returns the columns that fit into `room`, by slot. They include `last`, and as many earlier slots as possible. */
 function columnsUpTo(last, room) {
   const columns = new Map();
-  let first = last;
-  for (let used = columnOf(last).width; first > 1 && (used += columnOf(first - 1).width) <= room - minColumn;) first--;
-  for (let slot = first, left = gutter, next; left + (next = columnOf(slot)).width <= gutter + room; left += next.width)
-    columns.set(slot++, { ...next, left });
-  return columns;
+  let first = last,
+    used = columnOf(last).width;
+  for (; first > 1; first--) {
+    used += columnOf(first - 1).width;
+    if (used > room - minColumn) break;
+  }
+  for (let slot = first, left = gutter; ; slot++) {
+    const column = columnOf(slot),
+      fits = left + column.width <= gutter + room;
+    if (!fits) return columns;
+    columns.set(slot, { ...column, left });
+    left += column.width;
+  }
+}
+
+function voteStyle(slot, vote) {
+  if (!vote.durable) return "open";
+  return chosenOf(slot)?.value === vote.value ? "" : "durable";
 }
 
 export function slots(selected, width) {
@@ -55,28 +68,31 @@ export function slots(selected, width) {
   const right = replicas.some(valuesOf) ? width * (1 - valuesShare) : width,
     xValues = right + 18;
   const latest = columnsUpTo(Math.max(1, valueOf(highest + 1) ? highest + 1 : highest), right - gutter);
-  const columns = current.length === 0 || latest.has(current[0]) ? latest : columnsUpTo(current[0], right - gutter);
+  const [firstCurrent] = current;
+  const columns = current.length === 0 || latest.has(firstCurrent) ? latest : columnsUpTo(firstCurrent, right - gutter);
   const numbers = [...columns.keys()],
     [first] = numbers,
     xOf = (slot) => columns.get(slot).left + columns.get(slot).width / 2;
-  const cell = (slot, y, style, text, half = rowHeight / 2 - 1.5 + isTight) => html`<g class="cell ${style}">
-    <rect x="${columns.get(slot).left + 2.5}" y="${y - half}" width="${columns.get(slot).width - 5}" height="${2 * half}" rx="4"/><text x="${xOf(slot)}" y="${y}">${text}</text></g>`;
-  const head = ([slot, { entry, label }]) =>
-    chosenOf(slot)
-      ? cell(
-          slot,
-          yChosen,
-          `chosen ${entry.housekeeping ? "" : hue(entry.ballot)} ${isCurrent(slot) ? "current" : ""}`,
-          label,
-          8.5,
-        )
-      : isOmitted(slot)
-        ? cell(slot, yChosen, "", label, 8.5)
-        : entry
-          ? cell(slot, yChosen, `open ${hue(entry.ballot)}`, label, 8.5)
-          : html`<text class="middle" x="${xOf(slot)}" y="${yChosen}">${label}</text>`;
-  const row = (node, y) => html`<text class="middle lane-name" x="${gutter - 14}" y="${y}">${narrow(node)}</text>
-    ${statusOf(node) && statusOf(node) !== "up" && html`<rect class="down" x="${gutter}" y="${y - 4.5}" width="${right - gutter}" height="9"/>`}`;
+  const voteHeight = rowHeight - (isTight ? 1 : 3);
+  const cell = (slot, y, style, text, cellHeight = voteHeight) => {
+    const column = columns.get(slot);
+    return html`<g class="cell ${style}">
+      <rect x="${column.left + 2.5}" y="${y - cellHeight / 2}" width="${column.width - 5}" height="${cellHeight}" rx="4"/>
+      <text x="${xOf(slot)}" y="${y}">${text}</text></g>`;
+  };
+  const head = ([slot, { entry, label }]) => {
+    const headCell = (style) => cell(slot, yChosen, style, label, 17);
+    if (chosenOf(slot))
+      return headCell(`chosen ${entry.housekeeping ? "" : hue(entry.ballot)} ${isCurrent(slot) ? "current" : ""}`);
+    if (isOmitted(slot)) return headCell("");
+    if (entry) return headCell(`open ${hue(entry.ballot)}`);
+    return html`<text class="middle" x="${xOf(slot)}" y="${yChosen}">${label}</text>`;
+  };
+  const row = (node, y) => {
+    const hasFault = statusOf(node) && statusOf(node) !== "up";
+    return html`<text class="middle lane-name" x="${gutter - 14}" y="${y}">${narrow(node)}</text>
+      ${hasFault && html`<rect class="down" x="${gutter}" y="${y - 4.5}" width="${right - gutter}" height="9"/>`}`;
+  };
 
   const acceptor = (node, index) => {
     const voteOf = (slot) => table(`acceptor ${node} accepted`).get(String(slot)),
@@ -89,13 +105,10 @@ export function slots(selected, width) {
           return html`<text class="middle" x="${xOf(slot)}" y="${y}">–<title>truncated</title></text>`;
         if (isOmitted(slot)) return "";
         if (!vote) return slot <= highest && html`<circle class="absent" cx="${xOf(slot)}" cy="${y}" r="1.2"/>`;
-        const isNamed = slot === first || [slot - 1, slot + 1].some((other) => voteOf(other)?.ballot !== vote.ballot); // Only the ends of a run.
-        return cell(
-          slot,
-          y,
-          `${hue(vote.ballot)} ${!vote.durable ? "open" : chosenOf(slot)?.value === vote.value ? "" : "durable"}`,
-          isNamed && (vote.ballot.length > 4 ? parseInt(vote.ballot) : vote.ballot),
-        );
+        // In a run of votes with the same ballot, only the first and the last show that ballot.
+        const isNamed = slot === first || [slot - 1, slot + 1].some((other) => voteOf(other)?.ballot !== vote.ballot);
+        const shortBallot = vote.ballot.length > 4 ? parseInt(vote.ballot) : vote.ballot;
+        return cell(slot, y, `${hue(vote.ballot)} ${voteStyle(slot, vote)}`, isNamed && shortBallot);
       }),
     ];
   };
@@ -107,32 +120,36 @@ export function slots(selected, width) {
     const end = columns.get(Math.max(first, slotOut))?.left ?? right,
       label = `slot_out ${slotOut}`;
     const isChanged = changesOf(present(), `replica ${node}`, "values").length > 0;
+    const lineEnd = xValues - 8,
+      lineStart = Math.min(end + widthOf(label) + 4, lineEnd);
     return [
       row(node, y),
-      valuesOf(node) &&
-        html`<line class="lane" x1="${Math.min(end + widthOf(label) + 4, xValues - 8)}" x2="${xValues - 8}" y1="${y}" y2="${y}"/>`,
+      valuesOf(node) && html`<line class="lane" x1="${lineStart}" x2="${lineEnd}" y1="${y}" y2="${y}"/>`,
       slotOut > first && html`<line class="performed" x1="${gutter + 4}" x2="${end - 4}" y1="${y}" y2="${y}"/>`,
       numbers
         .filter((slot) => decisions.has(String(slot)))
         .map((slot) => html`<circle class="waiting" cx="${xOf(slot)}" cy="${y}" r="3.2"/>`),
       slotOut && html`<text class="halo" x="${Math.min(end + 4, right + 10 - widthOf(label))}" y="${y}">${label}</text>`,
       valuesOf(node) &&
-        html`<text class="values halo ${isChanged && "strong"}" data-select="replica ${node}" x="${xValues}" y="${y}">${shortened(valuesOf(node), width - xValues)}</text>`,
+        html`<text class="values halo ${isChanged && "strong"}" data-select="replica ${node}"
+          x="${xValues}" y="${y}">${shortened(valuesOf(node), width - xValues)}</text>`,
     ];
   };
 
+  const clickTarget = ([slot, column]) => {
+    const detail = column.entry ? `: ${commandOf(column.entry.value)}` : isOmitted(slot) && ": not recorded";
+    return html`<rect class="column ${isCurrent(slot) && "current"}" data-select="slot ${slot}" x="${column.left}" y="8"
+      width="${column.width}" height="${height - 9}" rx="5"><title>slot ${slot}${detail}</title></rect>`;
+  };
+  const heading = (y, title, hint) =>
+    html`<text class="name" y="${y}">${title}</text>${hint && html`<text y="${y + 15}">${hint}</text>`}`;
+
   return html`<svg class="${isTight && "tight"}" width="${width}" height="${height}" role="img" aria-label="Slot table">
-    <text class="name" y="${yChosen}">Commands</text>
-    <text class="name" y="${yAcceptors}">Acceptors</text>${acceptors.length > 1 && html`<text y="${yAcceptors + 15}">ballot of each vote</text>`}
-    <text class="name" y="${yReplicas}">Replicas</text>${replicas.length > 1 && html`<text y="${yReplicas + 15}">slots performed</text>`}
+    ${heading(yChosen, "Commands")}
+    ${heading(yAcceptors, "Acceptors", acceptors.length > 1 && "ballot of each vote")}
+    ${heading(yReplicas, "Replicas", replicas.length > 1 && "slots performed")}
     ${right < width && html`<text class="name" x="${xValues}" y="${yReplicas - 19}">State of each replica</text>`}
     ${[...columns].map(head)}${acceptors.map(acceptor)}${replicas.map(replica)}
-    ${[...columns].map(
-      ([
-        slot,
-        column,
-      ]) => html`<rect class="column ${isCurrent(slot) && "current"}" data-select="slot ${slot}" x="${column.left}" y="8"
-      width="${column.width}" height="${height - 9}" rx="5"><title>slot ${slot}${column.entry ? `: ${commandOf(column.entry.value)}` : isOmitted(slot) && ": not recorded"}</title></rect>`,
-    )}
+    ${[...columns].map(clickTarget)}
   </svg>`;
 }

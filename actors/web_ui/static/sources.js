@@ -18,7 +18,9 @@ export const embeddedRecording = () => JSON.parse(embedded.textContent);
 /** Shows a line in the header, or removes it. A notice of one `cause` does not remove that of another. */
 export function notify(cause, text = "") {
   const notice = element("notice");
-  if (text || notice.dataset.cause === cause) Object.assign(notice, { textContent: text, title: text }).dataset.cause = cause;
+  if (!text && notice.dataset.cause !== cause) return;
+  Object.assign(notice, { textContent: text, title: text });
+  notice.dataset.cause = cause;
 }
 
 /** The server has refused the content of a request, so a repetition would not help. */
@@ -29,7 +31,8 @@ async function requestOnce(path, parameters = {}, method = "GET") {
   const query = Object.entries(parameters)
     .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
     .join("&");
-  const address = new URL(`data/${path}?${query}`, location.origin + location.pathname); // Without a user name, which fetch refuses.
+  const base = location.origin + location.pathname; // Without a user name, which fetch refuses.
+  const address = new URL(`data/${path}?${query}`, base);
   const response = await fetch(address, {
     method,
     headers: { "Synod-Token": token ?? "" },
@@ -37,7 +40,9 @@ async function requestOnce(path, parameters = {}, method = "GET") {
   });
   if (response.status === 202) return;
   if (response.ok) return response.json();
-  throw new ([400, 429, 431].includes(response.status) ? Refusal : Error)(await response.text());
+  const isRefused = [400, 429, 431].includes(response.status),
+    reason = await response.text();
+  throw isRefused ? new Refusal(reason) : new Error(reason);
 }
 
 /** Another token means another process. Its frames do not continue those in the web UI. */
@@ -82,9 +87,17 @@ export async function simulate({ actions, ...run }, isWanted) {
   }
 }
 
+/** Returns the health sample in a frame of a node, or undefined if the frame has no changes. */
+function sampleOf({ changes }) {
+  if (!changes) return;
+  const [firstChange] = changes;
+  const [, , value] = firstChange; // A change is [table, key, value].
+  return value;
+}
+
 /** Turns a sample into the changes that steps would have made, so that the picture and the slider work without steps. */
 function addChangesOfSample(frame, previous) {
-  const { nodes } = frame.changes?.[0][2] ?? {},
+  const { nodes } = sampleOf(frame) ?? {},
     entries = new Map(),
     set = (table, key, value) => entries.set(`${table}/${key}`, [table, key, value ?? null]);
   if (!nodes) return previous;
@@ -108,20 +121,21 @@ function addChangesOfSample(frame, previous) {
 }
 
 /**
- * Polls the frames of a running cluster, and calls `use` with each result and with whether more is waiting. `wants` returns "more",
- * "nothing", or "all" for a new start from the oldest frame of the server.
+ * Polls the frames of a running cluster, and calls `use` with each result and with whether more is waiting.
+ * `wants` returns "more", "nothing", or "all" for a new start from the oldest frame of the server.
  */
 export async function poll(wants, use) {
   for (let from, entries; ;) {
     const wanted = wants();
     if (wanted === "all") from = undefined;
     const result = wanted !== "nothing" && (await persistently(() => requestOnce("frames", from === undefined ? {} : { from })));
+    const hasMore = result.next < result.end;
     if (result?.frames?.length) {
       if (result.before) entries = new Map();
       if (source.kind === "node") for (const frame of result.frames) entries = addChangesOfSample(frame, entries);
       from = result.next;
-      use(result, result.next < result.end);
+      use(result, hasMore);
     }
-    if (!(result.next < result.end)) await pause(pollMs);
+    if (!hasMore) await pause(pollMs);
   }
 }

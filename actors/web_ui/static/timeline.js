@@ -31,26 +31,35 @@ export function timeline(width) {
       html`<text class="hue middle halo" x="${(left + right) / 2}" y="${y}">${!hasLabels && `${node} `}${text}</text>`;
     if (state === "up") return html`<line class="up" x1="${left}" x2="${right}" y1="${y}" y2="${y}"/>`;
     if (role === "node")
-      return html`<g class="fault"><rect class="down" x="${left}" y="${y - 0.38 * spacing}" width="${right - left}" height="${0.76 * spacing}"/>${label(state)}</g>`;
-    return (
-      state === "active" &&
-      html`<g class="${hue(ballot)}"><rect class="span" x="${left}" y="${y - 2}" width="${right - left}" height="4" rx="2"/>${label("leads")}</g>`
-    );
+      return html`<g class="fault">
+        <rect class="down" x="${left}" y="${y - 0.38 * spacing}" width="${right - left}" height="${0.76 * spacing}"/>
+        ${label(state)}</g>`;
+    if (state !== "active") return "";
+    return html`<g class="${hue(ballot)}">
+      <rect class="span" x="${left}" y="${y - 2}" width="${right - left}" height="4" rx="2"/>${label("leads")}</g>`;
   };
   const pins = new Map(); // At most one in four pixels, and a fault if there is one.
   for (const moment of moments) {
     const place = Math.round(x(moment.frame.t) / 4);
     if (moment.frame.t >= begin && pins.get(place)?.style !== "fault") pins.set(place, moment);
   }
+  const pin = ({ frame, label, style }) =>
+    html`<circle class="pin ${style}" data-step="${frame.index}"
+    cx="${x(frame.t)}" cy="13" r="4"><title>${label}</title></circle>`;
+  const isClearOfHandle = (time) => Math.abs(x(time) - now) > 28;
   const ticks = Array.from({ length: 11 }, (_, i) => (Math.ceil(begin / tickUs) + i) * tickUs).filter(
-    (time) => time <= end && Math.abs(x(time) - now) > 28,
-  ); // The handle would cover it.
+    (time) => time <= end && isClearOfHandle(time),
+  );
+  const tickDigits = Math.max(0, 6 - Math.floor(Math.log10(tickUs)));
+  const tickLabel = (time) => html`<text class="middle" x="${x(time)}" y="71">${seconds(time, tickDigits)}</text>`;
+  const laneName = (node) => html`<text class="middle lane-name" x="${gutter - 8}" y="${yOf(node)}">${narrow(node)}</text>`;
   return html`<svg class="${spacing < 12 && "tight"}" width="${width}" height="80">
     <text class="name" y="29">Next key event</text><text y="45">${next?.label ?? "none"}</text>
-    ${hasLabels && nodes.map((node) => html`<text class="middle lane-name" x="${gutter - 8}" y="${yOf(node)}">${narrow(node)}</text>`)}
-    ${ticks.map((time) => html`<text class="middle" x="${x(time)}" y="71">${seconds(time, Math.max(0, 6 - Math.floor(Math.log10(tickUs))))}</text>`)}
+    ${hasLabels && nodes.map(laneName)}
+    ${ticks.map(tickLabel)}
     ${periods.filter((each) => each.state === "up").map(period)}${periods.filter((each) => each.state !== "up").map(period)}
-    ${[...pins.values()].map(({ frame, label, style }) => html`<circle class="pin ${style}" data-step="${frame.index}" cx="${x(frame.t)}" cy="13" r="4"><title>${label}</title></circle>`)}
-    <line class="cursor" x1="${now}" x2="${now}" y1="19" y2="64"/><rect class="handle" x="${now - 5}" y="61" width="10" height="14" rx="3"/>
+    ${[...pins.values()].map(pin)}
+    <line class="cursor" x1="${now}" x2="${now}" y1="19" y2="64"/>
+    <rect class="handle" x="${now - 5}" y="61" width="10" height="14" rx="3"/>
   </svg>`;
 }
