@@ -48,6 +48,21 @@ test("housekeeping is shown only on request, and no labels overlap", () =>
     await assertLegible(page, 60);
   }));
 
+test("a long heading of the inspector stays clear of the hint next to it", () =>
+  withExport("heading", scenario("first-write"), async (page) => {
+    await page.setViewportSize({ width: 1400, height: 800 });
+    await pressUntil(page, "ArrowRight", /completes a majority/);
+    assert.match(await page.textContent("#inspector h2"), /Commander of leader a/);
+    const { titleLines, hint } = await page.locator("#inspector h2").evaluate((heading) => {
+      const title = document.createRange();
+      title.selectNode(heading.firstChild);
+      return { titleLines: [...title.getClientRects()], hint: heading.lastElementChild.getBoundingClientRect() };
+    });
+    const [title] = titleLines;
+    assert.equal(titleLines.length, 1, "the heading wraps");
+    assert.ok(hint.top >= title.bottom || hint.left >= title.right + 8, "the hint touches the heading");
+  }));
+
 test("the web UI says why a write waits", () =>
   withExport("frozen", scenario("majority-freezes"), (page) =>
     pressUntil(page, "ArrowRight", /^Slot \d+ has 1 of 2 votes; b and c are frozen\.$/),
