@@ -144,7 +144,7 @@ bool has_roles(const node_report& report) {
 std::string permit_bootstrap(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
   for (auto& report : reports)
     if (!report.status)
-      return fmt::format("a bootstrap needs all nodes, but node {} at {} is unreachable: {}", report.node.name,
+      return fmt::format("bootstrapping needs all nodes, but node {} at {} is unreachable: {}", report.node.name,
                          to_string(report.node.address), report.problem);
   builder<schema::Change> built;
   built->setBootstrap();

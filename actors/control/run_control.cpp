@@ -155,7 +155,7 @@ int run(const synod::registry& known, int argc, char** argv) {
   bool json = false;
   uint64_t slot = 0;
   CLI::App app{
-    "Bootstraps and inspects a Synod cluster, verifies data directories, makes and restores backups, imports a Redis, and "
+    "Bootstraps and inspects a Synod cluster, verifies data directories, makes and restores backups, imports from Redis, and "
     "changes the members.",
     "synod-ctl"};
   auto* config_option =

@@ -69,7 +69,7 @@ struct tls_files {
   bool requires_tls_1_3 = false;
 };
 
-/// A validated cluster file (read by node/process/cluster_file.hpp), plus the membership known when the node started. Node names
+/// A validated cluster file (read by node/config/cluster_file.hpp), plus the membership known when the node started. Node names
 /// and ids are unique. The order of nodes only determines the `bootstrap_node`.
 struct cluster {
   std::string name;

@@ -68,7 +68,7 @@ resp-tls = {certificate = "node.crt", key = "node.key"}  # TLS for clients; also
 )";
   for (auto& [name, role] : known.roles())
     for (auto& port : role.ports)
-      text += fmt::format("  {0} = \"HOST:PORT\"  # where clients of the role {1} connect; {2}\n"
+      text += fmt::format("  {0} = \"HOST:PORT\"  # where the role {1} serves its {0} clients; {2}\n"
                           "  {0}-listen = \"0.0.0.0\"  # binds this address instead\n",
                           port.key, name, port.is_optional ? "optional" : "required with that role");
   return text;
@@ -80,9 +80,9 @@ std::string describe_options(const registry& known) {
                        "allow-plain-traffic = false  # clients on other hosts may connect without TLS or without a password\n"
                        "drain-time = \"2s\"  # after SIGTERM, a node is unready and keeps serving for this time; without the key "
                        "http, the default is 0\n"
-                       "auto-bootstrap = false  # empty nodes bootstrap a new cluster without synod-ctl init; only for trials\n"
+                       "auto-bootstrap = false  # empty nodes bootstrap a new cluster without synod-ctl init; only for testing\n"
                        "self-healing = true  # a node with an empty or outdated data directory becomes a member again by itself\n"
-                       "healing-interval = \"10min\"  # least time between two such replacements of one node\n"
+                       "healing-interval = \"10min\"  # minimum time between two such replacements of one node\n"
                        "http-tls = false  # the HTTP ports use the certificate of [resp-tls]\n"
                        "metrics-open = false  # other hosts may read /metrics without a login\n";
   auto list = [&](const std::string& name, const std::string& help, const std::vector<option_spec>& options) {

@@ -6,7 +6,7 @@
 
 namespace synod::simulation {
 
-/// Asks ok-to-stop after each change of the members, and at a random moment, until it releases a node. Then copies the hosts of
+/// Asks ok-to-stop after each membership change, and at a random moment, until it releases a node. Then copies the hosts of
 /// all other nodes that have answered. After the run, these copies start without the released node. If they do not serve, that is
 /// a violation of "ok-to-stop".
 ///

@@ -125,7 +125,7 @@ TEST_CASE("slow disks do not keep a node that does not vote from stopping") {
 
 TEST_CASE("the only replica whose snapshot reaches the log or the latest configuration may not stop") {
   fixture three{{every_role, every_role, every_role}};
-  SUBCASE("a change of the members") {
+  SUBCASE("a membership change") {
     three.members_from = 300;
   }
   SUBCASE("a truncated log") {
