@@ -38,7 +38,7 @@ public:
   /// Drops the waiting read, and closes the connection after its output. A client that reads nothing for 10 s loses the rest.
   void close() const;
   /// Returns false after `close`, or after a read or write has noticed that the client is gone. Without either, that takes a
-  /// minute.
+  /// minute, and requires that at most `max_line_bytes` of input are unread.
   bool is_open() const;
   /// Returns the client's HOST:PORT.
   const std::string& address() const;
@@ -47,7 +47,7 @@ public:
   /// Before its login, a client may send 32 KiB, and the node closes the oldest of too many such clients.
   login_result log_in(std::string_view user, std::string_view password) const;
   /// Returns the client's rights, or `nullopt` if it has no valid login. Without a `users-file`, returns all rights.
-  /// **Check them for each request**: the port refuses nobody by itself, and the file may change.
+  /// **Check them for each request**: the port refuses no client by itself, and the file may change.
   std::optional<user_rights> rights() const;
 
 private:

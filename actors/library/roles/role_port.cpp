@@ -125,7 +125,7 @@ bool role_port::admit(uint64_t id) {
 void role_port::note_limit(const char* limit) {
   ++refused_;
   auto& self = options_.role->self();
-  warnings_.log(limit, fmt::format("role {} refuses a client: {}", self.name(), limit), self.clock().now());
+  warnings_.log(limit, fmt::format("role {} refuses or disconnects a client: {}", self.name(), limit), self.clock().now());
 }
 
 // -- reading and writing ------------------------------------------------------
@@ -179,11 +179,12 @@ void role_port::step(uint64_t id) {
     return options_.bound->finish(id);
   if (from.failed_logins >= client_connection::max_failed_logins)
     return close(id);
-  if (!from.on_input && from.input.empty()) // Only a read reveals that the client has left.
-    return options_.bound->read(id, true);
-  if (!from.on_input || unsent_bytes > max_unsent_bytes_for_read)
+  if (!from.on_input) // Only a read reveals that the client has left.
+    return options_.bound->read(id, from.input.size() <= client_connection::max_line_bytes);
+  if (unsent_bytes > max_unsent_bytes_for_read)
     return;
   if (auto input = from.take_input()) {
+    from.idle_checks = 0;
     post_step(id);
     return std::exchange(from.on_input, nullptr)(std::move(*input));
   }

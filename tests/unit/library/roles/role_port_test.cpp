@@ -130,7 +130,7 @@ TEST_CASE_FIXTURE(fixture, "a closing connection stays while its client reads") 
 TEST_CASE_FIXTURE(fixture, "a role that only writes loses a departed client after a minute") {
   std::optional<client_connection> kept;
   serve([&](auto from) { from.read_line([&, from](auto) { kept = from; }); });
-  receive("subscribe\n");
+  receive("subscribe\nunread\n");
   REQUIRE(wire->is_reading);
   wire->handler->on_end(1);
   pass(60s);
