@@ -154,7 +154,7 @@ TEST_CASE_FIXTURE(role_fixture, "a role survives the kill of a linked actor, and
     });
     caf::anon_send_exit(self.spawn<probe_actor, caf::linked>(std::make_shared<probe_state>()), caf::exit_reason::kill);
   }));
-  CHECK(seen == "unexpected_message");
+  CHECK(seen == "unexpected message");
 }
 
 TEST_CASE_FIXTURE(role_fixture, "a singleton that quits stops its linked actors, and gets no further callback") {
