@@ -16,6 +16,9 @@ void replica_condition::end_round(slot_number front, const facts& now) {
   auto is_in_one_task = std::exchange(task_, now.task) == now.task && now.task;
   task_time_ = is_in_one_task ? task_time_ + timing::probe_interval : milliseconds{0};
   blocked_time_ = now.is_blocked ? blocked_time_ + timing::probe_interval : milliseconds{0};
+  // A queue of long commands delays the next proposal too, so each new decision would hide the backlog for `max_lag_`.
+  // A blocking call does not count, because a loaded database is nearly always in one.
+  stays_busy_ = now.task && !now.is_blocked && busy_time(now.slot_out);
   // If clients left during one slow query, they would carry it to the next replica.
   auto falls_behind = observed_lag(now.slot_out) >= max_lag_ && !is_in_one_task && !now.waits_for_snapshot;
   mark_rare<"replica: falls behind">(falls_behind && !was_behind_);
@@ -43,7 +46,7 @@ uint32_t replica_condition::lag_ms(const facts& now) const {
 
 std::optional<timing::milliseconds> replica_condition::busy_time(slot_number slot_out) const {
   auto time = std::max(task_time_, time_ahead(received_, slot_out));
-  return time >= max_lag_ ? std::optional{time} : std::nullopt;
+  return time >= max_lag_ || stays_busy_ ? std::optional{std::max(time, max_lag_)} : std::nullopt;
 }
 
 void replica_condition::remember(slot_history& history, slot_number slot) {

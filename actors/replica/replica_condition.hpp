@@ -50,6 +50,7 @@ public:
   /// Returns the lag, or a lower bound if it is unknown.
   milliseconds observed_lag(slot_number slot_out) const { return time_ahead(fronts_, slot_out); }
   /// Returns for how long one task has run or a received decision has waited, or `nullopt` if that is less than `max_lag`.
+  /// While further long commands follow without a break, returns at least `max_lag`.
   std::optional<milliseconds> busy_time(slot_number slot_out) const;
   bool is_machine_stalled() const { return blocked_time_ >= max_blocked_time; }
 
@@ -64,6 +65,7 @@ private:
   slot_history fronts_;
   slot_history received_;
   bool was_behind_ = false; // after the latest round
+  bool stays_busy_ = false; // until a round ends outside a long task
   std::optional<uint64_t> task_;
   milliseconds task_time_{0};
   milliseconds blocked_time_{0};

@@ -72,6 +72,17 @@ TEST_CASE_FIXTURE(fixture, "one long task makes a replica busy, and only the nex
   CHECK(judge() == condition::BEHIND);
 }
 
+TEST_CASE_FIXTURE(fixture, "a replica stays busy until its queue of long commands ends") {
+  own.task = 7;
+  pass_rounds(16);
+  own.task = 8;
+  pass_rounds(1);
+  CHECK(subject.busy_time(own.slot_out) == 3s);
+  own.task.reset();
+  pass_rounds(1);
+  CHECK_FALSE(subject.busy_time(own.slot_out));
+}
+
 TEST_CASE_FIXTURE(fixture, "decisions that wait on all replicas make them busy, and not behind") {
   own.received_below = 100;
   while (++own.slot_out <= 16)
