@@ -31,8 +31,8 @@ export const runs = [
   {"kind":"votes","node":"d","slot":6,"command":"SET color orange"},
   {"kind":"chosen","slot":6,"command":"SET color orange","voters":["c","d"]},
   {"kind":"votes","node":"e","slot":6,"command":"SET color orange"},
-  {"kind":"performs","replica":"a","slot":6,"command":"SET color orange","state":"color = orange"},
   {"kind":"performs","replica":"b","slot":6,"command":"SET color orange","state":"color = orange"},
+  {"kind":"performs","replica":"a","slot":6,"command":"SET color orange","state":"color = orange"},
   {"kind":"replies","client":2,"replica":"b","reply":"OK"}]},
 {"scenario":"tour-leader-fails","nodes":["c","d","e"],"leader":"c","events":[
   {"kind":"sends","client":1,"command":"SET color blue","replicas":["a"]},
@@ -41,8 +41,8 @@ export const runs = [
   {"kind":"votes","node":"e","slot":5,"command":"SET color blue"},
   {"kind":"chosen","slot":5,"command":"SET color blue","voters":["c","e"]},
   {"kind":"votes","node":"d","slot":5,"command":"SET color blue"},
-  {"kind":"performs","replica":"b","slot":5,"command":"SET color blue","state":"color = blue"},
   {"kind":"performs","replica":"a","slot":5,"command":"SET color blue","state":"color = blue"},
+  {"kind":"performs","replica":"b","slot":5,"command":"SET color blue","state":"color = blue"},
   {"kind":"replies","client":1,"replica":"a","reply":"OK"},
   {"kind":"stops","node":"c"},
   {"kind":"sends","client":2,"command":"SET color orange","replicas":["b"]},
@@ -67,7 +67,7 @@ export const runs = [
   {"kind":"restarts","node":"d"},
   {"kind":"votes","node":"d","slot":5,"command":"SET color blue"},
   {"kind":"chosen","slot":5,"command":"SET color blue","voters":["c","d"]},
-  {"kind":"performs","replica":"b","slot":5,"command":"SET color blue","state":"color = blue"},
   {"kind":"performs","replica":"a","slot":5,"command":"SET color blue","state":"color = blue"},
+  {"kind":"performs","replica":"b","slot":5,"command":"SET color blue","state":"color = blue"},
   {"kind":"replies","client":1,"replica":"a","reply":"OK"}]}
 ];
