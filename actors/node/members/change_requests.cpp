@@ -264,13 +264,20 @@ void change_answer::await_snapshots(const node_set& exempt, const std::string& r
 
 // -- leader and version -------------------------------------------------------
 
+/// After a restart, a replica loads or fetches a snapshot, and its lag is unknown. That does not show that it is slow.
+bool may_catch_up_soon(const auto& report) {
+  auto condition = report.getCondition();
+  return is_serving(condition) || condition == schema::ReplicaCondition::LOADING
+         || (condition == schema::ReplicaCondition::BEHIND && report.getLagMs() == unknown_lag_ms);
+}
+
 /// Asks the local leader to start an election; synod-ctl checks whether it wins. The local replica must have caught up, because
 /// the leader would otherwise transfer the leadership away again.
 void change_answer::move_leader() {
   if (!node_.self.has("leader"))
     return finish(outcome::REFUSED, "node " + node_.self.name + " does not have the role leader");
   if (auto reason = node_.report ? why_not_caught_up(*node_.report) : std::nullopt)
-    return finish(is_serving(node_.report->getCondition()) ? outcome::WAITS : outcome::REFUSED,
+    return finish(may_catch_up_soon(*node_.report) ? outcome::WAITS : outcome::REFUSED,
                   fmt::format("the replica of node {} {}, so it could not pass writes on", node_.self.name, *reason));
   to_send_ = caf::make_message(lead_atom_v);
   finish(outcome::DONE, "the leader of this node is starting an election");

@@ -65,6 +65,23 @@ void replica_falls_behind(scripted_cluster& cluster) {
   expect_recovery(cluster, slow);
 }
 
+void leader_moves_to_restarted_node(scripted_cluster& cluster) {
+  auto [leader, slow, other] = cluster.nodes();
+  cluster.kill(slow);
+  outpace(cluster, leader, leader, 10s);
+  limit_links_to(cluster, slow, 100'000);
+  cluster.start(slow);
+  cluster.wait_until("the replica is behind", 9s,
+                     [&] { return cluster.problems(slow).find("replica-behind: ") != std::string::npos; });
+  cluster.wait(500ms);
+  auto move = cluster.start_ctl("move-leader", slow);
+  cluster.wait(500ms);
+  cluster.check(move->is_waiting(), "move-leader waits, and reports: " + move->text());
+  limit_links_to(cluster, slow, 125'000'000);
+  cluster.wait_until("move-leader ends", 14s, [&] { return !move->is_waiting(); });
+  cluster.check(move->is_done(), "move-leader succeeds, and reports: " + move->text());
+}
+
 void two_of_five_fall_behind(scripted_cluster& cluster) {
   auto [leader, slow, second] = cluster.nodes();
   library_client subject{cluster}; // The client tries the two slow replicas first.
@@ -172,6 +189,8 @@ void returned_node_missed_election(scripted_cluster& cluster) {
 constexpr scenario all_lag_scenarios[] = {
   {"replica-falls-behind", "a node that receives 10 of 17 Mbit/s is unready within 9 s, and its clients wait at most 12 s",
    replica_falls_behind},
+  {"leader-moves-to-restarted-node", "move-leader waits while the replica catches up after a restart",
+   leader_moves_to_restarted_node},
   {"two-of-five-fall-behind",
    "two equally slow nodes of five are both unready, and no other node may stop",
    two_of_five_fall_behind,
