@@ -223,6 +223,7 @@ void role_port::close(uint64_t id) {
 }
 
 /// Ends the closing connections whose clients have read nothing since the last call, and schedules the next call.
+/// Also closes a connection whose client has stopped sending, after `max_idle_checks` calls without a read or write.
 void role_port::expire_closing() {
   options_.after(closing_check_interval, [this] { expire_closing(); });
   warnings_.flush(options_.role->self().clock().now());
