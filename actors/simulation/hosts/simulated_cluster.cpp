@@ -104,7 +104,6 @@ void simulated_cluster::connect(const std::vector<participant*>& clients) {
   net->on_unsendable = [this](const std::string& why) { checks->fail("messages", why); };
   net->on_arrival = [this](uint32_t to, const caf::message& content) {
     silences_.on_arrival(to, content);
-    traffic.on_arrival(content);
     if (to < hosts.size() && !hosts[to]->runs_copy)
       checks->on_arrival(to, content);
   };

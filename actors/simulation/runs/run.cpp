@@ -85,7 +85,7 @@ public:
     run_for(drawn.options.virtual_time);
     steady_->finish();
     elections.stop();
-    traffic.check_total();
+    traffic.stop();
     run_for(nemesis_->start_outage());
     nemesis_->stop();
     wait_for_bootstrap();
