@@ -193,6 +193,8 @@ public:
         simulated_disk::apply(change, disk_.stored_names_);
       return is_here;
     });
+    std::erase_if(disk_.renamed_directories_,
+                  [&](auto& change) { return fs::path{change.new_prefix}.parent_path().parent_path() == directory; });
     return caf::none;
   }
 
@@ -207,7 +209,7 @@ public:
   }
 
 private:
-  /// Directories exist only as prefixes, so the new name is durable at once. Returns false if there is no such directory.
+  /// The stored names change at once, and a power cut may undo that. Returns false if there is no such directory.
   bool rename_directory(const std::string& from, const std::string& to) {
     auto is_inside = [&](const std::string& path) { return path.starts_with(from) || path.starts_with(to); };
     std::erase_if(disk_.not_synced_, [&](auto& change) { return is_inside(change.old_name) || is_inside(change.new_name); });
@@ -215,7 +217,10 @@ private:
     for (auto all = disk_.cached_names_; auto& [path, content] : all)
       if (path.starts_with(from))
         disk_.cached_names_[to + path.substr(from.size())] = disk_.stored_names_[to + path.substr(from.size())] = content;
-    return std::erase_if(disk_.cached_names_, [&](auto& entry) { return entry.first.starts_with(from); }) > 0;
+    if (std::erase_if(disk_.cached_names_, [&](auto& entry) { return entry.first.starts_with(from); }) == 0)
+      return false;
+    disk_.renamed_directories_.push_back({from, to});
+    return true;
   }
 
   std::unique_ptr<file> file_of(simulated_disk::content_ptr content, const fs::path& path) {
@@ -305,6 +310,7 @@ void simulated_disk::lose_sectors(content& of) {
 }
 
 void simulated_disk::erase() {
+  renamed_directories_.clear();
   not_synced_.clear();
   cached_names_.clear();
   stored_names_.clear();
@@ -351,12 +357,26 @@ void simulated_disk::replace(const std::string& path, std::optional<std::vector<
   was_damaged_ = true;
 }
 
+/// Does nothing if the old name is in use again, because a file system stores the changes of one name in order.
+void simulated_disk::undo(const directory_change& change) {
+  if (std::ranges::any_of(stored_names_, [&](auto& entry) { return entry.first.starts_with(change.old_prefix); }))
+    return;
+  for (auto all = stored_names_; auto& [path, file] : all)
+    if (path.starts_with(change.new_prefix)) {
+      stored_names_[change.old_prefix + path.substr(change.new_prefix.size())] = file;
+      stored_names_.erase(path);
+    }
+}
+
 void simulated_disk::cut_power() {
   auto surviving = random_.below(not_synced_.size() + 1);
   for (size_t i = 0; i < not_synced_.size(); ++i)
     if (faults_.torn ? random_.chance(500'000) : i < surviving)
       apply(not_synced_[i], stored_names_);
   not_synced_.clear();
+  for (; !renamed_directories_.empty() && random_.chance(500'000); renamed_directories_.pop_back())
+    undo(renamed_directories_.back());
+  renamed_directories_.clear();
   for (auto& [path, file] : stored_names_) {
     // Copy the content, so that files that are still open keep their view. The next process reads the stored content.
     auto kept = std::make_shared<content>(*file);

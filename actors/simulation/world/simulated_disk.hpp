@@ -17,7 +17,7 @@ namespace synod::simulation {
 ///
 /// Each file has a cached content, which processes read, and a stored content. A write changes the cache and marks sectors dirty.
 /// A sync stores the dirty sectors and the file size. Likewise, creating, renaming or removing a file is durable only after a
-/// sync of its directory. Directories themselves are durable immediately.
+/// sync of its directory. Directories exist only as the prefixes of files. A renamed one is durable after a sync of its parent.
 ///
 /// - Killing a process loses nothing.
 /// - A power cut keeps a prefix of the dirty sectors in write order, or any subset if writes may be torn. The same applies to
@@ -109,6 +109,12 @@ private:
     content_ptr file;
   };
 
+  /// Both paths end with a slash.
+  struct directory_change {
+    std::string old_prefix;
+    std::string new_prefix;
+  };
+
   struct plug_state {
     bool on = true;
     std::optional<uint64_t> operations_left;
@@ -126,6 +132,7 @@ private:
   void lose_sectors(content& of);
   void change(name_change change);
   static void apply(const name_change& change, names& to);
+  void undo(const directory_change& change);
   uint64_t used_bytes() const;
   bool fails() { return random_.chance(faults_.error_per_million); }
 
@@ -135,8 +142,9 @@ private:
   uint64_t appended_bytes_ = 0;
   names cached_names_;
   names stored_names_;
-  std::optional<uint64_t> size_bytes_;  // nullopt: unlimited
-  std::vector<name_change> not_synced_; // oldest first
+  std::optional<uint64_t> size_bytes_;                // nullopt: unlimited
+  std::vector<name_change> not_synced_;               // oldest first
+  std::vector<directory_change> renamed_directories_; // not synced; oldest first
   std::shared_ptr<plug_state> plug_;
 };
 

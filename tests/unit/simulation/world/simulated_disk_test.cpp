@@ -181,6 +181,25 @@ TEST_CASE("a simulated_disk may lose data that was not synced successfully") {
   }
 }
 
+TEST_CASE("the new name of a directory is certain to survive a power cut only if its parent was synced") {
+  auto names_after_cut = [](bool is_synced) {
+    std::set<std::string> all;
+    for (uint64_t seed = 1; seed <= 20; ++seed) {
+      simulated_disk subject{seed, 0};
+      auto files = subject.plug();
+      REQUIRE(!write_atomically(*files, "/d/old/file", std::span<const std::byte>{}));
+      REQUIRE(!files->rename("/d/old", "/d/new"));
+      REQUIRE(!files->sync_directory(is_synced ? "/d" : "/d/new"));
+      subject.cut_power();
+      REQUIRE(subject.copy().size() == 1);
+      all.insert(subject.copy().begin()->first);
+    }
+    return all;
+  };
+  CHECK(names_after_cut(true) == std::set<std::string>{"/d/new/file"});
+  CHECK(names_after_cut(false) == std::set<std::string>{"/d/new/file", "/d/old/file"});
+}
+
 TEST_CASE("a file name is certain to survive a power cut only if its directory was synced") {
   int made = 0, renamed = 0, removed = 0;
   for (uint64_t seed = 0; seed < 100; ++seed) {
