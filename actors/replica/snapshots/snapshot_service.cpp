@@ -107,8 +107,9 @@ std::optional<state_digest> snapshot_service::on_written(const caf::error& failu
 }
 
 message<schema::Durable> snapshot_service::take_report(snapshot_fetcher::needed_log needed, time_point now) {
-  // A wrong state must not count as a copy of the log.
-  auto counted = comparison_.is_quarantined() ? retention_points{} : points();
+  // A wrong state must not count as a copy of the log. Without a state, the report has no configurations, so an acceptor
+  // that has missed a membership change would count the snapshots of a removed replica.
+  auto counted = comparison_.is_quarantined() || !execution_.has_state() ? retention_points{} : points();
   auto exported = comparison_.is_quarantined() ? 0 : local_.first_export();
   if (reported_ == std::array{counted.older, needed.snapshot, exported} && now < next_report_)
     return {};

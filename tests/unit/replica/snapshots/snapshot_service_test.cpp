@@ -35,4 +35,14 @@ TEST_CASE_FIXTURE(fixture, "the older snapshot counts as durable until the repli
   CHECK(subject.take_report({}, start)->getBelow() == 1);
 }
 
+TEST_CASE_FIXTURE(fixture, "a replica that loads its state allows no truncation, because it knows no configuration") {
+  local.add({10, 1, 100});
+  local.add({20, 2, 100});
+  auto members = std::exchange(state_of(state).members, {});
+  CHECK(subject.take_report({}, start)->getBelow() == 1);
+  state_of(state).members = members;
+  auto report = subject.take_report({}, start);
+  CHECK((report->getBelow() == 10 && report->hasConfigurations()));
+}
+
 } // namespace synod::snapshot_service_test
