@@ -148,10 +148,10 @@ void snapshots::add(const snapshot_info& info) {
   auto position = std::find_if(kept_.begin(), kept_.end(), [&](auto& snapshot) { return snapshot.slot_out > info.slot_out; });
   kept_.insert(position, info);
   set_threshold();
-  retire_old();
   std::erase(refused_, path_of(info)); // The new file has overwritten the unusable one.
   auto& files = obsolete_.files;
   std::erase(files, path_of(info));
+  retire_old();
   files.insert(files.end(), refused_.begin(), refused_.end());
   refused_.clear();
 }

@@ -264,6 +264,27 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that overwrites a damaged file is not rem
   CHECK(state->slot_out == 9);
 }
 
+TEST_CASE_FIXTURE(fixture, "a fetched snapshot survives the pending removal of an earlier file with its name") {
+  take(9);
+  auto fetched = *subject->latest();
+  subject->discard_all();
+  subject->add(fetched);
+  while (work()) {
+  }
+  CHECK(names() == std::vector<std::string>{name_of(9)});
+}
+
+TEST_CASE_FIXTURE(fixture, "a fetched snapshot is removed if two newer ones exist") {
+  take(9);
+  take(20);
+  const snapshot_info fetched{5, 7, 0};
+  REQUIRE(!write_snapshot(*files, subject->path_of(fetched), *state, origin, fetched, {}));
+  subject->add(fetched);
+  while (work()) {
+  }
+  CHECK(names() == std::vector<std::string>{name_of(9), name_of(20)});
+}
+
 TEST_CASE_FIXTURE(fixture, "a fetched snapshot is inserted in slot order") {
   take(9);
   subject->add({5, 7, 100});
