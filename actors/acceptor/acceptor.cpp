@@ -1,5 +1,6 @@
 #include "synod/actors/acceptor/acceptor.hpp"
 
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/hosting/error_handlers.hpp"
 
@@ -148,6 +149,9 @@ void acceptor::accept(const vote_request& p2a, const message<schema::Pvalue>& pv
 
 /// Adds the pvalue to `accepted`, and raises the ballot to the pvalue's. Returns the log record.
 record_number acceptor::store(const message<schema::Pvalue>& pvalue, ballot requested) {
+  if (requested < ballot_) // `check_invariant` would format both ballots for each vote.
+    fail_invariant("A2", fmt::format("slot {} would be accepted with ballot {}, below the promise {}", pvalue->getSlot(),
+                                     to_string(requested), to_string(ballot_)));
   auto logged = log_->append(record_kind::pvalue, pvalue.content());
   if (requested > ballot_) {
     mark_rare<"acceptor: accepts a p2a without its p1a">();

@@ -1,5 +1,6 @@
 // Part of class replica: sends the messages, and runs the timers, that its parts ask for.
 #include "synod/actors/replica/replica.hpp"
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/crash_report.hpp"
 #include "synod/messages/status.hpp"
 
@@ -208,6 +209,8 @@ void replica::on_learned(const message<schema::Learned>& learned) {
 void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before) {
   auto has_values = !chosen.empty();
   for (auto from = slot_out(); !chosen.empty();) {
+    check_invariant(chosen.back()->getSlot() < slot_out() + options_.window, "members",
+                    "slot {} is learned with slot_out {}, so its configuration is unknown", chosen.back()->getSlot(), slot_out());
     for (auto& pvalue : chosen) {
       if (decisions_.has(slot_out()) && !decisions_.can_store(pvalue, slot_out()))
         perform_decided();

@@ -1,5 +1,7 @@
 #include "synod/actors/sqlite/connection.hpp"
 
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
@@ -142,6 +144,10 @@ connection::connection(const std::filesystem::path& file, int flags, const char*
   sqlite3_busy_timeout(handle, busy_timeout_ms);
   for (auto option : {SQLITE_DBCONFIG_DQS_DDL, SQLITE_DBCONFIG_DQS_DML}) // The default for a "text" depends on the build.
     configure(option, true);
+}
+
+void connection::check_transaction() const {
+  check_invariant(is_in_transaction(), "S1", "SQLite would change its database without an open transaction");
 }
 
 statement connection::prepare_first(std::string_view& sql) const {

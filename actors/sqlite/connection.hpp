@@ -63,6 +63,8 @@ public:
 
   sqlite3* get() const { return handle_.get(); }
   bool is_in_transaction() const { return sqlite3_get_autocommit(get()) == 0; }
+  /// Checks S1 before a change. Without an open transaction, SQLite would store the change apart from its commit mark.
+  void check_transaction() const;
   /// Compiles the first statement of `sql`, and removes its text there. A zero byte must follow `sql`. Otherwise SQLite would
   /// copy the rest of a script for each statement.
   statement prepare_first(std::string_view& sql) const;

@@ -61,6 +61,7 @@ public:
 
   /// Always changes pages, so that SQLite also syncs a commit of an earlier process.
   void commit(std::string_view mark) {
+    connection_.check_transaction();
     connection_.execute("CREATE TABLE IF NOT EXISTS " + mark_table_ + "(part BLOB)");
     connection_.execute("DELETE FROM " + mark_table_);
     auto insert = connection_.prepare("INSERT INTO " + mark_table_ + " VALUES(?)");
@@ -150,6 +151,7 @@ private:
   }
 
   void write(const std::function<void()>& command) {
+    connection_.check_transaction(); // The savepoint would start a transaction of its own.
     or_fail(failure_, [this] { savepoint_.run(); });
     is_writing_ = true;
     std::exception_ptr thrown;

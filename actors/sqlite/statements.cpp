@@ -147,6 +147,8 @@ statement statements::run_first(std::string_view& script, call& with) {
 
 void statements::run_compiled(statement& compiled, call& with) {
   check_compiled(compiled, with);
+  if (with.may_write)
+    connection_.check_transaction();
   auto* handle = connection_.get();
   auto changes_before = sqlite3_total_changes64(handle);
   std::optional<recursion_budget> budget;

@@ -1,5 +1,6 @@
 #include "synod/actors/replica/snapshots/background_tasks.hpp"
 
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <deque>
@@ -68,6 +69,7 @@ std::unique_ptr<snapshot_source> background_tasks::begin_snapshot() {
     return nullptr;
   auto source = std::make_unique<relay>();
   latest_step_ = source->latest;
+  snapshot_slot_ = execution_.slot_out();
   is_snapshot_new_ = true;
   return source;
 }
@@ -90,8 +92,8 @@ bool background_tasks::start_next(time_point now) {
   is_snapshot_new_ &= !latest_step_.expired();
   if (auto delay = commits_.max_delay(slot_out); delay && !commit_deadline_)
     commit_deadline_ = now + *delay;
-  auto needs_commit = commits_.is_due(slot_out) || (commit_deadline_ && now >= *commit_deadline_)
-                      || (is_snapshot_new_ && commits_.has_changes(slot_out));
+  auto needs_commit =
+    commits_.is_due(slot_out) || (commit_deadline_ && now >= *commit_deadline_) || (is_snapshot_new_ && has_uncommitted_slots());
   if (has_source_ && (latest_step_.expired() || is_snapshot_new_)) {
     execution_.start_background_task([this](auto&) { source_.reset(); }, [this] { has_source_ = false; });
   } else if (has_storage_ && needs_commit && !execution_.is_in_batch()) { // S2
@@ -107,10 +109,19 @@ bool background_tasks::start_next(time_point now) {
   return true;
 }
 
+/// Returns the retention points for a commit of the present state.
+retention_points background_tasks::prepare_commit() const {
+  auto slot_out = execution_.slot_out();
+  check_invariant(!execution_.is_in_batch(), "S2", "a commit would store a part of slot {}", slot_out);
+  check_invariant(slot_out >= latest_commit().slot_out, "R4", "a commit with slot_out {} would follow one with {}", slot_out,
+                  latest_commit().slot_out);
+  return commits_.next_points(slot_out);
+}
+
 void background_tasks::start_commit() {
   commit_deadline_.reset();
   auto done = std::make_shared<stored_commit>();
-  auto points = commits_.next_points(execution_.slot_out());
+  auto points = prepare_commit();
   execution_.start_background_task([this, done, points](auto& state) { *done = directory_->commit(state, points); },
                                    [this, done] {
                                      commits_.on_committed(*done);
@@ -121,6 +132,10 @@ void background_tasks::start_commit() {
 void background_tasks::start_step(time_point::duration waited) {
   auto done = std::make_shared<step>();
   auto is_first = std::exchange(is_snapshot_new_, false);
+  if (is_first) // The snapshot has the sessions of `snapshot_slot_`, and an export reads the latest commit.
+    check_invariant(execution_.slot_out() == snapshot_slot_ && !execution_.is_in_batch() && !has_uncommitted_slots(), "snapshot",
+                    "the snapshot of slot_out {} would have other data: slot_out={} committed_below={}", snapshot_slot_,
+                    execution_.slot_out(), latest_commit().slot_out);
   auto wanted_bytes =
     is_first ? 0 : std::min(max_step_bytes, static_cast<size_t>(waited / std::chrono::milliseconds{1}) * step_bytes_per_ms);
   auto take_step = [this, done, is_first, wanted_bytes](replicated_state& state) {
@@ -147,12 +162,8 @@ void background_tasks::start_describing() {
 void background_tasks::stop(bool should_commit) {
   if (!has_worker() || !execution_.has_state())
     return;
-  auto slot_out = execution_.slot_out();
-  if (has_storage_ && should_commit && commits_.has_changes(slot_out) && !execution_.is_in_batch())
-    execution_.run_last_background_task([this, points = commits_.next_points(slot_out)](replicated_state& state) {
-      if (!state.machine.traits().storage->failure()) // S2
-        directory_->commit(state, points);
-    });
+  if (should_commit && has_uncommitted_slots() && !execution_.is_in_batch()) // S2
+    execution_.run_last_background_task([this, points = prepare_commit()](auto& state) { directory_->commit(state, points); });
   execution_.run_last_background_task([this](replicated_state& state) {
     source_.reset();
     if (has_storage_)

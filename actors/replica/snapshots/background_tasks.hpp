@@ -58,7 +58,9 @@ private:
   static constexpr size_t step_bytes_per_ms = 64u << 10, max_step_bytes = 16u << 20;
 
   bool has_worker() const { return execution_.tasks().has_worker(); }
+  bool has_uncommitted_slots() const { return has_storage_ && commits_.has_changes(execution_.slot_out()); }
   bool start_next(time_point now);
+  retention_points prepare_commit() const;
   void start_commit();
   void start_step(time_point::duration waited);
   void start_describing();
@@ -70,6 +72,7 @@ private:
   uint64_t commit_count_ = 0;
   std::optional<time_point> commit_deadline_;
   std::weak_ptr<step> latest_step_;         // expires when the replica drops the snapshot
+  slot_number snapshot_slot_ = 0;           // the slot_out of that snapshot
   bool is_snapshot_new_ = false;            // the state machine has not started it
   bool has_source_ = false;                 // the replica's view of `source_`
   std::unique_ptr<snapshot_source> source_; // for blocking calls only

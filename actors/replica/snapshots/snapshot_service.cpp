@@ -1,5 +1,6 @@
 #include "synod/actors/replica/snapshots/snapshot_service.hpp"
 
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <spdlog/spdlog.h>
@@ -80,6 +81,8 @@ std::optional<disk_work> snapshot_service::next_write(time_point now) {
 }
 
 void snapshot_service::begin_snapshot(time_point now) {
+  check_invariant(execution_.has_whole_slots(), "atomic batches", "a snapshot would start within slot {}, or without a state",
+                  execution_.slot_out());
   auto token = std::max<uint64_t>(1, host_.random());
   local_.begin(execution_.begin_snapshot<state_snapshot>(origin_, token, background_.begin_snapshot()), state_bytes(), now);
   events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested",
@@ -126,6 +129,9 @@ message<schema::Durable> snapshot_service::take_report(snapshot_fetcher::needed_
   durable->setKeepFrom(exported != 0 && (needed.keep_from == 0 || exported < needed.keep_from) ? exported : needed.keep_from);
   durable->setCannotSnapshot((local_.has_failed() && !has_storage()) || comparison_.is_quarantined());
   durable->setDatabaseBytes(background_.latest_commit().directory_bytes);
+  auto reported = std::max(durable->getBelow(), durable->getLatest());
+  check_invariant(reported <= std::max<slot_number>(1, restart_slot()), "truncated",
+                  "the slots below {} would count as durable, but a restart continues at {}", reported, restart_slot());
   return durable.finish();
 }
 

@@ -1,5 +1,6 @@
 #include "synod/actors/replica/snapshots/snapshots.hpp"
 
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <algorithm>
@@ -61,6 +62,9 @@ void snapshots::give_up_for_memory(time_point now) {
 }
 
 disk_work snapshots::remove_obsolete() {
+  for (auto& snapshot : kept_)
+    check_invariant(std::ranges::count(obsolete_.files, path_of(snapshot)) == 0, "truncated",
+                    "the snapshot with slot_out {} would be removed, although it is kept", snapshot.slot_out);
   in_flight_ = work::remove;
   return {disk::lane::bulk,
           [&files = files_, these = std::exchange(obsolete_, {}), directory = options_.directory]() -> caf::error {

@@ -1,5 +1,6 @@
 #include "synod/actors/replica/snapshots/state_directory.hpp"
 
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -44,7 +45,8 @@ caf::expected<state_directory::outcome> state_directory::load(replicated_state& 
   if (!names)
     return names.error();
   auto has_directory = std::ranges::count(*names, name) > 0;
-  if (has_directory && !file.is_verified) {
+  auto is_file_verified = file.is_verified;
+  if (has_directory && !is_file_verified) {
     auto found = std::ranges::count(*names, damage_file) > 0
                    ? contents{.damage = path().string() + ": " + recorded_damage(*files_, directory_ / damage_file)}
                    : inspect(into);
@@ -64,11 +66,14 @@ caf::expected<state_directory::outcome> state_directory::load(replicated_state& 
                              + ": has no commit of a replica; move this directory away, or put the right one back");
     if (auto intact = check_snapshot(*files_, snapshot_path(directory_, file.slot_out), origin_, on_progress); !intact) // S4
       return intact.error();
+    is_file_verified = true;
   }
   if (file.slot_out == 0 && !file.may_be_missing)
     return outcome{.damage = path().string() + " is missing"};
   if (file.slot_out == 0 && into.members.empty())
     return outcome{};
+  check_invariant(!has_directory || (file.slot_out != 0 && is_file_verified), "S4",
+                  "{} would be deleted without a verified snapshot", path().string());
   auto failure = file.slot_out != 0 ? check_version(*files_, snapshot_path(directory_, file.slot_out), into) : caf::error{};
   if (!failure)
     failure = remove_directory(*names);
@@ -124,6 +129,8 @@ caf::expected<state_directory::outcome> state_directory::commit_after_open(repli
 }
 
 stored_commit state_directory::commit(replicated_state& state, const retention_points& points) const {
+  if (storage_of(state).failure()) // S2
+    return {};
   auto mark = make_mark(state, {origin_, state.slot_out, points});
   storage_of(state).commit(mark);
   return {state.slot_out, points, mark.size(), files_->used_bytes(path()), storage_of(state).wants_commit()};

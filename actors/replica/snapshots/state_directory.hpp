@@ -44,7 +44,7 @@ public:
 
   /// Opens the directory into the fresh state `into`, and does not commit. Reports damage as an error.
   caf::error open(replicated_state& into) const;
-  /// Commits with these points. The caller must check `machine_storage::failure` afterwards.
+  /// Commits with these points, unless the storage has failed. The caller must check `machine_storage::failure` afterwards.
   stored_commit commit(replicated_state& state, const retention_points& points) const;
   /// Makes the next start replace the directory. Ignores errors, because the database then reports its damage again.
   void record_damage(const std::string& text) const;

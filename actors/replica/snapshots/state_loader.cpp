@@ -1,5 +1,6 @@
 #include "synod/actors/replica/snapshots/state_loader.hpp"
 
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <spdlog/spdlog.h>
@@ -20,6 +21,8 @@ state_loader::outcome state_loader::start(const std::vector<std::string>& proble
 
 void state_loader::install(const snapshot_info& fetched, time_point now) {
   mark_rare<"replica: installs a snapshot">();
+  check_invariant(fetched.slot_out > execution_.highest_slot_out(), "R4", "a snapshot with slot_out {} would replace slot_out {}",
+                  fetched.slot_out, execution_.highest_slot_out());
   drop_state(fetched, now);
 }
 

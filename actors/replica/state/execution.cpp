@@ -503,6 +503,7 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
 }
 
 void execution::answer_operation(const operation& requested, reply result) const {
+  check_invariant(has_whole_slots(), "atomic batches", "a read would be answered within slot {}, or without a state", slot_out());
   if (requested.what() == operation::kind::command) {
     if (reserved::includes(requested.texts()))
       answer_reserved(requested.texts(), result);

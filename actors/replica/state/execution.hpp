@@ -97,6 +97,8 @@ public:
 
   /// Returns whether `perform` has stopped within a batch. Reads, snapshots and subscribers must then wait.
   bool is_in_batch() const { return batch_.has_value(); }
+  /// Returns whether the state is that between two slots, which reads and snapshots may see.
+  bool has_whole_slots() const { return has_state() && !is_in_batch(); }
   /// Returns whether a task has stopped within a call of the state machine. No other task can start then.
   bool is_paused() const { return tasks_.paused() != task::none; }
   const machine_tasks& tasks() const { return tasks_; }
@@ -116,7 +118,7 @@ public:
     had_long_background_task_ = false;
   }
   bool can_perform() const { return batch_work_ < work_per_turn; }
-  bool can_read() const { return read_work_ < work_per_turn && !is_in_batch() && !is_paused() && has_state(); }
+  bool can_read() const { return read_work_ < work_per_turn && has_whole_slots() && !is_paused(); }
   bool has_turn_for_background_tasks() const { return !had_long_background_task_; }
   /// Returns the work by which batches and reads have exceeded their turn, and forgets it. The turn stays used up.
   uint64_t take_excess_work();
