@@ -310,15 +310,15 @@ struct drops_acks {
   }
 };
 
-/// Drops forwarded requests.
-struct ignores_front {
+template <slot_number Front>
+struct sees_front {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* health = part<message<schema::Health>>(content);
     if (!health)
       return content;
     builder<schema::Health> altered;
     altered.setRoot(**health);
-    altered.getRoot<schema::Health>().getRound().setFront(0);
+    altered.getRoot<schema::Health>().getRound().setFront(Front);
     return caf::make_message(altered.finish());
   }
 };
@@ -329,6 +329,7 @@ struct ignores_holes {
   }
 };
 
+/// Drops forwarded requests.
 struct drops_forwards {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
     return content.match_element<forward_atom>(0) ? std::nullopt : std::optional{content};
@@ -352,6 +353,55 @@ struct replaces_no_session {
     auto open = altered->initOpen();
     open.setNumber((*incoming)->getOpen().getNumber());
     open.setKeepResults((*incoming)->getOpen().getKeepResults());
+    return caf::make_message(altered.finish());
+  }
+};
+
+/// Alters the operations of each request of a client, if they are all commands or transactions.
+template <void (*Change)(std::vector<operation>&), bool KeepsWatches = true>
+struct of_operations {
+  std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* request = part<message<schema::Request>>(content);
+    if (!request || !(*request)->isCommands())
+      return content;
+    std::vector<operation> all;
+    for (operation_reader from{(*request)->getCommands().getOperations()}; from.next();)
+      all.push_back(*from);
+    Change(all);
+    operation_writer packed;
+    for (auto& next : all) {
+      std::vector<arguments> commands;
+      for (size_t i = 0; i < next.commands(); ++i)
+        commands.push_back(next.command(i));
+      if (next.what() == operation::kind::transaction)
+        packed.transaction(next.watched().first(KeepsWatches ? next.watched().size() : 0), commands);
+      else if (next.what() == operation::kind::command)
+        packed.command(next.texts());
+      else
+        return content;
+    }
+    builder<schema::Request> altered;
+    altered.setRoot(**request);
+    packed.write(altered.getRoot<schema::Request>().getCommands().initOperations());
+    return caf::make_message(altered.finish());
+  }
+};
+
+void in_reverse(std::vector<operation>& all) {
+  std::ranges::reverse(all);
+}
+
+void as_sent(std::vector<operation>&) {}
+
+/// Takes the position of each subscriber for one of another history.
+struct misreads_positions {
+  std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* request = part<message<schema::Subscribe>>(content);
+    if (!request || (*request)->getAfter().getChecksum() == 0)
+      return content;
+    builder<schema::Subscribe> altered;
+    altered.setRoot(**request);
+    altered.getRoot<schema::Subscribe>().getAfter().setChecksum(~(*request)->getAfter().getChecksum());
     return caf::make_message(altered.finish());
   }
 };
@@ -416,6 +466,12 @@ std::vector<mutant> wrong_replicas() {
   return {
     {"applies-across-hole", "a replica skips a gap in the decisions", "R2, R3", filtered<of_decisions<skips_the_hole>>},
     {"performs-another", "a replica performs a value that was not decided", "R3", filtered<of_decisions<empties_some>>},
+    {"reverses-commands", "a replica proposes the commands of a request in reverse order", "session-order",
+     filtered<of_operations<in_reverse>>, "none"},
+    {"ignores-watches", "a replica proposes a transaction without its watched keys", "watch",
+     filtered<of_operations<as_sent, false>>, "none"},
+    {"misreads-positions", "a replica refuses subscribers that have a valid position", "notifications",
+     filtered<misreads_positions>, "none"},
     {"replaces-no-session", "a replica keeps a replaced session open", "scenario", filtered<replaces_no_session>, nullptr,
      nullptr, "receipts-outlive-replica"},
     {"keeps-silent-sessions", "a replica keeps the session of an unreachable gateway open", "late commands",
@@ -455,8 +511,9 @@ std::vector<mutant> wrong_replicas() {
      "linearizability, scenario", filtered<ignores_leased_slots>, nullptr, nullptr, "lease-holder-lags"},
     {"reads-earlier-round", "a replica counts answers to an earlier round of reads", "linearizability",
      filtered<of_highest_slots<takes_any_round>>, "delay,duplicate,reorder"},
-    {"sees-no-front", "a replica never learns that the others are ahead", "scenario", filtered<ignores_front>, nullptr, nullptr,
+    {"sees-no-front", "a replica never learns that the others are ahead", "scenario", filtered<sees_front<0>>, nullptr, nullptr,
      "replica-falls-behind"},
+    {"sees-false-front", "a replica believes that the others are always ahead", "lag", filtered<sees_front<1'000'000>>, "none"},
     {"leaves-hole", "a replica writes no snapshot for the pvalues that its acceptor has refused to keep", "scenario",
      filtered<ignores_holes>, nullptr, nullptr, "returned-node-missed-election"},
     {"believes-one-clock", "a replica trusts a clock that is an hour ahead", "log time", filtered<an_hour_ahead>},
