@@ -74,6 +74,35 @@ void result_survives_restart(scripted_cluster& cluster) {
   }
 }
 
+// The first write is not committed, so the stop has a reason to commit. The second one has already changed the database.
+void stop_within_batch(scripted_cluster& cluster) {
+  auto [leader, stopped, other] = cluster.nodes();
+  cluster.wait(2s);
+  cluster.expect(leader, "add 10", "10");
+  auto slow = cluster.send(leader, "slow-add 300");
+  cluster.wait(100ms);
+  auto& victim = replica_of(cluster, stopped);
+  cluster.check(victim.performed().is_in_batch() && victim.parts().durability.restart_slot() < victim.slot_out(),
+                "the replica is within a batch, and has uncommitted slots");
+  cluster.terminate(stopped);
+  cluster.check(cluster.reply_to(slow) == "11", "the others perform the batch");
+  cluster.start(stopped);
+  wait_until_caught_up(cluster, stopped, 5s);
+  cluster.expect(stopped, "total", "11");
+}
+
+// The first write makes a commit due after a second, when the replicas have performed three commands of the batch.
+void commit_waits_for_batch(scripted_cluster& cluster) {
+  typed_caller client{cluster, described<counter>(), 0};
+  client.expect(client.call(add{10}), "10", 100ms);
+  cluster.slow_down({"add", 400ms, machine_work::work_per_turn}); // Unlike a blocking call, this ends the turn between commands.
+  client.expect(client.call(add{1}, 5), "15", 3s);
+  cluster.kill(1);
+  cluster.start(1);
+  wait_until_caught_up(cluster, 1, 5s);
+  cluster.expect(1, "total", "15");
+}
+
 void restart_replays_little(scripted_cluster& cluster) {
   auto [leader, victim, other] = cluster.nodes();
   cluster.expect(leader, "grow 1000000", "1000000");
@@ -383,6 +412,19 @@ void engine_changes(scripted_cluster& cluster) {
   cluster.expect(late, "add 1", "4");
 }
 
+void release_survives_crash(scripted_cluster& cluster) {
+  cluster.wait(2s);
+  cluster.expect(0, "add 1", "1");
+  cluster.ctl("release-engine");
+  cluster.wait(100ms);
+  for (node at = 0; at < 3; ++at)
+    cluster.cut_power(at);
+  for (node at = 0; at < 3; ++at)
+    restart_with_engine(cluster, at, 2'000'000);
+  cluster.ctl("raise-version");
+  cluster.expect(0, "add 1", "2");
+}
+
 constexpr auto on_disk = []() -> state_machine_definition { return described<counter>(); };
 constexpr auto in_memory = []() -> state_machine_definition { return described<figures>(); };
 constexpr const char* short_log = "spare-limit = \"64KiB\"\n[replica]\nsnapshot-after = \"16KiB\"";
@@ -392,6 +434,9 @@ constexpr scenario_cluster with_short_log{.options = short_log, .machine = on_di
 constexpr scenario all_storage_scenarios[] = {
   {"database-restarts", "after a restart, a command has one effect, and its client gets the first result",
    result_survives_restart, with_caller},
+  {"database-stops-within-batch", "a clean stop within a batch commits no part of that batch", stop_within_batch, with_database},
+  {"commit-waits-for-batch", "a commit that is due during a long batch waits for the end of that batch", commit_waits_for_batch,
+   with_caller},
   {"database-replays-little", "a restart reads no snapshot, and replays only the work since a recent commit",
    restart_replays_little, with_database},
   {"idle-database", "a database commits a single write after about a second", idle_database_commits, with_database},
@@ -428,6 +473,8 @@ constexpr scenario all_storage_scenarios[] = {
    {.witnesses = 2, .full_nodes_lead = false, .machine = on_disk}},
   {"engine-changes", "only one version of a database's library performs writes, and an operator can change it", engine_changes,
    with_database},
+  {"engine-release-is-committed", "nodes that crash 100 ms after the release of their engine can start with another one",
+   release_survives_crash, with_database},
   {"blocking-in-memory",
    "a state in memory blocks for 6 s without an election, and has ordinary snapshots",
    blocking_in_memory,

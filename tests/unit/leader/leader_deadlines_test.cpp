@@ -81,6 +81,15 @@ TEST_CASE_FIXTURE(fixture, "progress may take a second for each MB that was in f
   CHECK(after(1h) == Fitness::FIT);
 }
 
+TEST_CASE_FIXTURE(fixture, "the progress deadline starts again when a quorum returns") {
+  for (node_id node : {1, 2})
+    subject.on_heartbeat_sent(node, start);
+  CHECK(after(10s) == Fitness::ISOLATED);
+  answer(1);
+  CHECK(after(10'500ms) == Fitness::FIT);
+  CHECK(after(10'501ms) == Fitness::STALLED);
+}
+
 TEST_CASE_FIXTURE(fixture, "the bytes for an acceptor that does not answer give no allowance") {
   send_bytes(2, 8'000'000);
   subject.on_heartbeat_sent(2, start - 1s);

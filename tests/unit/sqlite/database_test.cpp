@@ -3,6 +3,7 @@
 #include "temporary_directory.hpp"
 
 #include <doctest/doctest.h>
+#include <sqlite3.h>
 
 #include <sys/resource.h>
 
@@ -340,6 +341,65 @@ TEST_CASE("SQLite reports a failed write even if the command catches the excepti
   REQUIRE(subject.failure());
   CHECK_FALSE(subject.failure()->is_damage);
   CHECK_THROWS(subject.commit("after the failure"));
+}
+
+/// Replaces SQLite's default file system while it lives. Tracks the writes to the WAL, and can make them fail.
+struct watched_wal {
+  watched_wal() {
+    base = sqlite3_vfs_find(nullptr);
+    file_system = *base;
+    file_system.zName = "watched";
+    file_system.xOpen = open;
+    is_synced = true;
+    is_full = false;
+    sqlite3_vfs_register(&file_system, 1);
+  }
+  ~watched_wal() { sqlite3_vfs_unregister(&file_system); }
+
+  static int open(sqlite3_vfs*, const char* path, sqlite3_file* file, int flags, int* granted) {
+    auto code = base->xOpen(base, path, file, flags, granted);
+    if (code != SQLITE_OK || (flags & SQLITE_OPEN_WAL) == 0)
+      return code;
+    static sqlite3_io_methods original, watching;
+    watching = original = *std::exchange(file->pMethods, &watching);
+    watching.xWrite = [](sqlite3_file* wal, const void* bytes, int size, sqlite3_int64 offset) {
+      is_synced = false;
+      return is_full ? SQLITE_FULL : original.xWrite(wal, bytes, size, offset);
+    };
+    watching.xSync = [](sqlite3_file* wal, int how) {
+      is_synced = true;
+      return original.xSync(wal, how);
+    };
+    return code;
+  }
+
+  static inline sqlite3_vfs* base = nullptr;
+  static inline bool is_synced, is_full;
+  sqlite3_vfs file_system{};
+};
+
+TEST_CASE_FIXTURE(watched_wal, "SQLite syncs each commit") {
+  replica subject{{.cache_bytes = 100'000}};
+  subject.write("CREATE TABLE t AS SELECT zeroblob(1000000) AS a");
+  REQUIRE_FALSE(is_synced);
+  subject.commit("second");
+  CHECK(is_synced);
+}
+
+TEST_CASE_FIXTURE(watched_wal, "a full disk is a failure of SQLite's storage, and no result of a command") {
+  replica subject{{.cache_bytes = 100'000}};
+  subject.write("CREATE TABLE t(a)");
+  is_full = true;
+  CHECK_THROWS(subject.write("INSERT INTO t VALUES(zeroblob(1000000))"));
+  CHECK(subject.failure().value_or(storage_failure{}).text == "SQLite: database or disk is full");
+}
+
+TEST_CASE("allow_recursion ends with its command") {
+  replica subject;
+  subject.command(true, [&] { subject.allow_recursion(20'000); });
+  CHECK(
+    subject.write("CREATE TABLE t AS WITH RECURSIVE x(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM x LIMIT 50000) SELECT i FROM x")
+    == "");
 }
 
 TEST_CASE("SQLite reports a file that is no database as damage") {

@@ -127,6 +127,14 @@ TEST_CASE_FIXTURE(family, "the space of a dropped SQL table returns, also after 
 
 // -- lost transactions --------------------------------------------------------------
 
+TEST_CASE_FIXTURE(family, "a lost SQL transaction repeats only the writes since the last commit") {
+  subject.write("CREATE TABLE t(a); INSERT INTO t VALUES('committed')");
+  subject.commit();
+  subject.write("INSERT INTO t VALUES('open')");
+  CHECK_HAS(subject.write("INSERT OR ROLLBACK INTO p VALUES(1)"), "UNIQUE");
+  CHECK(subject.read("SELECT a FROM t") == "committed,open");
+}
+
 TEST_CASE_FIXTURE(family, "SQL that ends the whole transaction fails only its own command") {
   subject.commit();
   subject.apply(note_position{});

@@ -5,5 +5,6 @@ synod_sources(unit-tests
   snapshot_file_test.cpp
   snapshot_service_test.cpp
   snapshots_test.cpp
+  state_directory_test.cpp
   write_hold_test.cpp
 )
