@@ -94,7 +94,11 @@ stage_tarball() {
 
 stage_arm64() { tests/tools/unpack-arm64 && build arm64 fixtures unit-tests && run_ctest arm64; }
 
-stage_upgrade() { build release orders-node synod-ctl && SYNOD_BIN="$PWD/build/release/bin" tests/soak/upgrade; }
+stage_upgrade() {
+  local earlier
+  build release orders-node synod-ctl && earlier="$(tests/tools/build-latest-release orders-node synod-ctl)" \
+    && SYNOD_BIN="$PWD/build/release/bin" tests/soak/upgrade "$earlier"
+}
 
 build_asan() { build asan unit-tests synod-sim; }
 
