@@ -24,7 +24,7 @@ install(TARGETS ${libraries} EXPORT synod
   FILE_SET api DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(DIRECTORY messages DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/synod FILES_MATCHING PATTERN *.capnp)
 install(EXPORT synod NAMESPACE synod:: FILE synod-targets.cmake DESTINATION ${package_directory})
-write_basic_package_version_file(${PROJECT_BINARY_DIR}/synod-config-version.cmake COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/synod-config-version.cmake COMPATIBILITY SameMajorVersion)
 install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cmake ${PROJECT_BINARY_DIR}/synod-config-version.cmake
   DESTINATION ${package_directory})
 
