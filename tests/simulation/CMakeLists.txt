@@ -29,6 +29,7 @@ target_link_libraries(find-mutants PRIVATE example_jobs scenarios)
 synod_unoptimized(find-mutants)
 synod_link_first(find-mutants synod_store ${simulator_libraries})
 
+add_test(NAME transcripts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-transcripts $<TARGET_FILE:synod-sim>)
 add_test(NAME coverage-marks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-coverage-marks $<TARGET_FILE:regression-sim>)
 add_test(NAME further-scenarios COMMAND regression-sim --scenario=all --seed=9 --runs=22)
 add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/mutants.md)
