@@ -42,6 +42,13 @@ void write_file(const fs::path& path, std::string_view bytes);
 /// Returns the bytes as one line of ASCII. A hash replaces the part after `max_letters`.
 std::string printable(std::string_view bytes, size_t max_letters);
 
+// connection.cpp
+
+/// Writes the bytes that two processes exchange in a fixed conversation.
+void write_connection(const fixture_directory& to);
+/// Feeds those bytes to two processes. Adds to the results what the processes receive, and whether they send the same bytes.
+void replay_connection(fixture_directory& from);
+
 // log_writer.cpp
 
 /// Writes an acceptor's log with the commands in the text of commands.txt.

@@ -3,6 +3,8 @@
 
 #include "../unit/temporary_directory.hpp"
 
+#include "synod/actors/library/roles/checkpointed_file.hpp"
+#include "synod/actors/library/roles/export_file.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/storage/verify.hpp"
 #include "synod/actors/redis/with_gateway.hpp"
@@ -82,6 +84,26 @@ void verify_nodes(fixture_directory& from, const fs::path& parent) {
   from.results.push_back(parent.string() + " => intact");
 }
 
+fs::path path_of_export(const fixture_directory& of) {
+  return export_path(of.path / "export", "exporter", "lines");
+}
+
+/// Leaves an export with an unfinished append, as a crash does.
+void write_export(fixture_directory& to) {
+  checkpointed_file file{to.files, path_of_export(to)};
+  require(file.open());
+  require(file.append(fmt::format("{:-^300}\n", "longer than the hashed tail"), {7, 2, 0xabcdef}));
+  write_file(path_of_export(to), read_file(path_of_export(to)) + "unfinished");
+}
+
+/// The unfinished append is removed only if the checkpoint's size and hash match the file.
+void read_export(fixture_directory& from) {
+  checkpointed_file file{from.files, path_of_export(from)};
+  require(file.open());
+  from.results.push_back(
+    fmt::format("export => {} bytes up to {}", fs::file_size(path_of_export(from)), to_string(file.last_position())));
+}
+
 std::vector<std::string> results_of(const fs::path& directory) {
   test::temporary_directory copy; // The disk opens files for writing, and the directory may be read-only.
   fs::copy(directory, copy.path(), fs::copy_options::recursive);
@@ -94,7 +116,9 @@ std::vector<std::string> results_of(const fs::path& directory) {
   }
   verify_nodes(from, "data");
   verify_nodes(from, "database/data");
+  read_export(from);
   read_messages(from);
+  replay_connection(from);
   return from.results;
 }
 
@@ -103,7 +127,9 @@ void write_fixtures(const fs::path& directory, const fs::path& commands) {
   write_log(to, read_file(commands));
   auto state = perform_log(to);
   write_file(directory / "snapshot", snapshot_bytes(to, state));
+  write_export(to);
   write_messages(to);
+  write_connection(to);
   write_file(directory / "results.txt", fmt::format("{}\n", fmt::join(results_of(directory), "\n")));
 }
 
