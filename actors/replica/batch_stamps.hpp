@@ -7,6 +7,7 @@
 #include "synod/actors/role/events.hpp"
 
 #include <map>
+#include <utility>
 
 namespace synod {
 
@@ -18,14 +19,12 @@ namespace synod {
 /// itself, because operators could then never go back to the previous release.
 ///
 /// The same holds for the engine. The first batch has that of most replicas, because the replicas with another one will stop.
-/// The first batch waits up to `max_engine_wait` until enough replicas have connected.
+/// The first batch waits while missing replicas could change the choice. With a timeout, a minority could stop the majority.
 ///
 /// Bound: one entry for each connected replica.
 class batch_stamps {
 public:
   using time_point = log_clock::time_point;
-
-  static constexpr std::chrono::seconds max_engine_wait{5};
 
   struct stamp {
     int64_t time;
@@ -59,7 +58,7 @@ public:
   /// known.
   std::optional<stamp> next(size_t batches_in_flight, bool snapshot_is_near, time_point now) {
     auto time = clock_.read(now);
-    auto engine = time ? next_engine(now) : std::nullopt;
+    auto engine = time ? next_engine() : std::nullopt;
     if (!engine)
       return std::nullopt;
     auto deadline = batches_in_flight == 0 ? state_.machine.next_deadline() : std::nullopt;
@@ -108,7 +107,7 @@ private:
     return common;
   }
 
-  std::optional<engine_choice> next_engine(time_point now) {
+  std::optional<engine_choice> next_engine() const {
     auto chosen = engine_choice::later(state_.engine, requested_engine_);
     auto own = state_.machine.traits().engine.version;
     if (chosen.number != 0 || own == 0)
@@ -117,8 +116,12 @@ private:
     for (auto& [node, supported] : peers_)
       replicas[supported.engine] += supported.engine != 0;
     auto [version, count] = *std::ranges::max_element(replicas, {}, [](auto& entry) { return entry.second; });
-    engine_deadline_ = std::min(engine_deadline_, now + max_engine_wait);
-    if (2 * count <= state_.members.latest().replicas().size() && now < engine_deadline_)
+    size_t rival_count = 0;
+    for (auto& [other, other_count] : replicas)
+      if (other != version)
+        rival_count = std::max(rival_count, other_count);
+    auto missing = std::ssize(state_.members.latest().replicas()) - std::ssize(peers_) - 1;
+    if (std::cmp_less(count - rival_count, missing))
       return std::nullopt;
     return chosen.followed_by(version);
   }
@@ -135,7 +138,6 @@ private:
   cluster_version newest_;
   cluster_version raise_;
   engine_choice requested_engine_;
-  time_point engine_deadline_ = time_point::max();
   std::map<node_id, peer_release> peers_;
 };
 

@@ -425,6 +425,22 @@ void release_survives_crash(scripted_cluster& cluster) {
   cluster.expect(0, "add 1", "2");
 }
 
+void first_engine_waits(scripted_cluster& cluster) {
+  constexpr node odd = 0, early = 1, late = 2;
+  for (auto at : {odd, early, late}) {
+    cluster.host(at).engine = at == odd ? 1'000'000 : 2'000'000;
+    cluster.start(at);
+  }
+  cluster.wait_until("the cluster is bootstrapped", 2s, [&] { return cluster.host(odd).has_roles(); });
+  cluster.kill(late);
+  cluster.wait(20s);
+  cluster.check(cluster.host(odd).has_roles() && cluster.host(early).has_roles(), "both nodes wait for the third one");
+  cluster.start(late);
+  cluster.wait(5s);
+  check_needs_engine(cluster, odd, "2.0.0");
+  cluster.expect(early, "add 1", "1");
+}
+
 constexpr auto on_disk = []() -> state_machine_definition { return described<counter>(); };
 constexpr auto in_memory = []() -> state_machine_definition { return described<figures>(); };
 constexpr const char* short_log = "spare-limit = \"64KiB\"\n[replica]\nsnapshot-after = \"16KiB\"";
@@ -475,6 +491,10 @@ constexpr scenario all_storage_scenarios[] = {
    with_database},
   {"engine-release-is-committed", "nodes that crash 100 ms after the release of their engine can start with another one",
    release_survives_crash, with_database},
+  {"first-engine-waits",
+   "a new cluster chooses the engine of most replicas, even if one of them is late",
+   first_engine_waits,
+   {.is_running = false, .machine = on_disk}},
   {"blocking-in-memory",
    "a state in memory blocks for 6 s without an election, and has ordinary snapshots",
    blocking_in_memory,

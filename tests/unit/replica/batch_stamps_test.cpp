@@ -49,7 +49,7 @@ TEST_CASE_FIXTURE(fixture, "a requested comparison needs one batch, which waits 
   CHECK_FALSE(subject.next(0, false, start)->needs_batch);
 }
 
-TEST_CASE_FIXTURE(fixture, "the first batch waits for the engine of most replicas, but not without end") {
+TEST_CASE_FIXTURE(fixture, "the first batch waits while missing replicas could change the engine of most replicas") {
   struct with_engine : machine_wrapper {
     using machine_wrapper::machine_wrapper;
     machine_traits traits() override { return {.engine = {"abacus", 1}}; }
@@ -62,7 +62,14 @@ TEST_CASE_FIXTURE(fixture, "the first batch waits for the engine of most replica
   subject.on_peer(3, third, 2);
   CHECK(subject.next(0, false, start).value().engine == engine_choice{1, 2});
   subject.on_peer(3, {});
-  CHECK(subject.next(0, false, start + batch_stamps::max_engine_wait));
+  CHECK_FALSE(subject.next(0, false, start + 1h));
+  subject.on_peer(3, third, 3);
+  CHECK(subject.next(0, false, start + 1h));
+  subject.on_peer(2, {});
+  subject.on_peer(3, {});
+  CHECK_FALSE(subject.next(0, false, start + 1h));
+  state.members = configurations{configuration{node_set{1, 2}, node_set{1}, node_set{1}}};
+  CHECK(subject.next(0, false, start + 1h).value().engine == engine_choice{1, 1});
 }
 
 TEST_CASE_FIXTURE(fixture, "a new cluster starts at the newest version that the connected replicas support") {
