@@ -308,7 +308,7 @@ bool change_answer::resume_engine() {
 }
 
 /// Proposes the version that all running replicas have, or 0 for a release. A missing replica prevents a release, because it
-/// would need the old version later. Writes must resume even without such a replica, provided that most replicas answer.
+/// would need the old version later. Writes must resume even without such a replica, unless the missing ones are the majority.
 void change_answer::propose_engine(engine_version wanted) {
   auto& replicas = node_.latest().replicas();
   auto responding = node_.reachable(active_since());
@@ -322,7 +322,7 @@ void change_answer::propose_engine(engine_version wanted) {
                                 node_.self.name, engine_text(wanted), link.name, engine_text(up->engine)));
   if (!missing.empty() && is_patient())
     return wait("checking that the replicas respond");
-  if (wanted == 0 ? !missing.empty() : 2 * missing.size() >= replicas.size())
+  if (wanted == 0 ? !missing.empty() : 2 * missing.size() > replicas.size())
     return finish(outcome::REFUSED, fmt::format("these replicas do not answer: {}; synod-ctl status shows whether the engine is "
                                                 "released",
                                                 fmt::join(missing, ", ")));

@@ -425,6 +425,19 @@ void release_survives_crash(scripted_cluster& cluster) {
   cluster.expect(0, "add 1", "2");
 }
 
+void engine_changes_without_replica(scripted_cluster& cluster) {
+  constexpr node upgraded = 0, lost = 1;
+  cluster.expect(upgraded, "add 1", "1");
+  cluster.ctl("release-engine");
+  cluster.wait(1s);
+  restart_with_engine(cluster, upgraded, 2'000'000);
+  cluster.kill(lost);
+  cluster.ctl("raise-version", 20s);
+  cluster.expect(upgraded, "add 1", "2");
+  restart_with_engine(cluster, lost, 2'000'000);
+  cluster.expect(lost, "add 1", "3");
+}
+
 void first_engine_waits(scripted_cluster& cluster) {
   constexpr node odd = 0, early = 1, late = 2;
   for (auto at : {odd, early, late}) {
@@ -491,6 +504,10 @@ constexpr scenario all_storage_scenarios[] = {
    with_database},
   {"engine-release-is-committed", "nodes that crash 100 ms after the release of their engine can start with another one",
    release_survives_crash, with_database},
+  {"engine-changes-without-replica",
+   "writes resume with a new engine although one of two replicas is down",
+   engine_changes_without_replica,
+   {.full_nodes = 2, .witnesses = 1, .machine = on_disk}},
   {"first-engine-waits",
    "a new cluster chooses the engine of most replicas, even if one of them is late",
    first_engine_waits,
