@@ -361,9 +361,12 @@ void change_answer::raise_version() {
     common = cluster_version::lower(common, version);
     newest = cluster_version::higher(newest, version);
   }
-  if (in_use.includes(newest) && (refusals.empty() || (node_.engine != 0 && !is_patient()))) // The engine needs only a majority.
+  if (in_use.includes(newest) && refusals.empty())
     return finish(outcome::DONE,
                   engine + fmt::format("version {} is already in use, and no replica supports a later one", to_string(in_use)));
+  if (in_use.includes(newest) && node_.engine != 0 && !is_patient()) // The engine does not need all replicas.
+    return finish(outcome::DONE,
+                  engine + fmt::format("version {} stays in use; {}", to_string(in_use), fmt::join(refusals, "; ")));
   auto may_use_common = !in_use.is_set() || in_use.includes(common); // A replica that has just started knows no version.
   for (auto& [name, version] : supported)
     if (!version.includes(in_use) || (may_use_common && version != newest))

@@ -88,6 +88,25 @@ TEST_CASE_FIXTURE(fixture, "a version is proposed only after a fresh read") {
   CHECK(!answer_change(*poller.next(*goal, node.now), node).to_send.empty());
 }
 
+TEST_CASE_FIXTURE(fixture, "raise-version names the replicas whose versions it does not know") {
+  node.newest = {1, 1};
+  node.engine = 3'040'001;
+  connect(named("c"), node.newest);
+  links.set_down(named("c").id, node.now);
+  builder<schema::Performed> report;
+  node.newest.write(*report);
+  engine_choice{1, node.engine}.write(*report);
+  node.report = report.finish();
+  node.last_read = node.now;
+  builder<schema::Change> goal;
+  goal->setRaiseVersion();
+  poller.next(*goal, node.now);
+  auto step = answer_change(*poller.next(*goal, node.now += 5s), node);
+  CHECK(step.reply->getOutcome() == outcome::DONE);
+  CHECK(std::string{step.reply->getText().cStr()}
+        == "writes use engine version 3.40.1; version 1 (rules 1) stays in use; node c does not answer");
+}
+
 TEST_CASE_FIXTURE(fixture, "a new address must be unused, and without a secret a loopback address") {
   connect(named("b"));
   auto refusal_at = [&](const char* host) {
