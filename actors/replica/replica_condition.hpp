@@ -53,6 +53,8 @@ public:
   /// While further long commands follow without a break, returns at least `max_lag`.
   std::optional<milliseconds> busy_time(slot_number slot_out) const;
   bool is_machine_stalled() const { return blocked_time_ >= max_blocked_time; }
+  /// Returns whether one task has run for `max_blocked_time`. A backlog of shorter tasks does not count.
+  bool may_be_endless() const { return is_machine_stalled() || task_time_ >= max_blocked_time; }
 
 private:
   using slot_history = std::deque<slot_number>; // one slot for each round, the latest first

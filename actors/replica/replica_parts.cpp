@@ -348,8 +348,7 @@ std::string replica::stall_text() const {
 
 /// Returns the end of a sentence about a long task, or an empty text unless that task is a command.
 std::string replica::endless_command_advice() const {
-  auto is_long = condition_.is_machine_stalled() || condition_.busy_time(slot_out()) >= replica_condition::max_blocked_time;
-  if (!is_long || execution_->tasks().paused() != execution::task::batch)
+  if (!condition_.may_be_endless() || execution_->tasks().paused() != execution::task::batch)
     return "";
   return "; give a large command such as a migration time to finish; " + fail_slot_advice(slot_out());
 }

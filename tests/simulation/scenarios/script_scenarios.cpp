@@ -162,6 +162,8 @@ void slow_scripts_queue_up(scripted_cluster& cluster) {
   auto waiting = cluster.send(other, "SET key value");
   cluster.wait(4200ms); // The second slot is decided after the first script, and has then waited for 3 s.
   expect_problem(cluster, other, "replica-busy", near_limit);
+  cluster.wait(10s);
+  cluster.check(cluster.problems(other).find("--fail-slot") == std::string::npos, "a backlog is no reason for a restore");
   cluster.check(cluster.reply_to(waiting, 20'200ms).starts_with("UNKNOWN"), "other clients do not wait for the whole queue");
   cluster.wait(8s);
   cluster.expect(leader, "GET n", "26");
