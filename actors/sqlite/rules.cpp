@@ -189,6 +189,7 @@ int rules::authorize_read(const request& asked, bool follows_update) {
     token{asked.schema}.is("temp") || table.starts_with("sqlite_temp_") || asked.second == "rootpage" || asked.second == "ROWID";
   if (is_schema_table(table) && is_local && !is_by_sqlite)
     return refuse("the rootpage and rowid of sqlite_schema, and the temporary schema, differ between replicas");
+  checked_->found.read_tables.insert(std::move(table));
   return SQLITE_OK;
 }
 

@@ -47,7 +47,7 @@ public:
     std::optional<pragma> setting; ///< for `script_settings`; SQLite has ignored it
     std::vector<update> updates;
     std::set<std::string> triggers; ///< that may write
-    std::set<std::string> written_tables;
+    std::set<std::string> read_tables, written_tables;
     bool is_recursive = false;
     bool uses_highest_rowid = false;
   };

@@ -154,6 +154,10 @@ void check_search_tables(const connection& in) {
         fmt::format("the {} {} would belong to a shadow table of FTS5, or set an option of FTS5", entry.type, entry.name));
 }
 
+bool reads_search_table(const connection& in, const rules::findings& found) {
+  return std::ranges::any_of(search_tables(in), [&](auto& table) { return found.read_tables.contains(table.name); });
+}
+
 void check_view_chains(const connection& in) {
   view_chains{in}.check();
 }

@@ -41,6 +41,26 @@ bool may_change_keys(std::string_view sql) {
   return take_token(sql).is("alter") || take_token(sql).is("unique");
 }
 
+size_t count_negations(std::string_view text) {
+  size_t count = 0;
+  for (auto at = text.find("NOT"); at != text.npos; at = text.find("NOT", at + 1))
+    ++count;
+  return count;
+}
+
+/// FTS5 of SQLite 3.40 recurses for each NOT of a search text, and 100,000 overflow the stack. Applications often pass on the
+/// texts of their own users.
+bool may_overflow_search(std::string_view sql, row_view values) {
+  constexpr size_t max_negations = 10'000;
+  auto count = count_negations(sql);
+  for (auto& one : values)
+    if (auto* text = std::get_if<std::string_view>(&one))
+      count += count_negations(*text);
+    else if (auto* bytes = std::get_if<std::span<const uint8_t>>(&one))
+      count += count_negations({reinterpret_cast<const char*>(bytes->data()), bytes->size()});
+  return count > max_negations;
+}
+
 /// Returns the start of `script` that `rest` lacks.
 std::string_view text_before(std::string_view rest, std::string_view script) {
   return script.substr(0, script.size() - rest.size());
@@ -68,7 +88,7 @@ int64_t statements::run(std::string_view sql, row_view values, bool may_write, c
   if (late_error_) // The command must not see the effects of that statement.
     std::rethrow_exception(late_error_);
   call with{values, may_write, on_row};
-  if (auto cached = cache_.find(sql); cached != cache_.end()) {
+  if (auto cached = cache_.find(sql); cached != cache_.end() && !(has_search_tables_ && may_overflow_search(sql, values))) {
     run_compiled(cached->second, with);
     return with.changes;
   }
@@ -132,6 +152,8 @@ statement statements::run_first(std::string_view& script, call& with) {
     cache_.clear();
     return statement{nullptr};
   }
+  if (has_search_tables_ && may_overflow_search(sql, with.values) && reads_search_table(connection_, with.found))
+    throw_refusal("it reads a table of FTS5, and has NOT more than 10000 times, which could overflow the stack");
   if (!with.found.updates.empty())
     (replace_check_ ? *replace_check_ : replace_check_.emplace(connection_)).check(sql, with.found);
   auto commanded = with.may_write && has_search_tables_ ? commanded_search_table(connection_, tokens{sql}) : std::nullopt;

@@ -76,7 +76,7 @@ private:
   uint16_t version_ = 0;
   checked_printf printf_{connection_};
 
-  // These three are valid until the schema changes. A cached statement is not checked again.
+  // These three are valid until the schema changes. A cached statement is checked again only for a long search text.
   std::map<std::string, statement, std::less<>> cache_;
   std::optional<replace_check> replace_check_;
   bool has_search_tables_ = false;

@@ -25,6 +25,9 @@ struct run_migrations {
 struct read_rows {
   std::string sql;
 };
+struct run_with_text {
+  std::string sql, text;
+};
 struct note_position {};
 
 struct any_sql : sqlite::database {
@@ -46,6 +49,7 @@ struct any_sql : sqlite::database {
       }
     return x.is_undone ? throw command_error{all} : all;
   }
+  int64_t apply(const run_with_text& x) { return execute(x.sql, x.text); }
   int64_t apply(const run_migrations& x) { return migrate(x.scripts); }
   void apply(const note_position&, step& at) {
     at.emit(note_position{});
@@ -69,6 +73,7 @@ public:
                    .command<run_script>("script")
                    .command<run_each>("each")
                    .command<run_migrations>("migrate")
+                   .command<run_with_text>("bind")
                    .command<read_rows>("rows")
                    .command<note_position>("note")
                    .version(2)} {
