@@ -35,7 +35,7 @@ public:
   void read(size_t count, std::function<void(std::string)> on_bytes) const;
   /// Sends `bytes`, without waiting.
   void write(std::string bytes) const;
-  /// Drops the waiting read, and closes the connection after its output. A client that reads nothing for 10 s loses the rest.
+  /// Drops the waiting read, and closes the connection after its output. A client that reads nothing for 60 s loses the rest.
   void close() const;
   /// Returns false after `close`, or after a read or write has noticed that the client is gone. Without either, that takes a
   /// minute, and requires that at most `max_line_bytes` of input are unread.

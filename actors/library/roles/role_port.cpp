@@ -222,20 +222,24 @@ void role_port::close(uint64_t id) {
   post_step(id);
 }
 
-/// Ends the closing connections whose clients have read nothing since the last call, and schedules the next call.
-/// Also closes a connection whose client has stopped sending, after `max_idle_checks` calls without a read or write.
+/// Ends a closing connection whose client has read nothing for `max_idle_checks` calls, and schedules the next call. Also closes
+/// a connection whose client has stopped sending, after as many calls without a read or write.
 void role_port::expire_closing() {
   options_.after(closing_check_interval, [this] { expire_closing(); });
   warnings_.flush(options_.role->self().clock().now());
-  for (auto& [id, state] : clients_) // Such a client has left, or waits for a slow reply. TCP does not show which.
-    if (state.has_ended && ++state.idle_checks > max_idle_checks)
-      post_to(address_, [this, idle = id] { close(idle); });
   std::vector<uint64_t> expired;
-  for (auto& [id, state] : clients_)
-    if (state.unsent_at_close)
+  for (auto& [id, state] : clients_) {
+    if (state.unsent_at_close) {
       if (auto unsent_bytes = options_.bound->unsent_bytes(id);
-          std::exchange(state.unsent_at_close, unsent_bytes) == unsent_bytes)
+          std::exchange(state.unsent_at_close, unsent_bytes) != unsent_bytes)
+        state.idle_checks = 0;
+      else if (++state.idle_checks >= max_idle_checks)
         expired.push_back(id);
+    } else if (state.has_ended && ++state.idle_checks > max_idle_checks) {
+      // Such a client has left, or waits for a slow reply. TCP does not show which.
+      post_to(address_, [this, idle = id] { close(idle); });
+    }
+  }
   for (auto id : expired)
     options_.bound->close(id);
 }

@@ -49,7 +49,7 @@ private:
     std::optional<login> identity;
     int failed_logins = 0;
     bool has_ended = false; // the input is complete
-    int idle_checks = 0;    // since the end of the input, or since the last read or write after it
+    int idle_checks = 0;    // without progress, since the end of the input or since `close`
     bool is_step_posted = false;
     std::optional<size_t> unsent_at_close; // set after `close`; renewed by each check for progress
 

@@ -116,14 +116,15 @@ TEST_CASE_FIXTURE(fixture, "a waiting read keeps its connection open, and gets e
   CHECK(wire->is_closed);
 }
 
-TEST_CASE_FIXTURE(fixture, "a closing connection stays while its client reads") {
+TEST_CASE_FIXTURE(fixture, "a closing connection stays while its client reads, and then for a minute") {
   serve([](auto to) { to.write("a long reply"); });
   for (int i = 0; i < 5; ++i) {
     pass(10s);
     wire->output.pop_back();
   }
+  pass(60s);
   CHECK(!wire->is_closed);
-  pass(20s);
+  pass(10s);
   CHECK(wire->is_closed);
 }
 
