@@ -6,14 +6,13 @@
 
 namespace synod {
 
-std::filesystem::path export_path(const std::filesystem::path& data_directory, const std::string& role, const std::string& name) {
-  return data_directory / "exports" / role / name;
-}
+namespace {
 
-export_file::export_file(basic_role& owner, const std::string& name)
-  : owner_{owner}, on_durable_{role_runtime::of(owner).add_export(name)} {
+std::shared_ptr<checkpointed_file> open_export(basic_role& owner, const std::string& name) {
   auto& runtime = role_runtime::of(owner);
   auto& context = runtime.context();
+  if (runtime.has_export(name)) // Opening the file again would cut off an append in flight.
+    throw std::logic_error{"the role has two export files with the name '" + name + "'"};
   if (context.tenure)
     throw std::logic_error{"a singleton cannot have an export_file, because the file would stay on one node"};
   if (runtime.lifecycle()->has_started())
@@ -23,11 +22,24 @@ export_file::export_file(basic_role& owner, const std::string& name)
     throw std::invalid_argument{"export_file: expected a file name without a directory, .checkpoint or .new, found '" + name
                                 + "'"};
   auto& host = *context.environment;
-  file_ = std::make_shared<checkpointed_file>(host.files(), export_path(host.data_directory(), context.role, name));
-  if (auto failure = file_->open())
+  auto file = std::make_shared<checkpointed_file>(host.files(), export_path(host.data_directory(), context.role, name));
+  if (auto failure = file->open())
     throw start_error{text_of(failure), failure == caf::sec::invalid_argument};
-  last_position_ = file_->last_position();
+  return file;
 }
+
+} // namespace
+
+std::filesystem::path export_path(const std::filesystem::path& data_directory, const std::string& role, const std::string& name) {
+  return data_directory / "exports" / role / name;
+}
+
+// The name is registered last, so that it stays free if opening fails.
+export_file::export_file(basic_role& owner, const std::string& name)
+  : owner_{owner},
+    file_{open_export(owner, name)},
+    on_durable_{role_runtime::of(owner).add_export(name)},
+    last_position_{file_->last_position()} {}
 
 void export_file::append(std::string bytes, const position& last, std::function<void()> on_durable) {
   role_runtime::of(owner_).lifecycle()->check_thread("an export_file");

@@ -38,8 +38,8 @@ private:
   void on_written(const caf::error& failure);
 
   basic_role& owner_;
-  std::function<void()>& on_durable_;       // The role drops it when it stops.
   std::shared_ptr<checkpointed_file> file_; // The disk's thread may outlive the role.
+  std::function<void()>& on_durable_;       // The role drops it when it stops.
   position last_position_;
   std::optional<pending_append> pending_;
 };

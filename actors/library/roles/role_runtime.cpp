@@ -216,12 +216,6 @@ void role_runtime::listen(const std::string& key, std::function<void(client_conn
   ports_.at(key)->start(std::move(on_connect));
 }
 
-std::function<void()>& role_runtime::add_export(const std::string& name) {
-  if (export_callbacks_.contains(name))
-    throw std::logic_error{"the role has two export files with the name '" + name + "'"};
-  return export_callbacks_[name];
-}
-
 void role_runtime::learn(decision_feed::callbacks learner) {
   decisions_.emplace(self_, context_->self, timers_for_part(), std::move(learner));
 }

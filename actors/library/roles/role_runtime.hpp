@@ -44,8 +44,9 @@ public:
   std::shared_ptr<call_state> submit_blocking(absl::AnyInvocable<void()> job) { return jobs_.submit(std::move(job)); }
   void listen(const std::string& key, std::function<void(client_connection)> on_connect);
   void learn(decision_feed::callbacks learner);
-  /// Returns the place for the callback of an export file, which `stop` empties. Throws `std::logic_error` if the name is in use.
-  std::function<void()>& add_export(const std::string& name);
+  bool has_export(const std::string& name) const { return export_callbacks_.contains(name); }
+  /// Returns the place for the callback of an export file, which `stop` empties. Requires `!has_export(name)`.
+  std::function<void()>& add_export(const std::string& name) { return export_callbacks_[name]; }
 
 private:
   struct peer_watch {

@@ -207,6 +207,16 @@ TEST_CASE_FIXTURE(role_fixture, "an export waits for disk space, and keeps its p
   CHECK(seen == "from 0; durable; from 7; ");
 }
 
+TEST_CASE_FIXTURE(role_fixture, "the name of an export stays free if opening it fails") {
+  auto open_twice = [&](basic_role& self) {
+    device.fill(0);
+    CHECK_THROWS_AS((export_file{self, "lines"}), start_error);
+    device.fill(std::nullopt);
+    export_file second{self, "lines"};
+  };
+  CHECK(start(role_of<eager>("mine", "", open_twice)) == "");
+}
+
 TEST_CASE_FIXTURE(role_fixture, "a mistake in a role's constructor prevents its start, with the remedy") {
   auto fails_with = [&](const char* text, std::function<void(basic_role&)> script) {
     auto failure = start(role_of<eager>("mine", "", script));
