@@ -12,7 +12,7 @@
  * - Leaders and proposals are those of reconfiguration.pml. A p1b has one chunk, and a truncation is durable at once.
  * - Ballot 1 belongs to the old configuration. It needs no scout, because no lower ballot exists.
  * - A replica has one snapshot, which counts for truncation too. The report of a wiped node remains in effect.
- * - Only a replica with a state reports. A real one also reports while it loads a snapshot, but without its configurations.
+ * - Only a replica with a state reports. The report of a replica that loads a snapshot allows no truncation.
  * - The conditions under which members wait are left out, because a replacement must be safe at any time.
  */
 
