@@ -77,7 +77,7 @@ gateway::behavior_type gateway::make_behavior() {
   set_exit_handler([this](caf::exit_msg& exit_message) { on_exit_message(exit_message); });
   now_ = rate_.since = clock().now();
   readiness_.start(now_);
-  frozen_at_report_ = environment_->frozen_time(now_);
+  pauses_at_report_ = pauses_until(now_);
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
@@ -226,11 +226,11 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
     return on_replica_lagging();
   now_ = clock().now();
   if (session_.accepts(*opened)) {
-    if (frozen_at_report_ ? was_silent() : !opened->getContinues()) {
-      mark_rare<"gateway: learns of a closed session when it opens the next one">(!frozen_at_report_);
+    if (pauses_at_report_ ? was_silent() : !opened->getContinues()) {
+      mark_rare<"gateway: learns of a closed session when it opens the next one">(!pauses_at_report_);
       reset_connections();
     }
-    frozen_at_report_.reset();
+    pauses_at_report_.reset();
   }
   session_.on_opened(opened, now_, *this);
   if (opened->isSession() && replicas_.current()) {
@@ -241,9 +241,15 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
   flush();
 }
 
-/// Returns whether a cut or a freeze would have closed a session. Requires `frozen_at_report_`.
+gateway::pauses gateway::pauses_until(time_point now) const {
+  return {environment_->frozen_time(now), environment_->boot_clock() - now.time_since_epoch()};
+}
+
+/// Returns whether a cut, a freeze or a suspension would have closed a session. Requires `pauses_at_report_`.
 bool gateway::was_silent() const {
-  return readiness_.is_cut_off() || environment_->frozen_time(now_) - *frozen_at_report_ >= options_.times.node_silence();
+  auto [frozen, suspended] = pauses_until(now_);
+  auto silence = std::max(frozen - pauses_at_report_->frozen, suspended - pauses_at_report_->suspended);
+  return readiness_.is_cut_off() || silence >= options_.times.node_silence();
 }
 
 /// Any connection may still deliver a command whose client has given up long ago, because TCP retransmits it.
@@ -257,7 +263,7 @@ void gateway::reset_connections() {
                              clients_.size());
   dropped_connections_ += clients_.close_now(client_table::selection::all);
   session_.abandon(*this);
-  frozen_at_report_ = environment_->frozen_time(clock().now());
+  pauses_at_report_ = pauses_until(clock().now());
 }
 
 void gateway::on_command_replies(const message<schema::CommandReplies>& replies) {
@@ -453,8 +459,8 @@ void gateway::on_replica_lagging() {
 
 void gateway::on_health(const message<schema::Health>& health) {
   auto now = now_ = clock().now();
-  if (frozen_at_report_ && !was_silent())
-    frozen_at_report_ = environment_->frozen_time(now); // Short freezes do not add up, because each report causes an Alive.
+  if (pauses_at_report_ && !was_silent())
+    pauses_at_report_ = pauses_until(now); // Short freezes do not add up, because each report causes an Alive.
   masters_.on_health(*health);
   follow_readiness(readiness_.on_health(*health));
   for (auto& [node, other] : gateways_)
@@ -492,7 +498,7 @@ void gateway::follow_readiness(readiness::action next) {
     return;
   }
   if (next == readiness::action::resume) {
-    if (frozen_at_report_) // The cluster has had no session to close.
+    if (pauses_at_report_) // The cluster has had no session to close.
       reset_connections();
     events_.changed("in contact with a majority", "the links of the node work again");
     return environment_->log().info("gateway accepts commands again: a majority answers");

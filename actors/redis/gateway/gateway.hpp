@@ -129,6 +129,12 @@ private:
   void check_denied_commands();
   void flush();
   void on_opened(const message<schema::Opened>& opened);
+  /// Two totals of the time in which this process has not run. Only their differences have a meaning.
+  struct pauses {
+    std::chrono::nanoseconds frozen;
+    std::chrono::nanoseconds suspended; ///< the actors' clock stands still while the host is suspended
+  };
+  pauses pauses_until(time_point now) const;
   bool was_silent() const;
   void reset_connections();
   void on_command_replies(const message<schema::CommandReplies>& replies);
@@ -203,8 +209,8 @@ private:
                              .events = events_};
   client_table clients_;
   std::optional<sentinel_port> sentinel_;
-  /// The `frozen_time` at the last report before a silence. Set from the start or a reset until a session is open.
-  std::optional<std::chrono::nanoseconds> frozen_at_report_;
+  /// The pauses at the last report before a silence. Set from the start or a reset until a session is open.
+  std::optional<pauses> pauses_at_report_;
 
   replica_selector replicas_{options_.node};
   time_point chosen_{};         // when the current replica was chosen

@@ -174,6 +174,11 @@ TEST_CASE_FIXTURE(serving_fixture, "a closed session resets all connections once
     open(local_replica, 78, false);
     CHECK(clients->renewals == 2);
   }
+  SUBCASE("the host is suspended") {
+    environment_->boot_time += 2s;
+    open(local_replica, 78, false);
+    CHECK(clients->renewals == 2);
+  }
   SUBCASE("a report of the node follows that freeze") {
     environment_->frozen += 2s;
     report("");
