@@ -154,7 +154,9 @@ void check_search_tables(const connection& in) {
         fmt::format("the {} {} would belong to a shadow table of FTS5, or set an option of FTS5", entry.type, entry.name));
 }
 
-bool reads_search_table(const connection& in, const rules::findings& found) {
+bool may_read_search_table(const connection& in, const tokens& sql, const rules::findings& found) {
+  if (sql.has({"using"}) || sql.has({"natural"})) // The authorizer misses a table whose columns only such a join reads.
+    return true;
   return std::ranges::any_of(search_tables(in), [&](auto& table) { return found.read_tables.contains(table.name); });
 }
 

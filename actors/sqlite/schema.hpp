@@ -35,7 +35,7 @@ void load_search_options(const connection& in, const std::string& table);
 void check_search_tables(const connection& in);
 
 /// Returns whether a statement reads a virtual table, which may be a search.
-bool reads_search_table(const connection& in, const rules::findings& found);
+bool may_read_search_table(const connection& in, const tokens& sql, const rules::findings& found);
 
 /// Throws `sql_error` if a view needs a chain of more than `max_chain_length` SELECTs.
 void check_view_chains(const connection& in);

@@ -152,7 +152,7 @@ statement statements::run_first(std::string_view& script, call& with) {
     cache_.clear();
     return statement{nullptr};
   }
-  if (has_search_tables_ && may_overflow_search(sql, with.values) && reads_search_table(connection_, with.found))
+  if (has_search_tables_ && may_overflow_search(sql, with.values) && may_read_search_table(connection_, tokens{sql}, with.found))
     throw_refusal("it reads a table of FTS5, and has NOT more than 10000 times, which could overflow the stack");
   if (!with.found.updates.empty())
     (replace_check_ ? *replace_check_ : replace_check_.emplace(connection_)).check(sql, with.found);

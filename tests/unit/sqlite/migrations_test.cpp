@@ -259,11 +259,13 @@ TEST_CASE("a wrong delete of FTS5 throws an exception that replicas count, and i
 TEST_CASE("a search text that would overflow the stack is refused, but can be stored") {
   sql_machine subject;
   REQUIRE(subject.write("CREATE VIRTUAL TABLE f USING fts5(a); CREATE VIEW v AS SELECT f AS words FROM f") == "OK");
+  REQUIRE(subject.write("CREATE TABLE t AS SELECT 'tea' AS a") == "OK");
   std::string text = "tea";
   for (int i = 0; i < 200'000; ++i)
     text += " NOT b";
   CHECK(subject.apply(run_with_text{"INSERT INTO f VALUES(?)", text}) == "1");
-  for (auto* sql : {"SELECT count(*) FROM F(?)", "DELETE FROM f WHERE a MATCH ?", "SELECT 1 FROM v WHERE words = ?"}) {
+  for (auto* sql : {"SELECT count(*) FROM F(?)", "DELETE FROM f WHERE a MATCH ?", "SELECT 1 FROM v WHERE words = ?",
+                    "SELECT 1 FROM f(?) JOIN t USING (a)", "SELECT 1 FROM f(?) NATURAL JOIN t"}) {
     CHECK(subject.apply(run_with_text{sql, "rice NOT tea"}) == "0"); // The statement is now cached.
     CHECK_HAS(subject.apply(run_with_text{sql, text}), "overflow the stack");
   }
