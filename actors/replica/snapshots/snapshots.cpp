@@ -3,6 +3,8 @@
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
+#include <spdlog/fmt/fmt.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -227,13 +229,16 @@ caf::expected<snapshots::inventory> find_snapshots(disk& files, const std::files
   for (auto& name : *names)
     if (name.ends_with(unfinished_suffix))
       static_cast<void>(files.remove(directory / name)); // Nothing refers to this file, so a failure is harmless.
-    else if (auto slot = snapshot_slot(name))
+    else if (auto slot = snapshot_slot(name); slot && snapshot_path(directory, *slot).filename() == name)
       slots.push_back(*slot);
   std::ranges::sort(slots);
   snapshots::inventory found;
   for (auto slot : slots) {
     auto path = snapshot_path(directory, slot);
-    if (auto info = read_snapshot_header(files, path, origin)) {
+    auto info = read_snapshot_header(files, path, origin);
+    if (info && info->slot_out != slot) // Such a copy would count as a second snapshot.
+      info = invalid_input(fmt::format("{}: has slot_out {}, expected the number in its name", path.string(), info->slot_out));
+    if (info) {
       found.kept.push_back(*info);
     } else if (info.error() == caf::sec::invalid_argument) {
       found.problems.push_back(text_of(info.error()));

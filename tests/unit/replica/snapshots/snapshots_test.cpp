@@ -264,6 +264,18 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that overwrites a damaged file is not rem
   CHECK(state->slot_out == 9);
 }
 
+TEST_CASE_FIXTURE(fixture, "a copy of a snapshot under another name does not count as a second one") {
+  take(9);
+  auto content = on.copy().at("/s/" + name_of(9));
+  for (auto& name : {std::string{"9.snapshot"}, name_of(7)})
+    REQUIRE(!write_atomically(*files, "/s/" + name, std::span<const std::byte>{content}));
+  begin();
+  CHECK((state->slot_out == 9 && subject->durable_below() == 1));
+  CHECK(logged.find("has slot_out 9, expected the number in its name") != std::string::npos);
+  take(20);
+  CHECK(names() == std::vector<std::string>{name_of(9), name_of(20), "9.snapshot"});
+}
+
 TEST_CASE_FIXTURE(fixture, "a fetched snapshot survives the pending removal of an earlier file with its name") {
   take(9);
   auto fetched = *subject->latest();
