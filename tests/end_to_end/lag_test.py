@@ -88,6 +88,7 @@ def test_a_short_loss_of_all_packets_disconnects_no_client(hosts):
 def test_a_node_that_returns_before_its_address_for_clients_keeps_running(start_hosts):
     hosts = start_hosts(ports='resp = "127.0.0.1:7201"')
     hosts.increment("a", 1, PATIENCE)
+    wait_until(lambda: hosts.cluster.logged("a", "connected with node") >= 2, "both links are up", PATIENCE)  # A write needs one.
     hosts.network.ip("a", "address", "delete", "127.0.0.1/8", "dev", "lo")
     hosts.cut("a")
     wait_until(lambda: hosts.cluster.logged("a", "lost connection to node") >= 2, "the links close", PATIENCE)
