@@ -47,7 +47,7 @@ std::unordered_map<uint64_t, write_counts> count(const history& all) {
 }
 
 /// Checks that each write was performed at most as often as it was sent without refusal, and at least as often as it was
-/// acknowledged. Also fills in the position and log time of unique writes.
+/// acknowledged. Also fills in the position and log time of unique writes, and withdraws the transactions that were undone.
 bool check_once(history& all, invariants& checks) {
   auto counts = count(all);
   for (auto& op : all) {
@@ -70,6 +70,11 @@ bool check_once(history& all, invariants& checks) {
     op.position = found.position;
     if (op.position != 0)
       op.earliest_log_time = op.latest_log_time = found.log_time;
+    if (found.undo_error && op.reply && op.reply != found.undo_error) {
+      checks.fail("exactly-once", fmt::format("a transaction was acknowledged but undone: {}", describe(op)));
+      return false;
+    }
+    op.withdrawn |= found.undo_error.has_value();
   }
   return true;
 }

@@ -182,6 +182,7 @@ void reference::apply(const synod::operation& op, uint64_t session_id) {
   using kind = synod::operation::kind;
   uint64_t sum = 0;
   builder<schema::Reply> output;
+  std::optional<std::string> undo_error;
   if (op.what() == kind::command)
     apply(op.texts(), session_id, *output, sum);
   if (op.what() == kind::close)
@@ -197,16 +198,17 @@ void reference::apply(const synod::operation& op, uint64_t session_id) {
     auto results = output->initArray(static_cast<unsigned>(op.commands()));
     for (unsigned i = 0; i < results.size(); ++i)
       apply(op.command(i), session_id, results[i], sum);
-    if (auto error = machine_.end_transaction()) {
-      output->setError(*error);
+    undo_error = machine_.end_transaction();
+    if (undo_error) {
+      output->setError(*undo_error);
       if (on_undone)
-        on_undone(*error);
+        on_undone(*undo_error);
     }
   }
   ++operations_;
   auto& found = occurrences_[sum];
   if (++found.times == 1)
-    found = {operations_, log_time_, 1, {}};
+    found = {operations_, log_time_, 1, {}, undo_error};
   if (keeps_replies_)
     found.replies.push_back(reply_text(output->asReader()));
   evaluate_open_reads();

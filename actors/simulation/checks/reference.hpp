@@ -146,7 +146,8 @@ public:
     uint64_t position = 0; ///< of the first execution among all performed operations, from 1
     int64_t log_time = 0;  ///< of the first execution
     uint64_t times = 0;
-    std::vector<std::string> replies; ///< formatted by `reply_text`; empty without `keep_replies`
+    std::vector<std::string> replies;      ///< formatted by `reply_text`; empty without `keep_replies`
+    std::optional<std::string> undo_error; ///< of the first execution, if that was a transaction which failed at a limit
   };
   /// If set, gets each performed command with its reply, formatted by `reply_text`.
   std::function<void(arguments command, const std::string& reply)> on_command;

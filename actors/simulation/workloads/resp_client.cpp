@@ -189,7 +189,8 @@ void resp_client::on_reply(const std::string& reply) {
   if (!id)
     return send_next_final();
   auto is_unknown = reply.starts_with("UNKNOWN") || reply.starts_with(reply_not_kept) || reply == result_gone;
-  auto aborted = reply.starts_with("EXECABORT");
+  // A transaction that is undone at its work limit was decided, so the reference checks that reply.
+  auto aborted = reply.starts_with("EXECABORT") && reply.find("synod-script-limit") == reply.npos;
   if (aborted != fails && (aborted || reply.starts_with('[') || reply == "none"))
     return context_.checks->fail("gateway",
                                  fmt::format("{} has {}sent an invalid command in its transaction, but EXEC returned {}", name_,
