@@ -184,8 +184,8 @@ int init_cluster(const cluster& file, seconds patience, bool json) {
           outcome::DONE, "cluster '" + file.name + (has_permitted ? "' is bootstrapped" : "' exists; nothing was changed"), json);
       auto unready = std::ranges::find_if_not(reports, writes);
       auto& name = (unready == reports.end() ? member : unready)->node.name;
-      auto missing =
-        wait_for("the cluster exists, but node " + name + " or others do not serve; see their logs, and synod-ctl status");
+      auto missing = wait_for("the cluster exists, but node " + name
+                              + " or others do not serve yet; if that lasts, see their logs and synod-ctl status");
       if (is_late)
         return print_outcome(outcome::WAITS, missing, json);
       continue;
