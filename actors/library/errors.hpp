@@ -4,6 +4,7 @@
 #include <exception>
 #include <stdexcept>
 #include <string>
+#include <utility>
 
 namespace synod {
 
@@ -72,7 +73,8 @@ private:
 /// its last commit. Synod performs the successful writes since then again. The write then fails with `cause`.
 class transaction_lost : public error {
 public:
-  explicit transaction_lost(std::exception_ptr why) : error{"the database has undone its open transaction"}, cause{why} {}
+  explicit transaction_lost(std::exception_ptr why)
+    : error{"the database has undone its open transaction"}, cause{std::move(why)} {}
 
   std::exception_ptr cause;
 };

@@ -138,7 +138,7 @@ std::optional<caf::invoke_message_result> basic_role::offer_to_runtime(caf::mail
 /// Returns the reason that linked actors get. They would ignore a normal exit, and outlive the tenure of a singleton.
 caf::error basic_role::stop_runtime(caf::error reason) {
   runtime_->stop();
-  return !reason && runtime_->context().tenure ? caf::exit_reason::user_shutdown : reason;
+  return !reason && runtime_->context().tenure ? caf::exit_reason::user_shutdown : std::move(reason);
 }
 
 } // namespace synod

@@ -153,7 +153,7 @@ void role_runtime::watch_peers(signature_ids wanted, std::function<void(const pe
 
 // -- readiness ----------------------------------------------------------------
 
-void role_runtime::set_unready_reason(std::string unready_reason) {
+void role_runtime::set_unready_reason(const std::string& unready_reason) {
   lifecycle_->check_thread("set_ready() or set_unready()");
   if (std::exchange(unready_reason_, unready_reason) != unready_reason)
     report_readiness();

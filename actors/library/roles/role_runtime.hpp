@@ -40,7 +40,7 @@ public:
   void cancel(timer_id timer);
   std::vector<peer> peers_with(const signature_ids& wanted);
   void watch_peers(signature_ids wanted, std::function<void(const peer&)> callback);
-  void set_unready_reason(std::string unready_reason);
+  void set_unready_reason(const std::string& unready_reason);
   std::shared_ptr<call_state> submit_blocking(absl::AnyInvocable<void()> job) { return jobs_.submit(std::move(job)); }
   void listen(const std::string& key, std::function<void(client_connection)> on_connect);
   void learn(decision_feed::callbacks learner);
