@@ -116,7 +116,7 @@ void write_result(result_writer& out, reply_value& to, const T& value, [[maybe_u
     internal::write_result(out, to, static_cast<unsigned char>(value), depth);
   } else if constexpr (std::is_integral_v<T>) {
     to.type = reply_value::kind::integer;
-    to.integer = static_cast<int64_t>(value);
+    to.integer = static_cast<int64_t>(value); // NOLINT(bugprone-signed-char-misuse): an int8_t keeps its sign.
   } else if constexpr (std::is_enum_v<T>) {
     internal::write_result(out, to, static_cast<std::underlying_type_t<T>>(value), depth);
   } else if constexpr (is_a<T, std::chrono::duration>) {
