@@ -49,10 +49,10 @@ struct changing_books : ledger::books {
 
 std::string rare_sql(random_stream& random) {
   return random.of<std::string>(
-    {"CREATE VIRTUAL TABLE words USING fts5(text, content=notes, content_rowid=id); INSERT INTO words(words) VALUES('rebuild');"
-     "CREATE TRIGGER added AFTER INSERT ON notes BEGIN INSERT INTO words(rowid, text) VALUES(new.id, new.text); END;"
-     "CREATE TRIGGER removed AFTER DELETE ON notes BEGIN INSERT INTO words(words, rowid, text) VALUES('delete', old.id, "
-     "old.text); END",
+    {("CREATE VIRTUAL TABLE words USING fts5(text, content=notes, content_rowid=id); INSERT INTO words(words) VALUES('rebuild');"
+      "CREATE TRIGGER added AFTER INSERT ON notes BEGIN INSERT INTO words(rowid, text) VALUES(new.id, new.text); END;"
+      "CREATE TRIGGER removed AFTER DELETE ON notes BEGIN INSERT INTO words(words, rowid, text) VALUES('delete', old.id, "
+      "old.text); END"),
      "DROP TRIGGER added; DROP TRIGGER removed; DROP TABLE words", "INSERT INTO words(words) VALUES('optimize')",
      "DELETE FROM notes WHERE id % 3 = 0", "ALTER TABLE notes ADD x; INSERT INTO notes(owner) VALUES('nobody')", "SELECT typo",
      "WITH endless(i) AS (SELECT 1 UNION ALL SELECT i FROM endless) INSERT INTO notes(text) SELECT max(i) FROM endless",

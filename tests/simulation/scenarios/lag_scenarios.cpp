@@ -72,7 +72,7 @@ void leader_moves_to_restarted_node(scripted_cluster& cluster) {
   limit_links_to(cluster, slow, 100'000);
   cluster.start(slow);
   cluster.wait_until("the replica is behind", 9s,
-                     [&] { return cluster.problems(slow).find("replica-behind: ") != std::string::npos; });
+                     [&, slow = slow] { return cluster.problems(slow).find("replica-behind: ") != std::string::npos; });
   cluster.wait(500ms);
   auto move = cluster.start_ctl("move-leader", slow);
   cluster.wait(500ms);
