@@ -43,6 +43,7 @@ set_source_files_properties(versions.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON C
 synod_headers(synod_messages
   ballot.hpp
   batch.hpp
+  caf_spawn.hpp
   caf_version.hpp
   configuration.hpp
   facts.hpp

@@ -1,6 +1,8 @@
 // The wrapper for Cap'n Proto payloads, in CAF messages and on disk.
 #pragma once
 
+#include "synod/messages/caf_spawn.hpp"
+
 #include <capnp/dynamic.h>
 #include <capnp/message.h>
 #include <capnp/serialize.h>
