@@ -111,7 +111,8 @@ stage_asan-extended() {
   export UBSAN_OPTIONS=print_stacktrace=1 ASAN_OPTIONS=detect_stack_use_after_return=1
   build asan fixtures synod-{node,dev,ctl} hiredis-client sql-node fuzz-{client,http,link,member,script,store} || return
   local status=0
-  overlap asan 'sanitized and not alone' run_ctest asan --tests-regex 'fuzz|fixtures' || status=1
+  run_ctest asan --tests-regex 'fuzz|fixtures' || status=1
+  end_to_end asan --numprocesses="$(nproc)" -m 'sanitized and not alone' tests/end_to_end || status=1 # These cases keep a CPU busy.
   run_alone asan sanitized && return $status
 }
 
