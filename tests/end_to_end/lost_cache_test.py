@@ -27,6 +27,12 @@ def make(image, size):
     run("mkfs.ext4", "-q", "-m", "0", image)
 
 
+def grow_log(ledger):
+    """Returns the first kept slot. Truncation needs a log that grows faster than the database and its WAL."""
+    ledger.sql("a", "DELETE FROM accounts WHERE name = '%s'" % ("x" * 100_000))
+    return ledger.status()["a"]["roles"]["acceptor"]["first kept slot"]
+
+
 @pytest.mark.parametrize("kind", [Cluster, Ledger], ids=["store", "sqlite"])
 def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts, kind):
     """SQLite's commits allow log truncation, so only their syncs keep the early writes."""
@@ -58,9 +64,8 @@ def test_acknowledged_writes_survive_the_loss_of_the_write_cache(mounts, kind):
                 client("CREATE")
             for i in range(KEYS):
                 assert client("OPEN" if is_sql else "SET", "key:%d" % i, i) == "OK", "a write failed"
-            wait_until(
-                lambda: not is_sql or cluster.status()["a"]["roles"]["acceptor"]["first kept slot"] > 1, "the log is truncated"
-            )
+                if is_sql and i == KEYS // 2:
+                    wait_until(lambda: grow_log(cluster) > 1, "the log is truncated")
             cluster.signal("a", signal.SIGSTOP)
             shutil.copyfile(outer, after)  # Simulates the power failure.
             cluster.kill("a")
