@@ -32,17 +32,17 @@ class Disk:
         return True
 
     def fill(self, left=0):
-        """Allocates all free space except for `left` bytes."""
+        """Allocates all free space except for `left` bytes, which stay free all the time."""
         with open(self.ballast, "ab") as f:
             size = f.seek(0, os.SEEK_END)
             for step in (1 << 20, 1 << 12):
                 try:
-                    while True:
+                    while not left or shutil.disk_usage(self.path).free >= left + step:
                         os.posix_fallocate(f.fileno(), size, step)
                         size += step
                 except OSError:
                     pass  # Less than one step is free.
-            f.truncate(max(0, size - left))
+            f.truncate(size)  # A failed step may have allocated a part.
 
     def free(self):
         os.remove(self.ballast)
