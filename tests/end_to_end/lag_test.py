@@ -72,6 +72,7 @@ def test_a_short_loss_of_all_packets_disconnects_no_client(hosts):
             check=True,
         )
 
+    wait_until(lambda: hosts.logged("connected with node") >= 6, "all links are up", PATIENCE)  # Service needs only two.
     for client in clients:
         client.connect()
     for seconds in 0.8, 1.2:
