@@ -20,11 +20,18 @@ def wait_for_service(hosts):
     wait_until(lambda: ctl(hosts.cluster, "status")[0] == 0 and hosts.uses_local_replicas(), "the cluster is healthy", PATIENCE)
 
 
+def page(hosts, name, path):
+    return hosts.run(name, "curl", "--silent", "--noproxy", "*", "127.0.0.1:7401/" + path)
+
+
 @pytest.fixture
 def hosts(start_hosts):
     hosts = start_hosts(top="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:7201"\nhttp = "7401"')
     ip("address", "add", "10.77.0.9/24", "dev", TAG)
     wait_for_service(hosts)
+    # The status can be healthy while a node that has just started is unready.
+    wait_until(lambda: hosts.logged("connected with node") >= 6, "all links are up", PATIENCE)
+    wait_until(lambda: all(page(hosts, name, "readyz") == "ok" for name in HOSTS), "all nodes are ready", PATIENCE)
     return hosts
 
 
@@ -40,13 +47,9 @@ def test_a_node_that_receives_less_than_the_others_write_is_reported_and_answers
             writer.set("large", bytes(1_000_000))
 
     load.run(write_17_mbit)
-    wait_until(
-        lambda: "lagging" in hosts.run(slow, "curl", "--silent", "--noproxy", "*", "127.0.0.1:7401/readyz"),
-        "/readyz fails",
-        PATIENCE,
-    )
+    wait_until(lambda: "lagging" in page(hosts, slow, "readyz"), "/readyz fails", PATIENCE)
     assert "replica-behind" in ctl(hosts.cluster, "status")[1]
-    metrics = hosts.run(slow, "curl", "--silent", "--noproxy", "*", "127.0.0.1:7401/metrics").splitlines()
+    metrics = page(hosts, slow, "metrics").splitlines()
     assert [float(line.split()[-1]) >= 1 for line in metrics if line.startswith("synod_replica_lag_seconds")] == [True]
     status, *output = ctl(hosts.cluster, "ok-to-stop", other)
     assert status == 1 and "lags by" in "".join(output)
@@ -72,7 +75,6 @@ def test_a_short_loss_of_all_packets_disconnects_no_client(hosts):
             check=True,
         )
 
-    wait_until(lambda: hosts.logged("connected with node") >= 6, "all links are up", PATIENCE)  # Service needs only two.
     for client in clients:
         client.connect()
     for seconds in 0.8, 1.2:
