@@ -23,7 +23,7 @@ commander::behavior_type commander::make_behavior() {
   return {
     [this](const vote& vote) { on_p2b(vote); },
     [this](const credit& credit) { send_copy(credit.acceptor); },
-    [this](const peer_view_ptr& view) { peers_ = view; },
+    [this](const peer_view_ptr& view) { on_peers(view); },
     [this](const message<schema::Resend>& request) { on_resend(request); },
     [this](tick_atom) { send_reminders(); },
   };
@@ -84,6 +84,14 @@ void commander::send_decision() {
 }
 
 // -- reminders and flow control -----------------------------------------------
+
+// A reminder could lose the race with the decision. The node would then serve a value that is missing in its log.
+void commander::on_peers(peer_view_ptr view) {
+  auto before = std::exchange(peers_, std::move(view));
+  for (auto& to : peers_->acceptors)
+    if (!before->acceptors.find(to.node))
+      send_copy(to.node);
+}
 
 void commander::send_reminders() {
   for (auto& to : peers_->acceptors)

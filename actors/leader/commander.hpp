@@ -11,7 +11,7 @@ namespace synod {
 /// quorum of votes, sends the decision to every replica and stops.
 ///
 /// A commander is spawned for each slot, so it must be cheap. Its leader passes on the votes and triggers reminders.
-/// The first p2a goes only to the thrifty quorum (thrifty_quorum.hpp). A p2a is repeated only if an acceptor asks for it.
+/// The first p2a goes only to the thrifty quorum (thrifty_quorum.hpp). A p2a is repeated only if an acceptor connects or asks.
 ///
 /// If flow control blocks a p2a, the commander notifies its leader and waits for `credit`. A blocked decision is dropped, and
 /// the replica learns the value from the acceptors.
@@ -40,6 +40,7 @@ private:
 
   // -- reminders and flow control ---------------------------------------------
 
+  void on_peers(peer_view_ptr view);
   void send_reminders();
   void on_resend(const message<schema::Resend>& request);
   void send_copy(node_id acceptor);

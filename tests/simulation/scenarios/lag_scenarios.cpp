@@ -186,6 +186,26 @@ void returned_node_missed_election(scripted_cluster& cluster) {
   cluster.check(restore_from_returned(cluster, true) == 1, "the node needs one snapshot");
 }
 
+/// The node connects during phase 2 of a slot. The decision is faster than the node's answer to a reminder.
+void node_returns_before_decision(scripted_cluster& cluster) {
+  constexpr node absent = 0, leader = 1, other = 2;
+  cluster.start_election(leader);
+  cluster.wait(1s);
+  cluster.set_latency(leader, other, 15ms);
+  for (auto peer : {leader, other})
+    cluster.set_latency(absent, peer, 20ms);
+  cluster.kill(absent);
+  cluster.wait(100ms);
+  cluster.start(absent);
+  cluster.wait(175ms); // The node connects after 190 ms.
+  for (auto* count : {"1", "2"}) {
+    cluster.expect(leader, "INCR n", count);
+    cluster.expect(absent, "GET n", count);
+  }
+  cluster.wait(2s);
+  cluster.expect(cluster.start(cluster.restore({cluster.host(absent).disk().copy()}, false)), "GET n", "2");
+}
+
 constexpr scenario all_lag_scenarios[] = {
   {"replica-falls-behind", "a node that receives 10 of 17 Mbit/s is unready within 9 s, and its clients wait at most 12 s",
    replica_falls_behind},
@@ -207,6 +227,8 @@ constexpr scenario all_lag_scenarios[] = {
   {"returned-node-has-all", "the log of a node that was absent has all writes that the node has served", returned_node_has_all},
   {"returned-node-missed-election", "a snapshot covers the missed writes that an acceptor cannot keep after its promise",
    returned_node_missed_election},
+  {"node-returns-before-decision", "a returning node gets the p2a of a slot whose decision it gets",
+   node_returns_before_decision},
 };
 
 } // namespace lag_stories
