@@ -113,6 +113,8 @@ void leader::on_peer(const peer& change) {
   if (change.handle) // A restarted acceptor supports no leader until it gets a heartbeat.
     send_heartbeats();
   if (auto* leading = std::get_if<active>(&state_)) {
+    if (acceptor) // The commanders send their p2a's on a new connection, and report again if they are blocked.
+      leading->waiting.forget(change.node);
     if (replica && change.node == options_.node)
       leading->lease.forget_published();
     publish_lease(*leading);

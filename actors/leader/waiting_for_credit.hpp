@@ -11,7 +11,7 @@
 namespace synod {
 
 /// For each acceptor, the slots whose p2a flow control has blocked. A slot waits until the acceptor has acknowledged enough bytes
-/// (credit), or until the slot is decided. Bound: one entry for each proposal and acceptor.
+/// (credit), until the slot is decided, or until the connection ends. Bound: one entry for each proposal and acceptor.
 class waiting_for_credit {
 public:
   bool empty() const { return slots_.empty(); }
@@ -28,6 +28,9 @@ public:
       i = i->second.empty() ? slots_.erase(i) : std::next(i);
     }
   }
+
+  /// Removes all slots of an acceptor.
+  void forget(node_id acceptor) { slots_.erase(acceptor); }
 
   /// Removes and returns the lowest slots until they use up `credit_bytes`. The last one may exceed the credit.
   template <class SizeOf>

@@ -178,6 +178,29 @@ TEST_CASE_FIXTURE(leader_fixture, "a commander uses the new handles of an accept
   CHECK(replica->has<decision_atom, message<schema::Pvalue>, uint64_t>());
 }
 
+TEST_CASE_FIXTURE(leader_fixture, "an acceptor that returns gets each open p2a once, also if it was blocked before") {
+  auto small = initial();
+  small.peer_limit_bytes = 3 * value_of({0, 0, 1}, 1, 1).size_bytes();
+  start(small);
+  become_active();
+  for (slot_number slot = 1; slot <= 7; ++slot)
+    propose(value_of(mine, slot, 1));
+  for (slot_number slot = 1; slot <= 3; ++slot)
+    for (uint32_t i = 0; i < 2; ++i)
+      vote(i, mine, {slot}, std::get<2>(acceptors[i]->take<p2a_atom, message<schema::Pvalue>, uint64_t>()));
+  forget_messages();
+  caf::anon_send(subject, peer{2, "acceptor", nullptr});
+  caf::anon_send(subject, peer{2, "acceptor", acceptors[2].ptr()});
+  run();
+  std::vector<slot_number> sent;
+  while (has_p2a(2)) {
+    auto [atom, pvalue, ack_offset] = acceptors[2]->take<p2a_atom, message<schema::Pvalue>, uint64_t>();
+    sent.push_back(pvalue->getSlot());
+    vote(2, mine, {pvalue->getSlot()}, ack_offset);
+  }
+  CHECK(sent == std::vector<slot_number>{4, 5, 6, 7});
+}
+
 TEST_CASE_FIXTURE(leader_fixture, "a lost acknowledgement causes a question, and a blocked p2a is then sent once") {
   auto small = initial();
   small.peer_limit_bytes = 1;
