@@ -67,7 +67,7 @@ export const runs = [
   {"kind":"restarts","node":"d"},
   {"kind":"votes","node":"d","slot":5,"command":"SET color blue"},
   {"kind":"chosen","slot":5,"command":"SET color blue","voters":["c","d"]},
-  {"kind":"performs","replica":"a","slot":5,"command":"SET color blue","state":"color = blue"},
   {"kind":"performs","replica":"b","slot":5,"command":"SET color blue","state":"color = blue"},
+  {"kind":"performs","replica":"a","slot":5,"command":"SET color blue","state":"color = blue"},
   {"kind":"replies","client":1,"replica":"a","reply":"OK"}]}
 ];
