@@ -226,7 +226,6 @@ TEST_CASE("SQL that could make replicas differ or undo other commands is refused
                     "CREATE TABLE u(a, b AS (json_array(a)) STORED)",
                     "ALTER TABLE t ADD COLUMN b AS (json_set('{}', '$.a', a))",
 
-                    "ALTER TABLE t ADD COLUMN b VARCHAR(5) DEFAULT true",
                     "ALTER TABLE t ADD COLUMN \"False\" DEFAULT 1",
                     "ALTER TABLE t RENAME COLUMN a TO \"true\"",
                     "CREATE VIEW Json_Each AS SELECT 1",
@@ -289,6 +288,22 @@ TEST_CASE("a restored SQLite database has the same contents, and behaves in the 
   check_restores(original, {"INSERT INTO m(v) VALUES('next')", "DELETE FROM parent", "INSERT INTO s VALUES(1, '')",
                             "DROP TABLE m", "DROP VIEW v"});
   check_restores(original, {"INSERT INTO log SELECT count(*) FROM sqlite_sequence"});
+}
+
+// Existing rows read the default without the conversions of an INSERT. For `true` in a column of texts, SQLite 3.40 returns
+// an integer, which a restore would convert. SQLite 3.46 returns a text, so the same statement is harmless there.
+TEST_CASE("a new column with a default is refused, or a restored copy is equal") {
+  for (std::string column : {"b VARCHAR(5) DEFAULT true", "b TEXT DEFAULT 1.5", "b INT DEFAULT '1'"}) {
+    CAPTURE(column);
+    replica original;
+    REQUIRE(original.write("CREATE TABLE t(a); INSERT INTO t VALUES(1)") == "");
+    auto before = original.chunks();
+    if (original.write("ALTER TABLE t ADD COLUMN " + column) == "")
+      check_restores(original, {"INSERT INTO t(a) SELECT typeof(b) FROM t"});
+    else
+      CHECK((original.chunks() == before));
+    CHECK_FALSE(original.failure());
+  }
 }
 
 TEST_CASE("an export of SQLite shows its commit while later commands and commits run") {
