@@ -40,8 +40,21 @@ def cpu_time(request):
 
 
 def pytest_terminal_summary(terminalreporter, config):
-    if not config.getoption("cpu_times"):
-        return
+    if "SYNOD_SKIPPED" in os.environ and not hasattr(config, "workerinput"):  # The controller has the reports of all workers.
+        record_skipped(terminalreporter.getreports("skipped"), os.environ["SYNOD_SKIPPED"])
+    if config.getoption("cpu_times"):
+        print_cpu_times(terminalreporter, config)
+
+
+def record_skipped(reports, path):
+    """Appends a line for each file and reason, for the summary of tests/run."""
+    counts = collections.Counter((report.fspath, report.longrepr[2].removeprefix("Skipped: ")) for report in reports)
+    with open(path, "a") as file:
+        for (source, reason), count in counts.items():
+            print("%s, %d %s: %s" % (source, count, "case" if count == 1 else "cases", " ".join(reason.split())), file=file)
+
+
+def print_cpu_times(terminalreporter, config):
     seconds = collections.Counter()
     for report in terminalreporter.getreports(""):  # setups and teardowns
         name = report.nodeid if config.getoption("verbose") > 0 else report.fspath

@@ -202,9 +202,12 @@ stage_flaky() {
   return $status
 }
 
+install_test_packages() {
+  config/scripts/install-packages config/scripts/debian-packages.txt config/scripts/debian-packages-tests.txt || { suggest_container; return 1; }
+}
+
 # Runs once, before the given stages.
 prepare_stages() { # STAGE ...
-  config/scripts/install-packages config/scripts/debian-packages.txt config/scripts/debian-packages-tests.txt || { suggest_container; return 1; }
   # Earlier stages often wait for timeouts and downloads. The longest build uses that time, if the memory suffices for two builds.
   early_build=
   if [[ " ${*:2} " == *" asan "* && "$(config/scripts/build-jobs $((2 * compilers)))" -eq $((2 * compilers)) ]]; then

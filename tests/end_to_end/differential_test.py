@@ -323,7 +323,7 @@ def sequence_seeds(seed):
 @pytest.mark.sanitized
 def test_replies_equal_those_of_redis(start, serving, seed):
     if not has_redis_7():
-        pytest.skip("needs redis-tools of version 7")
+        pytest.skip("the comparison with Redis needs redis-tools 7, which Debian 12 has")
     theirs = Peer([start(RedisServer()).port])
     ours = Peer(list(serving(Cluster(extra=LONG_TIMEOUT)).resp.values()))
     for each in sequence_seeds(seed):
@@ -333,7 +333,7 @@ def test_replies_equal_those_of_redis(start, serving, seed):
 
 def test_sorting_by_numbers_equals_that_of_redis(start, serving):
     if not has_redis_7():
-        pytest.skip("needs redis-tools of version 7")
+        pytest.skip("the comparison with Redis needs redis-tools 7, which Debian 12 has")
     theirs, ours = Peer([start(RedisServer()).port]), Peer(list(serving(Cluster(extra=LONG_TIMEOUT)).resp.values()))
     numbers = ["10", "2", "2.0", "-inf", " 7", "", "0x10", "1e2"]
     commands = [

@@ -75,7 +75,7 @@ def cluster(serving):
 @pytest.mark.long
 def test_replies_equal_those_of_redis(cluster):
     if not has_redis_7():
-        pytest.skip("needs redis-tools of version 7")
+        pytest.skip("the comparison with Redis needs redis-tools 7, which Debian 12 has")
     rng = random.Random(1)
     sha = hashlib.sha1(b"return 7").hexdigest()
     commands = [(name, source, 1, "k", "v", "") for source in COMPARED for name in ["EVAL", "EVAL_RO"]]

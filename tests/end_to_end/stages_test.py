@@ -12,6 +12,7 @@ TESTS = pathlib.Path(__file__).resolve().parents[1]
 TABLE = "# name groups purpose\none commit,release\ntwo release\nthree release\nhunt search\n"
 # The variable with the name of a stage or part holds its command.
 COMMANDS = """
+install_test_packages() { eval "${install:-}"; }
 prepare_stages() { :; }
 step() { echo "runs $1" && eval "${!1:-}"; }
 stage_one() { step one; }
@@ -117,6 +118,19 @@ def test_an_edit_during_a_run_ends_the_recording_even_if_it_is_undone(checkout):
     assert checkout.run("release") == (0, "two three")
     checkout.run("search", b="touch source")
     assert checkout.run("search") == (0, "b c")
+
+
+def test_git_is_installed_before_its_first_use(checkout):
+    missing = {"BASH_FUNC_git%%": "() { return 127; }"}
+    assert checkout.run("commit", install="unset -f git", **missing) == (0, "one")
+    assert checkout.table == [f"one passed {checkout.head}"]
+
+
+def test_the_summary_names_what_the_latest_attempt_has_skipped(checkout):
+    for _ in "the attempt", "its recorded result":
+        assert checkout.run("release", two='echo "a case: no Redis" >>"$SYNOD_SKIPPED"')[0] == 0
+        assert checkout.table[3:] == ["skipped in two: a case: no Redis"]
+    assert checkout.run("two") == (0, "two") and checkout.table == [f"two passed {checkout.head}"]
 
 
 def test_a_search_resumes_and_keeps_its_failures(checkout):

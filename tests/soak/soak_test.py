@@ -21,3 +21,5 @@ def test_a_minute_of_faults_passes_all_checks():
     for line in done.stdout.splitlines():
         if line.startswith("faults that this machine does not support"):
             warnings.warn(line)
+            with open(os.environ.get("SYNOD_SKIPPED", os.devnull), "a") as skipped:
+                print("soak/soak_test.py:", line, file=skipped)
