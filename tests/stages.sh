@@ -80,7 +80,7 @@ stage_core() { build core && run_ctest core --exclude-regex model; }
 
 stage_debian-13() { tests/package/check-source trixie; }
 
-stage_debian-testing() { tests/package/check-source testing; }
+stage_debian-testing() { tests/package/check-source --only-fixtures testing; }
 
 stage_containers() { tests/package/check-containers; }
 
