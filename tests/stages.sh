@@ -95,9 +95,9 @@ stage_tarball() {
 stage_arm64() { tests/tools/unpack-arm64 && build arm64 fixtures unit-tests && run_ctest arm64; }
 
 stage_upgrade() {
-  local earlier
-  build release orders-node synod-ctl && earlier="$(tests/tools/build-latest-release orders-node synod-ctl)" \
-    && SYNOD_BIN="$PWD/build/release/bin" tests/soak/upgrade "$earlier"
+  local earlier programs=(orders-node sql-node synod-ctl)
+  earlier="$(tests/tools/build-latest-release "${programs[@]}")" && build release "${programs[@]}" || return
+  SYNOD_BIN="$PWD/build/release/bin" tests/soak/upgrade "$earlier/build/release/bin"
 }
 
 build_asan() { build asan unit-tests synod-sim; }

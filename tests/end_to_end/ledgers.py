@@ -68,9 +68,9 @@ class Ledger(Cluster):
 class Transfers:
     """The library's client, in a process that is no member."""
 
-    def __init__(self, cluster, clients):
+    def __init__(self, cluster, clients, program=PROGRAM):
         self.process = subprocess.Popen(
-            [PROGRAM, "load", cluster.config, str(clients)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+            [program, "load", cluster.config, str(clients)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
         )
         check(self.process.stdout.readline() == "started\n", "the load does not start")
 

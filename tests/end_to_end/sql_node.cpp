@@ -39,6 +39,10 @@ struct run_migration {
   std::string script;
 };
 struct crash {};
+struct gift {
+  std::string name;
+  int64_t amount;
+};
 
 struct open_books : ledger::books {
   using books::apply;
@@ -52,6 +56,7 @@ struct open_books : ledger::books {
   }
   int64_t apply(const run_migration& x) { return migrate(x.number, x.script); }
   void apply(const crash&) { std::abort(); }
+  int64_t apply(const gift& x) { return execute("UPDATE accounts SET balance = balance + ? WHERE name = ?", x.amount, x.name); }
 
   /// Lets a test pretend that this node has another version of SQLite.
   synod::storage_engine engine() const {
@@ -128,7 +133,8 @@ private:
 
 int main(int argc, char** argv) {
   auto known = synod::with_gateway();
-  known.add(described());
+  // The upgrade test needs a version to raise, even if this program has not changed since the latest release.
+  known.add(std::getenv("HAS_NEXT_VERSION") ? described().command<gift>("gift", synod::since{3}) : described());
   const std::string_view mode = argc > 1 ? argv[1] : "";
   if (mode == "ctl")
     synod::run_control(known, argc - 1, argv + 1);
