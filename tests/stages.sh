@@ -95,9 +95,10 @@ stage_tarball() {
 stage_arm64() { tests/tools/unpack-arm64 && build arm64 fixtures unit-tests && run_ctest arm64; }
 
 stage_upgrade() {
-  local earlier programs=(orders-node sql-node synod-ctl)
+  local earlier programs=(orders-node sql-node synod-ctl) status=0
   earlier="$(tests/tools/build-latest-release "${programs[@]}")" && build release "${programs[@]}" || return
-  SYNOD_BIN="$PWD/build/release/bin" tests/soak/upgrade "$earlier/build/release/bin"
+  tests/compatibility/check-stable-names "$earlier" || status=1
+  SYNOD_BIN="$PWD/build/release/bin" tests/soak/upgrade "$earlier/build/release/bin" && return $status
 }
 
 build_asan() { build asan unit-tests synod-sim; }
