@@ -318,10 +318,8 @@ def test_a_file_moves_in_is_migrated_and_moves_out(serving, tmp_path, source):
 @pytest.mark.parametrize(
     "sql, errors",
     [
-        (
-            "CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE TABLE u(a, b AS (c), c AS (b));",
-            ["the table r:", "the table u:"],
-        ),
+        ("CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE TABLE u(rowid, oid, _rowid_);", ["the table r:", "the table u:"]),
+        ("CREATE TABLE u(a, b AS (c), c AS (b));", ["generated column loop"]),  # SQLite 3.46 refuses it before Synod does.
         (
             "CREATE TABLE c(p REFERENCES p); INSERT INTO c(rowid, p) VALUES(9223372036854775807, 1);",
             ["without its parent", "highest rowid"],
