@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import resource
 import tempfile
 
@@ -52,6 +53,12 @@ def leave_nothing(monkeypatch):
 def scratch():
     """The path of an empty directory."""
     return tempfile.mkdtemp()
+
+
+@pytest.fixture
+def tmp_path(scratch):
+    """Replaces pytest's fixture, whose base directory would disappear with the first case that uses it."""
+    return pathlib.Path(scratch)
 
 
 @pytest.fixture
