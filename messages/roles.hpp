@@ -201,6 +201,7 @@ CAF_ADD_ATOM(synod, synod, sync_atom, "sync")         // acceptor to itself: syn
 CAF_ADD_ATOM(synod, synod, lease_atom, "lease")       // acceptor to itself: the lease that delays a ballot may have expired
 CAF_ADD_ATOM(synod, synod, later_atom, "later")       // leader to itself: send the deferred p2a's
 CAF_ADD_ATOM(synod, synod, wake_atom, "wake")         // an actor to itself: a deadline is due
+CAF_ADD_ATOM(synod, synod, turn_atom, "turn")         // replica to itself: the other actors have had their turn
 CAF_END_TYPE_ID_BLOCK(synod)
 
 namespace synod {
@@ -291,6 +292,7 @@ using replica_actor =
                      caf::reacts_to<message<schema::StateDigest>>,     // from another replica
                      caf::reacts_to<io_completed>,                     // from the disk, for snapshots
                      caf::reacts_to<wake_atom>,                        // from itself
+                     caf::reacts_to<turn_atom>,                        // from itself
                      caf::replies_to<loaded_atom>::with<caf::ok_atom>, // from its starting node; answered after the first load
                      caf::reacts_to<follow_atom, uint64_t>,            // from a learner, with its limit of unacknowledged bytes
                      caf::reacts_to<tick_atom>>;

@@ -70,6 +70,7 @@ replica::behavior_type replica::make_behavior() {
     [](const io_completed& completion) { completion.then(completion.failure); },
     [this](loaded_atom) { return snapshots_.on_await_start(); },
     [this](wake_atom) { on_wake(); },
+    [this](turn_atom) { on_turn(); },
     [this](follow_atom, uint64_t window_bytes) { on_follow(window_bytes); },
     [this](tick_atom) { on_tick(); },
   };

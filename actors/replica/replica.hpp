@@ -221,6 +221,7 @@ private:
   void wake_at(time_point when);
   void schedule_expiry();
   void yield(std::chrono::nanoseconds pause = std::chrono::microseconds{1});
+  void on_turn();
   void resume_work();
   void step_in_background();
 
@@ -262,7 +263,7 @@ private:
   latency_histogram perform_times_;
   replica_condition condition_{options_.times.max_lag()};
   time_point wakes_at_{};                 // when the next wake_atom arrives
-  std::optional<time_point> resumes_at_;  // set by `yield`
+  bool has_yielded_ = false;              // a turn_atom will arrive
   std::optional<slot_number> learned_at_; // slot_out when learned values arrived that wait for a turn
 };
 

@@ -496,7 +496,7 @@ void replica::on_tick() {
   warning_log_.flush(now);
   snapshots_.on_tick();
   send_acks(*this, acks_, options_.node);
-  if (!resumes_at_)
+  if (!has_yielded_)
     execution_->begin_turn(); // Light work never needs to yield.
   perform_decided();
   serve_reads();
@@ -523,8 +523,6 @@ void replica::on_tick() {
 }
 
 void replica::on_wake() {
-  if (resumes_at_ && clock().now() >= *resumes_at_)
-    resume_work();
   propose();
   serve_reads();
   schedule_expiry();
@@ -552,11 +550,18 @@ void replica::schedule_expiry() {
 }
 
 /// Continues after the other actors and the sockets have had their turn. A plain message could be handled before those.
+/// Only this one timer ends the pause. If other timers did, each would add a chain of turns, and starve the node's other actors.
 void replica::yield(std::chrono::nanoseconds pause) {
-  if (resumes_at_ || execution_->tasks().is_blocked()) // The worker reports when its call has returned.
+  if (has_yielded_ || execution_->tasks().is_blocked()) // The worker reports when its call has returned.
     return;
-  resumes_at_ = clock().now() + pause;
-  delayed_send(this, pause, wake_atom_v);
+  has_yielded_ = true;
+  delayed_send(this, pause, turn_atom_v);
+}
+
+void replica::on_turn() {
+  has_yielded_ = false;
+  resume_work();
+  on_wake();
 }
 
 /// After a very long command, the other actors first get a sixteenth of its counted work. Each message of their exchanges
@@ -564,7 +569,6 @@ void replica::yield(std::chrono::nanoseconds pause) {
 void replica::resume_work() {
   auto long_work = (execution_->is_timed() ? 1 : 8) * machine_work::work_per_turn; // Counted work is only an estimate.
   constexpr uint64_t max_work = 1'000'000'000;                                     // A user's state machine may count too much.
-  resumes_at_.reset();
   if (auto work = execution_->take_excess_work(); work >= long_work) {
     mark_rare<"replica: pauses after a long command">();
     return yield(std::chrono::nanoseconds{std::min(work, max_work) / 16});
@@ -588,7 +592,7 @@ void replica::resume_work() {
 void replica::step_in_background() {
   auto is_in_use = snapshots_.files().delays_writes() ? !execution_->state().machine.traits().snapshots_may_delay_writes
                                                       : execution_->is_paused();
-  if (!resumes_at_ && !is_in_use && execution_->background_step())
+  if (!has_yielded_ && !is_in_use && execution_->background_step())
     yield();
 }
 

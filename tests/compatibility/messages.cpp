@@ -102,7 +102,7 @@ void describe_layouts(std::set<std::string>& lines) {
 template <class Element>
 constexpr bool is_local =
   caf::allowed_unsafe_message_type<Element>::value
-  || caf::detail::is_one_of<Element, void, tick_atom, sync_atom, lease_atom, later_atom, wake_atom, record_atom, lead_atom,
+  || caf::detail::is_one_of<Element, void, tick_atom, sync_atom, lease_atom, later_atom, wake_atom, turn_atom, record_atom, lead_atom,
                             loaded_atom, peers_atom, caf::close_atom, caf::connect_atom>::value;
 
 /// The kinds of messages of this build.

@@ -191,6 +191,24 @@ TEST_CASE_FIXTURE(slow_fixture, "a replica in a long batch asks for no snapshot"
   CHECK_FALSE(other->has<message<schema::AskSnapshot>>());
 }
 
+TEST_CASE_FIXTURE(slow_fixture, "other timers give a replica with a backlog no further turns") {
+  using namespace std::chrono_literals;
+  start();
+  leads(first_ballot);
+  open();
+  for (uint64_t slot = 2; slot < 8; ++slot)
+    decide(slot, {request_of(session, slot - 1, {{"SET", "k", "v"}})});
+  auto before = number("slot_out");
+  for (int i = 0; i < 3; ++i) { // A real clock advances during a turn, so the pause is over before its timer has fired.
+    static_cast<caf::detail::test_actor_clock&>(system.clock()).current_time += 1ms;
+    caf::anon_send(subject, wake_atom_v);
+    run();
+  }
+  CHECK(number("slot_out") == before);
+  jump_clock(1ms);
+  CHECK(number("slot_out") == before + 1);
+}
+
 TEST_CASE_FIXTURE(slow_fixture, "a replica pauses after a very long command, also if a read has already made it yield") {
   using namespace std::chrono_literals;
   start();
