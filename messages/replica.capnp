@@ -27,6 +27,7 @@ struct Received {
 
 struct DecideAgain {
   # Replica to leader: decide [firstSlot, endSlot) again, because the replica cannot learn the values from acceptors.
+  # A leader sends it to its successor for the slots that an acceptor may lack (missing_votes.hpp).
   firstSlot @0 :UInt64;
   endSlot @1 :UInt64;
 }

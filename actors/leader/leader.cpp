@@ -218,6 +218,7 @@ void leader::step_down() {
   stop_scouts_and_commanders();
   if (auto* leading = std::get_if<active>(&state_)) {
     elections_.note_decided_below(leading->decided.below());
+    for_successor_ = slots_without_all_votes(*leading);
     send_leased(leading->lease.withdraw()); // Local reads must stop before the acceptors release the lease.
     send_ask_lease(leading->lease.release());
   }
@@ -293,6 +294,7 @@ void leader::on_p2b(const message<schema::P2b>& p2b) {
                     {{"acceptor", node_ref{p2b->getAcceptor()}}, {"ballot", under}});
   if (under == ballot_)
     for (auto slot : p2b->getSlots()) {
+      leading->votes.complete_below(p2b->getAcceptor(), slot + 1);
       leading->thrifty.answered(p2b->getAcceptor(), slot, [this] { return running_time(); });
       if (auto* voted = leading->proposals.find(slot)) {
         if (peers_->acceptors.find(p2b->getAcceptor())) // Measure only acceptors that are connected.
@@ -342,7 +344,7 @@ void leader::stop_scouts_and_commanders() {
 
 // -- slot recovery ------------------------------------------------------------
 
-// DecideAgain: a replica cannot learn these slots from the acceptors it reaches.
+// DecideAgain: a replica cannot learn these slots from the acceptors it reaches, or the previous leader lacks votes for them.
 void leader::on_decide_again(const message<schema::DecideAgain>& request) {
   auto first = request->getFirstSlot();
   auto* leading = std::get_if<active>(&state_);
@@ -358,7 +360,8 @@ void leader::on_decide_again(const message<schema::DecideAgain>& request) {
     return events_.ignored("DecideAgain", leading->recovery.refusal(), {{"first_slot", first}, {"limit", limit}});
   if (leading->recovery_scout.scout) // The previous recovery cannot finish.
     send_exit(leading->recovery_scout.scout, caf::exit_reason::user_shutdown);
-  events_.changed("recovering slots", "a replica cannot learn them", {{"first_slot", range->first}, {"end_slot", range->second}});
+  events_.changed("recovering slots", "a replica or an acceptor lacks them",
+                  {{"first_slot", range->first}, {"end_slot", range->second}});
   leading->recovery_scout = start_scout(ballot_, range->first, range->second);
 }
 
@@ -382,6 +385,28 @@ void leader::on_recovered(active& leading, adopted& result) {
     if (!leading.proposals.contains(slot) && leading.is_promised_by(peers_->configuration_of(slot)))
       start_commander(leading, slot,
                       pvalue ? pvalue : no_op(ballot_, slot, leading.decided.below(), peers_->configuration_of(slot)));
+}
+
+// An overloaded acceptor does not count, because further copies would add to its load and delay new writes.
+std::optional<slot_recovery::range> leader::slots_without_all_votes(const active& leading) const {
+  if (fitness_ != schema::Fitness::FIT)
+    return std::nullopt;
+  node_set healthy;
+  for (auto node : deadlines_.answering(*peers_, running_time()))
+    if (auto* to = peers_->acceptors.find(node);
+        to && peers_->asks(node, leading.free_slot()) && to->flow->unacknowledged_bytes() <= scout::max_recovery_bytes)
+      healthy.insert(node);
+  return leading.votes.slots(healthy, leading.free_slot());
+}
+
+void leader::ask_successor_to_decide_again(schema::Ping::Reader of_successor) {
+  auto slots = std::exchange(for_successor_, std::nullopt);
+  if (!slots || !of_successor.getWasPlanned())
+    return;
+  builder<schema::DecideAgain> request;
+  request->setFirstSlot(slots->first);
+  request->setEndSlot(slots->second);
+  send(leaders_.handle_of(of_successor.getNode()), request.finish());
 }
 
 // -- configurations -----------------------------------------------------------

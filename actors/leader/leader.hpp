@@ -9,6 +9,7 @@
 #include "synod/actors/leader/in_flight_proposals.hpp"
 #include "synod/actors/leader/leader_deadlines.hpp"
 #include "synod/actors/leader/lease_service.hpp"
+#include "synod/actors/leader/missing_votes.hpp"
 #include "synod/actors/leader/pre_vote.hpp"
 #include "synod/actors/leader/proposal_history.hpp"
 #include "synod/actors/leader/proposer_choice.hpp"
@@ -36,6 +37,7 @@ namespace synod {
 /// - `leader_deadlines` judges whether this leader is fit. `pre_vote` prevents elections while another one is.
 /// - `proposer_choice` names the replica that proposes if this node has none.
 /// - `slot_recovery` decides slots again whose values a replica cannot learn from acceptors.
+/// - `missing_votes` names the slots that a successor decides again, so that a transfer leaves no gap in an acceptor's log.
 /// - Replicas report new configurations (section 2.1). The active leader then starts another election, because it needs promises
 ///   from the new acceptors. A leader that was removed asks another leader to take over.
 /// - `full_acceptors` stops clients' writes while no quorum has disk space. `thrifty_quorum` defers the p2a's to slow acceptors.
@@ -110,12 +112,13 @@ private:
   };
   struct active {
     active(slot_number first, uint64_t latest, lease_service leasing, time_point now)
-      : first_slot{first}, configuration{latest}, decided{first}, lease{std::move(leasing)}, thrifty{now} {}
+      : first_slot{first}, configuration{latest}, decided{first}, votes{first}, lease{std::move(leasing)}, thrifty{now} {}
 
     slot_number first_slot; // all lower slots were already decided when the ballot was adopted
     uint64_t configuration; // number of the latest configuration whose acceptors promised the ballot
     in_flight_proposals<commander_actor> proposals;
     decided_slots decided;
+    missing_votes votes;
     waiting_for_credit waiting;
     slot_recovery recovery;
     running_scout recovery_scout;
@@ -176,6 +179,9 @@ private:
   void on_decide_again(const message<schema::DecideAgain>& request);
   void forward_decide_again(const message<schema::DecideAgain>& request);
   void on_recovered(active& leading, adopted& result);
+  /// Returns the slots that a healthy acceptor may lack if this leader steps down now, or `nullopt` if there are none.
+  std::optional<slot_recovery::range> slots_without_all_votes(const active& leading) const;
+  void ask_successor_to_decide_again(schema::Ping::Reader of_successor);
 
   // -- configurations ---------------------------------------------------------
 
@@ -275,6 +281,7 @@ private:
   cluster_clock clock_;
   full_acceptors full_;
   blocked_slot blocked_;
+  std::optional<slot_recovery::range> for_successor_; // from `slots_without_all_votes`, until another leader is active
   time_point next_pings_{};
   bool is_deferred_timer_set_ = false; // a timer for `send_deferred` is running
   pending_acks acks_;                  // for received proposals

@@ -210,6 +210,7 @@ void leader::on_ping(schema::Ping::Reader ping) {
     // The sender has won an election. A leader that still watched the previous ballot would start another one.
     if (std::holds_alternative<passive>(state_))
       detector_.on_higher_ballot(reported, running_time());
+    ask_successor_to_decide_again(ping);
     finish_transfer();
   }
   if (ping.getWasPlanned())

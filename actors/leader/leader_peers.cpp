@@ -113,8 +113,10 @@ void leader::on_peer(const peer& change) {
   if (change.handle) // A restarted acceptor supports no leader until it gets a heartbeat.
     send_heartbeats();
   if (auto* leading = std::get_if<active>(&state_)) {
-    if (acceptor) // The commanders send their p2a's on a new connection, and report again if they are blocked.
+    if (acceptor) { // The commanders send their p2a's on a new connection, and report again if they are blocked.
       leading->waiting.forget(change.node);
+      leading->votes.complete_below(change.node, leading->decided.below()); // Its replica passes the missed slots on.
+    }
     if (replica && change.node == options_.node)
       leading->lease.forget_published();
     publish_lease(*leading);
@@ -236,7 +238,8 @@ void leader::defer_p2a(active& leading, const message<schema::Pvalue>& pvalue) {
     delayed_send(this, thrifty_quorum::max_delay, later_atom_v);
   leading.deferred.push_back(pvalue);
   leading.deferred_bytes += pvalue.size_bytes();
-  if (leading.deferred_bytes >= thrifty_quorum::max_deferred_bytes)
+  // After a transfer, one recovery must cover the deferred slots and those in flight.
+  if (leading.deferred_bytes >= thrifty_quorum::max_deferred_bytes || leading.deferred.size() >= slot_recovery::max_slots / 4)
     send_deferred();
 }
 

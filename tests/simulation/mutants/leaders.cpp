@@ -277,6 +277,12 @@ struct waits_as_long_as_outage {
   caf::actor_clock::time_point deaf_until{};
 };
 
+struct decides_nothing_again {
+  std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
+    return part<message<schema::DecideAgain>>(content) ? std::nullopt : std::optional{content};
+  }
+};
+
 } // namespace
 
 std::vector<mutant> wrong_leaders() {
@@ -314,6 +320,8 @@ std::vector<mutant> wrong_leaders() {
     {"lease-kept-beyond-its-bound", "a leader holds its lease for four times as long as acceptors grant it", "lease",
      with_options([](auto& item) { item.leasing.length *= 4; }), "cut,partition,duel"},
     {"two-commanders", "a leader has two commanders for one ballot and slot", "C1", with_filter<with_two_commanders>},
+    {"transfer-leaves-gap", "a leader does not repeat the slots for which its predecessor lacks votes", "scenario",
+     with_filter<decides_nothing_again>, nullptr, nullptr, "move-leaves-no-gap"},
     {.name = "keeps-the-reserve",
      .what = "a leader decides no membership change while disks are full",
      .found_by = "scenario",

@@ -1,6 +1,7 @@
 // Scenarios about replicas that lag, that are distant, or that have been absent.
 #include "simulation/scenarios/library_client.hpp"
 #include "simulation/scenarios/scenarios.hpp"
+#include "synod/actors/leader/thrifty_quorum.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {
@@ -206,6 +207,42 @@ void node_returns_before_decision(scripted_cluster& cluster) {
   cluster.expect(cluster.start(cluster.restore({cluster.host(absent).disk().copy()}, false)), "GET n", "2");
 }
 
+// -- the logs after a leadership transfer -----------------------------------------
+
+/// Writes before, during and after `transfer`. The leader defers the p2a's to `far` meanwhile. Then restores from that node
+/// alone.
+void restore_after_transfer(scripted_cluster& cluster, node writer, node far, const std::function<void()>& transfer) {
+  int count = 0;
+  auto write_for = [&](duration length) {
+    for (auto end = cluster.now() + length; cluster.now() < end; cluster.wait(1ms))
+      cluster.expect(writer, "INCR n", std::to_string(++count));
+  };
+  cluster.set_latency(cluster.nodes().leader, far, 2ms);
+  write_for(2s);
+  cluster.wait(2 * thrifty_quorum::max_delay); // The transfer then comes in the middle of a delay, with every seed.
+  write_for(thrifty_quorum::max_delay / 3);
+  transfer();
+  write_for(300ms);
+  cluster.check(cluster.elections() == 1, "there is one election");
+  cluster.expect(far, "GET n", std::to_string(count));
+  cluster.wait(1s);
+  cluster.check(cluster.host(far).inspect().find<replica>()->parts().snapshots.taken() == 0, "the node needs no snapshot");
+  cluster.expect(cluster.start(cluster.restore({cluster.host(far).disk().copy()}, false)), "GET n", std::to_string(count));
+}
+
+template <bool MovesToFarNode>
+void moved_leader_leaves_no_gap(scripted_cluster& cluster) {
+  auto [leader, near, far] = cluster.nodes();
+  std::shared_ptr<change_command> move;
+  restore_after_transfer(cluster, leader, far,
+                         [&, to = MovesToFarNode ? far : near] { move = cluster.start_ctl("move-leader", to); });
+}
+
+void stopped_leader_leaves_no_gap(scripted_cluster& cluster) {
+  auto [leader, near, far] = cluster.nodes();
+  restore_after_transfer(cluster, near, far, [&, leader = leader] { cluster.terminate(leader); });
+}
+
 constexpr scenario all_lag_scenarios[] = {
   {"replica-falls-behind", "a node that receives 10 of 17 Mbit/s is unready within 9 s, and its clients wait at most 12 s",
    replica_falls_behind},
@@ -229,6 +266,10 @@ constexpr scenario all_lag_scenarios[] = {
    returned_node_missed_election},
   {"node-returns-before-decision", "a returning node gets the p2a of a slot whose decision it gets",
    node_returns_before_decision},
+  {"move-leaves-no-gap", "after move-leader under steady writes, a node outside the thrifty quorum has all writes in its log",
+   moved_leader_leaves_no_gap<false>},
+  {"move-to-far-node-leaves-no-gap", "the same holds if that node becomes the leader", moved_leader_leaves_no_gap<true>},
+  {"stop-leaves-no-gap", "the same holds after a clean stop of the leader", stopped_leader_leaves_no_gap},
 };
 
 } // namespace lag_stories

@@ -17,6 +17,7 @@ synod_sources(unit-tests
   leader_transfer_test.cpp
   lease_service_test.cpp
   lease_test.cpp
+  missing_votes_test.cpp
   pre_vote_test.cpp
   proposer_choice_test.cpp
   pvalues_test.cpp

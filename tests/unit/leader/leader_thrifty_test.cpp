@@ -65,6 +65,12 @@ TEST_CASE_FIXTURE(fixture, "deferred p2a's are sent early when they reach the si
   CHECK(asked_third() == slots{67});
 }
 
+TEST_CASE_FIXTURE(fixture, "deferred p2a's are sent before they exceed what a successor can decide again") {
+  for (slot_number slot = 65; slot < 65 + slot_recovery::max_slots; ++slot)
+    decide(slot);
+  CHECK(asked_third().size() == slot_recovery::max_slots);
+}
+
 TEST_CASE_FIXTURE(fixture, "an acceptor is no longer deferred when decisions depend on its votes") {
   for (slot_number slot = 65; slot < 80; ++slot) {
     propose(value_of(mine, slot, 1));
