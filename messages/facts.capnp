@@ -73,7 +73,7 @@ struct ReplicaFacts {
   latestSnapshot @15 :UInt64; # its slot_out; 0 without a snapshot
   condition @16 :ReplicaCondition;
   engineChoice @17 :UInt32;  # with `engineVersion`: the engine_choice in use (versions.hpp)
-  engineVersion @18 :UInt32;
+  engineVersion @18 :UInt32; # before the first choice, the replica's own version; release 1.0.0 leaves it 0 then
   struct MemorySetting {
     name @0 :Text;           # of a replicated setting of the state machine
     bytes @1 :UInt64;        # its present value

@@ -5,6 +5,7 @@
 #include "synod/actors/replica/log_clock.hpp"
 #include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/events.hpp"
+#include "synod/actors/role/internal/first_engine.hpp"
 
 #include <map>
 #include <utility>
@@ -67,6 +68,9 @@ public:
                  (deadline && *deadline <= *time) || is_requested || schedule_.needs_batch(now), *engine};
   }
 
+  /// Returns whether the first batch waits for missing replicas.
+  bool awaits_engine() const { return !next_engine(); }
+
   void on_proposed(const stamp& used, time_point now) {
     forget_raise();
     if (used.comparison != comparison_schedule::mark::NONE)
@@ -112,18 +116,11 @@ private:
     auto own = state_.machine.traits().engine.version;
     if (chosen.number != 0 || own == 0)
       return chosen;
-    std::map<engine_version, size_t> replicas{{own, 1}};
+    std::vector present{own};
     for (auto& [node, supported] : peers_)
-      replicas[supported.engine] += supported.engine != 0;
-    auto [version, count] = *std::ranges::max_element(replicas, {}, [](auto& entry) { return entry.second; });
-    size_t rival_count = 0;
-    for (auto& [other, other_count] : replicas)
-      if (other != version)
-        rival_count = std::max(rival_count, other_count);
-    auto missing = std::ssize(state_.members.latest().replicas()) - std::ssize(peers_) - 1;
-    if (std::cmp_less(count - rival_count, missing))
-      return std::nullopt;
-    return chosen.followed_by(version);
+      present.push_back(supported.engine);
+    auto version = first_engine(std::move(present), state_.members.latest().replicas().size());
+    return version ? std::optional{chosen.followed_by(*version)} : std::nullopt;
   }
 
   bool ignore(const char* subject, const char* reason) const {

@@ -328,6 +328,8 @@ std::optional<std::string_view> replica::cannot_send_requests_now() {
     return "a long command is being performed";
   if (!log_clock_.has_cluster_time())
     return "the leader has not reported cluster time";
+  if (stamps_.awaits_engine())
+    return "too few replicas are connected to choose the engine";
   if (proposer_.slot_in() >= slot_out() + options_.window)
     return "the window is full";
   if (!execution_->state().version.is_set())

@@ -44,6 +44,9 @@ message<schema::RoleStatus> replica::status() const {
                          condition_.observed_lag(slot_out()) / std::chrono::seconds{1}, gap().missing()))
     .problem("replica-busy", condition_.busy_time(slot_out()).has_value(),
              "at the replica of this node, " + busy_text() + "; stop the clients that send them" + endless_command_advice())
+    .problem("awaiting-engine", proposes() && gap().missing() == 0 && stamps_.awaits_engine(),
+             "writes wait, because too few replicas are connected to choose the new cluster's version of its engine, such as "
+             "SQLite; start the missing replicas")
     .problem("machine-stalled", condition_.is_machine_stalled(),
              "the state machine of this node " + stall_text() + endless_command_advice()
                + "; if other replicas work, check this node's disk, and restart the node");
@@ -79,7 +82,7 @@ message<schema::RoleStatus> replica::status() const {
   facts.setCommandsPerformed(performed);
   facts.setSessions(execution_->sessions().size());
   in_use.write(facts.initVersion());
-  state.engine.write(facts);
+  (state.engine.number != 0 ? state.engine : engine_choice{0, state.machine.traits().engine.version}).write(facts);
   newest.write(facts.initNewestVersion());
   comparison_.describe(all, facts.getComparison(), snapshots_.files().slot_in_progress());
   progress_.memory().describe(state.machine.memory(), snapshots_.service().has_storage() ? 0 : snapshots_.files().latest_bytes(),

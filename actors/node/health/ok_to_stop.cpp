@@ -1,6 +1,7 @@
 #include "synod/actors/node/health/ok_to_stop.hpp"
 
 #include "synod/actors/acceptor/disk_latency.hpp"
+#include "synod/actors/role/internal/first_engine.hpp"
 #include "synod/actors/role/internal/replica_lag.hpp"
 #include "synod/messages/configuration.hpp"
 #include "synod/messages/facts.hpp"
@@ -66,6 +67,20 @@ slot_number restart_slot_of(const node_status& status) {
     if (role.getRole() == "replica")
       return std::max<slot_number>(1, role.getReplica().getLatestSnapshot());
   return 0;
+}
+
+/// Returns whether the first write of a new cluster would wait for further replicas.
+bool would_await_engine(const std::vector<node_status>& remaining, const configuration& members) {
+  std::vector<engine_version> present;
+  for (auto& status : remaining)
+    for (auto role : status->getRoles()) {
+      auto engine = engine_choice::of(role.getReplica());
+      if (engine.number != 0)
+        return false;
+      if (engine.version != 0)
+        present.push_back(engine.version);
+    }
+  return !present.empty() && !first_engine(present, members.replicas().size());
 }
 
 /// Returns 0 if the node has no acceptor, or has not measured its disk.
@@ -143,6 +158,10 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
     if (std::none_of(remaining.begin(), remaining.end(),
                      [&](auto& status) { return runs_role(status, role) && quorum.satisfied_by(voters_seen_by(status)); }))
       return fmt::format("no other ready {} reaches a majority of the remaining acceptors{}", role, causes);
+  if (would_await_engine(remaining, members))
+    return fmt::format("too few replicas would be left to choose the new cluster's version of its engine, which the first write "
+                       "does{}",
+                       causes);
   auto first = first_learnable_slot(reached);
   if (std::ranges::none_of(remaining, [&](auto& status) { return restart_slot_of(status) >= first; }))
     return fmt::format("no other ready replica has a snapshot of the slots below {}, which a restart would need; synod-ctl "

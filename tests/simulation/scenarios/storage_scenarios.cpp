@@ -3,6 +3,8 @@
 #include "simulation/scenarios/typed_caller.hpp"
 #include "simulation/stored_counter.hpp"
 #include "synod/actors/node/health/cluster_status.hpp"
+#include "synod/actors/replica/replica_role.hpp"
+#include "synod/actors/simulation/faults/rewriting.hpp"
 #include "synod/actors/simulation/hosts/simulated_database.hpp"
 
 namespace synod::simulation {
@@ -454,6 +456,51 @@ void first_engine_waits(scripted_cluster& cluster) {
   cluster.expect(early, "add 1", "1");
 }
 
+/// Until this time, no request causes the first batch. Otherwise the gateways would open their sessions at once.
+constexpr auto first_client_at = 15s;
+
+struct drops_early_requests {
+  std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto is_early = self.clock().now().time_since_epoch() < first_client_at;
+    return is_early && content.match_elements<message<schema::Request>>() ? std::nullopt : std::optional{content};
+  }
+};
+
+role_definition replica_with_late_clients() {
+  auto role = replica_role();
+  role.spawn = [](const role_context& context) -> caf::expected<caf::actor> {
+    auto options = replica_options(context);
+    auto before = recover_replica(*context.environment, options);
+    if (!before)
+      return before.error();
+    return caf::actor_cast<caf::actor>(context.environment->system().spawn<rewriting<replica, drops_early_requests>>(
+      context.environment, std::move(*before), options));
+  };
+  return role;
+}
+
+void first_engine_needs_replicas(scripted_cluster& cluster) {
+  constexpr node staying = 0, asked = 1, down = 2;
+  auto is_wait_reported = [&] { return cluster.problems(staying).find("awaiting-engine: ") != std::string::npos; };
+  for (node at = 0; at < 6; ++at)
+    cluster.start(at);
+  cluster.wait(6s);
+  cluster.check(cluster.ok_to_stop(down) == "yes", "one of three replicas may stop");
+  cluster.kill(down);
+  cluster.wait(3s);
+  auto answer = cluster.ok_to_stop(asked);
+  cluster.check(answer.find("version of its engine") != std::string::npos, "ok-to-stop refuses a second one: " + answer);
+  cluster.check(!is_wait_reported(), "two replicas can choose");
+  cluster.kill(asked);
+  cluster.wait(3s);
+  cluster.check(is_wait_reported(), "the status names the wait");
+  cluster.start(asked);
+  cluster.wait_until("clients start", first_client_at, [&] { return cluster.now() >= first_client_at; });
+  cluster.expect(staying, "add 1", "1");
+  cluster.wait(3s);
+  cluster.check(!is_wait_reported() && cluster.ok_to_stop(asked) == "yes", "after the first write, one replica suffices");
+}
+
 constexpr auto on_disk = []() -> state_machine_definition { return described<counter>(); };
 constexpr auto in_memory = []() -> state_machine_definition { return described<figures>(); };
 constexpr const char* short_log = "spare-limit = \"64KiB\"\n[replica]\nsnapshot-after = \"16KiB\"";
@@ -512,6 +559,10 @@ constexpr scenario all_storage_scenarios[] = {
    "a new cluster chooses the engine of most replicas, even if one of them is late",
    first_engine_waits,
    {.is_running = false, .machine = on_disk}},
+  {"first-engine-needs-replicas",
+   "ok-to-stop keeps the replicas that a new cluster needs to choose its engine, and the status names that wait",
+   first_engine_needs_replicas,
+   {.witnesses = 3, .full_nodes_vote = false, .is_running = false, .machine = on_disk, .role = replica_with_late_clients}},
   {"blocking-in-memory",
    "a state in memory blocks for 6 s without an election, and has ordinary snapshots",
    blocking_in_memory,
