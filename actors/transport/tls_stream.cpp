@@ -26,6 +26,22 @@ constexpr size_t max_idle_tls_input_bytes = 16u << 10;
   ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 }
 
+/// Returns whether the last failure in this thread means that a record has arrived damaged, here or at the other side.
+bool is_damaged_record() {
+  switch (ERR_GET_REASON(::ERR_peek_error())) {
+    case SSL_R_DECRYPTION_FAILED_OR_BAD_RECORD_MAC:
+    case SSL_R_BAD_RECORD_TYPE:
+    case SSL_R_WRONG_VERSION_NUMBER:
+    case SSL_R_PACKET_LENGTH_TOO_LONG:
+    case SSL_R_ENCRYPTED_LENGTH_TOO_LONG:
+    case SSL_R_SSLV3_ALERT_BAD_RECORD_MAC:
+    case SSL_R_TLSV1_ALERT_RECORD_OVERFLOW:
+      return true;
+    default:
+      return false;
+  }
+}
+
 } // namespace
 
 std::string openssl_reason() {
@@ -152,9 +168,12 @@ bool tls_stream::needs_input(int result) {
     return true;
   if (why == SSL_ERROR_ZERO_RETURN && established_) // An orderly close
     return false;
-  auto verified = ::SSL_get_verify_result(tls_);
+  // A session with a pre-shared key has no certificate, so its result of verification is always an error.
+  auto verified = ::SSL_session_reused(tls_) == 1 ? X509_V_OK : ::SSL_get_verify_result(tls_);
   failure_ = verified == X509_V_OK ? openssl_reason() : ::X509_verify_cert_error_string(verified);
   alert_ = std::max(0, ERR_GET_REASON(::ERR_peek_error()) - SSL_AD_REASON_OFFSET);
+  if (established_ && is_damaged_record())
+    failure_ = "bytes were changed in transit (" + *failure_ + "); check the network hardware and any proxy on the path";
   return false;
 }
 

@@ -76,6 +76,23 @@ TEST_CASE_FIXTURE(fixture, "two processes of a cluster learn each other's node a
   }
 }
 
+TEST_CASE_FIXTURE(fixture, "both sides name bytes that were changed in transit, and no certificate") {
+  for (auto connecting_sends : {true, false})
+    for (size_t offset : {0, 3, 10}) { // The record's type, its length and its content
+      REQUIRE(run());
+      auto from = connecting->finish(-1).tls, to = accepting->finish(-1).tls;
+      if (!connecting_sends)
+        std::swap(from, to);
+      from->write("changed");
+      from->output()[offset] ^= 0x7f;
+      REQUIRE(transfer(*from, *to) == "failure");
+      CHECK_MESSAGE(to->failure().value().starts_with("bytes were changed in transit"), *to->failure());
+      REQUIRE(transfer(*to, *from) == "failure");
+      CHECK_MESSAGE(from->failure().value().find("certificate") == std::string::npos, *from->failure());
+      CHECK((offset == 0 || from->failure()->starts_with("bytes were changed in transit")));
+    }
+}
+
 TEST_CASE_FIXTURE(fixture, "a long connection renews its key and loses nothing") {
   REQUIRE(run());
   auto b = connecting->finish(-1).tls, a = accepting->finish(-1).tls;
