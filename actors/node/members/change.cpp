@@ -3,13 +3,35 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
+#include <map>
 
 namespace synod {
+
+namespace {
+
+/// Returns how many members must move before `node` can have its address, or `nullopt` if `node` itself is among them.
+std::optional<size_t> moves_before(const member& node, const configuration& current, const std::vector<member>& wanted) {
+  auto* next = &node;
+  for (size_t count = 0; count < wanted.size(); ++count) {
+    auto holder = std::ranges::find_if(wanted, [&](auto& other) {
+      auto* present = current.find(other.name);
+      return &other != next && present && has_same_address(*present, *next);
+    });
+    if (holder == wanted.end())
+      return count;
+    next = &*holder;
+  }
+  return std::nullopt;
+}
+
+} // namespace
 
 std::vector<planned_change> plan_changes(const configuration& current, const std::vector<member>& wanted) {
   using kind = planned_change::kind;
   std::vector<planned_change> plan;
+  std::map<std::string, std::optional<size_t>> earlier_moves;
   for (auto& node : wanted) {
+    earlier_moves[node.name] = moves_before(node, current, wanted);
     auto* present = current.find(node.name);
     auto is_present = present && (node.id == 0 || node.id == present->id);
     auto add = [&](kind what, const char* text) {
@@ -23,6 +45,9 @@ std::vector<planned_change> plan_changes(const configuration& current, const std
       add(kind::refusal, "node {} does not answer at {}: start it with this cluster file, or leave it out of the file");
     else if (current.has_removed(node.id))
       add(kind::refusal, "node {} at {} was removed: delete it from the cluster file, or start it on an empty data directory");
+    else if (!earlier_moves[node.name])
+      add(kind::refusal, "node {0} cannot move to {1}, because members would swap their addresses, and they move one at a time: "
+                         "start node {0} at an unused address, run synod-ctl apply, and then move it to {1}");
     else if (is_present)
       add(kind::move, "move node {} to {}");
     else if (present)
@@ -30,7 +55,7 @@ std::vector<planned_change> plan_changes(const configuration& current, const std
     else
       add(kind::add, "add node {} at {}");
   }
-  std::stable_sort(plan.begin(), plan.end(), [](auto& a, auto& b) { return a.what < b.what; });
+  std::ranges::stable_sort(plan, {}, [&](auto& step) { return std::pair{step.what, earlier_moves[step.node.name]}; });
   return plan;
 }
 

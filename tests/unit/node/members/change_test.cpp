@@ -31,6 +31,17 @@ TEST_CASE("a plan moves, then replaces, then adds") {
         == "move node b to far:2;replace node c with the new node at h:3;add node d at h:4;");
 }
 
+TEST_CASE("a member leaves its address before another one takes it") {
+  CHECK(plan_for({{1, "a", "h", 2, all_roles}, {2, "b", "h", 3, all_roles}, {3, "c", "h", 4, all_roles}})
+        == "move node c to h:4;move node b to h:3;move node a to h:2;");
+}
+
+TEST_CASE("a plan refuses members that swap their addresses, and says so") {
+  auto refusal = "node a cannot move to h:2, because members would swap their addresses";
+  CHECK(plan_for({{1, "a", "h", 2, all_roles}, {2, "b", "h", 1, all_roles}}).starts_with(refusal));
+  CHECK(plan_for({{1, "a", "h", 2, all_roles}, {2, "b", "h", 3, all_roles}, {3, "c", "h", 1, all_roles}}).starts_with(refusal));
+}
+
 TEST_CASE("a member that is down, unlisted, or has a new gateway needs no change") {
   CHECK(plan_for({{0, "a", "h", 1, all_roles}, {2, "b", "h", 2, {"gateway", "replica", "leader", "acceptor"}}}).empty());
 }
