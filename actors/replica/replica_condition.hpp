@@ -9,10 +9,10 @@
 
 namespace synod {
 
-/// The *front* is the highest slot_out that more than half of the other serving replicas have reached. The *lag* is the time
-/// since the front has passed this replica's present slot_out. Lag therefore means that other replicas are better: an idle
-/// cluster, or a long command on all replicas, causes none. With the age of the oldest unperformed decision as the lag, one long
-/// command would make all nodes unready.
+/// The *front* is the highest slot_out that more than half of the other serving replicas have reached. On a node without an
+/// acceptor, one of them suffices. The *lag* is the time since the front has passed this replica's present slot_out. Lag
+/// therefore means that other replicas are better: an idle cluster, or a long command on all replicas, causes none. With the age
+/// of the oldest unperformed decision as the lag, one long command would make all nodes unready.
 ///
 /// Time is counted in the node's rounds of probes, so no clocks are compared, and a paused process counts none.
 ///

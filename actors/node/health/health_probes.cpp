@@ -120,14 +120,15 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
   return health.finish();
 }
 
-/// Compared with the fastest replica, all others could lag at the same time.
+/// Compared with the fastest replica, all others could lag at the same time, and the nodes of a majority would be unready. Only
+/// a node without an acceptor makes that comparison: no write waits for such nodes, so they would hide each other's lag for good.
 slot_number health_probes::front(const configuration& members) const {
   std::vector<slot_number> reached;
   for (auto& [node, replica] : replicas_)
     if (node != self_.id && members.replicas().contains(node) && !links_.is_lost(node) && replica.front_slot)
       reached.push_back(*replica.front_slot);
   std::ranges::sort(reached, std::greater{});
-  return reached.empty() ? 0 : reached[reached.size() / 2];
+  return reached.empty() ? 0 : reached[self_.has("acceptor") ? reached.size() / 2 : 0];
 }
 
 void health_probes::on_health_of_peer(schema::Health::Reader health) {

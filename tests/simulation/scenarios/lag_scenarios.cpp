@@ -112,6 +112,23 @@ void separate_replica_falls_behind(scripted_cluster& cluster) {
   expect_recovery(cluster, slow);
 }
 
+void most_replicas_fall_behind(scripted_cluster& cluster) {
+  constexpr node proposer = 0, slow = 1, second = 2;
+  cluster.wait(1s);
+  for (auto at : {slow, second})
+    limit_links_to(cluster, at);
+  outpace(cluster, proposer, slow, 14s);
+  for (auto at : {slow, second}) {
+    expect_behind(cluster, at);
+    cluster.expect(at, "SET small value", "OK", 100ms);
+  }
+  cluster.check(cluster.readiness(proposer, true) == "ok", "the current replica stays ready");
+  cluster.check(cluster.ok_to_stop(proposer) != "yes", "the only current replica must not stop");
+  limit_links_to(cluster, second, 125'000'000);
+  for (auto at : {slow, second})
+    expect_recovery(cluster, at);
+}
+
 void client_leaves_lagging_replica(scripted_cluster& cluster) {
   auto [leader, slow, other] = cluster.nodes();
   library_client subject{cluster};
@@ -256,6 +273,10 @@ constexpr scenario all_lag_scenarios[] = {
    "with the roles apart, a replica on a slow link is unready, and all gateways use the other one",
    separate_replica_falls_behind,
    {.full_nodes = 2, .witnesses = 3, .gateways = 1, .full_nodes_vote = false, .full_nodes_lead = false}},
+  {"most-replicas-fall-behind",
+   "two equally slow replicas of three are both unready if their nodes have no acceptor",
+   most_replicas_fall_behind,
+   {.witnesses = 3, .full_nodes_vote = false, .full_nodes_lead = false}},
   {"client-leaves-lagging-replica", "a library's client leaves a replica that is behind", client_leaves_lagging_replica},
   {"leader-dies-while-replica-lags", "if the majority needs a node that lags on a link of 10 Mbit/s, writes wait at most 5 s",
    leader_dies_while_replica_lags},
