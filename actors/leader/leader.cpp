@@ -294,7 +294,8 @@ void leader::on_p2b(const message<schema::P2b>& p2b) {
                     {{"acceptor", node_ref{p2b->getAcceptor()}}, {"ballot", under}});
   if (under == ballot_)
     for (auto slot : p2b->getSlots()) {
-      leading->votes.complete_below(p2b->getAcceptor(), slot + 1);
+      if (peers_->acceptors.find(p2b->getAcceptor()))
+        leading->votes.complete_below(p2b->getAcceptor(), slot + 1);
       leading->thrifty.answered(p2b->getAcceptor(), slot, [this] { return running_time(); });
       if (auto* voted = leading->proposals.find(slot)) {
         if (peers_->acceptors.find(p2b->getAcceptor())) // Measure only acceptors that are connected.
@@ -353,6 +354,11 @@ void leader::on_decide_again(const message<schema::DecideAgain>& request) {
   if (first < peers_->members.first_slot())
     return events_.ignored("DecideAgain", "the slot precedes all known configurations, so the replica needs a snapshot",
                            {{"first_slot", first}});
+  auto idle = first; // A starting replica asks through its local leader, and again when it learns of this one.
+  while (idle < leading->decided.below() && leading->proposals.find(idle))
+    ++idle;
+  if (idle > first && idle >= request->getEndSlot())
+    return events_.ignored("DecideAgain", "all its slots are being decided again", {{"first_slot", first}});
   auto limit = std::min(leading->decided.below() + options_.window, configured_below_);
   auto range = leading->recovery.start(first, request->getEndSlot(), limit, peers_->members,
                                        deadlines_.answering(*peers_, running_time()), running_time());
