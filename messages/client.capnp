@@ -49,6 +49,15 @@ struct Alive {
   node @0 :UInt32;           # of the gateway
   number @1 :UInt64;         # of the gateway's latest Open, or 0; its previous session counts as in use until this one is open
   session @2 :UInt64;        # 0 until the session is open; the replica reports it if this session has ended
+  wantsOwners @3 :Bool;      # the gateway's replica sends SessionOwners now, and after each change until the next Alive
+  evicted @4 :UInt32;        # the proposing replica closes the sessions of this node's gateway at once; or 0
+}
+
+struct SessionOwners {
+  # Replica to a gateway that looks for Sentinel's next master: the gateways whose commands can still take effect.
+  nodes @0 :List(UInt32);    # the gateways with an open session; 0 means sessions that no Alive has named
+  slotOut @1 :UInt64;        # of the replica
+  leader @2 :UInt32;         # the node of the highest ballot that the replica knows to be adopted, or 0
 }
 
 struct Query {

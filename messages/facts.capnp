@@ -98,6 +98,14 @@ struct GatewayFacts {
   isMaster @9 :Bool;         # the gateway names itself
   sentinelHost @10 :Text;    # with `sentinelPort`: the node's `sentinel` address; empty if it has none
   sentinelPort @11 :UInt16;
+  appointment @12 :Appointment; # the latest one that the gateway knows; release 1.0 does not set it
+  trustsMaster @13 :Bool;    # the appointed gateway answers, and can be the master
+  struct Appointment {
+    term @0 :UInt64;         # a higher term replaces a lower one; 0 if the gateway knows no master
+    node @1 :UInt32;
+    host @2 :Text;           # with `port`: the master's address for clients
+    port @3 :UInt16;
+  }
 }
 
 struct SlotFacts {

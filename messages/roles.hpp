@@ -176,6 +176,7 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Health>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Subscribe>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Notifications>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Alive>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::SessionOwners>) )
 
 CAF_ADD_ATOM(synod, synod, perform_atom, "perform")     // to a client actor
 CAF_ADD_ATOM(synod, synod, query_atom, "query")         // to a client actor
@@ -303,6 +304,9 @@ using client_actor = caf::typed_actor<caf::reacts_to<message<schema::Opened>>, c
 
 /// An actor that sends Subscribe to replicas.
 using subscriber_actor = caf::typed_actor<caf::reacts_to<message<schema::Notifications>>>;
+
+/// A gateway that sets `Alive.wantsOwners`.
+using session_watcher_actor = caf::typed_actor<caf::reacts_to<message<schema::SessionOwners>>>;
 
 /// A client for the other actors of its process (actors/client/client.hpp).
 using session_actor =

@@ -76,12 +76,9 @@ void client_session::on_opened(const message<schema::Opened>& opened, time_point
   last_used_ = now;
 }
 
-message<schema::Alive> client_session::alive(node_id node) const {
-  builder<schema::Alive> built;
-  built->setNode(node);
-  built->setNumber(session_ != 0 ? opened_by_ : open_number_);
-  built->setSession(session_);
-  return built.finish();
+void client_session::write(schema::Alive::Builder alive) const {
+  alive.setNumber(session_ != 0 ? opened_by_ : open_number_);
+  alive.setSession(session_);
 }
 
 void client_session::fail_unsent(session_failure failure, std::string_view why, recipient& to) {

@@ -56,7 +56,7 @@ public:
 /// - If true, unanswered requests go to the next replica, which returns the kept results of operations already performed. Refused
 ///   requests are retried, too. This costs memory in the replicated state.
 /// - If false, the session is lost, and operations in flight have an unknown outcome. The next session replaces the lost one, so
-///   no old operation is performed after a new one. The owner must send `alive` in each round of its node's probes.
+///   no old operation is performed after a new one. The owner must send Alive in each round of its node's probes.
 ///
 /// Bounds: `outstanding_limit_bytes` of operations, the same amount of reads, and `max_queries` queries. One submission may
 /// exceed a limit; the next one is refused.
@@ -133,8 +133,8 @@ public:
   /// Returns whether a check may save the replica some reads that were withdrawn, or that an earlier replica has answered.
   bool needs_check() const { return checked_.first < doubtful_below_ && checked_ != first_awaited(); }
 
-  /// Returns the message that keeps a session without `keep_results` open. `node` is the owner's node.
-  message<schema::Alive> alive(node_id node) const;
+  /// Writes the session into the message that keeps it open. Only a session without `keep_results` needs that message.
+  void write(schema::Alive::Builder alive) const;
 
   // -- from the replica
 

@@ -508,6 +508,8 @@ void replica::on_ballot(ballot active, slot_number free_slot) {
   catch_up_.on_new_leader();
   leader_.update_proposer(replicas_, catch_up_.lost());
   restart_requests(std::max(slot_out(), free_slot), "a new leader is active");
+  progress_.repeat(progress_reports::news::progress); // A gateway may wait for a leader, to evict Sentinel's master.
+  report_performed();
 }
 
 void replica::restart_requests(slot_number slot_in, const char* reason) {

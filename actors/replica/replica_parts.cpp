@@ -27,6 +27,8 @@ void replica::send_replies() {
     auto send_content = [&]<class Content>(Content& content) {
       if constexpr (std::is_same_v<Content, client_outbox::decision>)
         send(caf::actor_cast<learner_actor>(std::move(entry.to)), decision_atom_v, std::move(content.pvalue), content.ack_offset);
+      else if constexpr (std::is_same_v<Content, message<schema::SessionOwners>>)
+        send(caf::actor_cast<session_watcher_actor>(std::move(entry.to)), std::move(content));
       else
         send(caf::actor_cast<client_actor>(std::move(entry.to)), std::move(content));
     };
@@ -43,6 +45,10 @@ void replica::on_client_down(const caf::actor_addr& client) {
 
 // Alive: a gateway uses its session. The gateway's replica passes the message on to all other replicas.
 void replica::on_alive(const message<schema::Alive>& alive) {
+  if (alive->getEvicted() != 0 && proposes()) {
+    request_service_.evict(alive->getEvicted(), clock().now());
+    propose();
+  }
   if (replicas_.has(current_sender()) || leaders_.has(current_sender()))
     return request_service_.on_alive(*alive, nullptr);
   for (auto& to : replicas_)

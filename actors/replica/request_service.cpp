@@ -123,6 +123,8 @@ void request_service::perform(const message<schema::Pvalue>& decided, const caf:
         if (auto client = table_.on_ended(session))
           send_session_ended(session, client);
     }
+  if (std::ranges::any_of(outcomes, [](auto& outcome) { return outcome.what == kind::opened || outcome.what == kind::ended; }))
+    send_owners(silent_.watchers());
 }
 
 void request_service::requeue(bool next_cids_known) {
@@ -132,24 +134,50 @@ void request_service::requeue(bool next_cids_known) {
 }
 
 void request_service::on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway) {
-  if (!silent_.on_alive(alive))
+  if (!silent_.on_alive(alive, gateway))
     events_.ignored("Alive", "too many gateways have sent one", {{"gateway", node_ref{alive.getNode()}}});
   auto session = alive.getSession();
   if (gateway && session != 0 && table_.has_ended(session) && outbox_.can_refuse(gateway))
     send_session_ended(session, gateway);
+  if (gateway && alive.getWantsOwners())
+    send_owners({gateway});
+}
+
+void request_service::evict(node_id gateway, time_point now) {
+  close_sessions(silent_.owned_by(gateway, execution_.sessions()), "its gateway must stop being Sentinel's master", now);
 }
 
 void request_service::close_silent_sessions(schema::ProbeRound::Reader round, bool proposes, time_point now) {
   auto silent = silent_.end_round(round, execution_.sessions());
-  if (!proposes || leader_.refuses_writes(now))
+  mark_rare<"replica: closes a silent session">(proposes && !silent.empty());
+  if (proposes)
+    close_sessions(silent, "its gateway is silent", now);
+}
+
+void request_service::close_sessions(const std::vector<uint64_t>& sessions, const char* reason, time_point now) {
+  if (leader_.refuses_writes(now))
     return;
-  for (auto session : silent) {
-    mark_rare<"replica: closes a silent session">();
+  for (auto session : sessions) {
     builder<schema::Request> closing;
     closing->setClose(session);
     if (table_.add(closing.finish(), nullptr, true, true) == request_table::outcome::taken)
-      events_.changed("closing a session", "its gateway is silent", {{"session", session}});
+      events_.changed("closing a session", reason, {{"session", session}});
   }
+}
+
+void request_service::send_owners(const std::vector<caf::strong_actor_ptr>& watchers) {
+  if (watchers.empty() || !execution_.has_state() || comparison_.is_quarantined())
+    return; // Each watcher asks again in its next round.
+  auto nodes = silent_.owners(execution_.sessions());
+  builder<schema::SessionOwners> built;
+  auto listed = built->initNodes(static_cast<unsigned>(nodes.size()));
+  for (unsigned i = 0; auto node : nodes)
+    listed.set(i++, node);
+  built->setSlotOut(execution_.slot_out());
+  built->setLeader(leader_.node().value_or(0));
+  auto owners = built.finish();
+  for (auto& watcher : watchers)
+    outbox_.add(watcher, owners);
 }
 
 /// The gateway may repeat its Open at this replica. Without this knowledge, it would have to disconnect all its clients.

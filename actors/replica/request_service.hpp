@@ -42,12 +42,17 @@ public:
   void perform(const message<schema::Pvalue>& decided, const caf::actor_clock& clock);
   /// Queues all requests of this replica's clients again, and answers those that a snapshot has shown to be performed.
   void requeue(bool next_cids_known);
-  /// Drops the client of a paused command. Call it in `on_exit`.
-  void clear() { sink_.client = nullptr; }
+  /// Drops all handles. Call it in `on_exit`.
+  void clear() {
+    sink_.client = nullptr;
+    silent_ = {};
+  }
 
   /// Notes that a gateway uses its session. Notifies `gateway` if that session has ended; null means that it uses another
   /// replica.
   void on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway);
+  /// Puts the closings of a gateway's sessions at the front of the queue. Requires that this replica proposes.
+  void evict(node_id gateway, time_point now);
   /// Counts a round of probes. If this replica `proposes`, puts the closings of silent sessions at the front of the queue.
   void close_silent_sessions(schema::ProbeRound::Reader round, bool proposes, time_point now);
 
@@ -78,6 +83,8 @@ private:
   admission admit(const request& request, const caf::strong_actor_ptr& client, bool next_cids_known, time_point now);
   std::optional<std::string_view> cannot_accept_now(const request& request, const caf::strong_actor_ptr& client, time_point now);
   std::string lasting_refusal(time_point now) const;
+  void close_sessions(const std::vector<uint64_t>& sessions, const char* reason, time_point now);
+  void send_owners(const std::vector<caf::strong_actor_ptr>& watchers);
   void note_continued(uint64_t session);
   bool answer_if_performed(const request& request, const caf::strong_actor_ptr& client);
   void redirect(const request& request, const caf::strong_actor_ptr& client, std::string_view reason);

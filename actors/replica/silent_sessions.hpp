@@ -5,6 +5,10 @@
 #include "synod/messages/ballot.hpp"
 #include "synod/messages/status.hpp"
 
+#include <caf/actor_control_block.hpp>
+
+#include <set>
+
 namespace synod {
 
 /// The commands of a gateway that is cut off arrive when the network heals, long after their clients have given up. The proposing
@@ -16,26 +20,38 @@ namespace synod {
 /// a node that is cut off would close the healthy sessions. Every replica counts, so that a new leader need not start again.
 /// Sessions that keep results are exempt, because their clients retry until they have a reply.
 ///
-/// Bounds: `max_gateways` gateways, one counter for each session, and `max_closings` results in a round.
+/// The *owner* of a session is the gateway that has named it. A gateway may *watch* the owners, because Sentinel's master can
+/// change only when it owns no session.
+///
+/// Bounds: `max_gateways` gateways, one counter and one owner for each session, and `max_closings` results in a round.
 class silent_sessions {
 public:
   static constexpr size_t max_gateways = 1024;
   static constexpr size_t max_closings = 256;
 
-  /// Returns false if there are too many gateways.
-  bool on_alive(schema::Alive::Reader alive);
+  /// `gateway` is null if another replica has passed the message on. Returns false if there are too many gateways.
+  bool on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway = nullptr);
   /// Returns the sessions to close. Each round returns a silent session again, until it has ended.
   std::vector<uint64_t> end_round(schema::ProbeRound::Reader round, const session_table& sessions);
+
+  /// Returns the open sessions of a node's gateway.
+  std::vector<uint64_t> owned_by(node_id node, const session_table& sessions) const;
+  /// Returns the owners of the open sessions without kept results. The owner of a session that no gateway has named is 0.
+  std::set<node_id> owners(const session_table& sessions) const;
+  /// Returns the gateways whose latest `Alive` has asked for the owners.
+  std::vector<caf::strong_actor_ptr> watchers() const;
 
 private:
   struct gateway_report {
     uint64_t number = 0;  // of the Open in its latest message
     uint64_t session = 0; // the highest in any message, because old ones may arrive late through its previous replica
     unsigned silent_rounds = 0;
+    caf::strong_actor_ptr watcher{};
   };
 
   std::map<node_id, gateway_report> gateways_;
   std::map<uint64_t, unsigned> silent_rounds_; // by session
+  std::map<uint64_t, node_id> owners_;         // by session
 };
 
 } // namespace synod

@@ -57,6 +57,10 @@ struct timing {
   /// Returns the silence after which a node is lost. The replicas then close its gateway's session. TCP resends after 0.2,
   /// 0.6, 1.4 and 3 s, so the default covers an outage of 1.2 s.
   constexpr milliseconds node_silence() const { return std::max(2 * min_timeout, 10 * probe_interval); }
+  /// Returns the least timeout after which a Redis client may give up, and write through another node. A session survives an
+  /// outage of up to `node_silence`, plus 0.5 s for the rounds and the closing. TCP doubles its pauses, so it resends a command
+  /// at most twice that time plus its first pause after the first attempt. That pause is below 1 s on a working network.
+  constexpr milliseconds client_timeout() const { return 2 * (node_silence() + milliseconds{500}) + milliseconds{1000}; }
   /// Returns the silence after which a library's client tries another replica. Such a switch loses nothing, so it can be early.
   constexpr milliseconds client_patience() const { return std::max(2 * min_timeout, 5 * probe_interval); }
   constexpr unsigned silent_rounds() const { return static_cast<unsigned>(node_silence() / probe_interval); }

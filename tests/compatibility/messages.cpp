@@ -102,13 +102,16 @@ void describe_layouts(std::set<std::string>& lines) {
 template <class Element>
 constexpr bool is_local =
   caf::allowed_unsafe_message_type<Element>::value
-  || caf::detail::is_one_of<Element, void, tick_atom, sync_atom, lease_atom, later_atom, wake_atom, turn_atom, record_atom, lead_atom,
-                            loaded_atom, peers_atom, caf::close_atom, caf::connect_atom>::value;
+  || caf::detail::is_one_of<Element, void, tick_atom, sync_atom, lease_atom, later_atom, wake_atom, turn_atom, record_atom,
+                            lead_atom, loaded_atom, peers_atom, caf::close_atom, caf::connect_atom>::value;
 
 /// The kinds of messages of this build.
 class message_kinds {
 public:
-  message_kinds() { add_interfaces<acceptor_actor, leader_actor, replica_actor, session_actor, gateway_actor, node_actor>(); }
+  message_kinds() {
+    add_interfaces<acceptor_actor, leader_actor, replica_actor, session_actor, gateway_actor, session_watcher_actor,
+                   node_actor>();
+  }
 
   /// Returns the types and atoms, by which an actor selects its handler.
   std::string kind_of(const caf::message& content) {

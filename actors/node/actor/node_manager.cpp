@@ -177,7 +177,7 @@ void node_manager::on_performed(const message<schema::Performed>& reported) {
   if (reported->getNode() != options_.self)
     return links_.on_progress_of_peer(*reported);
   if (members_.note_report(reported))
-    health_.report_now(); // Sentinel's master follows the leader, and would otherwise move one round later.
+    health_.report_now(); // Sentinel would otherwise replace a killed master one round later.
   learn(configurations_of(reported->getConfigurations()));
   if (!members().is_member(options_.self)) // A change waits until a joiner has caught up.
     links_.send_to_peers(reported);

@@ -102,6 +102,10 @@ size_t client_table::close_now(selection which) {
   return selected.size();
 }
 
+bool client_table::has_unanswered() const {
+  return std::ranges::any_of(clients_, [](auto& entry) { return !entry.second.state.finished(); });
+}
+
 std::vector<std::string> client_table::unfinished() const {
   std::vector<std::string> addresses;
   for (auto& [id, client] : clients_)

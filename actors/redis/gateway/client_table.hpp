@@ -92,6 +92,8 @@ public:
   size_t close_now(selection which);
   /// Confirms the receipts of the clients that are still connected and have received all replies.
   void confirm_delivered();
+  /// Returns whether a dismissed client has a command left, for example because it does not read its replies.
+  bool has_unanswered() const;
   /// Returns the addresses of the clients that have not received their last reply.
   std::vector<std::string> unfinished() const;
   /// Sends the last replies, and closes all sockets.

@@ -432,8 +432,9 @@ connection::plan connection::plan_command(const gateway_command& command, argume
     case how::local:
       if (command.needs == gateway_command::requirement::admin && !replies_.empty())
         return {action::defer}; // SLOWLOG and CONFIG must see the earlier commands as complete.
-      if (shared_.node.is_starting(shared_.now) && std::string_view{command.spec.name}.starts_with("sentinel|"))
-        return {action::defer}; // Applications that start together with the cluster would find no master.
+      if (std::string_view{command.spec.name}.starts_with("sentinel|")
+          && (shared_.node.is_starting(shared_.now) || shared_.masters.expects_master()))
+        return {action::defer}; // Applications would find no master, or one whose process has ended.
       return {transaction_.open() ? action::queue : action::answer_locally};
     case how::immediate:
       break;

@@ -77,7 +77,7 @@ gateway::behavior_type gateway::make_behavior() {
   set_exit_handler([this](caf::exit_msg& exit_message) { on_exit_message(exit_message); });
   now_ = rate_.since = clock().now();
   readiness_.start(now_);
-  pauses_at_report_ = pauses_until(now_);
+  sessionless_since_ = environment_->boot_clock();
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   return {
     [this](const peer& change) { on_peer(change); },
@@ -90,6 +90,7 @@ gateway::behavior_type gateway::make_behavior() {
     [this](tick_atom) { on_tick(); },
     [this](const message<schema::Notifications>& page) { on_notifications(page); },
     [this](const message<schema::RoleStatus>& status) { on_gateway_status(status); },
+    [this](const message<schema::SessionOwners>& owners) { on_session_owners(owners); },
     [this](wake_atom) { deliver_messages(); },
   };
 }
@@ -117,6 +118,7 @@ void gateway::on_tick() {
   session_.on_tick(now, *this, timeout_grace());
   rate_.measure(session_.submitted(), now);
   access_.on_tick();
+  note_idle_without_session();
   listening_.on_tick(now);
   clients_.on_tick(session_.refusal(), timeout_grace());
   if (sentinel_)
@@ -167,6 +169,8 @@ void gateway::on_turn_end() {
     now_ = clock().now();
   clients_.serve_all();
   flush();
+  if (shutdown_)
+    hand_over_if_idle();
 }
 
 // -- commands -------------------------------------------------------------------
@@ -226,44 +230,48 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
     return on_replica_lagging();
   now_ = clock().now();
   if (session_.accepts(*opened)) {
-    if (pauses_at_report_ ? was_silent() : !opened->getContinues()) {
-      mark_rare<"gateway: learns of a closed session when it opens the next one">(!pauses_at_report_);
+    if (may_have_late_commands(*opened)) {
+      mark_rare<"gateway: learns of a closed session when it opens the next one">(!sessionless_since_);
       reset_connections();
     }
-    pauses_at_report_.reset();
+    sessionless_since_.reset();
   }
   session_.on_opened(opened, now_, *this);
   if (opened->isSession() && replicas_.current()) {
-    send(replicas_.current(), session_.alive(options_.node)); // Large commands may delay the next one.
+    send_alive(); // Large commands may delay the next one.
     lagging_backoff_.reset();
     clients_.touch_listeners(); // An attempt may have waited for the session.
   }
   flush();
 }
 
-gateway::pauses gateway::pauses_until(time_point now) const {
-  return {environment_->frozen_time(now), environment_->boot_clock() - now.time_since_epoch()};
+/// A slow start must not disconnect the clients that arrive at its end. The previous tick counts, because connections may have
+/// waited in the kernel since then.
+void gateway::note_idle_without_session() {
+  auto previous = std::exchange(previous_tick_, environment_->boot_clock());
+  if (sessionless_since_ && clients_.size() == 0 && session_.waiting() == 0)
+    sessionless_since_ = std::max(*sessionless_since_, previous);
 }
 
-/// Returns whether a cut, a freeze or a suspension would have closed a session. Requires `pauses_at_report_`.
-bool gateway::was_silent() const {
-  auto [frozen, suspended] = pauses_until(now_);
-  auto silence = std::max(frozen - pauses_at_report_->frozen, suspended - pauses_at_report_->suspended);
-  return readiness_.is_cut_off() || silence >= options_.times.node_silence();
+/// Uses the boot clock, because the actors' clock stands still while the host is suspended.
+bool gateway::may_have_late_commands(schema::Opened::Reader opened) const {
+  if (sessionless_since_)
+    return environment_->boot_clock() - *sessionless_since_ >= options_.times.node_silence();
+  return !opened.getContinues();
 }
 
 /// Any connection may still deliver a command whose client has given up long ago, because TCP retransmits it.
 void gateway::reset_connections() {
   if (auto problem = sockets_->listen_again()) // This comes first, so that clients reconnect to the new socket.
     environment_->fatal(*problem);
-  events_.changed("without a session", "the node was silent", {{"clients", clients_.size()}});
+  events_.changed("without a session", "it was closed, or has opened late", {{"clients", clients_.size()}});
   if (clients_.size() > 0)
-    environment_->log().warn("gateway disconnects its clients, so that no late command takes effect: this node was silent or "
-                             "cut off, and has no session; clients={}",
+    environment_->log().warn("gateway disconnects its clients, so that no late command takes effect: the cluster has closed its "
+                             "session, or was slow to open one; clients={}",
                              clients_.size());
   dropped_connections_ += clients_.close_now(client_table::selection::all);
   session_.abandon(*this);
-  pauses_at_report_ = pauses_until(clock().now());
+  sessionless_since_ = environment_->boot_clock();
 }
 
 void gateway::on_command_replies(const message<schema::CommandReplies>& replies) {
@@ -459,13 +467,9 @@ void gateway::on_replica_lagging() {
 
 void gateway::on_health(const message<schema::Health>& health) {
   auto now = now_ = clock().now();
-  if (pauses_at_report_ && !was_silent())
-    pauses_at_report_ = pauses_until(now); // Short freezes do not add up, because each report causes an Alive.
-  masters_.on_health(*health);
   follow_readiness(readiness_.on_health(*health));
   for (auto& [node, other] : gateways_)
     send(other, status_atom_v);
-  announce_master();
   replicas_.on_health(health);
   if (health->getNoWrites().size() == 0 && !replicas_.is_slow(replicas_.node()))
     writable_at_ = now;
@@ -476,8 +480,20 @@ void gateway::on_health(const message<schema::Health>& health) {
     leave_replica(reason_to_leave());
   waits_to_leave_ = reason_to_leave() != nullptr;
   flush();
-  if (replicas_.current())
-    send(replicas_.current(), session_.alive(options_.node));
+  masters_.on_health(*health, replicas_.current() && !replicas_.is_local()
+                                && !lists_node(health->getUnusableReplicas(), replicas_.node()));
+  follow_master();
+  send_alive();
+}
+
+void gateway::send_alive() {
+  if (!replicas_.current())
+    return;
+  builder<schema::Alive> alive;
+  alive->setNode(options_.node);
+  session_.write(*alive);
+  masters_.write(*alive);
+  send(replicas_.current(), alive.finish());
 }
 
 /// On a node that is ready for writes, commands wait only for long commands or large values. They get four times the timeout,
@@ -498,8 +514,6 @@ void gateway::follow_readiness(readiness::action next) {
     return;
   }
   if (next == readiness::action::resume) {
-    if (pauses_at_report_) // The cluster has had no session to close.
-      reset_connections();
     events_.changed("in contact with a majority", "the links of the node work again");
     return environment_->log().info("gateway accepts commands again: a majority answers");
   }
@@ -513,16 +527,14 @@ void gateway::follow_readiness(readiness::action next) {
   if (sentinel_ && readiness_.is_in_service())
     sentinel_->disconnect_all();
   session_.end(*this);
-  for (auto& [node, other] : gateways_) // The links may still work in this direction.
-    send(other, status_for_gateways());
 }
 
 void gateway::on_other_gateway(const typed_peer<redis_gateway_actor>& change) {
   gateways_.erase(change.node);
-  masters_.remove(change.node);
+  masters_.on_disconnect(change.node);
   if (change.handle)
     send(gateways_[change.node] = change.handle, status_atom_v);
-  announce_master();
+  follow_master();
 }
 
 std::optional<node_id> gateway::sending_gateway() {
@@ -542,21 +554,51 @@ void gateway::on_gateway_status(const message<schema::RoleStatus>& status) {
   auto is_reachable = [this](auto& at) {
     return !at.host.empty() && at.port != 0 && !(is_loopback(at.host) && options_.spans_hosts);
   };
+  master_choice::report report{
+    .trusts_master = other.getTrustsMaster(), .follows_leader = !other.hasAppointment(), .names_itself = other.getIsMaster()};
   if (is_reachable(address) && other.getCanBeMaster())
-    masters_.add({*sender, address, is_reachable(sentinel) ? std::optional{sentinel} : std::nullopt}, other.getIsMaster());
-  else
-    masters_.remove(*sender);
-  announce_master();
+    report.as_candidate = {*sender, address, is_reachable(sentinel) ? std::optional{sentinel} : std::nullopt};
+  auto appointed = other.getAppointment();
+  if (endpoint at{appointed.getHost().cStr(), appointed.getPort()}; is_reachable(at))
+    report.latest = {appointed.getTerm(), {appointed.getNode(), at}};
+  masters_.on_report(*sender, report);
+  follow_master();
 }
 
-/// The message goes only to this gateway's subscribers, because each gateway announces its own choice.
-void gateway::announce_master() {
-  auto change = masters_.take_change();
-  if (!change)
-    return;
+void gateway::on_session_owners(const message<schema::SessionOwners>& owners) {
+  if (current_sender() != caf::actor_cast<caf::strong_actor_ptr>(replicas_.current()))
+    return events_.ignored("SessionOwners", "the sender is not the current replica");
+  masters_.on_session_owners(*owners);
+  follow_master();
+}
+
+/// Passes a change on without waiting for the next round, so that all gateways announce a new master at the same time.
+void gateway::follow_master() {
+  if (std::exchange(was_master_, masters_.is_master()) && !masters_.is_master())
+    on_replaced();
+  if (masters_.take_news()) {
+    for (auto& [node, other] : gateways_)
+      send(other, status_for_gateways());
+    send_alive();
+    clients_.touch_all(); // SENTINEL may have waited for a master.
+  }
+  if (auto moved = masters_.take_change())
+    announce(*moved);
+}
+
+void gateway::on_replaced() {
+  // The others could close no session for these commands. They have sent no client to this gateway before it was ready.
+  if (sessionless_since_ && session_.waiting() > 0 && readiness_.is_in_service())
+    reset_connections();
+  if (sentinel_) // This gateway announces nothing, so its subscribers must ask again.
+    sentinel_->disconnect_all();
+}
+
+/// The message goes only to this gateway's subscribers, because each gateway announces the change.
+void gateway::announce(const master_choice::change& moved) {
   receipts_.on_fault(now_);
-  auto& [from, to] = *change;
-  events_.changed("naming another master", "the leader or the ready gateways have changed", {{"address", to_string(to)}});
+  auto& [from, to] = moved;
+  events_.changed("naming another master", "no command of the previous one can take effect", {{"address", to_string(to)}});
   auto work_left = static_cast<int64_t>(8 * machine_work::work_per_turn); // Patterns come last, and may miss the message.
   auto publish = [&](std::string_view channel, const std::string& text) {
     clients_.publish(channel, text, work_left);
@@ -584,6 +626,15 @@ void gateway::on_exit_message(const caf::exit_msg& exit_message) {
   exit_if_drained();
 }
 
+/// Commands that were given up may still take effect. The other gateways then evict this one after its exit.
+void gateway::hand_over_if_idle() {
+  if (shutdown_->drains_until || shutdown_->is_out_of_time || session_.session() == 0 || !session_.idle()
+      || clients_.has_unanswered())
+    return;
+  masters_.hand_over();
+  follow_master();
+}
+
 void gateway::exit_if_drained() {
   if (!shutdown_)
     return;
@@ -603,9 +654,10 @@ void gateway::exit_if_drained() {
     clients_.touch_all();
     on_turn_end();
   }
+  hand_over_if_idle();
   if (!lingers_until && (is_out_of_time || clients_.unfinished().empty()))
     lingers_until = now + linger_time;
-  if (!receipts_.is_settled() && accepts_commands())
+  if ((!receipts_.is_settled() || (masters_.is_master() && !session_.idle())) && accepts_commands())
     return;
   if (clients_.size() == 0 || (lingers_until && now >= *lingers_until))
     quit(caf::exit_reason::user_shutdown);

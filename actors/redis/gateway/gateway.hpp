@@ -12,9 +12,10 @@
 
 namespace synod {
 
-/// A gateway that also follows the notifications of its replica, and the status of the other gateways.
-using redis_gateway_actor = gateway_actor::extend<caf::reacts_to<message<schema::Notifications>>,
-                                                  caf::reacts_to<message<schema::RoleStatus>>, caf::reacts_to<wake_atom>>;
+/// A gateway that also follows the notifications and sessions of its replica, and the status of the other gateways.
+using redis_gateway_actor =
+  gateway_actor::extend<caf::reacts_to<message<schema::Notifications>>, caf::reacts_to<message<schema::SessionOwners>>,
+                        caf::reacts_to<message<schema::RoleStatus>>, caf::reacts_to<wake_atom>>;
 template <>
 inline constexpr std::string_view role_name_of<redis_gateway_actor> = "gateway";
 
@@ -33,11 +34,13 @@ inline constexpr std::string_view role_name_of<redis_gateway_actor> = "gateway";
 ///
 /// No connection outlives a session that the replicas have closed (replica/silent_sessions.hpp). The gateway resets all
 /// connections before it uses another session. Until then its commands carry the closed session, so replicas skip them.
+/// The gateway also resets them if clients have waited `timing::node_silence` for its first session after a start or a reset.
 ///
 /// Shutdown: after an exit message with the reason `normal`, the gateway stops reading, answers every command that it has read,
 /// and exits. Commands without a reply after `shutdown_timeout` get an error. Clients that have received everything have
 /// `linger_time` to close their side (`sockets::finish`). Any other reason stops the gateway immediately.
 /// Before it stops reading, the gateway serves for up to `max_drain_time` without new pops, so that receipts are confirmed.
+/// Sentinel's master appoints its successor when the last command has its reply.
 ///
 /// Bounds: while the session is full (`outstanding_limit_bytes`), commands wait. Each part states its own bounds.
 class gateway : public observed<redis_gateway_actor::base>, private gateway_services, private socket_handler, private recipient {
@@ -128,14 +131,9 @@ private:
   void on_tick();
   void check_denied_commands();
   void flush();
+  void note_idle_without_session();
   void on_opened(const message<schema::Opened>& opened);
-  /// Two totals of the time in which this process has not run. Only their differences have a meaning.
-  struct pauses {
-    std::chrono::nanoseconds frozen;
-    std::chrono::nanoseconds suspended; ///< the actors' clock stands still while the host is suspended
-  };
-  pauses pauses_until(time_point now) const;
-  bool was_silent() const;
+  bool may_have_late_commands(schema::Opened::Reader opened) const;
   void reset_connections();
   void on_command_replies(const message<schema::CommandReplies>& replies);
   void on_query_replies(const message<schema::QueryReplies>& replies);
@@ -164,9 +162,14 @@ private:
   message<schema::RoleStatus> status_for_gateways() const;
   void write_sentinel_facts(schema::GatewayFacts::Builder facts) const;
   void on_gateway_status(const message<schema::RoleStatus>& status);
-  void announce_master();
+  void on_session_owners(const message<schema::SessionOwners>& owners);
+  void follow_master();
+  void on_replaced();
+  void announce(const master_choice::change& moved);
+  void send_alive();
   void follow_readiness(readiness::action next);
   void on_exit_message(const caf::exit_msg& exit_message);
+  void hand_over_if_idle();
   void exit_if_drained();
 
   // gateway_status.cpp
@@ -209,8 +212,10 @@ private:
                              .events = events_};
   client_table clients_;
   std::optional<sentinel_port> sentinel_;
-  /// The pauses at the last report before a silence. Set from the start or a reset until a session is open.
-  std::optional<pauses> pauses_at_report_;
+  /// Set from the start or a reset until a session is open, because the cluster has no session to close meanwhile. No client has
+  /// waited since an earlier time of the boot clock.
+  std::optional<std::chrono::nanoseconds> sessionless_since_;
+  std::chrono::nanoseconds previous_tick_{}; // likewise by the boot clock
 
   replica_selector replicas_{options_.node};
   time_point chosen_{};         // when the current replica was chosen
@@ -221,6 +226,7 @@ private:
   node_actor node_;
   std::map<node_id, redis_gateway_actor> gateways_; // the connected ones of other nodes
   bool is_delivering_ = false;                      // a `wake_atom` will continue to deliver messages
+  bool was_master_ = false;
   uint64_t dropped_connections_ = 0;
   command_rate rate_;
   std::optional<shutdown> shutdown_;

@@ -177,11 +177,9 @@ info_sections gateway::info(arguments sections) const {
 // -- status ---------------------------------------------------------------------
 
 void gateway::write_sentinel_facts(schema::GatewayFacts::Builder facts) const {
-  auto* master = masters_.master();
+  masters_.write(facts);
   facts.setHost(options_.address.host);
   facts.setPort(options_.address.port);
-  facts.setCanBeMaster(master != nullptr);
-  facts.setIsMaster(master && master->node == options_.node);
   if (sentinel_) {
     facts.setSentinelHost(options_.sentinel_address.host);
     facts.setSentinelPort(options_.sentinel_address.port);

@@ -59,7 +59,7 @@ void sentinel_port::send(uint64_t id, std::string& output) {
 }
 
 void sentinel_port::on_tick() {
-  if (!shared_.node.is_starting(shared_.now) && !std::exchange(has_started_, true))
+  if (!shared_.node.is_starting(shared_.now) && !shared_.masters.expects_master() && !std::exchange(has_started_, true))
     sockets_->start();
   renewals_left_ = renewals_per_tick;
   on_turn_end();

@@ -32,7 +32,7 @@ public:
   struct entry {
     client to;
     std::variant<message<schema::Opened>, message<schema::Busy>, message<schema::CommandReplies>, message<schema::QueryReplies>,
-                 decision>
+                 message<schema::SessionOwners>, decision>
       content;
     bool needs_monitor = false;
   };
@@ -58,6 +58,7 @@ public:
 
   void add(const client& to, message<schema::Opened> reply) { entries_.push_back({to, std::move(reply)}); }
   void add(const client& to, message<schema::Busy> reply) { entries_.push_back({to, std::move(reply)}); }
+  void add(const client& to, message<schema::SessionOwners> owners) { entries_.push_back({to, std::move(owners)}); }
   template <class Schema>
   void add(const client& to, builder<Schema>& replies) {
     auto [ack_offset, fresh] = flow_.sent(to, replies.sizeInWords() * sizeof(capnp::word), clock_.now());

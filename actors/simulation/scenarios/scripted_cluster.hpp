@@ -65,6 +65,8 @@ public:
 
   // -- commands -----------------------------------------------------------------
 
+  /// Returns the participant of the network from which commands come.
+  uint32_t client_index() const { return static_cast<uint32_t>(world_.hosts.size()); }
   /// Sends an inline command on a new connection.
   request send(node to, const std::string& command);
   /// Like `send`, but the client reads no reply.

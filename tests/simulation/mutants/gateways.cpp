@@ -142,6 +142,19 @@ struct keeps_connections {
   }
 };
 
+/// Takes the session of a distrusted master for closed.
+struct sees_no_sessions {
+  std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* owners = part<message<schema::SessionOwners>>(content);
+    if (!owners)
+      return content;
+    builder<schema::SessionOwners> none;
+    none->setSlotOut((*owners)->getSlotOut());
+    none->setLeader((*owners)->getLeader());
+    return caf::make_message(none.finish());
+  }
+};
+
 } // namespace
 
 std::vector<mutant> wrong_gateways() {
@@ -156,6 +169,8 @@ std::vector<mutant> wrong_gateways() {
      gateway_variant<pops_again>},
     {"keeps-connections", "a gateway keeps its connections when it replaces a closed session", "late commands",
      gateway_variant<keeps_connections>},
+    {"moves-clients-early", "a gateway announces another master while the old one has a session", "scenario",
+     gateway_variant<sees_no_sessions>, nullptr, nullptr, "master-loses-all-connections"},
     {"never-wakes", "a gateway ignores the notifications for its waiters", "liveness",
      gateway_variant<misses_notifications<'r', 1>>},
     {"skips-messages", "a gateway skips messages without disconnecting their subscribers", "subscription",

@@ -17,6 +17,7 @@ synod_sources(scenarios
   restore_scenarios.cpp
   scenarios.cpp
   script_scenarios.cpp
+  sentinel_client.cpp
   sentinel_scenarios.cpp
   slow_scenarios.cpp
   storage_scenarios.cpp

@@ -168,6 +168,38 @@ void node_starts_cut_off(scripted_cluster& cluster) {
   cluster.expect(victim, "GET key", "new");
 }
 
+/// Sends a command that waits for the gateway's first session, and repairs the fault after the client has given up.
+void expect_no_command_after_wait(scripted_cluster& cluster, node victim, node other, const std::function<void()>& repair) {
+  cluster.wait(500ms);
+  auto early = cluster.send(victim, "SET key old");
+  cluster.wait(3s);
+  cluster.expect(other, "SET key new", "OK");
+  repair();
+  cluster.wait(3s);
+  cluster.expect(victim, "GET key", "new");
+  cluster.check(cluster.all_replies_to(early, 0s).empty(), "the client is disconnected without an error");
+}
+
+void node_starts_late(scripted_cluster& cluster) {
+  auto victim = cluster.nodes().passive;
+  cluster.kill(victim);
+  cut_off(cluster, victim);
+  cluster.start(victim);
+  expect_no_command_after_wait(cluster, victim, (victim + 1) % 3, [&] { heal(cluster, victim); });
+}
+
+void gateway_reaches_no_replica(scripted_cluster& cluster) {
+  constexpr node gateway = 5;
+  cluster.kill(gateway);
+  for (auto replica : {a, b})
+    cluster.cut(gateway, replica, true);
+  cluster.start(gateway);
+  expect_no_command_after_wait(cluster, gateway, a, [&] {
+    for (auto replica : {a, b})
+      cluster.repair(gateway, replica);
+  });
+}
+
 void follower_stalls(scripted_cluster& cluster) {
   auto victim = cluster.nodes().passive;
   auto writer = cluster.send(victim, "SET key first");
@@ -251,11 +283,8 @@ void expect_failover(scripted_cluster& cluster, duration limit) {
   heal(cluster, old);
 }
 
+// The master may disconnect its clients one round before its session is closed, and they return once.
 void clients_leave_master(scripted_cluster& cluster) {
-  expect_failover(cluster, 2250ms);
-}
-
-void clients_leave_master_without_leader(scripted_cluster& cluster) {
   expect_failover(cluster, 2450ms);
 }
 
@@ -329,9 +358,8 @@ void gateway_leaves_replica_without_leader(scripted_cluster& cluster) {
 
 // -- no false alarms ----------------------------------------------------------------
 
-/// Repeats `step` for 20 s. Checks that no session and no connection is closed, and that no node announces more than
-/// `max_moves` other masters.
-void expect_no_election(scripted_cluster& cluster, const std::function<void()>& step, long max_moves = 0) {
+/// Repeats `step` for 20 s. Checks that no session and no connection is closed, and that no node announces another master.
+void expect_no_election(scripted_cluster& cluster, const std::function<void()>& step) {
   std::map<node, request> subscribers;
   for (auto at : {a, b, c, d})
     subscribers[at] = cluster.send(at, "SUBSCRIBE +switch-master");
@@ -342,7 +370,7 @@ void expect_no_election(scripted_cluster& cluster, const std::function<void()>& 
   cluster.wait(3s);
   for (auto [at, subscriber] : subscribers) {
     auto moves = std::ranges::count(cluster.received(subscriber), '*') - 1;
-    cluster.check(moves <= max_moves,
+    cluster.check(moves == 0,
                   fmt::format("the master stays (it has moved {} times in {} elections)", moves, cluster.elections()));
     cluster.check(cluster.host(at).inspect().find<gateway>()->dropped_connections() == 0, "no client is disconnected");
   }
@@ -362,39 +390,33 @@ void write_everywhere(scripted_cluster& cluster) {
 // The victim wins an election when it returns, and loses the next one.
 void no_election_with_short_cuts(scripted_cluster& cluster) {
   auto victim = cluster.nodes().passive;
-  expect_no_election(
-    cluster,
-    [&] {
-      for (auto length : {500ms, 800ms, 1600ms}) {
-        cut_off(cluster, victim);
-        auto write = cluster.send(victim, "SET key value");
-        cluster.wait(length);
-        heal(cluster, victim);
-        cluster.check(cluster.reply_to(write) == "OK", "the write only waits");
-        cluster.wait(730ms);
-      }
-    },
-    2);
+  expect_no_election(cluster, [&] {
+    for (auto length : {500ms, 800ms, 1600ms}) {
+      cut_off(cluster, victim);
+      auto write = cluster.send(victim, "SET key value");
+      cluster.wait(length);
+      heal(cluster, victim);
+      cluster.check(cluster.reply_to(write) == "OK", "the write only waits");
+      cluster.wait(730ms);
+    }
+  });
 }
 
 // After a loss of packets for 1.2 s, TCP stays silent for up to 1.6 s.
 void no_election_with_short_outages(scripted_cluster& cluster) {
-  expect_no_election(
-    cluster,
-    [&] {
-      std::vector<request> writes;
-      for (auto at : {a, b, c, d}) {
-        cut_off(cluster, at);
-        writes.push_back(cluster.send(at, "SET key value"));
-      }
-      cluster.wait(1600ms);
-      for (auto at : {a, b, c, d})
-        heal(cluster, at);
-      for (auto write : writes)
-        cluster.check(cluster.reply_to(write, 2600ms) == "OK", "the write only waits");
-      cluster.wait(2730ms);
-    },
-    2);
+  expect_no_election(cluster, [&] {
+    std::vector<request> writes;
+    for (auto at : {a, b, c, d}) {
+      cut_off(cluster, at);
+      writes.push_back(cluster.send(at, "SET key value"));
+    }
+    cluster.wait(1600ms);
+    for (auto at : {a, b, c, d})
+      heal(cluster, at);
+    for (auto write : writes)
+      cluster.check(cluster.reply_to(write, 2600ms) == "OK", "the write only waits");
+    cluster.wait(2730ms);
+  });
 }
 
 void no_election_with_slow_network(scripted_cluster& cluster) {
@@ -458,14 +480,11 @@ void no_election_with_slow_disks(scripted_cluster& cluster) {
 
 // Only some acceptors store a write that arrives as a stall ends, so only some replicas may answer reads.
 void no_election_with_stalled_disks(scripted_cluster& cluster) {
-  expect_no_election(
-    cluster,
-    [&] {
-      for (auto at : {a, b, c})
-        cluster.host(at).slow_down_disk(7s);
-      write_everywhere(cluster);
-    },
-    1);
+  expect_no_election(cluster, [&] {
+    for (auto at : {a, b, c})
+      cluster.host(at).slow_down_disk(7s);
+    write_everywhere(cluster);
+  });
 }
 
 /// Each burst keeps all replicas busy for 6 s, while their loops run.
@@ -479,19 +498,16 @@ void no_election_with_overload(scripted_cluster& cluster) {
   });
 }
 
-// The load exceeds the capacity of any node. The moves wait for 2 s and 16 s, and a third one would wait for 128 s.
+// The load exceeds the capacity of any node.
 void no_election_with_slow_master(scripted_cluster& cluster) {
-  expect_no_election(
-    cluster,
-    [&] {
-      auto master = master_at(cluster, d);
-      for (auto at : {a, b, c})
-        cluster.host(at).slow_down(at == master ? 3ms : 0ms);
-      for (int i = 0; i < 20; ++i)
-        cluster.send(master, "INCR n");
-      cluster.wait(500ms);
-    },
-    2);
+  expect_no_election(cluster, [&] {
+    auto master = master_at(cluster, d);
+    for (auto at : {a, b, c})
+      cluster.host(at).slow_down(at == master ? 3ms : 0ms);
+    for (int i = 0; i < 20; ++i)
+      cluster.send(master, "INCR n");
+    cluster.wait(500ms);
+  });
   cluster.check(cluster.elections() > 0, "the load causes an election");
 }
 
@@ -509,15 +525,20 @@ constexpr scenario all_cut_scenarios[] = {
   {"host-is-suspended", "commands that TCP retransmits after a pause of the host never take effect", host_is_suspended,
    with_gateway},
   {"node-starts-cut-off", "a node that starts without a majority closes its connections on its return", node_starts_cut_off},
+  {"node-starts-late", "a command that waits 3 s for the first links of a node never takes effect", node_starts_late},
+  {"gateway-reaches-no-replica",
+   "a command that waits 3 s at a gateway that reaches only the acceptors never takes effect",
+   gateway_reaches_no_replica,
+   {.full_nodes = 2, .witnesses = 3, .gateways = 1, .full_nodes_vote = false}},
   {"follower-stalls", "after a stall of 2.5 s, writers wait only for one reconnect, although short connections arrive",
    follower_stalls},
   {"sessions-of-killed-gateways", "the session of a killed gateway ends within 2.5 s, also after a restart of all nodes",
    sessions_of_killed_gateways},
   {"old-opening-is-repeated", "a repeated opening does not revive a closed session", old_opening_is_repeated},
-  {"clients-leave-master", "the clients of a master that is cut off are served again within 2.25 s", clients_leave_master},
+  {"clients-leave-master", "the clients of a master that is cut off are served again within 2.45 s", clients_leave_master},
   {"clients-leave-master-without-leader",
    "clients leave a master that is cut off within 2.45 s if a witness leads",
-   clients_leave_master_without_leader,
+   clients_leave_master,
    {.full_nodes = 2, .witnesses = 3, .full_nodes_lead = false}},
   {"clients-leave-lease-holder",
    "a lease of 2 s delays the failover of clients to at most 2.9 s",
@@ -537,8 +558,8 @@ constexpr scenario all_cut_scenarios[] = {
    client_waits_for_large_values},
   {"gateways-wait-for-large-values", "no command fails while large values queue for longer than request-timeout",
    gateways_wait_for_large_values, with_gateway},
-  {"no-election-with-short-cuts", "repeated cuts of up to 1.6 s close nothing, and move the master at most twice",
-   no_election_with_short_cuts, with_gateway},
+  {"no-election-with-short-cuts", "repeated cuts of up to 1.6 s close nothing, and keep the master", no_election_with_short_cuts,
+   with_gateway},
   {"no-election-with-short-outages", "repeated silences of 1.6 s on all links close nothing", no_election_with_short_outages,
    with_gateway},
   {"no-election-with-slow-network", "a latency of 100 ms closes nothing, and keeps the master", no_election_with_slow_network,
@@ -546,11 +567,11 @@ constexpr scenario all_cut_scenarios[] = {
   {"no-election-with-congested-link", "values that block a link for 3 s close nothing, and keep the master",
    no_election_with_congested_link, with_gateway},
   {"no-election-with-slow-disks", "slow disks close nothing, and keep the master", no_election_with_slow_disks, with_gateway},
-  {"no-election-with-stalled-disks", "disks that stall for 7 s close nothing, and move the master at most once",
+  {"no-election-with-stalled-disks", "disks that stall for 7 s close nothing, and keep the master",
    no_election_with_stalled_disks, with_gateway},
   {"no-election-with-overload", "replicas that are busy for 6 s close nothing, and keep the master", no_election_with_overload,
    with_gateway},
-  {"no-election-with-slow-master", "load that follows the master closes nothing, and moves it at most twice in 20 s",
+  {"no-election-with-slow-master", "load that overloads the master closes nothing, and keeps the master",
    no_election_with_slow_master, with_gateway},
 };
 

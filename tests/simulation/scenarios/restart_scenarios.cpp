@@ -82,8 +82,8 @@ void all_nodes_load(scripted_cluster& cluster) {
     start_slowly(cluster, at, at == b ? 8s : 20s);
   cluster.wait(7s);
   expect_causes(cluster, "[replica-loading][replica-loading][replica-loading]");
-  cluster.wait(1s);
-  cluster.expect(b, "SET key value", "OK", 2500ms);
+  cluster.wait(3400ms); // A client that waits 2 s for the first session is disconnected.
+  cluster.expect(b, "SET key value", "OK", 100ms);
   cluster.wait(1s);
   cluster.check(tolerated(cluster) == 0 && cluster.ok_to_stop(b) != "yes", "a loading replica replaces no other one");
 }

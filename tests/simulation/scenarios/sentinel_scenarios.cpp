@@ -1,5 +1,6 @@
 // Scenarios about how clients find a node, and how a gateway finds a replica.
 #include "simulation/scenarios/scenarios.hpp"
+#include "simulation/scenarios/sentinel_client.hpp"
 #include "synod/actors/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {
@@ -91,34 +92,227 @@ void master_is_killed(scripted_cluster& cluster) {
 
 void master_freezes(scripted_cluster& cluster) {
   expect_switch(
-    cluster, 1050ms, [&](node old) { cluster.freeze(old); }, [&](node old) { cluster.host(old).pause(false); });
+    cluster, 2250ms, [&](node old) { cluster.freeze(old); }, [&](node old) { cluster.host(old).pause(false); });
 }
 
 void master_is_cut_off(scripted_cluster& cluster) {
   expect_switch(
-    cluster, 1050ms, [&](node old) { cut_off(cluster, old); }, [&](node old) { reconnect(cluster, old); });
+    cluster, 2250ms, [&](node old) { cut_off(cluster, old); }, [&](node old) { reconnect(cluster, old); });
 }
 
 void master_stops(scripted_cluster& cluster) {
   expect_switch(
-    cluster, 210ms, [&](node old) { cluster.host(old).announce_stop(); },
+    cluster, 10ms, [&](node old) { cluster.host(old).stop_gateway(); },
     [&](node old) {
       cluster.terminate(old);
       cluster.start(old);
     });
 }
 
-void master_follows_leader(scripted_cluster& cluster) {
+void successor_is_leader(scripted_cluster& cluster) {
   for (int i = 0; i < 4; ++i) {
     auto old = cluster.nodes().leader;
     expect_named(cluster, {a, b, c}, old);
     cluster.freeze(old);
-    cluster.wait(1500ms);
+    cluster.wait(2500ms);
     cluster.host(old).pause(false);
     cluster.wait(3s);
   }
   cluster.check(cluster.elections() > 0, "the leader changes");
 }
+
+// -- no move while commands can take effect -----------------------------------------
+
+/// Three clients, each of which asks another sentinel first.
+struct sentinel_clients {
+  explicit sentinel_clients(scripted_cluster& cluster) : all{{cluster, a}, {cluster, b}, {cluster, c}} { expect_service(); }
+
+  void expect_service(duration limit = scripted_cluster::patience) {
+    for (auto& client : all)
+      client.expect_service(limit);
+  }
+  unsigned total(unsigned (sentinel_client::*count)() const) const {
+    return (all[0].*count)() + (all[1].*count)() + (all[2].*count)();
+  }
+  bool have_stayed() const { return total(&sentinel_client::announcements) + total(&sentinel_client::reconnects) == 0; }
+
+  sentinel_client all[3];
+};
+
+void move_leader(scripted_cluster& cluster, node to) {
+  auto move = cluster.start_ctl("move-leader", to);
+  cluster.wait_until("move-leader succeeds", 5s, [&] { return move->is_done(); });
+}
+
+/// As with TCP, the messages of other nodes arrive after the repair.
+void hold_messages(scripted_cluster& cluster, node victim, bool on) {
+  for (auto other : {(victim + 1) % 3, (victim + 2) % 3})
+    on ? cluster.cut(victim, other, true) : cluster.repair(victim, other);
+}
+
+void lose_packets(scripted_cluster& cluster, node victim, bool on) {
+  hold_messages(cluster, victim, on);
+  cluster.context.connections->suspend(victim, on);
+  on ? cluster.context.net->cut(victim, cluster.client_index(), true)
+     : cluster.context.net->repair(victim, cluster.client_index());
+}
+
+void suspend(scripted_cluster& cluster, node victim, bool on) {
+  on ? cluster.host(victim).suspend() : cluster.host(victim).pause(false);
+}
+
+void freeze(scripted_cluster& cluster, node victim, bool on) {
+  cluster.host(victim).pause(on);
+}
+
+/// Returns outages of 0.3 to 4 s, in steps of 0.4 s. The seed shifts them.
+std::vector<duration> outage_lengths(scripted_cluster& cluster) {
+  std::vector<duration> lengths;
+  for (auto length = random_stream{cluster.context.drawn.options.seed, "outages"}.between(300ms, 700ms); length <= 4s;
+       length += 400ms)
+    lengths.push_back(length);
+  return lengths;
+}
+
+template <void (*Fault)(scripted_cluster&, node, bool)>
+void outages_undo_no_write(scripted_cluster& cluster) {
+  sentinel_clients clients{cluster};
+  for (auto length : outage_lengths(cluster)) {
+    auto master = await_master(cluster)[0];
+    Fault(cluster, master, true);
+    cluster.wait(length);
+    Fault(cluster, master, false);
+    cluster.wait(length + 200ms); // TCP has resent everything.
+    clients.expect_service(1s);
+    cluster.check(length > 1700ms || clients.have_stayed(), "an outage of up to 1.7 s moves no client");
+  }
+  cluster.check(clients.total(&sentinel_client::announcements) > 0, "longer outages move the master");
+}
+
+void master_loses_one_link(scripted_cluster& cluster) {
+  auto [master, other, third] = await_master(cluster);
+  sentinel_clients clients{cluster};
+  for (auto leader : {master, third}) {
+    move_leader(cluster, leader);
+    cluster.reset_connection(master, other);
+    cluster.wait(2s);
+    cluster.cut(master, other, true);
+    cluster.wait(6s);
+    expect_named(cluster, {a, b, c}, master);
+    cluster.repair(master, other);
+    cluster.wait(3s);
+    clients.expect_service(1s);
+  }
+  cluster.check(clients.have_stayed(), "no client moves");
+}
+
+/// To the other two nodes, the master seems to be killed. But it still has commands to send.
+void master_loses_all_connections(scripted_cluster& cluster) {
+  auto [master, other, third] = await_master(cluster);
+  sentinel_clients clients{cluster};
+  hold_messages(cluster, master, true);
+  cluster.wait(150ms);
+  for (auto peer : {other, third})
+    cluster.reset_connection(master, peer);
+  cluster.wait(1s);
+  hold_messages(cluster, master, false);
+  cluster.wait(2s);
+  clients.expect_service(1s);
+  cluster.check(await_master(cluster)[0] != master, "the master is replaced");
+}
+
+/// No takeover repairs this cut, because the witness has no leader. The other node cannot write for as long as the cut lasts.
+void two_gateways_lose_their_link(scripted_cluster& cluster) {
+  auto master = named_by(cluster, a).value_or(a);
+  sentinel_client client{cluster, master};
+  cluster.reset_connection(a, b);
+  cluster.wait(2s);
+  cluster.cut(a, b, true);
+  cluster.wait(8s);
+  client.expect_service(1s);
+  cluster.repair(a, b);
+  cluster.wait(3s);
+  client.expect_service(1s);
+  expect_named(cluster, {a, b}, master);
+  cluster.check(client.announcements() == 0, "no client moves");
+}
+
+void master_lags(scripted_cluster& cluster) {
+  auto [master, leader, third] = await_master(cluster);
+  sentinel_clients clients{cluster};
+  move_leader(cluster, leader);
+  cluster.context.net->between(leader, master).bytes_per_second = cluster.context.net->between(third, master).bytes_per_second =
+    1'250'000;
+  for (int i = 0; i < 24; ++i, cluster.wait(450ms))
+    cluster.expect(leader, set_command("large", 1'000'000), "OK");
+  cluster.check(cluster.readiness(master).starts_with("lagging"), "the master is unready");
+  cluster.set_bandwidth(0);
+  cluster.wait(3s);
+  clients.expect_service(1s);
+  cluster.check(clients.have_stayed(), "no client moves");
+}
+
+void master_only_sends(scripted_cluster& cluster) {
+  auto [master, other, third] = await_master(cluster);
+  sentinel_clients clients{cluster};
+  for (auto peer : {other, third})
+    cluster.context.net->cut(peer, master, true);
+  cluster.wait(2900ms);
+  cluster.check(named_by(cluster, other).value_or(master) != master, "the master is replaced");
+  for (auto peer : {other, third})
+    cluster.context.net->repair(peer, master);
+  cluster.wait(3s);
+  clients.expect_service(1s);
+}
+
+void masters_restart(scripted_cluster& cluster) {
+  sentinel_clients clients{cluster};
+  for (int i = 0; i < 3; ++i) {
+    auto master = await_master(cluster)[0];
+    cluster.host(master).announce_stop();
+    cluster.wait(1s);
+    expect_named(cluster, {a, b, c}, master);
+    cluster.host(master).stop_gateway();
+    cluster.wait(10ms);
+    cluster.terminate(master);
+    clients.expect_service(600ms); // A lookup may have waited for the stopped gateway.
+    cluster.start(master);
+    cluster.wait(1s);
+  }
+  cluster.check(clients.total(&sentinel_client::repetitions) == 0, "no write is performed twice");
+}
+
+void starting_gateway_adopts_master(scripted_cluster& cluster) {
+  auto [master, leader, starting] = await_master(cluster);
+  sentinel_clients clients{cluster};
+  move_leader(cluster, leader);
+  cluster.kill(starting);
+  cluster.cut(starting, master);
+  cluster.start(starting);
+  cluster.wait(4s);
+  expect_named(cluster, {a, b, c}, master);
+  cluster.check(clients.have_stayed(), "no client moves");
+}
+
+void nothing_follows_client_timeout(scripted_cluster& cluster) {
+  static_assert(timing{}.client_timeout() == 6s, "The manual prints this time.");
+  for (auto length : outage_lengths(cluster)) {
+    auto [leader, victim, other] = cluster.nodes();
+    auto client = cluster.send(victim, "PING");
+    cluster.await_reply(client);
+    cluster.host(victim).suspend();
+    cluster.send_next(client, "SET key old");
+    cluster.wait(length);
+    cluster.host(victim).pause(false);
+    cluster.wait(timing{}.client_timeout() - length);
+    cluster.give_up(client);
+    cluster.expect(other, "SET key new", "OK");
+    cluster.wait(3200ms); // the longest pause of the simulated TCP
+    cluster.expect(other, "GET key", "new");
+  }
+}
+
+// -- other nodes --------------------------------------------------------------------
 
 void unready_node_dismisses_clients(scripted_cluster& cluster) {
   auto victim = await_master(cluster)[1];
@@ -173,11 +367,31 @@ void gateway_prefers_near_replica(scripted_cluster& cluster) {
 
 constexpr scenario all_sentinel_scenarios[] = {
   {"master-is-killed", "the other nodes announce a new master within 100 ms, and keep it", master_is_killed},
-  {"master-freezes", "the other nodes replace a frozen master within 1.05 s, and keep the new one", master_freezes},
-  {"master-is-cut-off", "the other nodes replace a master that is cut off within 1.05 s, and keep the new one",
+  {"master-freezes", "the other nodes replace a frozen master within 2.25 s, and keep the new one", master_freezes},
+  {"master-is-cut-off", "the other nodes replace a master that is cut off within 2.25 s, and keep the new one",
    master_is_cut_off},
-  {"master-stops", "the other nodes replace a master that is about to stop within 0.2 s", master_stops},
-  {"master-follows-leader", "SENTINEL names the node of the leader", master_follows_leader},
+  {"master-stops", "a master that stops appoints its successor within 10 ms", master_stops},
+  {"successor-is-leader", "the leader's node replaces a failed master", successor_is_leader},
+  {"master-loses-packets", "a loss of the master's packets undoes no write of a client that follows Sentinel",
+   outages_undo_no_write<lose_packets>},
+  {"master-loses-peers", "a cut between the master and the other nodes undoes no write of such a client",
+   outages_undo_no_write<hold_messages>},
+  {"master-is-suspended", "a pause of the master's host undoes no write of such a client", outages_undo_no_write<suspend>},
+  {"master-is-frozen", "a pause of the master's process undoes no write of such a client", outages_undo_no_write<freeze>},
+  {"master-loses-one-link", "a reset or a cut of one link moves no client", master_loses_one_link},
+  {"master-loses-all-connections", "a running master whose links are reset is replaced, and undoes no write",
+   master_loses_all_connections},
+  {"two-gateways-lose-their-link",
+   "with two full nodes and a witness, a cut between the full nodes keeps the master",
+   two_gateways_lose_their_link,
+   {.full_nodes = 2, .witnesses = 1}},
+  {"master-lags", "a lagging master keeps its clients", master_lags},
+  {"master-only-sends", "a master that receives nothing is replaced within 2.9 s, and undoes no write", master_only_sends},
+  {"masters-restart", "a planned stop of the master repeats no write of a client that follows Sentinel", masters_restart},
+  {"starting-gateway-adopts-master", "neither move-leader nor a starting gateway that cannot reach the master moves a client",
+   starting_gateway_adopts_master},
+  {"nothing-follows-client-timeout", "after a pause of a host, no command takes effect later than the documented timeout",
+   nothing_follows_client_timeout},
   {"unready-node-dismisses-clients", "a node that is cut off closes all connections within 2.2 s, without error replies",
    unready_node_dismisses_clients},
   {"sentinels-follow-members", "SENTINEL follows membership changes within a second", sentinels_follow_members},

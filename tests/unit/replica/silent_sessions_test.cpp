@@ -49,4 +49,16 @@ TEST_CASE_FIXTURE(fixture, "bytes from the node of a gateway keep only its lates
   CHECK(pass(5) == std::vector<uint64_t>{70});
 }
 
+TEST_CASE_FIXTURE(fixture, "a gateway owns the open sessions that it has named, also after its restart") {
+  CHECK(subject.owners(sessions) == std::set<node_id>{2});
+  sessions.open(9, 90, false, 0);
+  CHECK(subject.owners(sessions) == std::set<node_id>{0, 2});
+  report(9);
+  CHECK(subject.owned_by(2, sessions) == std::vector<uint64_t>{70, 90});
+  CHECK(subject.owned_by(3, sessions).empty());
+  sessions.close(70);
+  sessions.close(90);
+  CHECK(subject.owners(sessions).empty());
+}
+
 } // namespace synod::silent_sessions_test

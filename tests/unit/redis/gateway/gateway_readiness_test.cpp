@@ -18,12 +18,23 @@ struct fixture : test::gateway_fixture {
       in.pass(400ms);
     }
   }
+  /// Lets a replica report that no other gateway has a session, so that this one appoints itself.
+  void report_no_owners() {
+    reach(local_replica, 1);
+    local_replica.send(subject, builder<schema::SessionOwners>{}.finish());
+    in.run();
+  }
   void report_other(const char* ip, uint16_t port = 8) {
     caf::anon_send(subject, peer{2, "gateway", other.ptr()});
     builder<schema::RoleStatus> status;
     status->getGateway().setHost(ip);
     status->getGateway().setPort(port);
     status->getGateway().setCanBeMaster(true);
+    auto appointed = status->getGateway().initAppointment();
+    appointed.setTerm(2);
+    appointed.setNode(2);
+    appointed.setHost(ip);
+    appointed.setPort(port);
     other.send(subject, status.finish());
     in.run();
   }
@@ -42,6 +53,9 @@ TEST_CASE_FIXTURE(fixture, "SENTINEL waits briefly for a node that has just star
   CHECK(say(ask).empty());
   SUBCASE("the node turns ready") {
     report("");
+    CHECK(clients->take(5).empty());
+    report_no_owners();
+    in.pass(100ms);
     CHECK(clients->take(5) == own_address);
   }
   SUBCASE("the node stays unready") {
@@ -66,6 +80,7 @@ TEST_CASE_FIXTURE(fixture, "another gateway gets only the part of the status tha
 
 TEST_CASE_FIXTURE(fixture, "SENTINEL lists the configured names, accepts any name, and has no replicas") {
   report("");
+  report_no_owners();
   clients->connect(5);
   auto masters = say("SENTINEL MASTERS");
   CHECK(masters == "*2\r\n" + say("SENTINEL MASTER one") + say("SENTINEL MASTER two"));
@@ -78,6 +93,7 @@ TEST_CASE_FIXTURE(fixture, "SENTINEL lists the configured names, accepts any nam
 
 TEST_CASE_FIXTURE(fixture, "SENTINEL never names the loopback address of another host, or the port 0") {
   report("");
+  report_no_owners();
   clients->connect(5);
   report_other("127.0.0.1");
   CHECK(say(ask) == own_address);
@@ -108,23 +124,44 @@ TEST_CASE_FIXTURE(fixture, "a node that is cut off disconnects its clients, and 
     CHECK(std::get<0>(local_replica->take<message<schema::Request>>())->isOpen());
 }
 
-TEST_CASE_FIXTURE(fixture, "a cut before the first session resets all connections once, when it ends") {
-  clients->connect(5);
-  report_health([](auto health) {
-    health.setIsCutOff(true);
-    health.setNoReads("no majority");
-  });
-  CHECK(clients->closed.empty());
-  SUBCASE("a report ends the cut") {
-    report("");
-    CHECK(clients->closed.contains(5));
+TEST_CASE("a gateway resets all connections if its first session opens 2 s after its start") {
+  for (auto wait : {1999ms, 2000ms}) {
+    fixture with;
+    with.clients->connect(5);
+    with.environment_->boot_time += wait;
+    with.reach(with.local_replica, 1);
+    with.open(with.local_replica, 77, false);
+    CHECK(with.clients->closed.contains(5) == (wait == 2s));
+    CHECK(with.clients->renewals == (wait == 2s ? 1 : 0));
   }
-  SUBCASE("the session opens first") {}
+}
+
+TEST_CASE_FIXTURE(fixture, "only the time since the first client counts as a wait for the first session") {
+  environment_->boot_time += 10s;
+  auto is_in_backlog = false;
+  SUBCASE("the client arrives late") {
+    in.pass(200ms);
+  }
+  SUBCASE("the client may have waited in the kernel during a pause") {
+    in.pass(100ms);
+    is_in_backlog = true;
+  }
+  clients->connect(5);
   reach(local_replica, 1);
   open(local_replica, 77, false);
-  CHECK(clients->closed.contains(5));
+  CHECK(clients->closed.contains(5) == is_in_backlog);
+}
+
+TEST_CASE_FIXTURE(fixture, "a master that is replaced before its first session drops the commands that wait") {
   report("");
-  CHECK(clients->renewals == 1);
+  report_no_owners();
+  clients->connect(5);
+  say("SET a 1");
+  report_other("10.0.0.2");
+  CHECK(clients->closed.contains(5));
+  open(local_replica, 77, false);
+  while (local_replica->has<message<schema::Request>>())
+    CHECK(std::get<0>(local_replica->take<message<schema::Request>>())->isOpen());
 }
 
 /// Client 5 has a write in flight, and client 6 is idle.
@@ -150,14 +187,14 @@ TEST_CASE("a change of replicas keeps idle clients only if the old session was s
     CHECK(with.clients->closed == std::set<uint64_t>{5});
     with.receive(6, "SET b 1\r\n");
     with.open(with.remote_replica, 78, continues);
-    with.remote_replica->take<message<schema::Alive>>();
+    CHECK(with.remote_replica->has<message<schema::Alive>>());
     CHECK(with.remote_replica->has<message<schema::Request>>() == continues);
     CHECK(with.clients->closed.contains(6) != continues);
     CHECK(with.clients->renewals == (continues ? 0 : 1));
   }
 }
 
-TEST_CASE_FIXTURE(serving_fixture, "a closed session resets all connections once for each freeze") {
+TEST_CASE_FIXTURE(serving_fixture, "a closed session resets all connections, and a long wait for the next one does so again") {
   builder<schema::CommandReplies> ended;
   ended->setSession(77);
   ended->setSessionEnded(true);
@@ -169,28 +206,12 @@ TEST_CASE_FIXTURE(serving_fixture, "a closed session resets all connections once
     open(local_replica, 78, false);
     CHECK(clients->renewals == 1);
   }
-  SUBCASE("the process freezes again") {
-    environment_->frozen += 2s;
-    open(local_replica, 78, false);
-    CHECK(clients->renewals == 2);
-  }
-  SUBCASE("the host is suspended") {
+  SUBCASE("the next session opens 2 s later") {
+    clients->connect(7);
     environment_->boot_time += 2s;
-    open(local_replica, 78, false);
-    CHECK(clients->renewals == 2);
-  }
-  SUBCASE("a report of the node follows that freeze") {
-    environment_->frozen += 2s;
     report("");
     open(local_replica, 78, false);
     CHECK(clients->renewals == 2);
-  }
-  SUBCASE("the process runs between short freezes") {
-    environment_->frozen += 1200ms;
-    report("");
-    environment_->frozen += 1200ms;
-    open(local_replica, 78, false);
-    CHECK(clients->renewals == 1);
   }
 }
 

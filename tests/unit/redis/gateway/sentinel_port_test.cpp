@@ -40,8 +40,8 @@ TEST_CASE_FIXTURE(fixture, "the sentinel port knows no command for data or for o
 }
 
 TEST_CASE_FIXTURE(fixture, "the sentinel port lists only other sentinel ports") {
-  services.masters.add({2, {"two", 6379}, endpoint{"two", 26379}});
-  services.masters.add({3, {"three", 6379}});
+  services.masters.on_report(2, {master_choice::candidate{2, {"two", 6379}, endpoint{"two", 26379}}});
+  services.masters.on_report(3, {master_choice::candidate{3, {"three", 6379}}});
   auto listed = reply_to("SENTINEL SENTINELS mymaster");
   CHECK(listed.starts_with("*1\r\n"));
   CHECK(listed.find("26379") != listed.npos);
