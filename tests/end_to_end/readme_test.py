@@ -306,6 +306,15 @@ def test_a_page_has_no_untested_command(page):
 
 
 @pytest.mark.main_use
+def test_each_printed_client_waits_as_long_as_the_guarantee_demands():
+    seconds = re.search(r"a timeout of at least (\d+) s", (ROOT / GUARANTEES).read_text())[1]
+    page = (ROOT / "config/manual/developers/applications.md").read_text()
+    # The short timeouts apply only to connecting and to sentinels.
+    timeouts = re.findall(r'(?:(?:socket_|read_|request|user_)timeout"?[:=] ?|null, 0, )([1-9]\d*)', page, re.I)
+    assert len(timeouts) == 7 and set(timeouts) == {seconds, seconds + "000"}
+
+
+@pytest.mark.main_use
 def test_each_guarantee_names_scenarios_mutants_or_tests_that_exist():
     scenarios = "".join(file.read_text() for file in ROOT.glob("*/simulation/scenarios/*scenarios.cpp"))
     known = {
