@@ -5,7 +5,8 @@ An id is HOST-NUMBER, with the host that has created the job or write. For a loc
 
 | kind | meaning |
 | acknowledged | The library has confirmed a job or a write, or has answered an attempt to acquire a lock. |
-| fetched | A worker of Celery has read the task from its connection. |
+| fetched | A worker of Celery or RQ has read the job from its connection. |
+| undone | The only writer of a key has found a value from before its latest acknowledged write. |
 | ran | A worker has started the job. |
 | acquired | The client holds the lock that it has requested at REQUEST_TIME. |
 """

@@ -33,6 +33,10 @@ class FailoverNetwork(Network):
         for host, other in self.links_of(server):
             self.ip(host, "neighbour", "delete", ADDRESSES[other], "dev", "e0")
 
+    def drop_packets(self, server, drops=True):
+        """Silently drops all packets from and to this server."""
+        subprocess.run(["bridge", "link", "set", "dev", self.name + server, "state", "0" if drops else "3"], check=True)
+
     @staticmethod
     def links_of(server):
         return [link for other in ADDRESSES if other not in (server, NEAR) for link in ((server, other), (other, server))]
@@ -116,6 +120,10 @@ class Store:
     def terminate(self, server):
         self.kill(server, signal.SIGTERM)
 
+    def freeze(self, server, is_frozen=True):
+        for process in self.processes[server]:
+            process.send_signal(signal.SIGSTOP if is_frozen else signal.SIGCONT)
+
     def count_in_logs(self, text):
         return sum((self.directory / (server + ".log")).read_bytes().count(text.encode()) for server in SERVERS)
 
@@ -184,20 +192,11 @@ class Synod(Store):
 
         return next(filter(leads, SERVERS), None)
 
-    def choose_victim(self):
-        """Returns the node that most workers use, after making it the leader. Clients may stay at a former master after a short fault."""
-
-        def queue_clients(server):
-            clients = subprocess.run(
-                [*self.network.on(NEAR), "redis-cli", "-h", SERVERS[server], "-p", str(PORTS[server]), "CLIENT", "LIST"],
-                capture_output=True,
-                text=True,
-                timeout=30,
-            ).stdout
-            return clients.count("cmd=brpop") + clients.count("cmd=llen")
-
-        victim = max(SERVERS, key=queue_clients)
-        return victim if self.control("move-leader", victim) else None
+    def choose_victim(self, leads=True):
+        """Returns the master, after moving the leader to that node or to another one."""
+        master = self.master()
+        leader = master if leads else next(server for server in SERVERS if server != master)
+        return master and self.control("move-leader", leader) and master
 
 
 class Etcd(Store):
@@ -254,5 +253,5 @@ class Redis(Store):
             for server in SERVERS
         )
 
-    def choose_victim(self):
+    def choose_victim(self, leads=True):
         return self.master()

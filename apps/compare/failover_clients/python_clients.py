@@ -1,26 +1,16 @@
-"""A producer and a worker of Celery, a writer, and a client that acquires locks. ../events.py describes what they record."""
+"""A producer and a worker of Celery; a writer, a counter and locks of redis-py. ../events.py describes what they record."""
 
-import datetime
-import itertools
 import os
 import random
-import subprocess
 import sys
-import threading
 import time
 
-sys.path.append(os.getcwd())
+from common import HOST, count_upwards, keep_worker_running, record, repeat
 from celery_app import app
 from kombu.transport.redis import Transport
 from redis_client import client
 
-HOST = os.environ["CLIENT_HOST"]
 LOCK_NAMES = 30
-
-
-def record(workload, kind, its_id, *request_time):
-    with open("events", "a") as file:
-        file.write(" ".join(map(str, [workload, kind, its_id, HOST, time.monotonic(), *request_time])) + "\n")
 
 
 @app.task(name="job")
@@ -56,23 +46,12 @@ def try_lock(_):
         record("locks", "acquired", f"{HOST}-{name}", request_time)
 
 
-def repeat(workload, operation, hurries=lambda: False):
-    for number in itertools.takewhile(lambda _: not os.path.exists("stop"), itertools.count()):
-        try:
-            operation(f"{HOST}-{number}")
-            record(workload, "acknowledged", f"{HOST}-{number}")
-            if hurries():
-                continue
-        except Exception as error:
-            print(f"{datetime.datetime.now()} {workload}: {error!r}", file=sys.stderr)
-        time.sleep(0.1)
-
-
 if sys.argv[1:] == ["worker"]:
     Transport._deliver = record_and_deliver
     app.worker_main(["worker", "--pool=solo", f"--hostname={HOST}"])
 else:
-    for arguments in ("Celery", enqueue, lacks_tasks), ("writes", write), ("locks", try_lock):
-        threading.Thread(target=repeat, args=arguments).start()
-    while True:  # A worker exits after an error reply, so restart it as a service manager would.
-        subprocess.run([sys.executable, __file__, "worker"])
+    repeat("Celery", enqueue, lacks_tasks)
+    repeat("writes", write)
+    repeat("locks", try_lock)
+    count_upwards("redis-py", client)
+    keep_worker_running()

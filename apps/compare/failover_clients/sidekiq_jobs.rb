@@ -1,4 +1,4 @@
-# A Sidekiq process with a producer in another thread. ../events.py describes what they record.
+# A Sidekiq process with a producer and a counter of redis-rb in further threads. ../events.py describes what they record.
 require "sidekiq/cli"
 require "sidekiq/api"
 require File.expand_path("sidekiq_options.rb")
@@ -7,7 +7,7 @@ Redis.silence_deprecations = true if Sidekiq::VERSION < "7"
 
 HOST = ENV.fetch("CLIENT_HOST")
 
-def record(kind, id) = File.write("events", "Sidekiq #{kind} #{id} #{HOST} #{Process.clock_gettime(Process::CLOCK_MONOTONIC)}\n", mode: "a")
+def record(kind, id, workload = "Sidekiq") = File.write("events", "#{workload} #{kind} #{id} #{HOST} #{Process.clock_gettime(Process::CLOCK_MONOTONIC)}\n", mode: "a")
 
 class Job
   include Sidekiq::Worker
@@ -31,7 +31,19 @@ def produce
   end
 end
 
-Sidekiq.configure_server { |config| config.on(:startup) { Thread.new { produce } } }
+# Each write returns the previous value.
+def count_upwards(client = Redis.new(**SYNOD), key = "redis-rb:#{HOST}", acknowledged = 0)
+  Process.clock_gettime(Process::CLOCK_MONOTONIC, :millisecond).step do |number|
+    break if File.exist?("stop")
+    sleep 0.1
+    record("undone", "#{HOST}-#{acknowledged}", "redis-rb") if client.getset(key, number).to_i < acknowledged
+    record("acknowledged", "#{HOST}-#{acknowledged = number}", "redis-rb")
+  rescue StandardError => error
+    Sidekiq.logger.warn(error.message)
+  end
+end
+
+Sidekiq.configure_server { |config| config.on(:startup) { %i[produce count_upwards].each { |name| Thread.new { send(name) } } } }
 Sidekiq.logger.level = Logger::WARN
 Sidekiq::CLI.instance.parse(["--require", File.expand_path("sidekiq_options.rb"), "--concurrency", "5"])
 Sidekiq::CLI.instance.run
