@@ -66,6 +66,7 @@ void acceptor::on_heartbeat(const message<schema::Heartbeat>& heartbeat) {
   write(replies_.durable_ballot(), reply->initBallot());
   reply->setP1bBytes(std::max(p1b_bytes_, accepted_.not_durable_bytes()));
   reply->setWaitsForDisk(waits_for_disk);
+  reply->setWallClock(environment_->wall_clock_ms());
   send(caf::actor_cast<leader_actor>(current_sender()), reply.finish());
   release_pre_vote();
 }

@@ -44,7 +44,7 @@ void leader::on_ping_interval(time_point now) {
   }
 }
 
-// Runs on the tick, because clock readings arrive with every p2b.
+// Runs on the tick, because clock readings arrive from every acceptor and leader.
 void leader::check_wall_clock(time_point now) {
   if (auto wrong = clock_.check_local_clock(environment_->wall_clock_ms(), now); wrong && *wrong)
     environment_->log().warn("this node's wall clock is far from the others', or their messages arrive very late; log "

@@ -147,6 +147,19 @@ struct ignores_higher_ballots {
   }
 };
 
+/// Drops the clock readings of heartbeat replies, so that those of votes count.
+struct trusts_late_votes {
+  std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto* reply = part<message<schema::HeartbeatReply>>(content);
+    if (!reply)
+      return content;
+    builder<schema::HeartbeatReply> changed;
+    changed.setRoot(**reply);
+    changed.getRoot<schema::HeartbeatReply>().setWallClock(0);
+    return caf::make_message(changed.finish());
+  }
+};
+
 /// Sends a p2a for a competing proposal in the same slot, as a second commander would.
 class with_two_commanders {
 public:
@@ -296,6 +309,8 @@ std::vector<mutant> wrong_leaders() {
      nullptr, nullptr, "damaged-vote-has-a-copy"},
     {"time-stands-still", "a leader gives every batch the time of its first one", "log time",
      with_filter<as_if_time_stood_still>},
+    {"trusts-late-votes", "a leader takes the clock reading of a delayed vote as fresh", "scenario",
+     with_filter<trusts_late_votes>, nullptr, nullptr, "lock-outlasts-late-votes"},
     {"patient", "a leader takes over only after 40 s of silence", "liveness, recovery",
      with_options([](auto& item) { item.times.min_timeout = item.times.max_timeout = std::chrono::seconds{40}; })},
     {"slow-successor", "a leader takes over only after 5 s of silence", "replacement",

@@ -1,5 +1,7 @@
 // Reads while log time lags: they return no expired key, and wait no longer than necessary.
 #include "simulation/scenarios/scenarios.hpp"
+#include "synod/actors/library/roles/interceptor.hpp"
+#include "synod/actors/library/roles/role_of.hpp"
 #include "synod/apps/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {
@@ -73,6 +75,37 @@ void lock_outlasts_failovers(scripted_cluster& cluster) {
   }
 }
 
+thread_local std::chrono::milliseconds vote_delay{0};
+
+class late_voter : public interceptor<> {
+  void on_send(paxos_message message) override {
+    auto is_vote = message.what() == paxos_message::p1b || message.what() == paxos_message::p2b;
+    if (is_vote && message.from() != message.to() && vote_delay > 0ms)
+      after(vote_delay, [this, message] { pass(message); });
+    else
+      pass(message);
+  }
+};
+
+role_definition late_voter_role() {
+  vote_delay = 0ms;
+  return role_of<late_voter>("late-voter", "delays its votes");
+}
+
+// If the votes counted as readings of the witnesses' clocks, log time would fall 2.5 s behind, and jump forward in the end.
+void lock_outlasts_late_votes(scripted_cluster& cluster) {
+  vote_delay = 2500ms;
+  for (auto end = cluster.now() + 2min; cluster.now() < end;)
+    cluster.reply_to(cluster.send(0, "SET key value"), 30s);
+  auto start = cluster.now();
+  cluster.expect(0, "SET lock holder NX PX 10000", "OK");
+  vote_delay = 0ms;
+  cluster.wait(start + 9750ms - cluster.now());
+  cluster.expect(0, "SET lock other NX", "(nil)", 40ms);
+  cluster.wait(3s);
+  cluster.expect(0, "SET lock other NX", "OK");
+}
+
 // The empty batch for the first key is in flight when the second key expires, so the read index does not cover that expiry.
 void keys_expire_on_slow_disks(scripted_cluster& cluster) {
   cluster.expect(0, "SET first v PX 950", "OK");
@@ -139,6 +172,10 @@ std::span<const scenario> expiry_scenarios() {
      {.options = "[leader]\nlease = \"3s\""}},
     {"lock-outlasts-failovers", "a lock ages at most 2 % too fast or too slowly while leaders fail and a clock is wrong",
      lock_outlasts_failovers},
+    {"lock-outlasts-late-votes",
+     "a lock of 10 s lasts that long, although interceptors have delayed all votes by 2.5 s until it was taken",
+     lock_outlasts_late_votes,
+     {.full_nodes = 1, .witnesses = 2, .role = late_voter_role}},
     {"keys-expire-on-slow-disks", "a read returns no key 100 ms after its expiry, and waits for at most two syncs",
      keys_expire_on_slow_disks},
     {"keys-expire-under-lease",
