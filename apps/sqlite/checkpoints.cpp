@@ -1,6 +1,7 @@
 #include "synod/apps/sqlite/checkpoints.hpp"
 
 #include "synod/actors/library/encoding.hpp"
+#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -8,7 +9,7 @@ namespace synod::sqlite {
 
 namespace {
 
-constexpr uint32_t due_frames = 4096;
+constexpr auto& due_frames = shrinkable<"sqlite: frames of the WAL before a checkpoint", 4096, 4>();
 
 struct last_checkpoint {
   commit_position position;
@@ -28,18 +29,16 @@ checkpoints::~checkpoints() {
 
 void checkpoints::check(std::string_view mark) try {
   auto bytes = file_.read();
-  auto position = position_of_mark(mark);
-  if (!bytes || !position)
+  if (!bytes)
     return;
   auto [recorded, unfinished_frames] = encoding::decode<last_checkpoint>(*bytes);
+  auto position = position_of_mark(mark); // An unfinished checkpoint may also have left no mark.
   // The replica refuses the database of another cluster, but it would delete a damaged one.
-  if (position->cluster_id != recorded.cluster_id || position->slot_out > recorded.slot_out)
+  if (position && (position->cluster_id != recorded.cluster_id || position->slot_out > recorded.slot_out))
     return;
-  if (position->slot_out < recorded.slot_out || (!is_wal_empty() && wal_frames() < unfinished_frames))
+  if ((position && position->slot_out < recorded.slot_out) || wal_frames() < unfinished_frames)
     throw native_error{fmt::format("the WAL has lost commits before slot {}, or the file is an older copy", recorded.slot_out),
                        SQLITE_CORRUPT};
-  if (is_wal_empty() && unfinished_frames > 0) // The checkpoint has finished, and the next WAL may be shorter.
-    record(position, 0);
 } catch (const decode_error& why) {
   throw native_error{why.what(), SQLITE_CORRUPT};
 } catch (const error& why) {
@@ -47,28 +46,31 @@ void checkpoints::check(std::string_view mark) try {
 }
 
 void checkpoints::run_if_due(std::string_view mark) {
-  if (wal_frames() < due_frames)
-    return;
-  auto position = position_of_mark(mark);
-  int frames = 0, copied = 0;
-  if (record(position, wal_frames())
-      && sqlite3_wal_checkpoint_v2(connection_.get(), "main", SQLITE_CHECKPOINT_PASSIVE, &frames, &copied) == SQLITE_OK
-      && copied == frames)
-    record(position, 0);
+  if (wal_frames() >= due_frames)
+    run(mark);
 }
 
 bool checkpoints::is_wal_large() const {
   return wal_frames() >= 4 * due_frames;
 }
 
+// If one call of SQLite copied and emptied the WAL, a crash after that call would look like a deleted WAL.
 bool checkpoints::truncate(std::string_view mark) {
+  auto result = run(mark);
+  return result == outcome::finished ? connection_.truncate_wal() : result != outcome::hindered;
+}
+
+checkpoints::outcome checkpoints::run(std::string_view mark) {
   auto position = position_of_mark(mark);
   if (!record(position, wal_frames()))
-    return true;
-  auto [is_unhindered, has_copied_all] = connection_.truncate_wal();
-  if (has_copied_all || wal_frames() == 0)
-    record(position, 0);
-  return is_unhindered;
+    return outcome::failed;
+  int frames = 0, copied = 0;
+  auto code = sqlite3_wal_checkpoint_v2(connection_.get(), "main", SQLITE_CHECKPOINT_PASSIVE, &frames, &copied);
+  if (code != SQLITE_OK)
+    return code == SQLITE_BUSY ? outcome::hindered : outcome::failed;
+  if (copied != frames)
+    return outcome::hindered;
+  return record(position, 0) ? outcome::finished : outcome::failed;
 }
 
 /// Returns false if the disk is full.

@@ -13,6 +13,7 @@ namespace synod::sqlite {
 ///
 /// - The remaining frames hide newer pages of the file. The mark is then below the slot of the last checkpoint.
 /// - The file has only a part of the dropped frames. The WAL is then shorter than at the start of an unfinished checkpoint.
+///   The same holds for a WAL that someone has deleted, because the end of a checkpoint is recorded before the WAL is emptied.
 ///
 /// The file `checkpoint` has both figures. Release 1.0 leaves its slot too low, which accuses no database.
 /// All functions block, and throw `native_error`. Checkpoints for a mark that no replica has made are not recorded.
@@ -34,10 +35,13 @@ public:
   void run_if_due(std::string_view mark);
   /// Returns whether readers have let the WAL grow to 64 MiB.
   bool is_wal_large() const;
-  /// Makes a checkpoint, and empties the WAL. Returns false at once if a reader prevents that.
+  /// Makes a checkpoint, and then empties the WAL. Returns false at once if a reader prevents that.
   bool truncate(std::string_view mark);
 
 private:
+  enum class outcome { finished, hindered, failed }; // Readers hinder a checkpoint.
+
+  outcome run(std::string_view mark);
   bool record(std::optional<commit_position> position, uint32_t unfinished_frames);
   uint32_t wal_frames() const;
   bool is_wal_empty() const;

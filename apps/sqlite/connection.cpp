@@ -167,12 +167,11 @@ statement connection::prepare_first(std::string_view& sql) const {
   return statement{handle};
 }
 
-connection::truncation connection::truncate_wal() const {
-  int frames = -1, copied = -1;
+bool connection::truncate_wal() const {
   sqlite3_busy_timeout(get(), 0);
-  auto code = sqlite3_wal_checkpoint_v2(get(), "main", SQLITE_CHECKPOINT_TRUNCATE, &frames, &copied);
+  auto code = sqlite3_wal_checkpoint_v2(get(), "main", SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr);
   sqlite3_busy_timeout(get(), busy_timeout_ms);
-  return {code != SQLITE_BUSY, frames >= 0 && copied == frames};
+  return code != SQLITE_BUSY;
 }
 
 statement connection::prepare(const std::string& sql) const {

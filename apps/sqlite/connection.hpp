@@ -73,12 +73,9 @@ public:
   void execute(const std::string& sql) const;
   /// Returns the only value of a result.
   int64_t number(const std::string& sql) const { return rows<int64_t>(sql).at(0); }
-  struct truncation {
-    bool is_unhindered;  ///< by readers
-    bool has_copied_all; ///< SQLite may then restart the WAL, even if a reader has kept it from being emptied
-  };
-  /// Moves the WAL into the database, and empties it. Does not wait for readers. Ignores other errors, which lose nothing.
-  truncation truncate_wal() const;
+  /// Moves the WAL into the database, and empties it. Returns false at once if a reader prevents that. Ignores other errors,
+  /// which lose nothing.
+  bool truncate_wal() const;
   /// Sets an `SQLITE_DBCONFIG_` flag.
   void configure(int option, bool is_on) const { sqlite3_db_config(get(), option, int{is_on}, nullptr); }
 

@@ -146,7 +146,8 @@ def test_a_node_replaces_a_database_that_is_lost_older_or_damaged(ledger, harm):
     assert stored_transfers(ledger, "c") == 1501
 
 
-def test_a_node_replaces_a_database_whose_wal_is_damaged_during_a_checkpoint(ledger):
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_a_node_replaces_a_database_whose_wal_is_damaged_during_a_checkpoint(ledger, is_deleted):
     record = pathlib.Path(ledger.database("c")).with_name("checkpoint")
     transfer(ledger, "a", 10)
     wait_for_own_replica(ledger, "c")
@@ -160,6 +161,8 @@ def test_a_node_replaces_a_database_whose_wal_is_damaged_during_a_checkpoint(led
     with open(ledger.database("c") + "-wal", "r+b") as wal:
         wal.seek(5_000_000)
         wal.write(b"\xff" * 100)
+    if is_deleted:
+        os.remove(wal.name)
     ledger.start("c")
     transfer(ledger, "a", 1)
     wait_for_own_replica(ledger, "c")

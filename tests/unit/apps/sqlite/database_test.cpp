@@ -484,12 +484,35 @@ TEST_CASE_FIXTURE(crash_fixture, "a WAL that is lost during a checkpoint counts 
     CHECK(restart() == "damage");
     CHECK(restart() == "damage");
   }
-  SUBCASE("the checkpoint has finished, and has emptied the WAL") {
-    fs::resize_file(copy.path() / wal_name, 0);
-    CHECK(restart() == "2 0");
-    std::ofstream{copy.path() / wal_name} << std::string(5000, 'x'); // as if the next commit were torn
-    CHECK(restart() == "2 0");
+  SUBCASE("someone has deleted it") {
+    fs::remove(copy.path() / wal_name);
+    CHECK(restart() == "damage");
+    CHECK(restart() == "damage");
   }
+}
+
+TEST_CASE_FIXTURE(crash_fixture, "the end of a checkpoint is recorded before the WAL is emptied") {
+  auto file = copy.path() / "plain";
+  const sqlite::connection writer{file, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE};
+  writer.execute("PRAGMA journal_mode = WAL; CREATE TABLE t AS SELECT zeroblob(100000)");
+  sqlite::checkpoints subject{writer, file};
+  static std::function<void()> on_emptied;
+  static sqlite3_io_methods original, watching;
+  auto has_checked = false;
+  on_emptied = [&] { // as after a crash at this point
+    CHECK_NOTHROW(subject.check(mark_of(1)));
+    has_checked = true;
+  };
+  sqlite3_file* wal = nullptr;
+  sqlite3_file_control(writer.get(), "main", SQLITE_FCNTL_JOURNAL_POINTER, &wal);
+  watching = original = *std::exchange(wal->pMethods, &watching);
+  watching.xTruncate = [](sqlite3_file* truncated, sqlite3_int64 size) {
+    auto code = original.xTruncate(truncated, size);
+    std::exchange(on_emptied, [] {})();
+    return code;
+  };
+  CHECK(subject.truncate(mark_of(1)));
+  CHECK(has_checked);
 }
 
 TEST_CASE_FIXTURE(crash_fixture, "a checkpoint that has copied all frames is finished, although a reader has kept the WAL") {
