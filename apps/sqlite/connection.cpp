@@ -119,6 +119,9 @@ std::optional<row_view> statement::next() {
 }
 
 void statement::finish() {
+  if (!sqlite3_stmt_readonly(get()))
+    while (sqlite3_stmt_busy(get()) && sqlite3_step(get()) == SQLITE_ROW) {
+    }
   if (sqlite3_reset(get()) != SQLITE_OK)
     throw_last_error(sqlite3_db_handle(get()));
 }

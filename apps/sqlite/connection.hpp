@@ -39,9 +39,9 @@ public:
   void bind(row_view values);
   /// Returns the next row, which is valid until the next call, or `nullopt` at the end.
   std::optional<row_view> next();
-  /// Ends the statement. Only this reports some errors of a write whose rows were not all read.
+  /// Ends the statement, and steps over the unread rows of a write. Only this reports some errors of such a write.
   void finish();
-  /// Like `finish`, but ignores errors.
+  /// Ends the statement where it is, and ignores errors.
   void reset() noexcept;
   /// Runs the statement to its end.
   void run(row_view values = {});

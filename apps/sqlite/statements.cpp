@@ -27,9 +27,8 @@ void pass_rows(statement& running, const rules::findings& found, const statement
     if (bytes += bytes_of(*row); bytes > statements::max_result_bytes)
       throw sql_error{"the result is larger than 64 MiB; read it in parts", SQLITE_TOOBIG};
     if (!on_row(*row))
-      break;
+      return;
   }
-  running.finish();
 }
 
 /// A `.dump` has such statements after an ANALYZE.
@@ -211,7 +210,7 @@ void statements::run_compiled(statement& compiled, call& with) {
   };
   try {
     compiled.bind(with.values);
-    under_rules(with, rules::phase::running, [&] { pass_rows(compiled, with.found, with.on_row); });
+    under_rules(with, rules::phase::running, [&] { run_to_end(compiled, with, budget); });
   } catch (const native_error& error) {
     note_end();
     if (budget)
@@ -227,6 +226,28 @@ void statements::run_compiled(statement& compiled, call& with) {
   // After any other statement, SQLite would report the count of an earlier command.
   auto has_count = !sqlite3_stmt_readonly(compiled.get()) && sqlite3_total_changes64(handle) != changes_before;
   with.changes = has_count ? sqlite3_changes64(handle) : 0;
+}
+
+/// A write with RETURNING has made all its changes before its first row, but it must still end within a step. A reset would make
+/// FTS5 flush outside of one, which fails on a connection that has not compiled FTS5's own statements.
+void statements::run_to_end(statement& compiled, const call& with, std::optional<recursion_budget>& budget) {
+  std::exception_ptr thrown;
+  try {
+    pass_rows(compiled, with.found, with.on_row);
+  } catch (const native_error&) {
+    throw;
+  } catch (...) {
+    thrown = std::current_exception();
+  }
+  budget.reset(); // Release 1.0 does not count the unread rows.
+  try {
+    compiled.finish();
+  } catch (const native_error& error) {
+    if (!thrown || !error.is_deterministic())
+      throw;
+  }
+  if (thrown)
+    std::rethrow_exception(thrown);
 }
 
 void statements::check_compiled(const statement& compiled, const call& with) const {

@@ -72,6 +72,7 @@ private:
   statement run_first(std::string_view& script, call& with);
   void change_schema(std::string_view& script, call& with);
   void run_compiled(statement& compiled, call& with);
+  static void run_to_end(statement& compiled, const call& with, std::optional<recursion_budget>& budget);
   template <class Use>
   auto under_rules(call& with, rules::phase of, Use use);
   void check_compiled(const statement& compiled, const call& with) const;

@@ -101,7 +101,9 @@ private:
       "INSERT INTO <f=>(<f=>, rowid, a) VALUES('delete', <n>, '<words>')", "<recursion>"}},
     {"recursion",
      {"WITH up(i) AS (SELECT <n> UNION ALL SELECT a FROM <t=>, up WHERE id = i<end>) UPDATE <t=> SET b = <n> WHERE id IN up"}},
-    {"statement", {"<write>", "<write>", "<write>", "<write>", "<write>", "<read>", "<change>", "<change>", "<other>"}}};
+    {"returning", {" RETURNING a", " RETURNING rowid, 'x'", " RETURNING *"}},
+    {"statement",
+     {"<write>", "<write>", "<write>", "<write><returning>", "<write><returning>", "<read>", "<change>", "<change>", "<other>"}}};
 
   std::mt19937 random_;
   std::map<std::string, std::string> fixed_;
@@ -110,7 +112,7 @@ private:
 /// Returns the number of commands that have succeeded.
 int compare_histories(unsigned seed, uint16_t rules) {
   random_sql random{seed, rules};
-  sql_machine uncommitted, restarted, restored;
+  sql_machine uncommitted, restarted{{}, false}, restored{{}, false};
   std::string story;
   INFO("seed ", seed, ", rules ", rules, "\n", story);
   uncommitted.at.rules = restarted.at.rules = restored.at.rules = rules;
@@ -124,7 +126,7 @@ int compare_histories(unsigned seed, uint16_t rules) {
   };
   int succeeded = 0;
   for (int number = 0; number < 200; ++number) {
-    run_each command{{}, random.below(8) == 0};
+    run_each command{{}, random.below(8) == 0, static_cast<call_style>(random.below(4))};
     for (auto count = 1 + random.below(4); count > 0; --count)
       story += command.statements.emplace_back(random.make(number < 6 ? "<create>" : "<statement>")) + ";\n";
     auto result = uncommitted.apply(command);
@@ -145,7 +147,7 @@ int compare_histories(unsigned seed, uint16_t rules) {
   return succeeded;
 }
 
-TEST_CASE("random SQL has the same results without a commit, with restarts and interruptions, and with restores") {
+TEST_CASE("random SQL has the same results without a commit, with new connections, with interruptions, and with restores") {
   unsigned first = 1, count = 5;
   if (auto* seeds = std::getenv("SYNOD_SQL_SEEDS"))
     std::istringstream{seeds} >> first >> count;

@@ -12,13 +12,18 @@
 
 namespace synod::sqlite_test {
 
+/// The function of `database` that runs a single statement.
+enum class call_style : uint8_t { execute, row, rows, row_of_wrong_type };
+
 struct run_script {
   std::string sql;
+  call_style style = call_style::execute;
 };
 /// Returns the result or the error of each statement, and continues after errors.
 struct run_each {
   std::vector<std::string> statements;
   bool is_undone;
+  call_style style = call_style::execute;
 };
 struct run_migrations {
   std::vector<std::string> scripts;
@@ -50,14 +55,14 @@ struct any_sql : sqlite::database {
 
   void apply(const run_script& x) {
     allow_recursion(1'000'000); // The default takes seconds.
-    execute(x.sql);
+    run_in_style(x.sql, x.style);
   }
   std::string apply(const run_each& x) {
     allow_recursion(20'000);
     std::string all;
     for (auto& sql : x.statements)
       try {
-        all += (sql.starts_with("SELECT") ? query({sql}) : std::to_string(execute(sql))) + ";";
+        all += (sql.starts_with("SELECT") ? query({sql}) : std::to_string(run_in_style(sql, x.style))) + ";";
         all += std::to_string(last_insert_rowid()) + ";";
       } catch (const sqlite::sql_error& error) {
         all += error.what();
@@ -80,11 +85,23 @@ struct any_sql : sqlite::database {
         all += std::exchange(separator, " ") + *row<std::string>("SELECT CAST(coalesce(?, 'NULL') AS TEXT)", one);
     return all;
   }
+
+private:
+  int64_t run_in_style(const std::string& sql, call_style style) {
+    using any_row = std::vector<sqlite::value>;
+    if (style == call_style::execute || sql.find(';') != sql.npos)
+      return execute(sql);
+    if (style == call_style::rows)
+      return std::ssize(rows<any_row>(sql));
+    return style == call_style::row ? row<any_row>(sql).has_value() : row<sqlite::blob>(sql).has_value();
+  }
 };
 
+/// A replica that has just opened its database must act like one that has run for days. So a *twin* repeats each command with a
+/// new connection, and must have the same results. The twin ends when a test uses an attempt, which may stop only one of them.
 class sql_machine final : private notification_sink {
 public:
-  explicit sql_machine(sqlite::database_options options = {})
+  explicit sql_machine(sqlite::database_options options = {}, bool has_twin = true)
     : described_{machine<any_sql>("sql", options)
                    .command<run_script>("script")
                    .command<run_each>("each")
@@ -99,22 +116,40 @@ public:
     machine_ = definition.make(option_values{definition.options}, 0);
     storage().open(directory.path());
     commit();
+    if (has_twin)
+      twin_ = std::make_unique<sql_machine>(options, false);
   }
-  ~sql_machine() { CHECK(failure() == ""); }
+  ~sql_machine() {
+    CHECK(failure() == "");
+    if (twin_ && failure().empty())
+      CHECK((twin_->chunks() == chunks()));
+  }
 
   /// These four functions return the reply as text.
   std::string apply(const auto& command) {
     at.now += 1000;
     ++at.slot;
     machine_->begin_batch(at);
+    if (twin_)
+      twin_->machine_->begin_batch(at);
     return apply_in_batch(command);
   }
-  std::string apply_in_batch(const auto& command) {
-    return call(command, [this](arguments words, reply result) { machine_->apply(words, result, at); });
+  template <class Command>
+  std::string apply_in_batch(Command command) {
+    auto text = call(command, [this](arguments words, reply result) { machine_->apply(words, result, at); });
+    if constexpr (std::is_same_v<Command, run_script>)
+      command.style = static_cast<call_style>(at.slot % 3);
+    if (reopen_twin())
+      REQUIRE(twin_->apply_in_batch(command) == text);
+    return text;
   }
   std::string write(const std::string& sql) { return apply(run_script{sql}); }
   std::string read(const std::string& sql, const state_machine* reader = nullptr) {
-    return call(read_rows{sql}, [&](arguments words, reply result) { (reader ? *reader : *machine_).query(words, result, at); });
+    auto text =
+      call(read_rows{sql}, [&](arguments words, reply result) { (reader ? *reader : *machine_).query(words, result, at); });
+    if (!reader && reopen_twin())
+      REQUIRE(twin_->read(sql) == text);
+    return text;
   }
 
   machine_storage& storage() { return *machine_.traits().storage; }
@@ -151,6 +186,16 @@ public:
   uint32_t notifications = 0;
 
 private:
+  bool reopen_twin() {
+    if (at.attempt)
+      twin_.reset();
+    if (!twin_)
+      return false;
+    twin_->restart();
+    twin_->at = at;
+    twin_->at.sink = twin_.get();
+    return true;
+  }
   std::string call(const auto& command, auto perform) try {
     auto words = described_.words_of(command);
     builder<schema::Reply> result;
@@ -163,6 +208,7 @@ private:
 
   machine<any_sql> described_;
   machine_handle machine_;
+  std::unique_ptr<sql_machine> twin_;
 };
 
 } // namespace synod::sqlite_test
