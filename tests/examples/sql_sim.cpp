@@ -1,9 +1,12 @@
 // sql-sim: the example ledger in the simulator, with migrations, full-text search, statements that lose the transaction, runaway
-// writes and parallel queries.
+// writes, parallel queries and crashes within checkpoints.
 #include "ledger/ledger.hpp"
 
 #include "synod/actors/role/definition.hpp"
+#include "synod/apps/simulation/hosts/simulated_database.hpp"
 #include "synod/apps/simulation/simulator.hpp"
+
+#include <sqlite3.h>
 
 namespace {
 
@@ -17,6 +20,10 @@ struct rebuild_accounts {
 };
 struct search {
   std::string word;
+};
+
+struct add_note {
+  std::string text;
 };
 
 struct run_away {
@@ -41,6 +48,7 @@ struct changing_books : ledger::books {
     at.emit(noted{});
     return changes * 1000 + at.position.index;
   }
+  int64_t apply(const add_note& x) { return *row<int64_t>("INSERT INTO notes(text) VALUES(?) RETURNING id", x.text); }
   void apply(const run_away& x, synod::step& at) {
     execute("CREATE TABLE IF NOT EXISTS junk(text); ANALYZE");
     do {
@@ -85,17 +93,38 @@ std::optional<std::string> find_lost_notes(const synod::state_machine&, std::spa
   return std::nullopt;
 }
 
+/// Reports each write to a database file, which with a WAL is a part of a checkpoint.
+void watch_checkpoints() {
+  static sqlite3_vfs *base = sqlite3_vfs_find(nullptr), watched = *base;
+  watched.zName = "watched";
+  watched.xOpen = [](sqlite3_vfs*, const char* path, sqlite3_file* file, int flags, int* granted) {
+    static sqlite3_io_methods original, watching;
+    auto code = base->xOpen(base, path, file, flags, granted);
+    if (code != SQLITE_OK || (flags & SQLITE_OPEN_MAIN_DB) == 0)
+      return code;
+    watching = original = *std::exchange(file->pMethods, &watching);
+    watching.xWrite = [](sqlite3_file* database, const void* bytes, int size, sqlite3_int64 offset) {
+      simulated_database::note_torn_files("database.sqlite-wal");
+      return original.xWrite(database, bytes, size, offset);
+    };
+    return code;
+  };
+  sqlite3_vfs_register(&watched, 1);
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
+  watch_checkpoints();
   const auto machine = ledger::machine<changing_books>()
                          .command<run_sql>("sql")
                          .command<rebuild_accounts>("rebuild")
+                         .command<add_note>("note")
                          .command<search>("search")
                          .command<run_away>("run-away");
   auto next = [&](random_stream& random, uint32_t) {
     auto name = [&] { return random.of<std::string>({"anna", "bert", "cleo", "dora"}); };
-    switch (random.below(14)) {
+    switch (random.below(15)) {
       case 0:
         return machine.words_of(ledger::create_tables{});
       case 1:
@@ -118,6 +147,8 @@ int main(int argc, char** argv) {
       case 9:
       case 10:
         return machine.words_of(run_sql{"INSERT INTO notes(owner, text) VALUES('anna', '" + name() + " ' || (random() % 9))"});
+      case 11:
+        return machine.words_of(add_note{name()});
       default:
         return machine.words_of(ledger::transfer{name(), name(), random.between(0, 80)});
     }

@@ -110,6 +110,13 @@ bool harm_database(run_context& context, simulated_host& host, const simulated_d
   auto files = host.disk().copy();
   if (host.is_impostor() || !may_lose_state(context, host) || !files.contains(path) || !earlier.contains(path))
     return false;
+  if (auto torn = std::exchange(host.torn_database, {}); !torn.empty() && random.below(2) == 0) {
+    context.tracer.note("fault", context.time.now(), "{}'s DATABASE IS TORN, and its journal is deleted", host.name());
+    host.stop(simulated_host::stop_mode::kill);
+    auto bytes = std::as_bytes(std::span{torn});
+    host.disk().replace(path, std::vector<std::byte>{bytes.begin(), bytes.end()});
+    return true;
+  }
   auto kind = random.below(3);
   // A node without any file of its replica would count as incomplete, and be replaced.
   auto is_deleted = kind == 0 && files.contains(digest_path(std::filesystem::path{simulated_host::directory} / "replica"));

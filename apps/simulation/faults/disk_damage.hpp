@@ -16,8 +16,9 @@ void damage_file(run_context& context, simulated_host& host, const std::string& 
 /// - a snapshot that may be the last copy of truncated slots.
 bool damage_any_file(run_context& context, simulated_host& host, random_stream& random);
 
-/// Kills the node, and then deletes its database, damages it, or puts the one from an `earlier` copy of its disk back. Returns
-/// false and does nothing unless the other replicas certainly have the lost slots.
+/// Kills the node, and then deletes its database, damages it, or puts the one from an `earlier` copy of its disk back, or
+/// one from within a commit (`note_torn_files`). Returns false and does nothing unless the other replicas certainly have the lost
+/// slots.
 bool harm_database(run_context& context, simulated_host& host, const simulated_disk::image& earlier, random_stream& random);
 
 } // namespace synod::simulation

@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include <cstring>
+#include <fstream>
+#include <sstream>
 #include <system_error>
 
 namespace synod::simulation {
@@ -18,6 +20,10 @@ namespace synod::simulation {
 namespace fs = std::filesystem;
 
 namespace {
+
+constexpr uint16_t torn_version = 0; // The chunks of such an image are the names and contents of real files.
+
+thread_local simulated_database* committing = nullptr;
 
 /// The content of the simulated file.
 struct image {
@@ -93,8 +99,10 @@ std::optional<slot_number> simulated_database::committed_slot(disk& files, const
 simulated_database::simulated_database(std::unique_ptr<state_machine> machine, machine_storage& storage,
                                        std::optional<host> where)
   : machine_wrapper{std::move(machine)}, inner_{storage}, host_{std::move(where)} {
-  if (!host_)
-    open_scratch();
+  if (host_)
+    return;
+  create_scratch();
+  open_scratch();
 }
 
 simulated_database::~simulated_database() {
@@ -111,15 +119,31 @@ machine_traits simulated_database::traits() {
 
 // -- the real directory ----------------------------------------------------------------
 
-void simulated_database::open_scratch() {
+void simulated_database::create_scratch() {
   auto is_in_memory = !std::getenv("TMPDIR") && ::access("/dev/shm", W_OK) == 0; // Syncs cost nothing there.
   auto name = ((is_in_memory ? fs::path{"/dev/shm"} : fs::temp_directory_path()) / "synod-sim-XXXXXX").string();
   if (!::mkdtemp(name.data()))
     throw std::system_error{errno, std::generic_category(), "cannot create " + name};
   scratch_ = name;
+}
+
+std::string simulated_database::open_scratch() {
+  struct hook_scope {
+    ~hook_scope() { simulator_hooks::varies_order = false; }
+  } scope;
   simulator_hooks::varies_order = host_ && host_->varies_order;
-  inner_.open(scratch_);
-  simulator_hooks::varies_order = false;
+  is_used_ = false;
+  return inner_.open(scratch_);
+}
+
+/// The commit reaches only the real directory, so a crash still loses it.
+void simulated_database::reopen_scratch() {
+  inner_.commit(mark_);
+  digest_.reset();
+  if (inner_.failure())
+    return;
+  inner_.close();
+  open_scratch();
 }
 
 void simulated_database::remove_scratch() {
@@ -131,9 +155,39 @@ void simulated_database::remove_scratch() {
 }
 
 void simulated_database::commit_scratch(std::string_view mark) {
+  struct commit_scope {
+    ~commit_scope() { committing = nullptr; }
+  } scope;
+  committing = this;
   inner_.commit(mark);
   mark_ = mark;
   digest_ = digest(*this);
+}
+
+void simulated_database::note_torn_files(std::string_view journal) {
+  auto* self = committing;
+  if (!self || !self->host_ || !self->host_->on_torn || self->host_->draw() % 4 != 0)
+    return;
+  std::set<fs::path> paths{fs::directory_iterator{self->scratch_}, {}};
+  image torn{{}, torn_version};
+  for (auto& path : paths)
+    if (path.filename() != journal) {
+      torn.chunks.push_back(path.filename());
+      torn.chunks.push_back((std::ostringstream{} << std::ifstream{path}.rdbuf()).str());
+    }
+  self->host_->on_torn(encode(torn));
+}
+
+std::string simulated_database::open_torn_files(const std::deque<std::string>& names_and_contents) try {
+  for (size_t i = 0; i < names_and_contents.size(); i += 2)
+    std::ofstream{scratch_ / names_and_contents[i]} << names_and_contents[i + 1];
+  auto mark = open_scratch();
+  if (mark.empty()) // An operator would move the empty directory away, as the node asks.
+    failure_ = {"the torn files have no commit (simulated)", true};
+  return mark;
+} catch (const std::exception& why) {
+  failure_ = {why.what() + std::string{" (simulated)"}, inner_.failure().value_or(storage_failure{}).is_damage};
+  return {};
 }
 
 // -- commands -----------------------------------------------------------------------
@@ -142,6 +196,8 @@ void simulated_database::begin_batch(context& at) {
   constexpr uint64_t slots_per_commit = 16;
   if (!host_ && at.slot % slots_per_commit == 1) // Otherwise each `transaction_lost` would repeat the whole run.
     inner_.commit("of the checks");
+  if (host_ && host_->reopens && is_used_ && !mark_.empty() && use_count_.use_count() == 1 && !failure())
+    reopen_scratch();
   version_ = at.version;
   machine_wrapper::begin_batch(at);
 }
@@ -155,6 +211,7 @@ void simulated_database::apply(arguments command, reply result, context& at) {
   }
   if (failure_)
     throw std::runtime_error{failure_->text};
+  is_used_ = true;
   host_&& at.attempt&& interruption_check::is_risky(command) ? run_away(command, result, at)
                                                              : machine_wrapper::apply(command, result, at);
 }
@@ -182,15 +239,31 @@ void simulated_database::query(arguments command, reply result, const context& a
 
 std::unique_ptr<state_machine> simulated_database::open_reader(std::chrono::milliseconds) const {
   struct slow_reader : machine_wrapper {
-    slow_reader(std::unique_ptr<state_machine> inner, duration wait) : machine_wrapper{std::move(inner)}, delay{wait} {}
+    slow_reader(std::unique_ptr<state_machine> inner, duration wait, std::shared_ptr<void> use)
+      : machine_wrapper{std::move(inner)}, delay{wait}, use_count{std::move(use)} {}
     void query(arguments command, reply result, const context& at) const override {
       simulated_worker::block(delay);
       machine_wrapper::query(command, result, without_local_facts(at));
     }
     duration delay;
+    std::shared_ptr<void> use_count;
   };
   // The limit of a query counts real time, so the virtual wait is left out.
-  return std::make_unique<slow_reader>(inner_.open_reader({}), std::chrono::milliseconds{1 << host_->draw() % 10});
+  return std::make_unique<slow_reader>(inner_.open_reader({}), std::chrono::milliseconds{1 << host_->draw() % 10}, use_count_);
+}
+
+std::unique_ptr<snapshot_source> simulated_database::begin_snapshot() {
+  struct counted_source : snapshot_source {
+    counted_source(std::unique_ptr<snapshot_source> source, std::shared_ptr<void> use)
+      : use_count{std::move(use)}, inner{std::move(source)} {}
+    output next() override { return inner->next(); }
+    size_t held_bytes() const override { return inner->held_bytes(); }
+    bool delays_writes() const override { return inner->delays_writes(); }
+    uint64_t digest() const override { return inner->digest(); }
+    std::shared_ptr<void> use_count;
+    std::unique_ptr<snapshot_source> inner;
+  };
+  return std::make_unique<counted_source>(machine_wrapper::begin_snapshot(), use_count_);
 }
 
 void simulated_database::restore(const chunk_reader& read, uint16_t version) {
@@ -202,10 +275,14 @@ void simulated_database::restore(const chunk_reader& read, uint16_t version) {
 
 std::string simulated_database::open(const fs::path& directory) {
   directory_ = directory;
+  create_scratch();
+  auto has_file = has_entry(host_->files, directory, file_name);
+  auto found = has_file ? read_image(host_->files, directory) : std::nullopt;
+  if (found && found->version == torn_version)
+    return open_torn_files(found->chunks);
   open_scratch();
-  if (!has_entry(host_->files, directory, file_name))
+  if (!has_file)
     return {};
-  auto found = read_image(host_->files, directory);
   if (!found) {
     failure_ = {"the checksum is wrong (simulated)", true};
     return {};
@@ -251,7 +328,7 @@ void simulated_database::close() {
     inner_.close();
     if (inner_.open(scratch_) != mark_)
       host_->on_violation("S1", "has a database whose open does not return the mark of the last commit");
-    else if (digest(*this) != digest_)
+    else if (digest_ && digest(*this) != digest_)
       host_->on_violation("S1", "has a database that, after open, has another state than at the last commit");
   }
   remove_scratch();

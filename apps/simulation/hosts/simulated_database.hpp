@@ -12,6 +12,9 @@ namespace synod::simulation {
 /// file. Losses of power, wipes, older copies and restores then work as for all other files.
 ///
 /// `close` opens the real directory again, and requires the mark and the state of the last commit (S1).
+///
+/// One host *reopens* its database between all batches. A command whose result depends on a cache or a connection then makes the
+/// replicas differ.
 class simulated_database final : public machine_wrapper, private machine_storage {
 public:
   static constexpr const char* file_name = "database";
@@ -25,6 +28,9 @@ public:
     engine_version engine = 0;                         ///< replaces the version in the traits, unless it is 0
     std::function<uint64_t()> draw = [] { return 1; }; ///< for slow queries and runaway writes
     std::function<bool(slot_number)> may_fail_in = [](auto) { return true; }; ///< asked before a write fails
+    bool reopens = false;
+    /// Gets a replacement for the simulated file, see `note_torn_files`.
+    std::function<void(std::string)> on_torn = {};
   };
 
   /// Both functions return a state machine without storage unchanged. The second one is for the checks, which use no directory.
@@ -34,6 +40,10 @@ public:
   /// Returns the slot_out of the commit in a simulated directory, or `nullopt` if that is missing or damaged.
   static std::optional<slot_number> committed_slot(disk& files, const std::filesystem::path& directory);
 
+  /// A database may call this within `commit`, when a crash would leave files that are usable only with `journal`. The fault
+  /// `damage` may later put the other files back. The database must then report damage, or have the state of its mark.
+  static void note_torn_files(std::string_view journal);
+
   simulated_database(std::unique_ptr<state_machine> machine, machine_storage& storage, std::optional<host> where);
   ~simulated_database() override;
 
@@ -42,6 +52,7 @@ public:
   void apply(arguments command, reply result, context& at) override;
   void query(arguments command, reply result, const context& at) const override;
   void restore(const chunk_reader& read, uint16_t version) override;
+  std::unique_ptr<snapshot_source> begin_snapshot() override;
 
 private:
   std::string open(const std::filesystem::path& directory) override;
@@ -51,17 +62,22 @@ private:
   std::optional<storage_failure> failure() const override { return failure_ ? failure_ : inner_.failure(); }
 
   void run_away(arguments command, reply result, context at);
-  void open_scratch();
+  void create_scratch();
+  std::string open_scratch();
+  void reopen_scratch();
+  std::string open_torn_files(const std::deque<std::string>& names_and_contents);
   void remove_scratch();
   void commit_scratch(std::string_view mark);
   caf::error store(const std::string& content);
 
   machine_storage& inner_;
   std::optional<host> host_;
-  std::filesystem::path directory_; // simulated
-  std::filesystem::path scratch_;   // real; empty while closed
-  std::string mark_;                // of the last commit in `scratch_`
-  uint64_t digest_ = 0;             // likewise
+  std::filesystem::path directory_;                           // simulated
+  std::filesystem::path scratch_;                             // real; empty while closed
+  std::string mark_;                                          // of the last commit in `scratch_`
+  std::optional<uint64_t> digest_;                            // likewise; `nullopt` after the commit for a reopening
+  bool is_used_ = false;                                      // `scratch_` has run a command since it was opened
+  std::shared_ptr<void> use_count_ = std::make_shared<int>(); // Readers and snapshots hold a copy.
   uint16_t version_ = 1;
   std::optional<storage_failure> failure_;
 };

@@ -170,7 +170,9 @@ private:
             },
             host_.engine,
             [&on = host_] { return on.machine_random_.next(); },
-            [&on = host_](slot_number slot) { return on.context_.checks->allows_storage_error(slot); }};
+            [&on = host_](slot_number slot) { return on.context_.checks->allows_storage_error(slot); },
+            host_.index_ == 2,
+            [&on = host_](std::string file) { on.torn_database = std::move(file); }};
   }
 
   simulated_host& host_;

@@ -94,6 +94,8 @@ public:
 
   /// Observes the state machine of a copy. May be null.
   std::shared_ptr<observed_machine::observer> observer;
+  /// The simulated file for the latest crash within a commit (`simulated_database::note_torn_files`), or empty.
+  std::string torn_database;
 
   enum class stop_mode {
     clean, ///< the roles close their files, and all disk jobs complete
