@@ -9,6 +9,7 @@
 #include "synod/actors/role/machine/machine_attempt.hpp"
 #include "synod/actors/role/machine/snapshot_stream.hpp"
 #include "synod/actors/role/registry.hpp"
+#include "synod/messages/interruption.hpp"
 
 #include <algorithm>
 
@@ -139,14 +140,18 @@ public:
     std::optional<read_in_transaction> of_read;
     if (may_lose_writes_ && at.attempt)
       current.attempt = entry.is_read ? &of_read.emplace(*at.attempt) : at.attempt;
-    if (perform(entry, command, at.version, at.rules, &current, result) && may_lose_writes_ && !entry.is_read)
+    auto has_succeeded = perform(entry, command, at.version, at.rules, &current, result);
+    if (!may_lose_writes_ || entry.is_read)
+      return;
+    if (has_succeeded)
       uncommitted_.add(command, given, emitted_);
+    at.has_failed_write = !has_succeeded && at.rules >= first_rules_with_failures; // Release 1.0 does not count these.
   }
 
   void query(arguments command, reply result, const context& at) const override {
     auto& entry = entry_of(command);
     if (!entry.is_read)
-      return result.error(std::string{not_a_read_error});
+      return result.error(std::string{not_a_read_error}, error_kind::REFUSED, at.rules);
     if (at.attempt && at.attempt->should_stop())
       return;
     if (!functions_.enclose)
@@ -270,7 +275,7 @@ private:
   bool perform(const command_entry& entry, arguments command, uint16_t version, uint16_t rules, step* at, reply result) const
     try {
     if (command.size() > described_->arity_in(version, entry)) {
-      result.error(wrong_arity_error(entry.name) + "; a new field needs a raised version");
+      result.error(wrong_arity_error(entry.name) + "; a new field needs a raised version", error_kind::REFUSED, rules);
       return false;
     }
     auto run = [&] { return entry.perform(state_.get(), command, at, {&described_->appended_, version}); };
@@ -423,7 +428,7 @@ std::string basic_machine::layout() const {
 }
 
 reply_value basic_machine::undecodable(const decode_error& why) {
-  return {reply_value::kind::error, 0, std::string{undecodable_prefix} + why.what()};
+  return {reply_value::kind::error, static_cast<int64_t>(error_kind::REFUSED), std::string{undecodable_prefix} + why.what()};
 }
 
 basic_machine::operator state_machine_definition() const {

@@ -2,9 +2,9 @@
 
 #include "synod/actors/client/client.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/messages/interruption.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
+#include <algorithm>
 #include <charconv>
 
 namespace synod {
@@ -17,6 +17,19 @@ command_error refusal_of(std::string_view text) {
     if (std::from_chars(&text[1], &text[end], code).ptr == &text[end])
       return command_error{std::string{text.substr(end + 2)}, code};
   return command_error{std::string{text}};
+}
+
+/// Under rules 1, only the text distinguishes a replica's refusals, although a state machine can return the same text.
+error_kind kind_under_first_rules(std::string_view text) {
+  const std::string_view refusals[] = {"ERR unknown command '",
+                                       "ERR wrong number of arguments for '",
+                                       "ERR the session has ended",
+                                       undecodable_prefix,
+                                       not_a_read_error,
+                                       engine_released_error};
+  if (std::ranges::any_of(refusals, [&](auto start) { return text.starts_with(start); }))
+    return error_kind::REFUSED;
+  return text == reserved::stale_error ? error_kind::STALE : error_kind::FAILED;
 }
 
 } // namespace
@@ -35,7 +48,7 @@ void write_reply(const reply_value& value, reply to, uint16_t rules) {
     case reply_value::kind::status:
       return to.status(value.text.c_str());
     case reply_value::kind::error:
-      return to.error(value.text);
+      return to.error(value.text, static_cast<error_kind>(value.integer), rules);
     case reply_value::kind::integer:
       return to.integer(value.integer);
     case reply_value::kind::bulk:
@@ -56,7 +69,7 @@ reply_value value_of(schema::Reply::Reader reply) {
     case schema::Reply::STATUS:
       return {kind::status, 0, reply.getStatus().cStr()};
     case schema::Reply::ERROR:
-      return {kind::error, 0, reply.getError().cStr()};
+      return {kind::error, static_cast<int64_t>(reply.getErrorKind()), reply.getError().cStr()};
     case schema::Reply::INTEGER:
       return {kind::integer, reply.getInteger()};
     case schema::Reply::BULK:
@@ -77,25 +90,23 @@ const reply_value& unless_error(const reply_value& reply) {
   if (reply.type != reply_value::kind::error)
     return reply;
   auto& text = reply.text;
+  auto kind = static_cast<error_kind>(reply.integer);
+  if (kind == error_kind::UNMARKED && text.starts_with("ERR the command was performed")) // Its result is lost.
+    throw outcome_unknown{text};
+  switch (kind == error_kind::UNMARKED ? kind_under_first_rules(text) : kind) {
+    case error_kind::REFUSED:
+      throw not_performed{text};
+    case error_kind::STALE:
+      throw stale_token{text};
+    case error_kind::INTERRUPTED:
+      throw command_interrupted{text};
+    default:
+      break;
+  }
   if (text.starts_with(refused_prefix))
     throw refusal_of(text.substr(refused_prefix.size()));
   if (text == command_failed_error)
     throw command_error{text + " (a node has a log only with the option `logger` or --log-level)"};
-  if (text.starts_with(interrupted_prefix))
-    throw command_interrupted{text};
-  if (text == reserved::stale_error)
-    throw stale_token{text};
-  if (text.starts_with("ERR the command was performed")) // Its result is lost.
-    throw outcome_unknown{text};
-  const std::string_view refusals[] = {"ERR unknown command '",
-                                       "ERR wrong number of arguments for '",
-                                       "ERR the session has ended",
-                                       undecodable_prefix,
-                                       not_a_read_error,
-                                       engine_released_error};
-  for (auto start : refusals)
-    if (text.starts_with(start))
-      throw not_performed{text};
   throw command_error{text};
 }
 

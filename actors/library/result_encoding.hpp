@@ -12,8 +12,8 @@ struct reply_value {
   enum class meaning : uint8_t { plain, decimal, map, pairs, encoded, big_number };
 
   kind type = kind::nil;
-  int64_t integer = 0;
-  std::string text{}; ///< of a status, an error or a bulk string
+  int64_t integer = 0; ///< with an error, Synod's own `Reply.ErrorKind`
+  std::string text{};  ///< of a status, an error or a bulk string
   std::vector<reply_value> elements{};
   meaning shape = meaning::plain;
 };

@@ -8,7 +8,8 @@
 
 namespace synod {
 
-/// Notices within seconds that `apply` throws on one host only. Digests would show that too, but up to a day later.
+/// Notices within seconds that `apply` throws on one host only. Digests would show that too, but up to a day later. From rules 2
+/// on, an error that makes a database undo its write counts too, such as an `sql_error`.
 ///
 /// The counts are kept for each second of log time, because all replicas put a slot into the same second. A write counts with a
 /// hash of its slot, or two replicas that fail in different slots would outvote a correct one. Two counts are comparable if both

@@ -101,6 +101,7 @@ void parallel_queries::run(thread& runner, call& opened) const {
   auto taken = opened.into.taken();
   try {
     runner.tasks.call(query, traits.storage);
+    opened.into.mark_error(error_kind::FAILED, opened.at.rules);
   } catch (...) {
     parts_.performed.fail_query(opened.command, opened.into, taken);
   }

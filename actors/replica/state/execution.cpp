@@ -357,7 +357,7 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
     auto output = replies ? replies->next() : reply{};
     operation_ = {slot_out(), batch_->request, static_cast<uint32_t>(cid - first)};
     if (!is_open) {
-      output.error("ERR the session has ended");
+      refuse(output, "ERR the session has ended");
     } else if (!apply(session, cid, keep_results, op, output)) {
       if (replies)
         replies->take_back();
@@ -426,6 +426,7 @@ bool execution::apply(uint64_t session, uint64_t cid, bool keep_result, const op
   auto& result = **built;
   result.setNil();
   result.setShape(schema::Reply::Shape::PLAIN);
+  result.setErrorKind(error_kind::UNMARKED);
   if (!attempt(session, requested, reply{result, budget}))
     return false;
   if (budget.exceeded()) {
@@ -496,7 +497,7 @@ bool execution::fail_in_place(const operation& requested, reply result) {
   auto has_commands = requested.what() == operation::kind::command || requested.what() == operation::kind::transaction;
   if (!failed || (failed->operation != operation_ && !has_commands))
     return false;
-  result.error(failing_.error_of(operation_));
+  refuse(result, failing_.error_of(operation_), error_kind::INTERRUPTED);
   auto& history = state_.failures;
   ++history.count;
   if (failed->operation != operation_)
@@ -592,13 +593,15 @@ void execution::apply_to_machine(arguments command, reply result) {
   }
   auto* spec = spec_of(command);
   if (auto error = check(command, spec))
-    return result.error(*error);
+    return refuse(result, *error);
   if (state_.engine.is_released() && spec->access == command_spec::write)
-    return result.error(engine_released_error);
+    return refuse(result, engine_released_error);
   auto taken = result.taken();
   tracker_->set_command(spec->name);
   try {
     call_machine([&] { state_.machine->apply(aligned_arguments{command, aligns_}, result, context_); });
+    failed_writes_ += std::exchange(context_.has_failed_write, false);
+    result.mark_error(error_kind::FAILED, context_.rules);
   } catch (const fiber::abandoned&) {
     throw;
   } catch (const storage_error& failure) {
@@ -644,6 +647,7 @@ std::string execution::describe_exception(arguments command) const {
 void execution::fail_command(arguments command, reply result, size_t taken) const {
   mark_rare<"replica: a command throws">();
   result.replace_by_error(command_failed_error, taken);
+  result.mark_error(error_kind::FAILED, state_.version.rules);
   if (on_failed)
     on_failed(describe_exception(command));
 }
@@ -700,7 +704,7 @@ void execution::answer_operation(const operation& requested, reply result, query
 
 void execution::query_machine(arguments command, reply result, query_mode mode) const {
   if (auto error = check(command, spec_of(command)))
-    return result.error(*error);
+    return refuse(result, *error);
   machine_context at{.now = state_.log_time,
                      .slot = slot_out() - 1,
                      .version = state_.machine_version(),
@@ -722,6 +726,7 @@ void execution::query_machine(arguments command, reply result, query_mode mode) 
   auto taken = result.taken();
   try {
     call_machine(query);
+    result.mark_error(error_kind::FAILED, at.rules);
   } catch (...) {
     fail_query(command, result, taken);
   }

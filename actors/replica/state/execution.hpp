@@ -213,7 +213,8 @@ public:
   std::function<void(const std::string& text)> on_failed;
   /// The destination of `machine_context::warn`.
   std::function<void(std::string_view text)> on_warning = [](auto) {};
-  /// Returns how many writes have thrown since the last call. Reads do not count, because a replica may skip their work.
+  /// Returns how many writes have thrown or were undone by their database since the last call. Reads do not count, because a
+  /// replica may skip their work.
   uint64_t take_failed_writes() { return std::exchange(failed_writes_, 0); }
 
   uint64_t commands_performed() const { return performed_; }
@@ -271,6 +272,10 @@ private:
   [[noreturn]] void interrupt(arguments command, interruption_cause cause);
   std::string describe_exception(arguments command) const;
   void fail_command(arguments command, reply result, size_t taken) const;
+  /// Replies to a command that does not reach the state machine.
+  void refuse(reply result, const std::string& text, error_kind kind = error_kind::REFUSED) const {
+    result.error(text, kind, state_.version.rules);
+  }
   void write_versions(arguments keys, reply result) const;
   /// How `query_machine` calls the state machine. Both members may be null.
   struct query_mode {

@@ -16,7 +16,7 @@ void execution::apply_reserved(arguments command, reply result) {
   if (!is_fenced(command))
     return state_.singletons.apply(command, result);
   if (!passes_fence(command))
-    return result.error(reserved::stale_error);
+    return refuse(result, reserved::stale_error, error_kind::STALE);
   apply_to_machine(command.subspan(reserved::fence_words), result);
 }
 
@@ -34,7 +34,7 @@ void execution::answer_reserved(arguments command, reply result, query_mode mode
   if (!is_fenced(command))
     return state_.singletons.query(command, result);
   if (!passes_fence(command))
-    return result.error(reserved::stale_error);
+    return refuse(result, reserved::stale_error, error_kind::STALE);
   query_machine(command.subspan(reserved::fence_words), result, mode);
 }
 

@@ -35,6 +35,8 @@ struct machine_context {
   uint64_t query_seed = 0; ///< differs from that of the previous query
   uint16_t rules = 1;      ///< the version of Synod's rules that the cluster uses; equal on all replicas, like `version`
   machine_attempt* attempt = nullptr; ///< only for a state on disk; null if the call cannot be stopped
+  /// `apply` sets this if its database has undone the write because of an error. Replicas compare how often that happens.
+  bool has_failed_write = false;
 
   /// Sends a notification to the subscribers of every replica, and returns its position. The content must be deterministic.
   /// Throws `std::length_error` above `max_notification_bytes`.

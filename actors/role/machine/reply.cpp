@@ -6,6 +6,7 @@ void reply::copy(schema::Reply::Reader other) {
   if (!fits(other.totalSize().wordCount * sizeof(capnp::word)))
     return;
   target_->setShape(other.getShape());
+  target_->setErrorKind(other.getErrorKind());
   switch (other.which()) {
     case schema::Reply::NIL:
       return target_->setNil();

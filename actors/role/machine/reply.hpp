@@ -45,6 +45,11 @@ constexpr const char* engine_released_error =
 /// The reply to a command that the client's replica knows only from a snapshot, or whose kept result was dropped.
 constexpr const char* result_not_kept_error = "ERR the command was performed, its result is no longer kept";
 
+using error_kind = schema::Reply::ErrorKind;
+
+/// The first version of the rules under which errors have an `error_kind`.
+constexpr uint16_t first_rules_with_error_kinds = 2;
+
 /// Writes the reply to one command. Call at most one setter; the default is nil. Setters copy their argument. On a replica where
 /// no client waits for the reply, they do nothing. Do not keep this object after `apply` or `query` returns.
 class reply {
@@ -69,6 +74,16 @@ public:
   void error(const std::string& text) {
     if (fits(text.size()))
       target_->setError(text.c_str());
+  }
+  /// Sets an error that says what has become of the command. `rules` is the version in use.
+  void error(const std::string& text, error_kind kind, uint16_t rules) {
+    error(text);
+    mark_error(kind, rules);
+  }
+  /// Gives an error without a kind this one. Leaves all other replies unchanged.
+  void mark_error(error_kind kind, uint16_t rules) {
+    if (target_ && target_->isError() && rules >= first_rules_with_error_kinds && target_->getErrorKind() == error_kind::UNMARKED)
+      target_->setErrorKind(kind);
   }
   void integer(int64_t number) {
     if (target_)

@@ -1,6 +1,7 @@
 #include "actors/library/embedding/embedded_fixture.hpp"
 
 #include "string_machine.hpp"
+#include "synod/messages/reserved_commands.hpp"
 
 #include <doctest/doctest.h>
 
@@ -278,6 +279,30 @@ TEST_CASE("waits end while a command blocks the node's thread") {
   CHECK(awaited(callback_thread) != std::this_thread::get_id());
   CHECK(client.call(value{}).get() == 1);
   CHECK_THROWS_AS(sent.get(), outcome_unknown);
+}
+
+TEST_CASE("an error of the state machine is a command_error, although its text looks like a refusal") {
+  struct echoes_errors : state_machine {
+    machine_traits traits() override { return {.commands = specs}; }
+    void apply(arguments command, reply result, context&) override { result.error(std::string{command[1]}); }
+    void query(arguments command, reply result, const context&) const override { result.error(std::string{command[1]}); }
+    void snapshot(const chunk_writer&) const override {}
+    void restore(const chunk_reader&, uint16_t) override {}
+
+    const std::array<command_spec, 2> specs{{{"write", 2, command_spec::write}, {"read", 2, command_spec::read}}};
+  };
+  auto known = with_gateway();
+  known.add(state_machine_definition{"echo", "", {}, [](auto&, auto) { return std::make_unique<echoes_errors>(); }});
+  known.set_default_machine("echo");
+  local_cluster cluster{known, 1};
+  auto client = cluster[0].client();
+  for (std::string text : {"ERR wrong number of arguments for 'mset' command", "ERR unknown command 'x'", "INTERRUPTED no",
+                           "ERR the command was performed", reserved::stale_error, engine_released_error}) {
+    CHECK_THROWS_AS(client.call_words({"write", text}).get(), command_error);
+    CHECK_THROWS_AS(client.query_words({"read", text}).get(), command_error);
+  }
+  CHECK_THROWS_AS(client.call_words({"write"}).get(), not_performed);
+  CHECK_THROWS_AS(client.query_words({"other"}).get(), not_performed);
 }
 
 TEST_CASE("a command without words fails like any other wrong command") {
