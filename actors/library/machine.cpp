@@ -49,15 +49,24 @@ private:
   std::unique_ptr<snapshot_source> state_;
 };
 
-/// Release 1.0 lacks the parent entry, so it conflicts with no functions.
+/// Release 1.0 lacks the parent entries, so it conflicts with no functions or options.
 std::string with_functions(std::string_view types, const std::vector<registered_function>& all) {
+  auto without_separators = [](std::string text) {
+    std::ranges::replace_if(
+      text, [](char letter) { return letter == '/' || letter == '|' || letter == '\t'; }, '?');
+    return text;
+  };
   auto extended = *layout::parse(types);
   extended.entries.push_back({std::string{layout::functions_path}, layout::never_required, "functions", ""});
-  for (auto [name, first] : all) {
-    std::ranges::replace_if(
-      name, [](char letter) { return letter == '/' || letter == '|' || letter == '\t'; }, '?');
-    name += " since " + std::to_string(first.version); // A later version may replace a function.
-    extended.entries.push_back({std::string{layout::functions_path} + "/" + name, first.version, "function", name});
+  extended.entries.push_back({std::string{layout::options_path}, layout::never_required, "options", ""});
+  for (auto& [given_name, first, value] : all) {
+    auto name = without_separators(given_name), from = " since " + std::to_string(first.version);
+    if (value)
+      extended.entries.push_back({std::string{layout::options_path} + "/" + name, first.version,
+                                  without_separators(*value) + (first.version > 1 ? from : ""), name});
+    else // A later version may replace a function.
+      extended.entries.push_back(
+        {std::string{layout::functions_path} + "/" + name + from, first.version, "function", name + from});
   }
   return extended.text();
 }
@@ -211,7 +220,7 @@ public:
   void restore(const chunk_reader& read, uint16_t) override {
     std::optional<std::string> first = read();
     if (synod::layout::parse(*first)) { // The output of `snapshot` has no layout.
-      if (auto problem = layout_conflict(layout_, *first, "the snapshot", synod::layout::scope::stored))
+      if (auto problem = layout_conflict(layout_, *first, "the snapshot", synod::layout::scope::snapshot))
         throw std::runtime_error{*problem};
       first.reset();
     }

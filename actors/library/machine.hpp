@@ -66,10 +66,12 @@ struct since {
   uint16_t version = 1;
 };
 
-/// A function that the program has given to its state, and on which results depend. An example is an SQL function.
+/// A function or an option that the program has given to its state, and on which results depend. An example is an SQL function.
 struct registered_function {
   std::string name;
   since first;
+  /// Only for an option. Nodes and data directories must have the same text. A backup need not, because it has no log.
+  std::optional<std::string> value{};
 };
 
 /// \cond
@@ -308,7 +310,7 @@ private:
 ///     std::optional<storage_failure> failure() const;
 ///     bool wants_commit() const;       // optional
 ///     storage_engine engine() const;   // optional
-///     // Optional: nodes refuse a program that lacks one of these functions.
+///     // Optional: nodes refuse a program that lacks one of these functions, or has other options.
 ///     std::vector<registered_function> registered_functions() const;
 ///     // For `parallel_queries`: replaces `open` for an object that answers one query from the last commit.
 ///     void open_reader(const std::filesystem::path& directory, std::chrono::milliseconds waited);

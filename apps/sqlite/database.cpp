@@ -123,7 +123,7 @@ public:
       opened& self;
       ~context_scope() { self.rules_.random_source = nullptr, self.is_writing_ = false, self.query_limit_.reset(); }
     } scope{*this};
-    const local_time zone{options_, at.rules, has_used_host_zone_};
+    const local_time zone{options_, {at.rules, at.version}, has_used_host_zone_};
     has_used_host_zone_ &= at.rules < 2;
     or_fail(failure_, [&] { statements_.use_version(at.version, at.rules); });
     rules_.random_source = &at;
@@ -366,7 +366,7 @@ void database::describe(status_entries& to) const {
     .problem(
       "local-time-zone", opened_ && opened_->has_used_host_zone(),
       "a statement has used the time zone of this host, so replicas may differ; after synod-ctl raise-version, 'localtime' "
-      "means UTC, unless the program sets utc_offset");
+      "means UTC, unless the program adds utc_offset with a new version");
 }
 
 std::string database::open(const fs::path& directory) {
@@ -406,6 +406,9 @@ std::vector<registered_function> database::registered_functions() const {
     all.push_back({fmt::format("SQL function {} with {} arguments", lower_case(one.name), one.parameters), {one.version}});
   for (auto& one : options_.collations)
     all.push_back({"collation " + lower_case(one.name), one.first});
+  all.push_back({"foreign_keys", {}, options_.foreign_keys ? "true" : "false"});
+  if (options_.utc_offset)
+    all.push_back({"utc_offset", options_.utc_offset_since, local_time::describe(options_)});
   return all;
 }
 

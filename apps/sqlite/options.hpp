@@ -48,13 +48,14 @@ struct collation {
   since first{}; ///< as for a `function`
 };
 
-/// The cache and the times are limits of one replica. The others affect results, so they must be equal on all nodes.
+/// The cache and the times are limits of one replica. The others affect results, so a node is refused if they differ from those
+/// of its peers or its data directory.
 struct database_options {
   size_t cache_bytes = 32u << 20; ///< SQLite's page cache; the operating system caches the file too
   /// A `query` then fails. A longer one makes its node unready after 10 s, and a gateway then repeats it on one replica after
   /// another. Raise this only for C++ clients, which wait for `max_busy_time`.
   std::chrono::milliseconds max_query_time{8000};
-  /// False suits an application that has never enforced its foreign keys. This option must never change for a cluster.
+  /// False suits an application that has never enforced its foreign keys. Only a restore from a backup can change it.
   bool foreign_keys = true;
   std::vector<function> functions{};
   std::vector<collation> collations{};
@@ -64,6 +65,8 @@ struct database_options {
   /// Returns the distance of `'localtime'` from UTC at a moment, from rules 2 on. Without it, local time is UTC. It must not
   /// throw, and must not use the host's database of time zones, which may differ between hosts.
   std::function<std::chrono::seconds(std::chrono::sys_seconds)> utc_offset{};
+  /// To add `utc_offset` to a running cluster, name a new version of the state machine. Earlier versions keep UTC.
+  since utc_offset_since{};
 };
 
 } // namespace synod::sqlite

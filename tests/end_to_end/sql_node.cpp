@@ -40,6 +40,9 @@ struct run_migration {
   std::string script;
 };
 struct crash {};
+struct run_returning {
+  std::string sql;
+};
 struct gift {
   std::string name;
   int64_t amount;
@@ -52,6 +55,7 @@ synod::sqlite::database_options options_from_environment() {
   synod::sqlite::database_options options;
   if (std::getenv("HAS_FUNCTION"))
     options.functions = {{"twice", [](int64_t number) { return 2 * number; }}};
+  options.foreign_keys = !std::getenv("HAS_NO_FOREIGN_KEYS");
   return options;
 }
 
@@ -68,6 +72,11 @@ struct open_books : ledger::books {
     return x.parameter ? rows<any_row>(x.sql, *x.parameter) : rows<any_row>(x.sql);
   }
   int64_t apply(const run_migration& x) { return migrate(x.number, x.script); }
+  std::optional<int64_t> apply(const run_returning& x) {
+    if (std::getenv("HAS_SQL_ERROR"))
+      execute("SELECT typo");
+    return row<int64_t>(x.sql);
+  }
   void apply(const crash&) { std::abort(); }
   int64_t apply(const gift& x) { return execute("UPDATE accounts SET balance = balance + ? WHERE name = ?", x.amount, x.name); }
   uint64_t query(const sum& x) const { return std::accumulate(x.numbers.begin(), x.numbers.end(), uint64_t{0}); }
@@ -86,6 +95,7 @@ synod::machine<open_books> described() {
     .command<select_rows>("rows", synod::since{2})
     .command<run_migration>("migrate", synod::since{2})
     .command<crash>("crash", synod::since{2})
+    .command<run_returning>("returning", synod::since{2})
     .parallel_queries(std::getenv("HAS_NO_READERS") ? 0 : 2);
 }
 

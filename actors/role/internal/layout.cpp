@@ -27,9 +27,12 @@ bool take_version(std::string_view& text, char separator, uint32_t& version) {
 }
 
 bool is_in_scope(std::string_view path, layout::scope compared) {
+  using enum layout::scope;
+  if (path.starts_with(layout::options_path))
+    return compared == all || compared == stored;
   if (path.starts_with("state"))
-    return compared != layout::scope::calls;
-  return compared != layout::scope::stored || path.starts_with("write ") || path.starts_with("notification ");
+    return compared != calls;
+  return compared == all || compared == calls || path.starts_with("write ") || path.starts_with("notification ");
 }
 
 std::optional<std::string> first_unmatched_entry(const layout& first, std::string_view first_name, const layout& second,
@@ -44,6 +47,11 @@ std::optional<std::string> first_unmatched_entry(const layout& first, std::strin
     auto is_required = entry.since <= second.version && definitions.contains(path.substr(0, path.rfind('/')));
     if (!is_in_scope(path, compared) || (is_missing ? !is_required : match->second == entry.definition))
       continue;
+    if (path.starts_with(layout::options_path))
+      return fmt::format("the option {} is \"{}\" in {}, but {} in {}. It changes the results of commands, so undo the change; "
+                         "another value needs a backup and a restore",
+                         entry.owner, entry.definition, first_name, is_missing ? "not set" : fmt::format("\"{}\"", match->second),
+                         second_name);
     if (path.starts_with(layout::functions_path))
       return fmt::format(
         "{} (version {}) has the {}, but {} (version {}) lacks it. A released function or collation must stay, and "

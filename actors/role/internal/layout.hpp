@@ -14,8 +14,8 @@ struct layout {
   /// As `entry::since`: any release may lack the entry.
   static constexpr uint32_t never_required = 99999;
 
-  /// The parent of the entries for `registered_function`.
-  static constexpr std::string_view functions_path = "state functions";
+  /// The parents of the entries for `registered_function`.
+  static constexpr std::string_view functions_path = "state functions", options_path = "state options";
 
   struct entry {
     std::string path;       ///< "state" or "{write,read,result,notification} NAME", with "/PART" for each level
@@ -26,8 +26,9 @@ struct layout {
 
   enum class scope {
     all,
-    stored, ///< the state, the writes and the notifications
-    calls,  ///< commands, results and notifications; the own layout is a client's
+    stored,   ///< the state, the writes and the notifications
+    snapshot, ///< the same without the options, which matter only for performing a log
+    calls,    ///< commands, results and notifications; the own layout is a client's
   };
 
   uint32_t version = 0; ///< the newest that the release supports

@@ -183,14 +183,56 @@ TEST_CASE_FIXTURE(under_rules_2, "from rules 2 on, BEGIN fails without its COMMI
   CHECK_HAS(subject.write("ROLLBACK"), "ROLLBACK has undone the whole command");
 }
 
+std::string layout_of(sqlite::database_options options, uint16_t version) {
+  const state_machine_definition definition = machine<any_sql>("sql", options).version(version);
+  return definition.make(option_values{definition.options}, 0)->traits().layout;
+}
+
+std::string conflict(const std::string& own, const std::string& other, layout::scope compared = layout::scope::all) {
+  return layout_conflict(own, other, "node b", compared).value_or("none");
+}
+
+TEST_CASE("a program conflicts with one whose options change results, but not with a backup or with release 1.0") {
+  using namespace std::chrono;
+  auto fixed = [](auto) { return 1h; };
+  auto with_summer = [](sys_seconds at) { return year_month_day{floor<days>(at)}.month() == July ? 2h : 1h; };
+  auto plain = layout_of({}, 1), without_keys = layout_of({.foreign_keys = false}, 1), east = layout_of({.utc_offset = fixed}, 1);
+  for (auto scope : {layout::scope::all, layout::scope::stored}) {
+    CHECK_HAS(conflict(plain, without_keys, scope), "foreign_keys is \"true\" in this program, but \"false\" in node b");
+    CHECK_HAS(conflict(plain, east, scope), "but not set in this program");
+    CHECK_HAS(conflict(layout_of({.utc_offset = with_summer}, 1), east, scope), "the option utc_offset is \"3600 s");
+    CHECK_HAS(conflict(layout_of({.utc_offset = fixed, .utc_offset_since = {2}}, 2), east, scope), "utc_offset");
+  }
+  CHECK(conflict(plain, layout_of({.cache_bytes = 1, .max_query_time = 1s, .max_write_time = 1s}, 1)) == "none");
+  CHECK(conflict(plain, layout_of({.utc_offset = fixed, .utc_offset_since = {2}}, 2)) == "none");
+  for (auto& other : {without_keys, east}) {
+    CHECK(conflict(plain, other, layout::scope::snapshot) == "none");
+    CHECK(conflict(machine<any_sql>("sql").layout(), other) == "none");
+  }
+}
+
+TEST_CASE("a time zone that is added with a version applies from that version on") {
+  under_rules_2 with{{.utc_offset = [](auto) { return 2h; }, .utc_offset_since = {2}}};
+  CHECK(with.subject.read("SELECT time(0, 'unixepoch', 'localtime')") == "00:00:00");
+  with.subject.at.version = 2;
+  CHECK(with.subject.read("SELECT time(0, 'unixepoch', 'localtime')") == "02:00:00");
+}
+
+TEST_CASE_FIXTURE(under_rules_2,
+                  "from rules 2 on, a write that an error has undone counts for the comparison, and no query does") {
+  auto counts = [&](const auto& command) {
+    subject.apply(command);
+    return std::exchange(subject.at.has_failed_write, false);
+  };
+  CHECK(counts(run_script{"INSERT INTO p VALUES(1)"}));
+  CHECK(counts(run_script{"INSERT OR ROLLBACK INTO p VALUES(1)"}));
+  CHECK_FALSE(counts(run_script{"INSERT INTO p VALUES(3)"}));
+  CHECK_FALSE(counts(read_rows{"SELECT typo"}));
+  subject.at.rules = 1;
+  CHECK_FALSE(counts(run_script{"INSERT INTO p VALUES(1)"}));
+}
+
 TEST_CASE("a program conflicts with one that lacks a function of its version, but not with release 1.0") {
-  auto layout_of = [](sqlite::database_options options, uint16_t version) {
-    const state_machine_definition definition = machine<any_sql>("sql", options).version(version);
-    return definition.make(option_values{definition.options}, 0)->traits().layout;
-  };
-  auto conflict = [](const std::string& own, const std::string& other) {
-    return layout_conflict(own, other, "node b", layout::scope::all).value_or("none");
-  };
   auto same = [](int64_t number) { return number; };
   auto plain = layout_of({}, 1), with_function = layout_of({.functions = {{"Same", same}}}, 1);
   CHECK_HAS(conflict(plain, with_function), "node b (version 1) has the SQL function same with 1 arguments since 1, but this");
