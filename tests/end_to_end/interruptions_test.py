@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -204,11 +205,27 @@ def test_a_restore_fails_a_command_for_which_a_replica_cannot_promise(supervised
     cluster.await_status("node c has not reported that")
     cluster.launch("c")
     cluster.await_status("the command cannot fail, because node c may have performed it before a kill", "run synod-ctl restore")
-    restore(cluster, *map(cluster.data, "abc"))
+    option = re.search(r"--fail-slot=\d+", cluster.ctl("status").stdout)[0]
+    assert "FAILS: " in restore(cluster, option, *map(cluster.data, "abc"))
     assert cluster.call("a", "ADD", 1) == 2
 
 
-def restore(cluster, *sources):
+@pytest.mark.parametrize("machine", ["typed", "blocking"])
+def test_a_restored_node_never_fails_an_acknowledged_command(supervised, machine):
+    cluster = supervised(machine, environment=dict.fromkeys("abc", IMMUNE))
+    assert cluster.start_breaking("bad-alloc")() == "%d\n" % (MILLION + 1)
+    assert cluster.call("a", "ADD", 1) == MILLION + 2
+    del cluster.environment["a"]
+    restore(cluster, *map(cluster.data, "abc"), serves=False)
+    cluster.await_status("the command cannot fail, because node a may have performed it")
+    cluster.environment["a"] = IMMUNE
+    assert cluster.terminate("a") == 0
+    cluster.launch("a")
+    cluster.wait_for_service("a")
+    assert cluster.call("a", "TOTAL") == MILLION + 2
+
+
+def restore(cluster, *sources, serves=True):
     """Replaces the cluster by a restored node a. Returns the report."""
     cluster.kill(*cluster.processes)
     cluster.layout = {"a": EVERY_ROLE}
@@ -217,7 +234,8 @@ def restore(cluster, *sources):
     shutil.rmtree(cluster.data("a"))
     os.rename(cluster.data("new"), cluster.data("a"))
     cluster.launch("a")
-    cluster.wait_for_service("a")
+    if serves:
+        cluster.wait_for_service("a")
     return report
 
 

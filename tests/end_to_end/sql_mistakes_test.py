@@ -2,6 +2,7 @@
 
 import collections
 import os
+import re
 import shutil
 import signal
 import time
@@ -144,10 +145,12 @@ def test_an_endless_write_needs_a_restore_if_a_replica_was_killed(shop):
     wait_until(lambda: "replica-stuck" in shop.problems(), "the write is overdue", 40)
     shop.start("c")
     wait_until(lambda: "node c may have performed it" in shop.problems().get("replica-stuck", ""), "the advice", 40)
+    option = re.search(r"--fail-slot=\d+", shop.problems()["replica-stuck"])[0]
     assert [shop.terminate(node) for node in "abc"] == [0] * 3
     sources = [shutil.move(shop.data(node), shop.dir + "/old-" + node) for node in "abc"]
     shop.write_config(shop.config, "a")
-    shop.must("restore", *sources, shop.data("a"))
+    assert option in shop.ctl("restore", *sources, shop.dir + "/unused").stderr
+    assert "FAILS: " in shop.must("restore", option, *sources, shop.data("a"))
     shop.start("a")
     shop.wait_for_service("a", 60)
     assert shop.number("a", "SELECT count(*) FROM users") == 100_000
@@ -243,6 +246,58 @@ def test_a_node_that_lacks_an_sql_function_is_refused(serving):
     del cluster.environment["c"]
     cluster.launch("c")
     assert cluster.processes["c"].wait(60) != 0 and cluster.logged("c", "has the SQL function twice")
+
+
+def test_another_option_is_refused_by_peers_and_logs_but_not_by_a_backup(serving):
+    cluster = serving(Ledger())
+    cluster.sql("a", "CREATE TABLE child(parent REFERENCES parent); CREATE TABLE parent(id INTEGER PRIMARY KEY)")
+    cluster.must("backup", cluster.dir + "/backup")
+    cluster.sql("a", "INSERT INTO parent VALUES(1)")
+    cluster.environment["c"] = other = {"HAS_NO_FOREIGN_KEYS": "1"}
+    cluster.kill("c")
+    cluster.launch("c")
+    assert cluster.processes["c"].wait(60) == 2 and cluster.logged("c", 'foreign_keys is "false" in this program, but "true"')
+    cluster.kill("c")
+    shutil.rmtree(cluster.data("c"))
+    cluster.launch("c")
+    wait_until(lambda: cluster.logged("a", "refused a node: the option foreign_keys"), "the peers refuse the node", 60)
+    cluster.kill(*"abc")
+    cluster.write_config(cluster.config, "a")
+    cluster.environment["a"] = other
+    old = shutil.move(cluster.data("a"), cluster.dir + "/old")
+    cluster.must("restore", old, cluster.data("a"))
+    cluster.launch("a")
+    assert cluster.processes["a"].wait(60) == 2
+    cluster.kill("a")
+    shutil.rmtree(cluster.data("a"))
+    cluster.must("restore", cluster.dir + "/backup", cluster.data("a"))
+    cluster.start("a")
+    cluster.wait_for_service("a")
+    assert cluster.sql("a", "INSERT INTO child VALUES(7)") == 1
+
+
+def test_a_restarted_replica_performs_a_write_with_returning_like_the_others(serving):
+    cluster = serving(Ledger())
+    cluster.sql(
+        "a",
+        "CREATE TABLE docs(id INTEGER PRIMARY KEY, body); CREATE VIRTUAL TABLE f USING fts5(body, content=docs, content_rowid=id);"
+        "CREATE TRIGGER g AFTER INSERT ON docs BEGIN INSERT INTO f(rowid, body) VALUES(new.id, new.body); END",
+    )
+    cluster.sql("c", "INSERT INTO docs(body) VALUES('x')")
+    assert cluster.terminate("c") == 0
+    cluster.start("c")
+    cluster.wait_for_service()
+    assert [cluster.call(node, "RETURNING", "INSERT INTO docs(body) VALUES('x') RETURNING id") for node in "abc"] == [2, 3, 4]
+    cluster.must("compare-states")
+
+
+def test_a_replica_whose_write_alone_ends_in_an_sql_error_is_quarantined(serving):
+    cluster = Ledger()
+    cluster.environment["c"] = {"HAS_SQL_ERROR": "1"}
+    serving(cluster)
+    # Replicas compare only the seconds after their start.
+    wait_until(lambda: cluster.call("a", "RETURNING", "SELECT 1") and "replica-quarantined" in cluster.problems(), "quarantine", 60)
+    assert [bool(cluster.logged(node, "is quarantined")) for node in "abc"] == [False, False, True]
 
 
 def test_local_time_is_equal_on_a_host_in_another_zone(serving):

@@ -3,6 +3,8 @@
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/membership.hpp"
+#include "synod/actors/node/storage/stored_commands.hpp"
+#include "synod/actors/replica/failures/frontier_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 
@@ -76,11 +78,23 @@ caf::error write_directory(const restore_tools& tools, const fs::path& directory
     for (auto& failure : {files.remove(directory / data_directory::identity_file), files.sync_directory(directory)})
       if (failure)
         return failure;
+  auto end = from.slot_out;
+  auto decided = from.decided;
+  if (decided)
+    decided = [&](const restore_context::append& append) {
+      return from.decided([&](auto& pvalue) { return end = pvalue->getSlot() + 1, append(pvalue); });
+    };
   for (auto& name : self.roles)
     if (auto* role = tools.known.role(name); role && role->restore) // Roles without this hook start empty.
       if (auto failure = role->restore(
-            {files, directory, config, self.name, from.snapshot, from.slot_out, tools.random, tools.progress_of, from.decided}))
+            {files, directory, config, self.name, from.snapshot, from.slot_out, tools.random, tools.progress_of, decided}))
         return failure;
+  // The old replicas may have acknowledged all of this log, and the new one needs no other replica's promise for a failure.
+  if (auto failure = frontier_files::create(files, directory, self.id, operation_id{end}))
+    return failure;
+  if (auto failure =
+        end > from.slot_out && !from.model.empty() ? copy_stored_commands(files, from.model, directory) : caf::error{})
+    return failure;
   membership members;
   members.begin(config.members(), self.id);
   members.mark_restored();

@@ -53,6 +53,8 @@ struct initial_state {
   std::filesystem::path snapshot;
   slot_number slot_out = 1;
   std::function<caf::error(const restore_context::append&)> decided = {};
+  /// A data directory of the old cluster, or empty. The new node refuses a program that could not perform that directory's log.
+  std::filesystem::path model = {};
 };
 
 /// Creates the data directory of a node that has never started; its roles store their initial state (`role_definition::restore`).

@@ -38,7 +38,7 @@ public:
       return write_slot(slot.values.front(), {}, false);
     last_model_ = *model;
     auto found = commands_in(slot);
-    if (options_.failed.contains(slot.number) || last_model_->getValue().getFailed())
+    if (options_.failures.fails_as_whole(slot))
       return write_slot(last_model_, take(found, UINT64_MAX, SIZE_MAX), true);
     waiting_.merge(found);
     return write_slot(last_model_, take(waiting_, (slot.number + 1) * max_requests, request_limit_bytes), false);
@@ -65,7 +65,7 @@ private:
           auto& to = found[{piece.target, by_source_[next_piece_]}];
           for (; offset < piece.offset + piece.count && operations.next(); ++offset)
             if (offset >= piece.offset)
-              has_failed_in_place(options_.failed_in_place, position, offset) ? to.keep_alive() : copy(*operations, to);
+              options_.failures.leaves_out(position, offset, *operations) ? to.keep_alive() : copy(*operations, to);
         }
         ++position;
       }
@@ -142,11 +142,6 @@ private:
 };
 
 } // namespace
-
-bool has_failed_in_place(const std::map<slot_number, slot_failures>& all, request_position request, uint32_t index) {
-  auto found = all.find(request / max_requests);
-  return found != all.end() && found->second.find({found->first, static_cast<uint32_t>(request % max_requests), index});
-}
 
 caf::error write_restored_log(const surviving_slots& slots, std::span<const surviving_commands::piece> pieces,
                               const restored_log_options& options, const restore_context::append& append,

@@ -1,25 +1,18 @@
 // Builds the log of a cluster that is restored from surviving data directories.
 #pragma once
 
-#include "synod/actors/node/restore/surviving_commands.hpp"
+#include "synod/actors/node/restore/surviving_failures.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/messages/interruption.hpp"
-
-#include <set>
 
 namespace synod {
 
 struct restored_log_options {
-  node_id node;                                           ///< of the new cluster's only acceptor
-  uint64_t configuration;                                 ///< number of the new cluster's first configuration
-  slot_number first;                                      ///< first slot of the new log
-  std::set<slot_number> failed;                           ///< `--fail-slot`: the commands of these slots are marked as failed
-  const session_table& sessions;                          ///< of the snapshot
-  std::map<slot_number, slot_failures> failed_in_place{}; ///< by the old cluster; these operations are left out
+  node_id node;           ///< of the new cluster's only acceptor
+  uint64_t configuration; ///< number of the new cluster's first configuration
+  slot_number first;      ///< first slot of the new log
+  const surviving_failures& failures;
+  const session_table& sessions; ///< of the snapshot
 };
-
-/// Returns whether `all` covers the operation with this index in the request.
-bool has_failed_in_place(const std::map<slot_number, slot_failures>& all, request_position request, uint32_t index);
 
 /// Passes the pvalues of the new log to `append`, one per slot, in order. A slot keeps its number and its time, or is marked as
 /// lost. Its only requests are the selected commands. They all belong to one session that every request opens if necessary, so

@@ -6,7 +6,6 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
-#include "synod/actors/replica/failures/frontier_files.hpp"
 #include "synod/actors/replica/snapshots/state_directory.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/message_description.hpp"
@@ -102,11 +101,11 @@ public:
     if (auto lost = slots_.end() - first - slots_.size(); lost > max_lost_slots)
       return runtime_failure(fmt::format("cannot restore: {} slots are lost, and the limit is {}", lost, max_lost_slots));
     auto config = restored_cluster(tools_, file_);
-    restored_log_options log{config.bootstrap_node().id, 0, first, options_.failed_slots, state_.sessions, failed_in_place_};
+    restored_log_options log{config.bootstrap_node().id, 0, first, failures_, state_.sessions};
     auto decided = [&](const restore_context::append& append) {
       return write_restored_log(slots_, pieces_, log, append, tools_.progress_of("writing the accepted slots"));
     };
-    if (auto failure = restore_data_directory(tools_, directory, config, {snapshot_, first, decided}))
+    if (auto failure = restore_data_directory(tools_, directory, config, {snapshot_, first, decided, model_}))
       return failure;
     return config;
   }
@@ -130,18 +129,11 @@ private:
       return warnings.error();
     report_.warnings = std::move(*warnings);
     for (auto& node : nodes_)
-      read_failures(node);
+      if (auto problem = failures_.read(tools_.files, node))
+        report_.warnings.push_back(text_of(problem));
+    if (auto found = std::ranges::find_if(nodes_, &surviving_node::has_log); found != nodes_.end())
+      model_ = found->directory;
     return caf::none;
-  }
-
-  /// Replicas agree on each failure, but one may have stopped before it has learned the later ones of a slot.
-  void read_failures(const surviving_node& node) {
-    auto promised = frontier_files::read_promises(tools_.files, node.directory, node.id);
-    if (!promised)
-      return report_.warnings.push_back(text_of(promised.error()));
-    for (auto slot : promised->slots())
-      if (auto found = promised->failures_in(slot); found.all().size() > failed_in_place_[slot].all().size())
-        failed_in_place_[slot] = std::move(found);
   }
 
   caf::error read_logs() {
@@ -244,6 +236,7 @@ private:
     state_.machine = {};
     report_.snapshot = found.path;
     snapshot_ = *file;
+    model_ = found.node->directory;
     return true;
   }
 
@@ -265,7 +258,9 @@ private:
     surviving_commands commands{start};
     std::map<slot_number, surviving_slot> failed_slots; // those with any failed command
     auto add = [&](const surviving_slot& slot) {
-      if (fails_as_whole(slot) || failed_in_place_.contains(slot.number))
+      if (auto danger = failures_.judge(slot))
+        report_danger(*danger, slot);
+      if (failures_.concerns(slot))
         failed_slots.emplace(slot.number, slot);
       commands.add(slot);
       return caf::error{};
@@ -292,15 +287,23 @@ private:
     return caf::none;
   }
 
-  /// Includes the slots of --fail-slot in an earlier restore.
-  bool fails_as_whole(const surviving_slot& slot) const {
-    return options_.failed_slots.contains(slot.number) || slot.values.front()->getValue().getFailed();
+  void report_danger(const surviving_failures::danger& found, const surviving_slot& slot) {
+    auto& [id, cause] = found.subject;
+    auto request = request_at(slot, id.request);
+    operation_reader all{request.isCommands() ? request.getCommands().getOperations() : schema::Operations::Reader{}};
+    for (uint32_t index = 0; all.next(); ++index)
+      if (index == id.index)
+        report_.warnings.push_back(
+          fmt::format("slot {0}: the command '{1}' {2} on node {3}. The new cluster will perform it, and will never fail it by "
+                      "itself. If it stops the new node too, correct the program or use a larger host. To give the command up, "
+                      "even if it was acknowledged, restore again with --fail-slot={0}",
+                      id.slot, text_of_operation(*all, unwrap_), text_of(cause), found.node));
   }
 
   void report_failed(const surviving_commands::piece& piece, const surviving_slot& slot) {
     operation_reader all{request_at(slot, piece.source % max_requests).getCommands().getOperations()};
     for (uint32_t offset = 0; offset < piece.offset + piece.count && all.next(); ++offset) {
-      if (offset < piece.offset || !(fails_as_whole(slot) || has_failed_in_place(failed_in_place_, piece.source, offset)))
+      if (offset < piece.offset || !(failures_.fails_as_whole(slot) || failures_.leaves_out(piece.source, offset, *all)))
         continue;
       if (++report_.failed <= survivor_report::max_listed)
         report_.failed_commands.push_back(fmt::format("slot {}: {}", slot.number, text_of_operation(*all, unwrap_)));
@@ -328,7 +331,8 @@ private:
   fs::path snapshot_;
   replicated_state state_; // of the snapshot
   decltype(machine_traits::unwrap) unwrap_ = state_.machine.traits().unwrap;
-  std::map<slot_number, slot_failures> failed_in_place_;
+  surviving_failures failures_{options_.failed_slots};
+  fs::path model_;                  // see `initial_state`
   bool has_later_snapshot_ = false; // with the effects of a failed slot
   std::vector<surviving_commands::piece> pieces_;
   survivor_report report_;

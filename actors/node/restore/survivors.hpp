@@ -23,7 +23,7 @@ struct survivor_report {
   std::vector<restore_gap> gaps;
   uint64_t performed = 0;                   ///< commands after the snapshot; a transaction counts as one
   uint64_t skipped = 0;                     ///< duplicates, and commands of sessions that had ended
-  uint64_t failed = 0;                      ///< commands of slots that are marked as failed, or that have failed in place
+  uint64_t failed = 0;                      ///< commands that `surviving_failures` has selected
   std::vector<std::string> failed_commands; ///< describes the first `max_listed` of them, each with its slot
   bool has_majority = false;                ///< the logs of a majority of the latest acceptors were read
   std::vector<std::string> warnings;

@@ -89,4 +89,9 @@ caf::error store_commands(disk& files, const std::filesystem::path& data_directo
   return is_disk_full(failure) ? caf::error{} : failure; // The next start tries again.
 }
 
+caf::error copy_stored_commands(disk& files, const std::filesystem::path& from, const std::filesystem::path& to) {
+  auto text = read_commands_file(files, from / commands_file);
+  return text && !text->empty() ? store_commands(files, to, with_checksum(*text)) : caf::error{};
+}
+
 } // namespace synod

@@ -22,4 +22,7 @@ caf::expected<std::string> check_stored_commands(disk& files, const std::filesys
 /// would lock out the right one. Blocks.
 caf::error store_commands(disk& files, const std::filesystem::path& data_directory, const std::string& text);
 
+/// Gives a new data directory the file of another one, unless that is missing or unreadable. Blocks.
+caf::error copy_stored_commands(disk& files, const std::filesystem::path& from, const std::filesystem::path& to);
+
 } // namespace synod

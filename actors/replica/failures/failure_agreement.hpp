@@ -63,6 +63,10 @@ public:
   /// Returns whether `judge` would promise the operation at which the replica is stuck.
   bool would_promise(const batch_facts& batch) const;
   bool is_performed_elsewhere(const operation_id& id) const;
+  /// Returns the operation at which the replica is stuck, or `nullopt`.
+  std::optional<failed_operation> stuck_at() const {
+    return stuck_ ? std::optional{failed_operation{stuck_->operation, stuck_->cause}} : std::nullopt;
+  }
   const promises& promised() const { return promises_; }
 
   /// Returns the report of a replica that waits before the batch. `earlier` are the latest failures in its state.

@@ -48,7 +48,7 @@ failure_service::failure_service(replica_actor::base& actor, environment& host, 
 void failure_service::stop(bool is_clean) {
   if (!is_clean || !files_)
     return;
-  tracker_->freeze(std::nullopt);
+  tracker_->freeze(std::nullopt, agreement_.stuck_at());
   auto write = [tracker = tracker_] {
     tracker->write_note();
     return caf::error{};
@@ -276,10 +276,13 @@ std::string failure_service::text_of(const failure_agreement::standstill& found)
     text += "; check the disk and its free space first";
   if (parts_.performed.overdue())
     text += "; it keeps running, and may still finish";
-  constexpr auto* restore = "stop all nodes and run synod-ctl restore with their data directories";
+  auto restore =
+    fmt::format("stop all nodes and run synod-ctl restore --fail-slot={} with their data directories, which gives up "
+                "the command even if it was acknowledged",
+                id.slot);
   if (!found.unable.empty())
-    return fmt::format("{}; the command cannot fail, because {} may have performed it before a kill or a power cut; correct the "
-                       "program, or {}",
+    return fmt::format("{}; the command cannot fail, because {} may have performed it before a kill, a power cut or a restore; "
+                       "correct the program or use a larger host; only if that is impossible, {}",
                        text, names_of(found.unable), restore);
   if (found.missing.empty())
     return text + "; the command is about to fail";

@@ -49,15 +49,28 @@ caf::expected<frontier_files::contents> frontier_files::open(disk& files, const 
     failure = own.open_note();
   if (failure)
     return failure;
-  frontier_note::words words{};
-  auto note =
-    own.note_->read(0, std::as_writable_bytes(std::span{words})) ? frontier_note{} : frontier_note::decode(words, owner);
+  auto note = read_note(files, data_directory, owner);
   auto has_note = note != frontier_note{};
+  if (note.interrupted && note.interrupted->attempts == 0) // An operator's restart means "try again".
+    note.interrupted.reset();
   if (auto problem = has_note ? caf::error{} : own.remove_note())
     return problem;
   if (is_new) // Release 1.0 may have used the data directory, but has finished no operation that can fail in place.
     note.frontier = operation_id{1};
   return contents{std::move(own), std::move(*promised), note, has_note};
+}
+
+caf::error frontier_files::create(disk& files, const std::filesystem::path& data_directory, node_id owner,
+                                  const operation_id& frontier) {
+  auto opened = open(files, data_directory, owner);
+  return opened ? opened->files->write_note(frontier_note{frontier}.encode(owner)) : opened.error();
+}
+
+frontier_note frontier_files::read_note(disk& files, const std::filesystem::path& data_directory, node_id owner) {
+  frontier_note::words words{};
+  auto file = files.open(data_directory / directory_name / note_file);
+  return !file || (*file)->read(0, std::as_writable_bytes(std::span{words})) ? frontier_note{}
+                                                                             : frontier_note::decode(words, owner);
 }
 
 caf::error frontier_files::open_note() {

@@ -22,6 +22,10 @@ public:
 
   /// Reads the files, or creates them, and makes the result durable. `files` must outlive the result.
   static caf::expected<contents> open(disk& files, const std::filesystem::path& data_directory, node_id owner);
+  /// Creates the files of a new data directory, whose log other replicas may have performed up to `frontier`.
+  static caf::error create(disk& files, const std::filesystem::path& data_directory, node_id owner, const operation_id& frontier);
+  /// Returns an empty note if there is none, or if it is unreadable.
+  static frontier_note read_note(disk& files, const std::filesystem::path& data_directory, node_id owner);
   /// Returns no promises if the directory does not exist. `caf::sec::invalid_argument` means that they are lost.
   static caf::expected<promises> read_promises(disk& files, const std::filesystem::path& data_directory, node_id owner);
 

@@ -17,7 +17,7 @@ struct frontier_note {
   struct interruption {
     operation_id operation;
     interruption_cause cause = interruption_cause::CRASH;
-    uint32_t attempts = 1;                ///< that were interrupted in a row
+    uint32_t attempts = 1;                ///< that were interrupted in a row; 0 after a clean stop, so only a restore uses it
     bool was_performed_elsewhere = false; ///< the latest attempt has started after a peer had finished the operation
 
     bool operator==(const interruption&) const = default;

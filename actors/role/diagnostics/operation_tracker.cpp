@@ -54,7 +54,7 @@ std::optional<operation_tracker::running_operation> operation_tracker::running()
                            is_limited && first_frontier().has_value()};
 }
 
-void operation_tracker::freeze(std::optional<interruption_cause> cause) noexcept {
+void operation_tracker::freeze(std::optional<interruption_cause> cause, std::optional<failed_operation> stuck) noexcept {
   if (auto expected = note_stage::none; !stage_.compare_exchange_strong(expected, note_stage::building))
     return;
   is_frozen_ = true; // Either `finish` sees this store, or the next load sees the end of the operation.
@@ -64,6 +64,8 @@ void operation_tracker::freeze(std::optional<interruption_cause> cause) noexcept
     note_.frontier = std::max(*first, is_running ? id : operation_id{id.slot, id.request, id.index + 1});
   if (auto known = facts(); cause && is_running && known.can_fail)
     note_.interrupted = frontier_note::interruption{id, *cause, earlier_attempts(id) + 1, known.is_performed_elsewhere};
+  else if (stuck)
+    note_.interrupted = frontier_note::interruption{stuck->operation, stuck->cause, 0};
   stage_ = note_stage::built;
 }
 
@@ -105,6 +107,11 @@ std::string operation_tracker::advice(slot_number slot) const {
 std::string operation_tracker::advice_while_running() const {
   constexpr auto* patience = "give a large command such as a migration time to finish";
   auto found = running();
+  if (found && facts().can_fail && !facts().is_performed_elsewhere && found->id < first_frontier())
+    return fmt::format(
+      "{}; it cannot fail, because it may have been acknowledged; if it stops all replicas for good, stop all nodes, "
+      "and give it up with synod-ctl restore --fail-slot={}",
+      patience, found->id.slot);
   if (!found || (facts().can_fail && found->time_limit.count() == 0))
     return patience;
   if (!facts().can_fail)

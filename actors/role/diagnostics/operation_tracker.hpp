@@ -77,7 +77,8 @@ public:
   std::optional<running_operation> running() const noexcept;
   bool runs_in_this_thread() const noexcept { return is_running_.load() && thread_.load() == std::this_thread::get_id(); }
   /// Fixes the note, unless another call has done so. With a cause, the running operation counts as interrupted.
-  void freeze(std::optional<interruption_cause> cause) noexcept;
+  /// For a clean stop, `stuck` is the operation at which the replica is stuck, if there is one.
+  void freeze(std::optional<interruption_cause> cause, std::optional<failed_operation> stuck = std::nullopt) noexcept;
   /// Writes the note after `freeze`, and blocks until it is durable. Further calls only wait for the first one.
   /// Does nothing in a forked child, whose copy of the tracker says nothing about the parent.
   void write_note() noexcept;

@@ -34,6 +34,11 @@ void assumes_frontier(found_files& found) {
   found.note.frontier = found.note.frontier.value_or(operation_id{1});
 }
 
+void starts_frontier_at_one(found_files& found) {
+  if (!found.note.interrupted)
+    found.note.frontier = operation_id{1};
+}
+
 void keeps_note(found_files& found) {
   found.has_stored_note = false;
 }
@@ -126,6 +131,8 @@ std::vector<mutant> wrong_failures() {
     in_scenario("keeps-note", "a replica's note stays while later commands run", at_start<keeps_note>, "killed-after-note"),
     in_scenario("notes-replay", "a replica's note has the position of a replay", at_start<notes_position>,
                 "stopped-after-command"),
+    {"restored-frontier-is-one", "a restored replica believes that nobody has performed its log", "scenario",
+     at_start<starts_frontier_at_one>, nullptr, nullptr, "restored-write-never-fails"},
     in_scenario("forgets-promise", "a restart loses a promise", at_start<drops_promises<false>>, "promise-survives"),
     in_scenario("withdraws-promise", "a promise ends after a timeout",
                 at_start<unchanged, simulation::rewriting<replica, withdraws_promise>>, "promise-survives"),

@@ -184,6 +184,56 @@ void restore_applies_failure(scripted_cluster& cluster) {
   cluster.check(failed.size() == 1 && failed.front().ends_with("DEL risky:1"), "the restore leaves that command out");
 }
 
+/// Stops all nodes, and returns copies of their disks.
+std::vector<simulated_disk::image> survivors_of(scripted_cluster& cluster) {
+  std::vector<simulated_disk::image> all;
+  for (node at = 0; at < 3; ++at) {
+    if (cluster.host(at).alive())
+      cluster.terminate(at);
+    all.push_back(cluster.host(at).disk().copy());
+  }
+  return all;
+}
+
+bool warns_of(const simulated_restore& restored, const std::string& words) {
+  return std::ranges::any_of(restored.report.warnings, [&](auto& text) { return text.find(words) != text.npos; });
+}
+
+/// One risky command crashes a restored node.
+struct restored_host : observed_machine::observer {
+  void on_begin_batch(int64_t, uint64_t) override {}
+  void on_apply(arguments command) override { risky_commands += interruption_check::is_risky(command); }
+  bool interrupts(arguments command) override { return command[1] == crashing; }
+  void on_restore() override {}
+
+  std::string crashing = "risky:1";
+  int risky_commands = 0;
+};
+
+std::shared_ptr<restored_host> crash_restored_node(scripted_cluster& cluster) {
+  auto observer = std::make_shared<restored_host>();
+  for (auto* host : std::span{cluster.context.hosts}.subspan(cluster.context.drawn.config->nodes.size()))
+    host->observer = observer;
+  return observer;
+}
+
+void restore_fails_unfinished(scripted_cluster& cluster) {
+  cluster.context.checks->interrupts = [](node, auto&) { return true; };
+  cluster.terminate(2);
+  await_write(cluster, 0, 5s);
+  cluster.expect(0, "INCR count", "1");
+  cluster.send(0, "DEL risky:1");
+  cluster.wait_until("both nodes crash", 5s, [&] { return !cluster.host(0).alive() && !cluster.host(1).alive(); });
+  auto all = survivors_of(cluster);
+  auto unproven = cluster.restore({all[0], all[1]}, false);
+  cluster.check(unproven.report.failed == 0 && warns_of(unproven, "--fail-slot="), "without the note of c, the operator decides");
+  auto restored = cluster.restore(all, false);
+  auto& failed = restored.report.failed_commands;
+  cluster.check(failed.size() == 1 && failed.front().ends_with("DEL risky:1"), "the restore lists the command");
+  crash_restored_node(cluster);
+  cluster.expect(cluster.start(restored), "GET count", "1");
+}
+
 // -- commands that must not fail ------------------------------------------------------
 
 void crashes_some(scripted_cluster& cluster) {
@@ -243,6 +293,27 @@ void stopped_after_command(scripted_cluster& cluster) {
     });
 }
 
+void restored_write_never_fails(scripted_cluster& cluster) {
+  supervise(cluster, [](node) { return false; });
+  for (auto* command : {"INCR count", "DEL risky:1", "INCR count"})
+    cluster.reply_to(cluster.send(0, command));
+  auto restored = cluster.restore(survivors_of(cluster), false);
+  auto observer = crash_restored_node(cluster);
+  auto alone = cluster.start(restored);
+  cluster.wait(200s);
+  cluster.check(failures_at(cluster, alone) == 0, "the acknowledged command has not failed");
+  await_stuck(cluster, alone, "restore --fail-slot=");
+  cluster.terminate(alone);
+  auto again = cluster.restore({cluster.host(alone).disk().copy()}, false);
+  cluster.check(again.report.failed == 0 && warns_of(again, "'DEL risky:1' has crashed"), "a second restore names the command");
+  observer->crashing = "risky:2";
+  cluster.start(alone);
+  cluster.expect(alone, "GET count", "2");
+  cluster.check(observer->risky_commands == 1, "the corrected program has performed the command");
+  cluster.send(alone, "DEL risky:2");
+  await_failures(cluster, {alone}, 1, 10s);
+}
+
 // -- other configurations -------------------------------------------------------------
 
 node add_joiner(scripted_cluster& cluster) {
@@ -293,6 +364,10 @@ constexpr scenario all_interruption_scenarios[] = {
    {.options = "spare-limit = \"64KiB\"\n[replica]\nsnapshot-after = \"16KiB\"",
     .machine = []() -> state_machine_definition { return stored::described<stored::counter>(); }}},
   {"restore-applies-failure", "a restore from a data directory leaves a failed command out", restore_applies_failure},
+  {"restore-fails-unfinished", "a restore fails an interrupted command only with the notes of all replicas",
+   restore_fails_unfinished},
+  {"restored-write-never-fails", "a restored node fails no command of the old log in place, but a later one",
+   restored_write_never_fails},
   {"command-crashes-some", "a command that crashes two of three replicas does not fail, and they skip it after a minute",
    crashes_some},
   {"killed-after-command", "a replica without a note never promises", killed_after_command},

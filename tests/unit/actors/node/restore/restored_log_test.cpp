@@ -53,7 +53,8 @@ struct fixture {
     restored.clear();
     auto append = [&](const message<schema::Pvalue>& pvalue) { return restored.push_back(pvalue), caf::error{}; };
     auto note = [&](uint64_t bytes, uint64_t total_bytes) { last_progress = {bytes, total_bytes}; };
-    REQUIRE(!write_restored_log(slots, selected.pieces, {9, 1, before.slot_out, failed, before.sessions}, append, note));
+    const surviving_failures failures{std::move(failed)};
+    REQUIRE(!write_restored_log(slots, selected.pieces, {9, 1, before.slot_out, failures, before.sessions}, append, note));
     execution replica{std::move(before)};
     no_client replies;
     for (auto& pvalue : restored) {

@@ -6,6 +6,7 @@
 #include "string_machine.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
+#include "synod/actors/replica/failures/frontier_files.hpp"
 #include "synod/actors/role/internal/durable_message.hpp"
 #include "synod/apps/simulation/world/simulated_disk.hpp"
 
@@ -54,6 +55,11 @@ struct fixture {
       comparison.quarantine();
     REQUIRE(!write_in_place(*files, digest_path(directory), comparison.report(0).content()));
     return snapshot_path(directory, slot_out);
+  }
+
+  void write_note(const std::string& name, const frontier_note& note) {
+    auto owner = config.find(name)->id;
+    REQUIRE(!frontier_files::open(*files, "/" + name, owner)->files->write_note(note.encode(owner)));
   }
 
   /// Returns whether the directory `target` was created.
@@ -119,6 +125,40 @@ TEST_CASE_FIXTURE(fixture, "failed slots need a snapshot without their effects, 
   CHECK(report.performed == 4);
   REQUIRE(report.failed_commands.size() == 5);
   CHECK(report.failed_commands.front() == "slot 2: INCR n");
+}
+
+TEST_CASE_FIXTURE(fixture, "an interrupted command fails only if each replica's note proves that it is unfinished") {
+  const operation_id interrupted{3, 0, 1};
+  for (auto* name : {"a", "b", "c"})
+    create(name);
+  write_note("a", {interrupted, {{interrupted}}});
+  write_note("b", {operation_id{2}});
+  auto is_proven = false;
+  SUBCASE("c has no note") {
+    write_note("c", {});
+  }
+  SUBCASE("c has finished the command") {
+    write_note("c", {operation_id{3, 0, 2}});
+  }
+  SUBCASE("c does not know its frontier") {
+    write_note("c", {std::nullopt, {{interrupted}}});
+  }
+  SUBCASE("c has stopped at the command") {
+    write_note("c", {interrupted});
+    is_proven = true;
+  }
+  REQUIRE(restore({"/a", "/b", "/c"}));
+  CHECK(report.failed == (is_proven ? 1 : 0));
+  CHECK(warns_of("--fail-slot=3") == !is_proven);
+}
+
+TEST_CASE_FIXTURE(fixture, "in a failed slot, the commands before an interrupted one stay") {
+  create("a");
+  write_note("a", {std::nullopt, {{{4, 0, 1}}}});
+  REQUIRE(restore({"/a"}, "/new", {4}));
+  CHECK((report.performed == 6 && report.failed == 3 && report.warnings.empty()));
+  REQUIRE(restore({"/new"}, "/again"));
+  CHECK((report.performed == 6 && report.failed == 0));
 }
 
 TEST_CASE_FIXTURE(fixture, "the report says whether the logs of a majority survive") {
