@@ -228,4 +228,5 @@ struct NodeStatus {
   clientRoles @15 :List(Text); # the roles of the node's program that need a port, also if this node does not run them
   membersFrom @16 :UInt64;   # the first slot to which `members` applies
   peerMemory @17 :List(Facts.ReplicaFacts.MemorySetting); # those of the connected replicas on other nodes
+  isRestored @18 :Bool;      # a restore has created the cluster, which still has only one acceptor
 }

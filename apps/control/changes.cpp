@@ -31,6 +31,7 @@ using clock = std::chrono::steady_clock;
 constexpr seconds change_silence_limit{30}; // between two replies of the node that makes the change
 constexpr milliseconds change_poll_interval{200};
 constexpr seconds leader_limit{15};
+constexpr seconds quiet_time{2}; // A bootstrap usually takes less.
 
 int print_outcome(schema::ChangeState::Outcome outcome, const std::string& text, bool json) {
   auto done = outcome == schema::ChangeState::Outcome::DONE;
@@ -154,12 +155,19 @@ bool has_roles(const node_report& report) {
   return report.status && report.status->getStanding() == schema::Standing::RUNNING;
 }
 
-/// Permits the bootstrap if all nodes answer. Returns what is missing.
-std::string permit_bootstrap(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
+/// Returns the error for the first unreachable node that a bootstrap needs, or an empty text.
+std::string find_unreachable(const std::vector<node_report>& reports) {
   for (auto& report : reports)
-    if (!report.status)
+    if (!report.status && report.node.has_paxos_role())
       return fmt::format("bootstrapping needs all nodes, but node {} at {} is unreachable: {}", report.node.name,
                          to_string(report.node.address), report.problem);
+  return {};
+}
+
+/// Permits the bootstrap if all nodes answer. Returns what is missing.
+std::string permit_bootstrap(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
+  if (auto unreachable = find_unreachable(reports); !unreachable.empty())
+    return unreachable;
   builder<schema::Change> built;
   built->setBootstrap();
   auto permission = built.finish();
@@ -179,7 +187,6 @@ bool was_interrupted() {
 
 int init_cluster(const cluster& file, seconds patience, bool json) {
   using outcome = schema::ChangeState::Outcome;
-  constexpr seconds quiet_time{2}; // A bootstrap usually takes less.
   system_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
@@ -212,8 +219,8 @@ int init_cluster(const cluster& file, seconds patience, bool json) {
       if (report.cluster_id != 0)
         return print_outcome(outcome::REFUSED,
                              "node " + report.node.name
-                               + " has belonged to a cluster, and init needs empty data directories on all "
-                                 "nodes; see synod-ctl status",
+                               + " has belonged to a cluster, so init would start a second one; "
+                                 "delete nothing, and see synod-ctl status",
                              json);
     auto missing = wait_for(permit_bootstrap(self, file, reports));
     has_permitted |= all_reached(reports);
@@ -222,14 +229,16 @@ int init_cluster(const cluster& file, seconds patience, bool json) {
   }
 }
 
-std::optional<std::string> why_not_init_groups(const cluster& file) {
+std::optional<std::string> describe_lost_groups(const std::vector<std::vector<node_report>>& groups) {
   auto has_history = [](const node_report& report) {
-    return has_roles(report) && (report.leader().getBallot().getIncarnation() > 1 || report.status->getMembers().getNumber() > 0);
+    if (!has_roles(report))
+      return report.cluster_id != 0;
+    return report.status->getIsRestored() || report.status->getMembers().getNumber() > 0
+           || report.leader().getBallot().getIncarnation() > 1 || report.replica().getCommandsPerformed() > 0;
   };
   auto is_any_old = false;
   std::vector<unsigned> empty;
-  for (unsigned group = 0;
-       auto& reports : ask_each(groups_of(file), [](const cluster& config) { return ask_nodes(config, {}); })) {
+  for (unsigned group = 0; auto& reports : groups) {
     is_any_old |= std::ranges::any_of(reports, has_history);
     if (std::ranges::none_of(reports, has_roles))
       empty.push_back(group);
@@ -238,9 +247,33 @@ std::optional<std::string> why_not_init_groups(const cluster& file) {
   if (!is_any_old || empty.empty())
     return std::nullopt;
   return fmt::format(
-    "the cluster has been in use, but these groups are empty or unreachable: {}. If they have had data, check the "
-    "volumes, or restore them. Otherwise bootstrap each one with synod-ctl --group=G init; nothing was changed",
+    "the cluster has been in use or was restored, but these groups are empty or unreachable: {}. Start their nodes "
+    "with their volumes, or run synod-ctl --group=G restore, which each new group needs after a split. Do not "
+    "run init, unless a group may start without any keys; synod-ctl --group=G init does that",
     fmt::join(empty, ", "));
+}
+
+// A node that is still starting may have the only evidence, such as a restored group.
+std::optional<std::string> why_not_init_groups(const cluster& file, seconds patience) {
+  system_config settings;
+  caf::actor_system system{settings};
+  caf::scoped_actor self{system};
+  auto started = clock::now();
+  for (auto is_shown = false;; self->receive([] {}, caf::after(change_poll_interval) >> [] {})) {
+    auto groups = ask_each(groups_of(file), [](const cluster& config) { return ask_nodes(config, {}); });
+    if (auto lost = describe_lost_groups(groups))
+      return *lost + "; nothing was changed";
+    std::string missing;
+    for (auto& reports : groups)
+      if (missing.empty() && std::ranges::none_of(reports, has_roles))
+        missing = find_unreachable(reports);
+    if (missing.empty())
+      return std::nullopt;
+    if (clock::now() - started >= patience)
+      return missing + "; nothing was changed";
+    if (clock::now() - started >= quiet_time && !std::exchange(is_shown, true))
+      std::cerr << fmt::format("waiting up to {} s: {}", patience.count(), missing) << std::endl;
+  }
 }
 
 int change_members(const cluster& file, const std::string& only, schema::Change::Reader goal, bool json) {

@@ -1,6 +1,7 @@
 // synod-ctl init, apply, remove-node, raise-version, release-engine and move-leader.
 #pragma once
 
+#include "synod/actors/node/health/node_report.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/messages/message.hpp"
 #include "synod/messages/node.capnp.h"
@@ -13,9 +14,11 @@ namespace synod::ctl {
 /// Returns the exit status.
 int init_cluster(const cluster& file, std::chrono::seconds patience, bool json);
 
-/// Returns a refusal if some groups are empty, while others have a history of restarts or membership changes. The empty groups
-/// may then have lost their data. Returns `nullopt` otherwise, so that init can continue an incomplete bootstrap.
-std::optional<std::string> why_not_init_groups(const cluster& file);
+/// Returns a problem if some groups are empty, while others were restored or have a history of commands, restarts or membership
+/// changes. The empty groups may then have had data. Returns `nullopt` otherwise, so that init can continue a bootstrap.
+std::optional<std::string> describe_lost_groups(const std::vector<std::vector<node_report>>& groups);
+/// Waits until the nodes of all groups answer. Returns a refusal if they do not, or for `describe_lost_groups`.
+std::optional<std::string> why_not_init_groups(const cluster& file, std::chrono::seconds patience);
 
 /// Asks node `only`, or any member if `only` is empty, to make the change. Prints the progress to standard error, and then the
 /// result. Returns the exit status. For `apply`, this function fills in the nodes.

@@ -1,6 +1,7 @@
 #include "synod/apps/control/group_paths.hpp"
 
 #include "synod/actors/node/config/groups.hpp"
+#include "synod/actors/node/restore/restore.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
@@ -66,6 +67,24 @@ caf::expected<std::filesystem::path> restore_target(const cluster& config, const
   if (local_disk files; has_entry(files, of_node, data_directory::identity_file))
     return invalid_input(of_node.string() + ": is the data directory of a single cluster; choose a new directory");
   return directory_of(config, of_node);
+}
+
+caf::expected<std::vector<std::string>> paths_for_restore(const cluster& config, const std::vector<std::string>& given) {
+  std::vector<std::string> found;
+  caf::error missing;
+  for (auto& source : std::span{given}.first(given.size() - 1)) // A surviving node need not have had each group.
+    if (auto part = restore_source(config, source))
+      found.push_back(*part);
+    else
+      missing = part.error();
+  if (found.empty())
+    return missing;
+  auto target = restore_target(config, directory_of(config, given.back()));
+  local_disk files;
+  if (auto problem = target ? check_target(files, *target) : target.error())
+    return problem;
+  found.push_back(*target);
+  return found;
 }
 
 } // namespace synod::ctl

@@ -24,4 +24,8 @@ caf::expected<std::filesystem::path> restore_source(const cluster& config, const
 /// Returns the directory that a restore creates. For a group, `given` is the node's directory, or the group's subdirectory.
 caf::expected<std::filesystem::path> restore_target(const cluster& config, const std::filesystem::path& given);
 
+/// Returns the paths for one group of a restore of all groups: the sources that have its data, and then its new directory.
+/// Returns an error if no source has the data, or if the directory is in use.
+caf::expected<std::vector<std::string>> paths_for_restore(const cluster& config, const std::vector<std::string>& given);
+
 } // namespace synod::ctl

@@ -38,7 +38,10 @@ void print_created(const fs::path& directory, const cluster& file, const std::st
   std::cout << fmt::format("{}: node {} of cluster '{}' was restored from {}\n", directory.string(), file.bootstrap_node().name,
                            file.name, source);
   if (file.nodes.size() > 1)
-    std::cout << "It is the only member. Start it, start the other nodes with empty data directories, and run synod-ctl apply.\n"
+    std::cout << fmt::format(
+      "It is the only member. Stop the other nodes, move {} aside, and keep that. Then start all nodes, and "
+      "run synod-ctl apply.\n",
+      file.group ? fmt::format("only the subdirectory {} of their data", *file.group) : "their data")
               << (file.nodes_with("acceptor").size() > 1 ? "It refuses writes until apply has added a second acceptor.\n" : "");
 }
 
@@ -61,7 +64,7 @@ void print_report(const survivor_report& report, bool past_gaps, bool fails_slot
     std::cout << report.failed
               << (fails_slots ? " other commands will fail without an effect, because of --fail-slot. Later commands will run on "
                                 "other data than before.\n"
-                              : " other commands have failed in the old cluster, and will have no effect either.\n");
+                              : " other commands were never performed in the old cluster, and will have no effect either.\n");
   else if (fails_slots)
     std::cout << "WARNING: --fail-slot has no effect, because the named slots have no commands.\n";
   for (auto& command : report.failed_commands)

@@ -26,6 +26,7 @@
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
+#include <spdlog/fmt/ranges.h>
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -53,11 +54,18 @@ int show_status(const synod::cluster& file, const std::string& only, bool json, 
     objects.push_back(reports.empty() ? nlohmann::json::array() : status_json(reports, window, only.empty()));
     if (reports.empty())
       continue;
-    is_good &= status_problems(reports, window, only.empty()).empty();
+    auto is_group_good = status_problems(reports, window, only.empty()).empty();
+    is_good &= is_group_good;
     auto summary = title.empty() || with_tables || !only.empty() ? std::nullopt : healthy_summary(reports, window);
     auto details = status_text(reports, window, only.empty()) + (with_tables ? status_tables(reports) : "");
+    if (auto number = synod::has_groups(file) ? group - 1 : file.group; number && !is_group_good)
+      details += fmt::format("\nThis advice concerns only group {0}. Its data directories are the subdirectories {0}, and its "
+                             "commands need --group={0}. Leave the other groups as they are.\n",
+                             *number);
     text += summary ? title + *summary + "\n" : title.empty() ? details : title + (only.empty() ? "" : "\n") + details + "\n";
   }
+  if (auto lost = synod::has_groups(file) && only.empty() ? describe_lost_groups(answers) : std::nullopt)
+    text += "PROBLEM: " + *lost + " [waiting]\n";
   std::cout << (json ? json_text(synod::has_groups(file) ? objects : objects.front()) + "\n" : text) << std::flush;
   return is_good ? synod::exit_status::clean : synod::exit_status::failed;
 }
@@ -122,8 +130,6 @@ int verify_path(const synod::registry& known, const std::string& path, std::opti
 /// `paths`: a backup or data directories, then the directory to create. For a group, each may also be the directory above.
 int restore_from(const synod::registry& known, const synod::cluster& config, const std::string& node,
                  std::vector<std::string> paths, synod::survivor_options& options, bool json) {
-  if (paths.size() < 2)
-    return synod::bad_arguments("restore: expected a backup or data directories, and the directory to create");
   for (auto& path : paths) {
     auto resolved = (&path == &paths.back() ? synod::ctl::restore_target : synod::ctl::restore_source)(config, path);
     if (!resolved)
@@ -133,8 +139,8 @@ int restore_from(const synod::registry& known, const synod::cluster& config, con
   auto& first = config.bootstrap_node();
   if (!node.empty() && node != first.name)
     return synod::bad_arguments("restore creates only node '" + first.name
-                                + "', the first of the cluster file; start the other "
-                                  "nodes with empty data directories, and run synod-ctl apply");
+                                + "', the first of the cluster file; the other nodes "
+                                  "get the data from it, with synod-ctl apply");
   for (auto* role : {"acceptor", "leader", "replica"})
     if (!first.has(role))
       return synod::bad_arguments("node '" + first.name + "' has no role " + role
@@ -151,6 +157,39 @@ int restore_from(const synod::registry& known, const synod::cluster& config, con
     return synod::ctl::restore_backup(known, config, options.directories.front(), paths.back(), json);
   }
   return synod::ctl::restore_survivors(known, config, options, paths.back(), json);
+}
+
+/// Restores each group whose first node is `node`, or all groups if that is empty. Checks the paths of all groups first.
+int restore_groups(const synod::registry& known, const synod::cluster& file, const std::string& node,
+                   const std::vector<std::string>& paths, synod::survivor_options& options, bool json) {
+  using namespace synod::ctl;
+  if (!options.failed_slots.empty())
+    return synod::bad_arguments("--fail-slot applies to one group: select it with --group");
+  std::map<std::string, std::vector<unsigned>> by_node;
+  for (auto group : all_groups(file))
+    by_node[synod::group_of(file, group).bootstrap_node().name].push_back(group);
+  auto own = node.empty() && by_node.size() == 1 ? by_node.extract(by_node.begin()) : by_node.extract(node);
+  std::vector<std::string> others;
+  for (auto& [name, groups] : by_node)
+    others.push_back(fmt::format("with --node={} on that node's host, for the groups {}", name, fmt::join(groups, ", ")));
+  if (!own)
+    return synod::bad_arguments(
+      fmt::format("each group is restored on its first node: run restore {}", fmt::join(others, "; and ")));
+  std::map<unsigned, std::vector<std::string>> resolved;
+  for (auto group : own.mapped())
+    if (auto found = paths_for_restore(synod::group_of(file, group), paths))
+      resolved[group] = std::move(*found);
+    else
+      return synod::report_error(
+        synod::with_context(fmt::format("nothing was restored, because of group {}", group), found.error()));
+  auto worst = run_for_each(own.mapped(), json, [&](unsigned group) {
+    return restore_from(known, synod::group_of(file, group), node, resolved.at(group), options, json);
+  });
+  if (worst != synod::exit_status::clean)
+    return synod::failure("some groups were not restored; repeat the command for each of them with --group, and do not run init");
+  if (!others.empty())
+    synod::print_warning(fmt::format("the other groups need a restore too: run it {}", fmt::join(others, "; and ")));
+  return worst;
 }
 
 /// Adds the options for logging in at one server of `import`. Their names start with `prefix`.
@@ -251,7 +290,7 @@ int run(const synod::registry& known, int argc, char** argv) {
     ->required();
   auto* restore = app.add_subcommand(
     "restore", "Creates a new cluster from a backup, or from the data directories that have survived the loss of a majority. "
-               "Its only member is the first node of the cluster file; apply adds the others");
+               "Its only member is the first node of the cluster file; apply adds the others. With groups, restores each one");
   std::vector<std::string> paths;
   restore->add_option("PATH", paths, "The backup or the surviving data directories, then the new data directory")
     ->required()
@@ -261,7 +300,8 @@ int run(const synod::registry& known, int argc, char** argv) {
                     "With surviving data directories: continue after lost slots, lost commands and damage");
   restore
     ->add_option("--fail-slot", survivors.failed_slots,
-                 "With surviving data directories: all commands of this slot count as failed; may be repeated")
+                 "With surviving data directories: the commands of this slot count as failed, except those before one that has "
+                 "stopped a replica; may be repeated")
     ->allow_extra_args(false)
     ->check(CLI::Range(uint64_t{1}, uint64_t{std::numeric_limits<int64_t>::max()}, "UINT"));
   synod::ctl::import_options import_options;
@@ -316,7 +356,7 @@ int run(const synod::registry& known, int argc, char** argv) {
   auto config = synod::read_cluster(config_file, synod::registry{known}.accept_unknown());
   if (!config)
     return synod::bad_arguments(synod::text_of(config.error()));
-  if (group || explain->parsed() || restore->parsed() || import_command->parsed()) {
+  if (group || explain->parsed() || import_command->parsed()) {
     if (!group && synod::has_groups(*config))
       return synod::bad_arguments(app.get_subcommands().front()->get_name() + " applies to one group: select it with --group");
     if (config = synod::select_group(*config, group); !config)
@@ -326,8 +366,11 @@ int run(const synod::registry& known, int argc, char** argv) {
     return synod::ctl::import_redis(import_options, &*config, node, json);
   if (backup->parsed())
     return (synod::has_groups(*config) ? synod::ctl::backup_groups : synod::ctl::backup)(*config, node, file, json);
+  if (restore->parsed() && paths.size() < 2)
+    return synod::bad_arguments("restore: expected a backup or data directories, and the directory to create");
   if (restore->parsed())
-    return restore_from(known, *config, node, paths, survivors, json);
+    return synod::has_groups(*config) ? restore_groups(known, *config, node, paths, survivors, json)
+                                      : restore_from(known, *config, node, paths, survivors, json);
   if (status->parsed())
     return show_status(*config, node, json, with_tables);
   if (explain->parsed())
@@ -357,7 +400,7 @@ int run(const synod::registry& known, int argc, char** argv) {
   };
   if (!synod::has_groups(*config))
     return run_in(*config);
-  if (auto refusal = init->parsed() ? synod::ctl::why_not_init_groups(*config) : std::nullopt)
+  if (auto refusal = init->parsed() ? synod::ctl::why_not_init_groups(*config, std::chrono::seconds{init_seconds}) : std::nullopt)
     return synod::failure(*refusal);
   auto groups =
     remove->parsed() || lead->parsed() ? groups_with(*config, name, remove->parsed()) : synod::ctl::all_groups(*config);

@@ -54,7 +54,7 @@ def test_synod_ctl_covers_all_groups(start):
     for command in ["compare-states"], ["raise-version"], ["apply"], ["ok-to-stop", "--wait", "b"], ["move-leader", "a"]:
         assert [each["group"] for each in json.loads(cluster.must("--json", *command))] == [0, 1, 2]
     assert cluster.leaders() == ["a", "a", "a"]
-    for command in ["explain", "1"], ["restore", "x", "y"], ["import", "redis://127.0.0.1:1"], ["backup", "-"]:
+    for command in ["explain", "1"], ["restore", "--fail-slot=1", "x", "y"], ["import", "redis://127.0.0.1:1"], ["backup", "-"]:
         done = cluster.ctl(*command)
         assert done.returncode == 2 and "--group" in done.stderr
     for command in ["--group=3", "status"], ["remove-node", "z"], ["move-leader", "z"], ["ok-to-stop", "z"]:
@@ -82,6 +82,7 @@ def test_init_continues_a_bootstrap_but_replaces_no_lost_group(start):
     cluster.place(a=[0, 1], b=[1])
     start(cluster).kill("b")
     assert cluster.ctl("init", "--timeout=5").returncode == 1
+    cluster.must("--group=0", "init")
     cluster.start("b")
     assert "'test.1-of-2' is bootstrapped" in cluster.must("init")
     assert cluster.ask("a", "add 1") == 1
@@ -96,6 +97,47 @@ def test_init_continues_a_bootstrap_but_replaces_no_lost_group(start):
     cluster.start("a")
     cluster.must("apply")
     assert cluster.ask("b", "add 1") == 2
+
+
+def test_init_refuses_after_a_split_that_has_restored_only_some_groups(start):
+    old = start(Groups(2))
+    assert old.ask("a", "add 1") == 1
+    old.await_health()
+    backup = old.dir + "/backup"
+    old.must("backup", backup)
+    old.kill(*"abc")
+    cluster = Groups(4)
+    cluster.auto_bootstrap = False
+    cluster.place()
+    for group in range(3):
+        cluster.must("--group=%d" % group, "restore", backup, cluster.data("a"))
+    early = subprocess.Popen([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "init"], stderr=subprocess.PIPE)
+    assert b"waiting up to" in early.stderr.readline()
+    start(cluster)
+    assert b"these groups are empty or unreachable: 3." in early.communicate(timeout=90)[1] and early.returncode == 1
+    assert "Do not run init" in cluster.ctl("status").stdout
+    cluster.kill("a")
+    assert "nothing was restored, because of group 0" in cluster.ctl("restore", backup, cluster.data("a")).stderr
+    cluster.must("--group=3", "restore", backup, cluster.data("a"))
+    cluster.start("a")
+    cluster.must("apply")
+    assert cluster.ask("a", "add 3") == 2
+
+
+def test_one_restore_covers_the_groups_of_each_first_node(start):
+    cluster = Groups(3)
+    cluster.place(a=[0, 2])
+    start(cluster).await_health()
+    assert [cluster.ask("b", "add %d" % group) for group in range(3)] == [1, 1, 1]
+    cluster.kill(*"abc")
+    old = [shutil.move(cluster.data(name), cluster.dir + "/old-" + name) for name in "abc"]
+    refused = cluster.ctl("restore", *old, cluster.data("a"))
+    assert refused.returncode == 2 and "--node=b on that node's host, for the groups 1" in refused.stderr
+    assert "the other groups need a restore too" in cluster.ctl("--node=a", "restore", *old, cluster.data("a")).stderr
+    assert [each["group"] for each in json.loads(cluster.must("--json", "--node=b", "restore", *old, cluster.data("b")))] == [1]
+    cluster.start(*"abc")
+    cluster.must("apply")
+    assert [cluster.ask("b", "add %d" % group) for group in range(3)] == [2, 2, 2]
 
 
 def test_a_group_is_restored_while_the_others_serve(start):
@@ -247,6 +289,7 @@ def test_a_group_without_a_majority_affects_no_other_group(start):
     wait_until(lambda: "group 2: healthy" in cluster.ctl("status").stdout, "group 2 is healthy", 60)
     status = cluster.ctl("status")
     assert status.returncode == 1 and "group 1: The cluster cannot serve" in status.stdout
+    assert "This advice concerns only group 1" in status.stdout and "only group 2" not in status.stdout
     cluster.must("ok-to-stop", "--wait", "b")
     comparison = cluster.ctl("compare-states")
     assert comparison.returncode == 1 and "group 2: all replicas have the same state" in comparison.stdout
@@ -327,9 +370,8 @@ def test_a_split_into_two_and_then_six_groups_keeps_each_row_once(start, scratch
         cluster.must("backup", backup)
         cluster.kill(*cluster.layout)
         copies, cluster = count // cluster.count, Tenants(count)
-        for group in range(count):
-            restored = cluster.ctl("--group=%d" % group, "restore", backup, cluster.data("a"))
-            assert restored.returncode == 0 and "foreign keys" in restored.stderr, restored.stderr
+        restored = cluster.ctl("restore", backup, cluster.data("a"))
+        assert restored.returncode == 0 and restored.stderr.count("foreign keys") == count, restored.stderr
         start(cluster).must("apply")
         cluster.await_health()
         rows = sum(map(len, notes.values()))

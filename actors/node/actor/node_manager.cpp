@@ -252,6 +252,7 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
   built->setHealth(*judged);
   write(latest, built->initMembers());
   built->setMembersFrom(members().all().latest_from());
+  built->setIsRestored(members().is_restored());
   write_client_roles(*options_.definitions, *built);
   health_.write_peer_memory(latest, *built);
   auto roles = built->initRoles(static_cast<unsigned>(replies.received.size()));

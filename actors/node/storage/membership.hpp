@@ -62,6 +62,7 @@ public:
 
   /// Call it for the directory that a restore creates. See `cluster::awaits_acceptor`.
   void mark_restored() { is_restored_ = true; }
+  bool is_restored() const { return is_restored_; }
   void leave() { left_ = true; }
   /// Returns a disk job that stores the current state. The job may outlive this object. Run jobs in the order of their creation.
   std::function<caf::error()> remember(disk& files, const std::filesystem::path& directory, uint64_t cluster_id) const;
