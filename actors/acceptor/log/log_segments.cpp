@@ -51,7 +51,7 @@ caf::error log_segments::check_start(schema::SegmentStart::Reader start, uint64_
   if (start.getClusterIdPrefix() != cluster_id_prefix())
     return log_problem(
       path, "belongs to a cluster that was bootstrapped or restored separately; put the right directory back. Only if a "
-            "majority runs, you can instead start the node with an empty data directory");
+            "majority runs, you can instead move the data directory aside, and start the node");
   if (start.getSize() > file_bytes)
     return log_problem(path, "is " + std::to_string(file_bytes) + " bytes long, expected " + std::to_string(start.getSize())
                                + ": the log is damaged (truncated at offset " + std::to_string(file_bytes) + ")");

@@ -52,11 +52,18 @@ std::optional<cluster_problem> different_clusters(reports_ref reports) {
   auto other = std::find_if(first, reports.end(), is_foreign);
   if (other == reports.end())
     return std::nullopt;
+  auto describe = [](const node_report& report) {
+    return fmt::format("node {} {}has performed {} slots", report.node.name,
+                       report.status->getIsRestored() ? "was restored, and " : "",
+                       std::max<slot_number>(1, report.replica().getSlotOut()) - 1);
+  };
   return cluster_problem{
     "different-clusters", "",
-    fmt::format("nodes {} and {} belong to different clusters, because they were bootstrapped or restored separately; "
-                "keep one cluster, and let the other nodes join it with empty data directories",
-                first->node.name, other->node.name)};
+    fmt::format(
+      "nodes {} and {} belong to different clusters, because they were bootstrapped or restored separately ({}; {}); "
+      "each cluster may have writes that the other lacks, so delete nothing; stop the nodes of the cluster that you give "
+      "up, move their data directories aside, start them again, and run synod-ctl apply",
+      first->node.name, other->node.name, describe(*first), describe(*other))};
 }
 
 namespace {
@@ -161,7 +168,7 @@ void add_member_problems(std::vector<cluster_problem>& all, reports_ref reports)
       {"data-lost", "",
        fmt::format("no majority is left, because the data of {} is missing or outdated; mount any missing volume, or else "
                    "stop all nodes and run synod-ctl restore with the data directories that remain; "
-                   "then empty the directories of all other nodes",
+                   "move the old directories of all nodes aside, and keep them",
                    nodes_text(lost))});
 }
 

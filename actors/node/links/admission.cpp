@@ -105,7 +105,7 @@ std::optional<std::string> admission::check_running(schema::Hello::Reader hello)
   if (members.empty())
     return hello.getStanding() == schema::Standing::UNUSABLE ? "its data directory is unusable" : "its data directory is empty";
   if (own_.file.id != 0 && hello.getClusterId() != own_.file.id)
-    return "it belongs to a different cluster; to join that one, start with an empty data directory";
+    return "it belongs to a different cluster; to join that one, move this data directory aside, and keep it";
   auto file = own_.file;
   adopt_first_values(file, hello.getSharedSettings().cStr());
   if (auto differs = check_settings(shared_settings_of(file), hello))
@@ -147,8 +147,8 @@ std::optional<initial_cluster> admission::try_to_join(const answers& all) {
                                     : "waiting for a running node of the cluster, because its data directory is empty");
   if (running.empty()) {
     reason_ += is_new() && !names_cluster(all)
-                 ? ". If the cluster had data, start the nodes with their volumes, or run synod-ctl "
-                   "restore. To bootstrap a new, empty cluster, run synod-ctl init"
+                 ? ". If the cluster had data, list its running members in the cluster file, start the nodes with their volumes, "
+                   "or run synod-ctl restore. Only if it has never had any data, run synod-ctl init"
                  : ". Start the nodes that have their data; if a majority has lost it, run synod-ctl restore";
     return std::nullopt;
   }

@@ -101,7 +101,7 @@ std::optional<std::string> hello_exchange::check(schema::Hello::Reader hello) co
     return fmt::format("the peer belongs to cluster '{}', expected '{}'", hello.getCluster().cStr(), config_->name);
   if (hello.getClusterId() != config_->id)
     return fmt::format("the nodes belong to different clusters, which were bootstrapped or restored separately: local={:016x} "
-                       "peer={:016x}; keep one cluster, and start the nodes of the other with empty data directories",
+                       "peer={:016x}; delete no data directory, and see synod-ctl status",
                        config_->id, hello.getClusterId());
   if (auto problem = check_members(hello))
     return problem;

@@ -38,14 +38,16 @@ std::vector<planned_change> plan_changes(const configuration& current, const std
       plan.push_back({what, node, fmt::format(fmt::runtime(text), node.name, fmt::format("{}:{}", node.host, node.port))});
     };
     if (is_present && !has_same_roles(*present, node))
-      add(kind::refusal, "node {} has other roles than in the cluster file: to change them, start it on an empty data directory");
+      add(kind::refusal, "node {} has other roles than in the cluster file: undo that edit, or change one node at a time: "
+                         "when synod-ctl ok-to-stop releases it, move its data directory aside, keep that, and start the node");
     else if (is_present && has_same_address(*present, node))
       continue;
     else if (node.id == 0)
       add(kind::refusal,
           "node {} does not answer at {}: start or restart it with this cluster file, or leave it out of the file");
     else if (current.has_removed(node.id))
-      add(kind::refusal, "node {} at {} was removed: delete it from the cluster file, or start it on an empty data directory");
+      add(kind::refusal,
+          "node {} at {} was removed: delete it from the cluster file, or move its data directory aside and start it");
     else if (!earlier_moves[node.name])
       add(kind::refusal, "node {0} cannot move to {1}, because members would swap their addresses, and they move one at a time: "
                          "start node {0} at an unused address, run synod-ctl apply, and then move it to {1}");

@@ -421,7 +421,9 @@ void hosted_node::spawn_node() {
     if (heals) // systemd does not restart a node after `bad_arguments`.
       exit(why + ". Start the node again: it then sets this data aside, once a majority serves without it", exit_status::failed);
     else
-      exit(why + ". Otherwise put the latest directory back, or start with an empty one and run synod-ctl apply",
+      exit(why
+             + ". Otherwise put the latest directory back. If that is lost and a majority serves, move this one aside, keep "
+               "it, start the node, and run synod-ctl apply",
            exit_status::bad_arguments);
   };
   caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown); // The waiting node, if any, has served the HTTP port until now.

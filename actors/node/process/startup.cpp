@@ -91,8 +91,8 @@ caf::error startup::load(disk& files) {
     config_ = std::make_shared<const cluster>(members_.now(*file_, id_));
   else if (!file_->self_healing || rule().peers().empty())
     return invalid_input(*defect()
-                         + ". Put the latest data directory back. If it is lost and a majority runs, start the node with an "
-                           "empty directory, and run synod-ctl apply. Otherwise run synod-ctl restore");
+                         + ". Put the latest data directory back. If it is lost and a majority runs, move this one aside, "
+                           "start the node, and run synod-ctl apply. Otherwise run synod-ctl restore");
   return caf::none;
 }
 

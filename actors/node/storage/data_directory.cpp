@@ -70,7 +70,8 @@ caf::error data_directory::read(disk& files) {
     auto other = std::find_if_not(names->begin(), names->end(), is_ignored_entry);
     if (other == names->end())
       return caf::none;
-    return wrong_directory("is not empty and not a data directory (it has no file 'identity', but '" + *other + "')");
+    return wrong_directory("is not empty and not a data directory (it has no file 'identity', but '" + *other
+                           + "'); if a restore was interrupted, move the content aside, and repeat the restore");
   }
   auto previous = files.list(path_ / previous_directory);
   has_previous_ = previous && has(*previous, identity_file); // An operator may have a directory of that name.

@@ -27,7 +27,9 @@ bool is_retired(disk& files, const std::filesystem::path& directory) {
 
 caf::error check_group_directories(disk& files, const cluster& file, const std::string& node,
                                    const std::filesystem::path& parent) {
-  constexpr auto* advice = "Only a backup and synod-ctl restore change the number of groups";
+  constexpr auto* advice =
+    "Only a backup and synod-ctl restore change the number of groups; after that, --data-dir must name the "
+    "directory that the restore has created";
   if (has_entry(files, parent, data_directory::identity_file))
     return !has_groups(file)
              ? caf::error{}

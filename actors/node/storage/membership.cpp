@@ -38,8 +38,8 @@ caf::error membership::read(disk& files, const std::filesystem::path& directory,
   if ((*found)->getClusterId() != cluster_id)
     return invalid_input(directory.string()
                          + ": the files 'identity' and 'configurations' belong to clusters that were bootstrapped or restored "
-                           "separately; put the right file back. Only if a majority runs, you can instead start the node with an "
-                           "empty data directory");
+                           "separately; put the right file back. Only if a majority runs, you can instead move the data "
+                           "directory aside, and start the node");
   auto reported = configurations_of((*found)->getLast());
   auto initial = configurations_of((*found)->getInitial());
   if (reported.empty())
@@ -185,8 +185,9 @@ std::optional<std::string> membership::role_mismatch(const cluster& file, node_i
     return std::nullopt;
   for (auto* role : {"acceptor", "leader", "replica"})
     if (known->has(role) != own->has(role))
-      return fmt::format("node '{}' has {}role {} in the cluster file, unlike in configuration {}: to change the roles acceptor, "
-                         "leader or replica, start the node with an empty data directory, and run synod-ctl apply",
+      return fmt::format("node '{}' has {}role {} in the cluster file, unlike in configuration {}: undo that edit. To change the "
+                         "roles acceptor, leader or replica, the other nodes must serve without this one: then move its data "
+                         "directory aside, keep that, start the node, and run synod-ctl apply",
                          own->name, own->has(role) ? "" : "no ", role, number());
   return std::nullopt;
 }
@@ -222,7 +223,8 @@ std::optional<std::string> membership::contradiction(const cluster& file) const 
 
 std::string removed_node_error(const std::string& name, const std::filesystem::path& directory) {
   return directory.string() + ": node '" + name
-         + "' was removed from the cluster and has left. To add this host again, start the node with an empty data directory and "
+         + "' was removed from the cluster and has left. To add this host again, move the data directory aside, start the node, "
+           "and "
            "run synod-ctl apply";
 }
 

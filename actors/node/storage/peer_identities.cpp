@@ -186,10 +186,12 @@ std::string older_copy_error(const std::string& node) {
 }
 
 std::string voting_copy_error(const std::string& node) {
-  return fmt::format("node {0} has taken part with an older copy of its data directory, so acknowledged writes may have been "
-                     "lost; run synod-ctl compare-states, and check the data. Then run synod-ctl remove-node {0}, "
-                     "start the node with an empty directory, and run synod-ctl apply",
-                     node);
+  return fmt::format(
+    "node {0} has taken part with an older copy of its data directory, so acknowledged writes may have been "
+    "lost; delete no data directory. If no majority serves, stop all nodes, and run synod-ctl restore with all "
+    "directories. Otherwise run synod-ctl compare-states, and check the data; then run synod-ctl remove-node {0}, "
+    "move its directory aside, start the node, and run synod-ctl apply",
+    node);
 }
 
 } // namespace synod
