@@ -92,8 +92,9 @@ private:
 /// through it, and all other messages bypass it, such as heartbeats and reads. A node has at most one interceptor, and that role
 /// is no singleton.
 ///
-/// On real nodes, an interceptor can only do what a network can: delay, drop, repeat and reroute. It can therefore stop progress,
-/// but cannot make replicas differ or lose an acknowledged write. synod/simulation.hpp has forgeries for the simulator.
+/// On real nodes, an interceptor can delay, drop, repeat and reroute. It can therefore stop progress, but cannot make replicas
+/// differ or lose an acknowledged write. Unlike a network, it can hold back one command while its node looks healthy, so that the
+/// command takes effect long after its client's timeout. synod/simulation.hpp has forgeries for the simulator.
 template <class Interface = void>
 class interceptor : public role<Interface>, public basic_interceptor {
 protected:
