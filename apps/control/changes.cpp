@@ -249,12 +249,12 @@ std::optional<std::string> describe_lost_groups(const std::vector<std::vector<no
   return fmt::format(
     "the cluster has been in use or was restored, but these groups are empty or unreachable: {}. Start their nodes "
     "with their volumes, or run synod-ctl --group=G restore, which each new group needs after a split. Do not "
-    "run init, unless a group may start without any keys; synod-ctl --group=G init does that",
+    "run init, unless a group may start without any keys; synod-ctl --group=G init --without-keys does that",
     fmt::join(empty, ", "));
 }
 
 // A node that is still starting may have the only evidence, such as a restored group.
-std::optional<std::string> why_not_init_groups(const cluster& file, seconds patience) {
+std::optional<std::string> why_not_init_groups(const cluster& file, seconds patience, bool needs_all) {
   system_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
@@ -267,7 +267,7 @@ std::optional<std::string> why_not_init_groups(const cluster& file, seconds pati
     for (auto& reports : groups)
       if (missing.empty() && std::ranges::none_of(reports, has_roles))
         missing = find_unreachable(reports);
-    if (missing.empty())
+    if (missing.empty() || !needs_all)
       return std::nullopt;
     if (clock::now() - started >= patience)
       return missing + "; nothing was changed";

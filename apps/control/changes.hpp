@@ -17,8 +17,8 @@ int init_cluster(const cluster& file, std::chrono::seconds patience, bool json);
 /// Returns a problem if some groups are empty, while others were restored or have a history of commands, restarts or membership
 /// changes. The empty groups may then have had data. Returns `nullopt` otherwise, so that init can continue a bootstrap.
 std::optional<std::string> describe_lost_groups(const std::vector<std::vector<node_report>>& groups);
-/// Waits until the nodes of all groups answer. Returns a refusal if they do not, or for `describe_lost_groups`.
-std::optional<std::string> why_not_init_groups(const cluster& file, std::chrono::seconds patience);
+/// Returns a refusal for `describe_lost_groups`. With `needs_all`, also if the nodes of some group do not answer in time.
+std::optional<std::string> why_not_init_groups(const cluster& file, std::chrono::seconds patience, bool needs_all);
 
 /// Asks node `only`, or any member if `only` is empty, to make the change. Prints the progress to standard error, and then the
 /// result. Returns the exit status. For `apply`, this function fills in the nodes.

@@ -267,6 +267,9 @@ int run(const synod::registry& known, int argc, char** argv) {
   auto* init =
     app.add_subcommand("init", "Bootstraps a new, empty cluster; start all nodes of the cluster file first; changes nothing "
                                "if the cluster exists");
+  auto may_be_lost = false;
+  init->add_flag("--without-keys", may_be_lost,
+                 "With --group: starts the group empty, although other groups are in use or restored");
   int64_t init_seconds = 60;
   init->add_option("--timeout", init_seconds, "Gives up after this many seconds")
     ->check(CLI::Range(1, 86'400))
@@ -356,6 +359,13 @@ int run(const synod::registry& known, int argc, char** argv) {
   auto config = synod::read_cluster(config_file, synod::registry{known}.accept_unknown());
   if (!config)
     return synod::bad_arguments(synod::text_of(config.error()));
+  if (init->parsed() && !node.empty())
+    return synod::bad_arguments("init always needs all nodes: omit --node");
+  if (may_be_lost && !group)
+    return synod::bad_arguments("--without-keys applies to one group: select it with --group");
+  if (init->parsed() && synod::has_groups(*config) && !may_be_lost)
+    if (auto refusal = synod::ctl::why_not_init_groups(*config, std::chrono::seconds{init_seconds}, !group))
+      return synod::failure(*refusal);
   if (group || explain->parsed() || import_command->parsed()) {
     if (!group && synod::has_groups(*config))
       return synod::bad_arguments(app.get_subcommands().front()->get_name() + " applies to one group: select it with --group");
@@ -380,8 +390,6 @@ int run(const synod::registry& known, int argc, char** argv) {
   if (spare->parsed())
     return node.empty() ? synod::ctl::ok_to_stop(*config, name, std::chrono::seconds{wait_seconds}, json)
                         : synod::bad_arguments("ok-to-stop always asks all nodes: omit --node");
-  if (init->parsed() && !node.empty())
-    return synod::bad_arguments("init always needs all nodes: omit --node");
   synod::builder<synod::schema::Change> change{1024};
   change->setIsDryRun(is_dry_run);
   if (apply->parsed())
@@ -400,8 +408,6 @@ int run(const synod::registry& known, int argc, char** argv) {
   };
   if (!synod::has_groups(*config))
     return run_in(*config);
-  if (auto refusal = init->parsed() ? synod::ctl::why_not_init_groups(*config, std::chrono::seconds{init_seconds}) : std::nullopt)
-    return synod::failure(*refusal);
   auto groups =
     remove->parsed() || lead->parsed() ? groups_with(*config, name, remove->parsed()) : synod::ctl::all_groups(*config);
   if (groups.empty())

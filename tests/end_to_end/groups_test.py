@@ -91,12 +91,19 @@ def test_init_continues_a_bootstrap_but_replaces_no_lost_group(start):
     for name in "ab":
         os.rename(cluster.data(name) + "/1", cluster.data(name) + "/1.old")
     cluster.start("a", "b")
-    assert "these groups are empty or unreachable: 1." in cluster.ctl("init").stderr
+    for options in [], ["--group=1"]:
+        assert "these groups are empty or unreachable: 1." in cluster.ctl(*options, "init").stderr
     cluster.kill("a")
     cluster.must("--group=1", "restore", cluster.dir + "/backup", cluster.data("a"))
     cluster.start("a")
     cluster.must("apply")
     assert cluster.ask("b", "add 1") == 2
+    cluster.kill("a", "b")
+    for name in "ab":
+        shutil.rmtree(cluster.data(name) + "/1")
+    cluster.start("a", "b")
+    cluster.must("--group=1", "init", "--without-keys")
+    assert cluster.ask("b", "add 1") == 1
 
 
 def test_init_refuses_after_a_split_that_has_restored_only_some_groups(start):

@@ -272,8 +272,8 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
   of_node.problem(
     "data-lost",
     !is_member && latest.find(members_.self().name) && !judged->getHasMajority() && health_.uptime() >= absence_warning_delay,
-    "this node has lost its data, and no majority of the members answers to replace it; start the members that have "
-    "their data, or else run synod-ctl restore with the surviving data directories");
+    "this node has lost its data, and no majority of the members answers to replace it; check its log for refusals, and start "
+    "the members that have their data; only if no majority has it, run synod-ctl restore with the surviving data directories");
   status_entries of_process;
   if (options_.describe_process)
     options_.describe_process(*built, of_process);
