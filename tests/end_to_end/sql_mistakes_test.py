@@ -276,8 +276,12 @@ def test_another_option_is_refused_by_peers_and_logs_but_not_by_a_backup(serving
     assert cluster.sql("a", "INSERT INTO child VALUES(7)") == 1
 
 
+class WithReturning(Ledger):
+    base_environment = {**Ledger.base_environment, "HAS_RETURNING": "1"}
+
+
 def test_a_restarted_replica_performs_a_write_with_returning_like_the_others(serving):
-    cluster = serving(Ledger())
+    cluster = serving(WithReturning())
     cluster.sql(
         "a",
         "CREATE TABLE docs(id INTEGER PRIMARY KEY, body); CREATE VIRTUAL TABLE f USING fts5(body, content=docs, content_rowid=id);"
@@ -292,7 +296,7 @@ def test_a_restarted_replica_performs_a_write_with_returning_like_the_others(ser
 
 
 def test_a_replica_whose_write_alone_ends_in_an_sql_error_is_quarantined(serving):
-    cluster = Ledger()
+    cluster = WithReturning()
     cluster.environment["c"] = {"HAS_SQL_ERROR": "1"}
     serving(cluster)
     # Replicas compare only the seconds after their start.

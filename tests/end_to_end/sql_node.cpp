@@ -95,7 +95,6 @@ synod::machine<open_books> described() {
     .command<select_rows>("rows", synod::since{2})
     .command<run_migration>("migrate", synod::since{2})
     .command<crash>("crash", synod::since{2})
-    .command<run_returning>("returning", synod::since{2})
     .parallel_queries(std::getenv("HAS_NO_READERS") ? 0 : 2);
 }
 
@@ -160,7 +159,10 @@ int main(int argc, char** argv) {
   auto known = synod::with_gateway();
   // The upgrade test needs a version to raise, even if this program has not changed since the latest release.
   auto next_version = described().command<gift>("gift", synod::since{3}).command<sum>("sum", synod::since{3});
-  known.add(std::getenv("HAS_NEXT_VERSION") ? next_version : described());
+  if (std::getenv("HAS_RETURNING")) // Only on request, because versions 1 to 3 are released.
+    known.add(described().command<run_returning>("returning", synod::since{2}));
+  else
+    known.add(std::getenv("HAS_NEXT_VERSION") ? next_version : described());
   const std::string_view mode = argc > 1 ? argv[1] : "";
   if (mode == "ctl")
     synod::run_control(known, argc - 1, argv + 1);
