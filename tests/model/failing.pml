@@ -4,8 +4,9 @@
  * Any replica may answer a client alone. An operation may therefore fail only if no replica has finished it, and none ever will.
  *
  * 1. Frontier: the first operation that no process of a data directory has finished. A new directory knows its frontier.
- *    A restarted replica takes it from the note, or else from its first read.
- * 2. Note: an interrupted process stores its frontier. The next process removes the note before it runs that operation.
+ *    A restarted replica takes it from the page, or else from the note, or else from its first read.
+ * 2. Page and note: a process keeps its frontier in a page of shared memory, which a token on disk names. A process without a
+ *    page erases the token. The note is a copy on disk, which a process removes before it runs that operation.
  * 3. Stuck: a replica whose frontier was interrupted replays up to that operation, and reports it.
  * 4. Promise: when all replicas of the operation's configuration are stuck, each one durably promises not to run it.
  * 5. Failure: with the promises of all these replicas, the operation fails. The state records the last failed operation.
@@ -16,14 +17,16 @@
  *
  * Invariants: R3, which here means that all replicas give an operation the same outcome; with -DPROGRESS also `finishes`.
  * Bounds: three replicas and two operations. The first operation has the replicas OLD, and the second has NEW.
- * By default, C replaces B. Further searches add or remove C.
+ * By default, C replaces B. Further searches add or remove C. Only processes of A may lack a page.
  * Abstractions:
  * - Paxos is a counter of decided operations, and the state of a replica is its position.
  * - A sent message is never removed, so it may arrive at any time, or never. A node that is down takes no step.
+ * - Only the page of the stored token exists. A start is one step, because the process performs nothing before its end.
  * - Each attempt may finish or be interrupted, on any replica, also in a replay.
  * - Without -DPROGRESS, a replica may promise without being stuck, because safety must not depend on rule 3.
- * - With -DPROGRESS, some operations interrupt each attempt. The other faults end at some time, and every process leaves a note.
- *   All replicas must then get past both operations. That search finds deadlocks, but no livelocks, and a stuck replica makes
+ * - With -DPROGRESS, some operations interrupt each attempt. The other faults end at some time. Every process has a page, but
+ *   writes no note when it dies. All replicas must then get past both operations.
+ *   That search finds deadlocks, but no livelocks, and a stuck replica makes
  *   no further attempt by itself.
  */
 
@@ -48,6 +51,8 @@ mtype = {
   IGNORES_FRONTIER,    /* a replica promises without knowing its frontier */
   KEEPS_NOTE,          /* the note stays while its operation runs */
   NOTES_POSITION,      /* the note has the position of a replay, and not the frontier */
+  KEEPS_TOKEN,         /* a process without a page leaves the token of an earlier page */
+  PAGE_ON_DISK,        /* the page is a mapped file, so an older content outlasts a power cut */
   FORGETS_PROMISE,     /* a restart loses the promises */
   WITHDRAWS_PROMISE,   /* a promise ends after a timeout */
   DROPS_PROMISE_EARLY, /* a promise is dropped before the older snapshot is past it */
@@ -57,7 +62,7 @@ mtype = {
   LATER_MEANS_DONE,    /* it runs an operation if the peer's last failed one is a later one */
   NEVER_FOLLOWS,       /* progress: a replica that has promised ignores all reports */
   /* progress: the known limit */
-  ENDS_WITHOUT_NOTE,   /* a process ends without a note, as after kill -9 or a power cut */
+  LOSES_POWER,         /* a host loses its page */
   /* goals */
   FAILS_BOTH,          /* both configurations fail their operation */
   RUNS_AFTER_PROMISE,  /* a replica runs an operation that it has promised, because a peer has finished it */
@@ -67,6 +72,7 @@ mtype = {
 
 #define OPERATIONS 2
 #define UNKNOWN 0
+#define NO_PAGE 255
 #define PERFORMED 1
 #define FAILED 2
 
@@ -124,6 +130,7 @@ byte done;                     /* the replicas that are past both operations */
 inline move_to(position) {
   at = position;
   frontier = (frontier != UNKNOWN && frontier < at -> at : frontier);
+  page = (is_mapped -> frontier : page);
   is_stuck = is_stuck && frontier == note;
   record_position()
 }
@@ -144,10 +151,17 @@ inline write_note() {
   note = (frontier != UNKNOWN && bug(NOTES_POSITION) -> at : frontier)
 }
 
-/* The next process loads the older snapshot. */
-inline restart() {
+inline lose_power() {
+  page = (bug(PAGE_ON_DISK) && page != NO_PAGE -> 1 : NO_PAGE)
+}
+
+/* The next process loads the older snapshot. It stores what it has inherited as the note, together with the new token. */
+inline restart(gets_page) {
   at = snapshot;
-  frontier = note;
+  frontier = (page != NO_PAGE -> page : note);
+  note = frontier;
+  is_mapped = gets_page;
+  page = (is_mapped -> frontier : (bug(KEEPS_TOKEN) -> page : NO_PAGE));
   promised = (bug(FORGETS_PROMISE) -> 0 : promised);
   record_position()
 }
@@ -155,25 +169,29 @@ inline restart() {
 proctype replica(byte r) {
   byte at = 1, frontier = 1;         /* in memory */
   byte snapshot = 1, note, promised; /* on disk */
-  bool is_stuck;                     /* in the note: its operation was interrupted */
+  byte page = 1;                     /* in shared memory: the frontier in the page of the stored token */
+  bool is_mapped = true;             /* the process writes to that page */
+  bool is_stuck;                     /* in the page and the note: the frontier's operation was interrupted */
 end:
   do
   /* Rule 1: a read waits for each operation that an earlier process may have finished. */
-  :: d_step { frontier == UNKNOWN -> frontier = decided + 1 }
+  :: d_step { frontier == UNKNOWN -> frontier = decided + 1; page = (is_mapped -> frontier : page) }
   /* Rule 2 */
   :: d_step { may_run && !is_note_gone && (is_faulty || !(is_stuck && is_poison)) -> note = UNKNOWN; is_stuck = false }
   :: d_step { may_run && is_note_gone && !is_poison -> finish(PERFORMED) }
-  :: d_step { is_faulty -> write_note(); restart() }
+  :: d_step { is_faulty -> restart(true) }
 #ifdef PROGRESS
   :: d_step {
        may_run && is_note_gone && (is_faulty || (is_poison && frontier == at)) ->
-       is_stuck = is_stuck || frontier == at; write_note(); restart()
+       is_stuck = is_stuck || frontier == at; restart(true)
      }
-  :: d_step { is_faulty && bug(ENDS_WITHOUT_NOTE) -> restart() }
+  :: d_step { is_faulty && bug(LOSES_POWER) -> lose_power(); restart(true) }
   /* Rule 3 */
   :: d_step { is_stuck && frontier == at && is_member && !has(stuck_at[at], r) -> stuck_at[at] = stuck_at[at] | only(r) }
 #else
-  :: d_step { restart() }
+  :: d_step { r == A -> restart(false) }
+  :: d_step { write_note(); page = NO_PAGE; restart(true) } /* a clean stop */
+  :: d_step { lose_power(); restart(true) }
 #endif
   /* Rule 4 */
   :: d_step {
