@@ -37,6 +37,7 @@ struct OperationReport {
   failures @2 :List(Failure); # before `position`: all those of the latest slot that has any
   stage @3 :Stage;
   cause @4 :InterruptionCause; # with `promised`
+  hasPerformed @5 :Bool;     # with `stuck`: the sender's frontier is known, and is past `position`
   enum Stage {
     running @0;              # the sender needs no reply
     following @1;            # it waits until a peer is past the slot of `position`

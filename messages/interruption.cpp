@@ -41,8 +41,8 @@ std::string slot_failures::error_of(const operation_id& id) const {
   if (!failed)
     return {};
   if (failed->operation != id)
-    return fmt::format("{}the command was not performed, because {} earlier commands of its batch have stopped every replica",
-                       interrupted_prefix, max_size);
+    return fmt::format("TRYAGAIN {} earlier commands of its batch have stopped every replica: the command was not performed",
+                       max_size);
   return fmt::format("{}the command {} on every replica, and has had no effect; do not send it again", interrupted_prefix,
                      text_of(failed->cause));
 }

@@ -51,7 +51,8 @@ struct failed_operation {
 };
 
 /// The failed operations of one slot, in order. Each of them has stopped all replicas for seconds. To limit that outage, the last
-/// of `max_size` failures also covers the rest of its batch. No replica can have finished those later operations.
+/// of `max_size` failures also covers the rest of its batch. No replica can have finished those later operations,
+/// and their error allows a retry.
 class slot_failures {
 public:
   static constexpr size_t max_size = 16;

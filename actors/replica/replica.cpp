@@ -24,8 +24,11 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
       std::move(before.snapshots),
       {*execution_, comparison_, comparison_schedule_, catch_up_, proposer_, leader_, replicas_, acceptors_, node_, failure_log_},
       snapshot_callbacks()},
-    failures_{
-      *this, *environment_, options_.node, options_.command_time_limit, std::move(before.frontier), parts_for_failures()} {}
+    failures_{*this,
+              *environment_,
+              {options_.node, options_.command_time_limit, options_.snapshots.reserve_bytes},
+              std::move(before.frontier),
+              parts_for_failures()} {}
 
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
@@ -452,7 +455,7 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
 /// Resumes everything that waits for slot_out to advance.
 void replica::after_performing() {
   log_clock_.on_log_time(execution_->state().log_time, clock().now());
-  failures_.answer_waiting_peers();
+  failures_.on_performed();
   send_requests();
   serve_reads();
   serve_subscribers();

@@ -563,7 +563,8 @@ void replica::on_tick() {
   failures_.on_tick();
   perform_decided();
   if (execution_->is_in_batch())
-    failures_.update_limits(execution_->is_paused() && snapshots_.delays_batches());
+    failures_.update_limits(execution_->undone() ? snapshots_.files().is_exporting()
+                                                 : execution_->is_paused() && snapshots_.delays_batches());
   catch_up_.skip_with_snapshot(failures_.needs_snapshot() ? slot_out() : 0);
   serve_reads();
   reads_.answer_all_held();

@@ -138,6 +138,8 @@ message<schema::SnapshotChunk> replica_snapshots::answer_to(const message<schema
   auto needs_new = slot_out() > request->getAbove() && (!latest || latest->slot_out <= request->getAbove());
   if (needs_new)
     files_.want(request->getAbove() + 1); // No snapshot is recent enough, so take one for the next request.
+  if (needs_new && parts_.performed.overdue() && is_replica_of_slot(from))
+    parts_.performed.stop_overdue(); // The write occupies the worker, and cannot fail without that replica.
   if (needs_new && background_.has_storage()
       && !files_.waits_to_retry(now)) // After a refusal, the next replica would export too.
     return sender_.preparing_reply(files_.bytes_in_progress());
@@ -145,6 +147,12 @@ message<schema::SnapshotChunk> replica_snapshots::answer_to(const message<schema
   if (answer && answer->getToken() == 0)
     events_.refused("AskSnapshot", sender_.refusal_reason(), {{"above", request->getAbove()}, {"offset", request->getOffset()}});
   return answer;
+}
+
+bool replica_snapshots::is_replica_of_slot(const caf::strong_actor_ptr& handle) const {
+  return std::ranges::any_of(parts_.performed.members().for_slot(slot_out()).replicas(), [&](node_id node) {
+    return caf::actor_cast<caf::strong_actor_ptr>(parts_.replicas.handle_of(node)) == handle;
+  });
 }
 
 message<schema::SnapshotChunk> replica_snapshots::chunk_after_read(const caf::strong_actor_ptr& from, const caf::error& failure) {

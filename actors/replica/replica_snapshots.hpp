@@ -135,6 +135,7 @@ private:
   void on_snapshot_written(const caf::error& failure);
   message<schema::SnapshotChunk> answer_to(const message<schema::AskSnapshot>& request, const caf::strong_actor_ptr& from,
                                            time_point now);
+  bool is_replica_of_slot(const caf::strong_actor_ptr& handle) const;
   message<schema::SnapshotChunk> chunk_after_read(const caf::strong_actor_ptr& from, const caf::error& failure);
   void send_snapshot_chunks(const caf::strong_actor_ptr& to);
   void on_received(const caf::error& failure);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
+#include "synod/actors/role/diagnostics/retry_gate.hpp"
 #include "synod/actors/role/disk.hpp"
 #include "synod/actors/role/events.hpp"
 #include "synod/actors/role/machine/state_machine.hpp"
@@ -26,6 +27,7 @@ class logger;
 namespace synod {
 
 class operation_tracker;
+class shared_pages;
 class user_table;
 class worker;
 
@@ -111,6 +113,10 @@ public:
 
   /// Called once by the node's replica. A real process then enforces the tracker's limits, and writes its note after a crash.
   virtual void watch_operations(std::shared_ptr<operation_tracker> /*tracker*/) {}
+  /// Returns the memory of this host that outlasts the process, or null if the replica needs none. Thread-safe.
+  virtual shared_pages* pages() { return nullptr; }
+  /// Returns the same object to all replicas of a process.
+  virtual retry_gate& retries() { return retries_; }
 
   virtual spdlog::logger& log() = 0;
   /// Returns whether roles should report events; by default, whether the log level is debug. Each `event_reporter` asks once.
@@ -126,6 +132,7 @@ public:
 
 private:
   paxos_hooks hooks_;
+  retry_gate retries_;
 };
 
 using environment_ptr = std::shared_ptr<environment>;

@@ -74,8 +74,10 @@ void print_report(const survivor_report& report, bool past_gaps, bool fails_slot
   std::cout
     << (!report.has_majority
           ? "Acknowledged writes may be missing, because too few logs survive to prove which values were decided."
-        : !report.gaps.empty()
-          ? "Acknowledged writes may be missing, because of the gaps."
+        : !report.gaps.empty() ? "Acknowledged writes may be missing, because of the gaps."
+        : fails_slots && report.failed > 0
+          ? "The failed commands may have been acknowledged. The logs of a majority were read, so no other acknowledged write is "
+            "missing, unless these directories are older copies."
           : "The logs of a majority were read, so no acknowledged write is missing, unless these directories are older copies.")
     << " Writes that were never acknowledged may be present." << std::endl;
 }

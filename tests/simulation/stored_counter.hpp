@@ -158,6 +158,11 @@ public:
 
   std::string open(const std::filesystem::path& directory) { return counter::open(directory_ = directory); }
   void open_reader(const std::filesystem::path& directory, std::chrono::milliseconds) { open(directory); }
+  std::unique_ptr<snapshot_source> begin_snapshot() {
+    counter committed;
+    committed.open(directory_);
+    return committed.begin_snapshot();
+  }
   void enclose(step& at, bool is_write, const std::function<void()>& command) {
     attempt_ = at.attempt;
     command();

@@ -42,8 +42,8 @@ struct node_options : embedding_options {
   /// leader. The name may be outdated, and short terms may be skipped, so use a singleton for exclusive work. The function runs
   /// in the loop's thread, possibly before the node's constructor returns, and must not wait. An exception is logged.
   std::function<void(const std::optional<std::string>& node)> on_leader{};
-  /// Installs handlers for the fatal signals that have none, such as SIGSEGV and SIGABRT. They name the command that has crashed,
-  /// and let the cluster fail it after the restart. Without them, such a command stops the cluster until a restore.
+  /// Installs handlers for the fatal signals that have none, such as SIGSEGV and SIGABRT. They name the command that has crashed.
+  /// Without them, the cluster fails such a command only after its second crash.
   bool handles_crashes = false;
   /// The group to run, if the cluster file has groups. Its data is in the subdirectory of `data_directory` with that number.
   /// A `node` needs this option for such a file, and `node_groups` runs all groups of the node without it.

@@ -8,6 +8,7 @@
 #include "synod/actors/node/process/boot_clock.hpp"
 #include "synod/actors/node/process/memory_limits.hpp"
 #include "synod/actors/node/process/operation_watchdog.hpp"
+#include "synod/actors/node/process/tmpfs_pages.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
@@ -105,7 +106,7 @@ caf::expected<size_t> copy_through_bytes(caf::actor_system& system, caf::message
   return runtime_failure(text_of(std::current_exception()));
 }
 
-/// Returns 0 if the size is unknown. Allocates no memory, because an operation may have used it up.
+/// Returns 0 if the size is unknown.
 uint64_t resident_bytes_of_process() {
   std::array<char, 100> text{};
   if (auto file = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC); file >= 0) {
@@ -213,10 +214,17 @@ public:
   }
 
   void watch_operations(std::shared_ptr<operation_tracker> tracker) override {
-    watchdog_.emplace(std::move(tracker), start.config()->group,
-                      operation_watchdog::callbacks{resident_bytes_of_process, [this] { return memory.lowest().value_or(0); },
-                                                    [this](auto& text) { log_->warn("{}", text); },
-                                                    [this](auto& why) { fatal(why); }});
+    watchdog_.emplace(
+      std::move(tracker), start.config()->group,
+      operation_watchdog::callbacks{[this](auto& text) { log_->warn("{}", text); }, [this](auto& why) { fatal(why); }});
+  }
+
+  /// The nodes of a cluster in one process are not restarted one by one, and their directories are often temporary.
+  shared_pages* pages() override { return options_.connects ? &pages_ : nullptr; }
+
+  retry_gate& retries() override {
+    static constinit retry_gate of_process;
+    return of_process;
   }
 
   spdlog::logger& log() override { return *log_; }
@@ -254,6 +262,7 @@ private:
   std::string last_loss_;
   std::mutex random_mutex_;
   std::mt19937_64 random_{system_random()};
+  tmpfs_pages pages_{tmpfs_pages::usual_directories()};
   local_disk files_{&loop_scheduler::of(options_.system)};
   std::optional<operation_watchdog> watchdog_; // only with a replica
 };

@@ -38,6 +38,7 @@ process::process(const registry& known, std::shared_ptr<const cluster> config, o
 void process::fail(spdlog::logger& log, const std::string& cause, int status) {
   auto why = config_->group ? fmt::format("group {}: {}", *config_->group, cause) : cause;
   if (!options_.on_fatal) {
+    limit_exit_time();
     log.critical("{}; exiting", why);
     write_frontier_notes();
     if (options_.before_exit)

@@ -20,18 +20,25 @@ caf::error surviving_failures::read(disk& files, const surviving_node& node) {
   return caf::none;
 }
 
-std::optional<surviving_failures::danger> surviving_failures::judge(const surviving_slot& slot) {
+std::optional<surviving_failures::danger> surviving_failures::first_noted(slot_number slot, bool is_blamed) const {
   std::optional<danger> first;
   for (auto& note : notes_)
-    if (auto& found = note.content.interrupted; found && found->operation.slot == slot.number)
+    if (auto& found = note.content.interrupted; found && found->operation.slot == slot && found->is_blamed() == is_blamed)
       if (!has_failed_in_place(found->operation) && (!first || found->operation < first->subject.operation))
         first = {{found->operation, found->cause}, note.name};
+  return first;
+}
+
+std::optional<surviving_failures::danger> surviving_failures::judge(const surviving_slot& slot) {
+  auto first = first_noted(slot.number, true);
+  auto is_named = named_.contains(slot.number);
+  if (!first && is_named) // The operator may have stopped the node during an endless command.
+    first = first_noted(slot.number, false);
   if (!first || slot.values.size() > 1 || slot.values.front()->getValue().getFailed()) // A note names no value.
     return std::nullopt;
   auto& id = first->subject.operation;
-  if (named_.contains(slot.number)) {
-    if (slot.is_trusted)
-      named_from_[slot.number] = id;
+  if (is_named) {
+    named_from_[slot.number] = id;
     return std::nullopt;
   }
   auto& failures = in_place_[slot.number];
@@ -43,10 +50,13 @@ std::optional<surviving_failures::danger> surviving_failures::judge(const surviv
   return std::nullopt;
 }
 
-/// Other replicas need no note, because they never finish an operation before those of its slot.
+/// Other replicas need no note, because they never finish an operation before those of its slot. An earlier frontier alone is
+/// no proof, because each older copy of a directory has one.
 bool surviving_failures::is_unfinished_everywhere(const operation_id& id, uint64_t configuration_number) const {
   auto known = std::ranges::find_if(members_, [&](auto& all) { return all.find(configuration_number) != nullptr; });
-  auto is_proof = [&](const replica_note& note) { return note.content.frontier && *note.content.frontier <= id; };
+  auto is_proof = [&](const replica_note& note) {
+    return note.content.frontier == id && note.content.interrupted && note.content.interrupted->operation == id;
+  };
   auto has_proof = [&](node_id replica) { // Several directories may be copies of one.
     return std::ranges::count(notes_, replica, &replica_note::node) > 0
            && std::ranges::all_of(notes_, [&](auto& note) { return note.node != replica || is_proof(note); });

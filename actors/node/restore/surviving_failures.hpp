@@ -13,9 +13,9 @@ namespace synod {
 /// An old replica may have acknowledged any operation of the surviving logs, so the new cluster never fails one in place. Only
 /// these fail (messages/protocol.md, "Backup and restore"):
 /// - those that a surviving replica has failed in place;
-/// - one that has interrupted a replica, if the notes of all replicas of its slot prove that none has finished it,
+/// - one that has interrupted a replica, if the notes of all replicas of its slot name it as their frontier,
 ///   unless the cause was a database error, which the restore may have cured;
-/// - those of a slot that the operator names. If a note names an interruption in that slot, the operations before it stay.
+/// - those of a slot that the operator names. If a note names an operation of that slot, the operations before it stay.
 class surviving_failures {
 public:
   /// `named` has the slots of `--fail-slot`.
@@ -46,6 +46,7 @@ private:
     frontier_note content;
   };
 
+  std::optional<danger> first_noted(slot_number slot, bool is_blamed) const;
   bool has_failed_in_place(const operation_id& id) const;
   bool is_unfinished_everywhere(const operation_id& id, uint64_t configuration_number) const;
 

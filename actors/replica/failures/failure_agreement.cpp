@@ -119,7 +119,7 @@ bool failure_agreement::is_performed_elsewhere(const operation_id& id) const {
 
 /// Returns whether a peer has performed the operation, and this replica's database is damaged or has been interrupted again.
 bool failure_agreement::is_hopeless() const {
-  auto [id, cause, attempts, was_performed_elsewhere] = *stuck_;
+  auto [id, cause, attempts, was_performed_elsewhere, at] = *stuck_;
   auto is_repeated = attempts > 1 && was_performed_elsewhere && cause != interruption_cause::STORAGE;
   return is_performed_elsewhere(id) && (is_repeated || cause == interruption_cause::DAMAGE);
 }
@@ -128,9 +128,11 @@ bool failure_agreement::is_hopeless() const {
 /// roles running.
 std::chrono::milliseconds failure_agreement::pause() const {
   const std::chrono::milliseconds first_pause{first_pause_ms};
-  auto [id, cause, attempts, was_performed_elsewhere] = *stuck_;
+  auto [id, cause, attempts, was_performed_elsewhere, at] = *stuck_;
   if (is_hopeless())
     return cause == interruption_cause::DAMAGE ? std::chrono::seconds{0} : first_pause;
+  if (cause == interruption_cause::STORAGE && space_ >= (attempts == 1 ? disk_space::present : disk_space::regained))
+    return {};
   if (is_performed_elsewhere(id))
     return attempts <= 2 || !was_performed_elsewhere ? std::chrono::seconds{0} : storage_pause;
   if (cause == interruption_cause::TIME_LIMIT) // The pause must not be much shorter than the attempts of the others.
@@ -138,9 +140,18 @@ std::chrono::milliseconds failure_agreement::pause() const {
   auto can_never_fail = !frontier_ || *frontier_ > id;
   if (attempts == 1 && can_never_fail)
     return {};
-  if (cause == interruption_cause::STORAGE)
-    return can_never_fail ? storage_pause : first_pause;
+  if (cause == interruption_cause::STORAGE && can_never_fail)
+    return storage_pause;
+  if (cause == interruption_cause::STORAGE) // If there is space, the operation itself may have used it up.
+    return space_ == disk_space::present ? std::min(doubled(storage_pause, attempts - 2), first_pause) : first_pause;
   return doubled(first_pause, attempts - 1);
+}
+
+void failure_agreement::on_disk_measured(bool has_space) {
+  if (!has_space)
+    space_ = disk_space::lacking;
+  else if (space_ < disk_space::present)
+    space_ = space_ == disk_space::lacking ? disk_space::regained : disk_space::present;
 }
 
 void failure_agreement::on_started(slot_number slot) {
@@ -178,6 +189,7 @@ message<schema::OperationReport> failure_agreement::report(const operation_id& p
   failures.write(built->initFailures(static_cast<unsigned>(failures.all().size())));
   built->setStage(at);
   built->setCause(cause);
+  built->setHasPerformed(at == stage::STUCK && frontier_ > position);
   return built.finish();
 }
 
@@ -187,7 +199,8 @@ void failure_agreement::on_report(schema::OperationReport::Reader report) {
   // A stuck peer that tries again still counts as stuck.
   if (known == reports_.end() || known->second.position < position
       || (known->second.position == position && report.getStage() >= stage::STUCK))
-    reports_[report.getNode()] = {position, slot_failures::of(report.getFailures()), report.getStage(), report.getCause()};
+    reports_[report.getNode()] = {position, slot_failures::of(report.getFailures()), report.getStage(), report.getCause(),
+                                  report.getHasPerformed()};
 }
 
 void failure_agreement::keep_reports(const std::function<bool(node_id)>& is_needed) {
@@ -216,6 +229,8 @@ std::optional<failure_agreement::standstill> failure_agreement::standstill_in(co
     auto at = node != self_                   ? stage_of(node, found.subject.operation)
               : promise || can_promise(batch) ? stage::PROMISED
                                               : stage::STUCK;
+    if (at == stage::STUCK && (node == self_ ? frontier_ > found.subject.operation : reports_.at(node).has_performed))
+      found.past.insert(node);
     if (at == stage::STUCK)
       found.unable.insert(node);
     else if (at < (promise ? stage::PROMISED : stage::WILLING))

@@ -18,7 +18,7 @@ namespace synod {
 /// the rules, whose numbers the code names, and tests/model/failing.pml checks them.
 ///
 /// After a restart, a replica waits before the batch, so that it can still take and serve snapshots. It waits within the batch
-/// for an operation that it has undone. If a peer needs a snapshot then, `command-time-limit` causes that restart.
+/// for an operation that it has undone, and then serves its latest commit.
 ///
 /// Bounds: one report for each replica, and those of `promises`.
 class failure_agreement {
@@ -28,7 +28,7 @@ public:
 
   /// A stuck replica tries again after this time, which doubles with each attempt.
   static constexpr auto& first_pause_ms = shrinkable<"replica: first pause after an interruption, ms", 60'000, 1000>();
-  /// The pause after a storage error in an operation that cannot fail. The operator may have freed some space.
+  /// The first pause after a repeated storage error, and the longest one in an operation that cannot fail.
   static constexpr std::chrono::seconds storage_pause{5};
 
   enum class action {
@@ -46,7 +46,10 @@ public:
 
   /// `note` is that of the previous process. `time_limit` applies to the first attempt of an operation.
   failure_agreement(node_id self, promises stored, const frontier_note& note, std::chrono::milliseconds time_limit)
-    : self_{self}, promises_{std::move(stored)}, frontier_{note.frontier}, stuck_{note.interrupted}, time_limit_{time_limit} {}
+    : self_{self}, promises_{std::move(stored)}, frontier_{note.frontier}, time_limit_{time_limit} {
+    if (note.interrupted && note.interrupted->at == frontier_note::interruption::stage::stuck)
+      stuck_ = note.interrupted;
+  }
 
   /// Returns true in the usual case, in which the batch needs no call of `judge`.
   bool is_ordinary(slot_number slot, const node_set& replicas) const {
@@ -60,6 +63,8 @@ public:
   /// Call it within a batch, for an operation that is overdue or undone. An overdue one may still finish, so `judge` must not
   /// follow. `frontier` is the present one.
   void on_stuck(const failed_operation& subject, std::optional<operation_id> frontier, time_point now);
+  /// Call it periodically while the replica is stuck because of a storage error.
+  void on_disk_measured(bool has_space);
   /// Returns whether `judge` would promise the operation at which the replica is stuck.
   bool would_promise(const batch_facts& batch) const;
   bool is_performed_elsewhere(const operation_id& id) const;
@@ -86,6 +91,7 @@ public:
     std::optional<node_id> performed_by{};
     node_set missing{};                  ///< replicas that have not reported being stuck there
     node_set unable{};                   ///< replicas that cannot promise, which may include this one
+    node_set past{};                     ///< those of them that know that the operation precedes their frontier
     std::optional<time_point> ends_at{}; ///< when the replica tries again or fetches a snapshot; `nullopt` after a promise
     bool ends_with_snapshot = false;
   };
@@ -98,7 +104,10 @@ private:
     slot_failures failures;
     stage at;
     interruption_cause cause;
+    bool has_performed;
   };
+
+  enum class disk_space { unknown, lacking, present, regained };
 
   action follow(const operation_id& last, const std::function<void(const slot_failures&)>& adopt) const;
   action resolve(const failed_operation& promise, const node_set& replicas);
@@ -115,6 +124,7 @@ private:
   std::optional<operation_id> frontier_;             // valid while `stuck_` is set
   std::optional<frontier_note::interruption> stuck_; // until the replica tries again, or has skipped or failed the operation
   std::optional<time_point> stuck_since_;
+  disk_space space_ = disk_space::unknown;
   std::chrono::milliseconds time_limit_;
   std::map<node_id, peer_report> reports_;
 };

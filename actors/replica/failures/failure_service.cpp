@@ -23,34 +23,48 @@ slot_number first_slot_of(const frontier_note& note) {
                   note.interrupted ? note.interrupted->operation.slot : UINT64_MAX);
 }
 
-std::function<void(const frontier_note::words&)> note_writer(const std::optional<frontier_files>& files) {
-  if (!files)
-    return {};
-  return [own = *files](auto& note) { static_cast<void>(own.write_note(note)); }; // A missing note is safe.
+operation_tracker::options tracker_options(const failure_service::options& given, const frontier_files::contents& stored) {
+  operation_tracker::options all{given.self, stored.page ? stored.page : operation_tracker::private_page(given.self, stored.note),
+                                 given.time_limit};
+  if (stored.files)
+    all.write = [files = *stored.files](auto& note) { return !files.write_note(note); };
+  return all;
 }
 
 } // namespace
 
-failure_service::failure_service(replica_actor::base& actor, environment& host, node_id self,
-                                 std::chrono::milliseconds time_limit, frontier_files::contents stored, other_parts parts)
+failure_service::failure_service(replica_actor::base& actor, environment& host, options given, frontier_files::contents stored,
+                                 other_parts parts)
   : actor_{actor},
     host_{host},
     parts_{std::move(parts)},
-    self_{self},
+    reserve_bytes_{given.reserve_bytes},
     files_{stored.files},
-    tracker_{std::make_shared<operation_tracker>(operation_tracker::options{self, stored.note, time_limit, note_writer(files_)})},
-    agreement_{self, std::move(stored.promised), stored.note, time_limit},
+    why_no_page_{stored.why_no_page},
+    tracker_{std::make_shared<operation_tracker>(tracker_options(given, stored))},
+    agreement_{given.self, std::move(stored.promised), stored.note, given.time_limit},
     note_slot_{stored.has_stored_note ? std::optional{first_slot_of(stored.note)} : std::nullopt} {
   parts_.performed.use_tracker(tracker_);
   host_.watch_operations(tracker_);
+  auto& earlier = stored.note.interrupted;
+  if (earlier && earlier->cause == interruption_cause::CRASH)
+    retry_slot_ = earlier->operation.slot;
+  if (earlier && earlier->at == frontier_note::interruption::stage::suspected)
+    host_.log().warn("replica: an earlier process has ended during a command, by a kill, a lack of memory or a crash; if that "
+                     "happens again at this command, it counts as interrupted; {}",
+                     to_string(earlier->operation));
+  if (!why_no_page_.empty())
+    host_.log().warn("replica: cannot keep a page of shared memory: {}; see synod-ctl status", why_no_page_);
 }
 
 void failure_service::stop(bool is_clean) {
+  turn_.reset();
   if (!is_clean || !files_)
     return;
-  tracker_->freeze(std::nullopt, agreement_.stuck_at());
-  auto write = [tracker = tracker_] {
-    tracker->write_note();
+  tracker_->freeze_stopped(agreement_.stuck_at());
+  auto write = [tracker = tracker_, files = *files_] {
+    if (tracker->write_note())
+      files.remove_page();
     return caf::error{};
   };
   host_.files().submit(disk::lane::background, write, {});
@@ -62,12 +76,14 @@ failure_agreement::batch_facts failure_service::next_batch() const {
   return {slot_out(), parts_.performed.members().for_slot(slot_out()).replicas(), parts_.restart_slot()};
 }
 
-bool failure_service::is_ordinary(slot_number slot) const {
-  return !note_slot_ && is_stored() && agreement_.is_ordinary(slot, parts_.performed.members().for_slot(slot).replicas());
+bool failure_service::is_ordinary(slot_number slot, time_point now) const {
+  return !note_slot_ && !retry_slot_ && !gate_.delays_others(now) && is_stored()
+         && agreement_.is_ordinary(slot, parts_.performed.members().for_slot(slot).replicas());
 }
 
 bool failure_service::admit_slowly(const message<schema::Pvalue>& decided, time_point now) {
   auto slot = decided->getSlot();
+  turn_.reset();
   if (parts_.performed.rules_for(decided->getValue()) < first_rules_with_failures || !has_operations(decided->getValue()))
     return start(decided, {});
   auto was_waiting = is_waiting();
@@ -87,11 +103,25 @@ bool failure_service::admit_slowly(const message<schema::Pvalue>& decided, time_
     send_report();
   } else if (note_slot_ && slot >= *note_slot_) { // Rule 2
     submit([](auto& files) { return files.remove_note(); }, [this] { note_slot_.reset(); });
-  } else {
+  } else if (passes_gate(slot, now)) {
     agreement_.on_started(slot);
     return start(decided, promised.failures_in(slot));
+  } else if (!was_waiting) {
+    events_.delayed("decision", "another group repeats a command after a crash", {{"slot", slot}});
   }
   return false;
+}
+
+/// A batch that other replicas have performed cannot fail, so it need not wait for a turn.
+bool failure_service::passes_gate(slot_number slot, time_point now) {
+  auto is_retry = slot == retry_slot_ && front_ <= slot;
+  if (is_retry)
+    turn_ = gate_.try_close(now);
+  if (is_retry ? !turn_ : gate_.delays_others(now))
+    return false;
+  if (slot >= retry_slot_)
+    retry_slot_.reset();
+  return true;
 }
 
 bool failure_service::start(const message<schema::Pvalue>& decided, slot_failures failing) {
@@ -146,6 +176,20 @@ void failure_service::update_limits(bool waits_for_snapshot) {
   watch_overdue();
 }
 
+void failure_service::measure_disk() {
+  auto stuck = agreement_.stuck_at();
+  if (!stuck || stuck->cause != interruption_cause::STORAGE || std::exchange(is_measuring_, true))
+    return;
+  auto measure = [&files = host_.files(), directory = host_.data_directory(), needed = reserve_bytes_] {
+    auto free = files.free_bytes(directory);
+    return free && *free > needed ? caf::error{} : caf::error{caf::sec::runtime_error};
+  };
+  host_.files().submit(disk::lane::background, measure, {caf::actor_cast<caf::actor>(&actor_), [this](const caf::error& is_full) {
+                                                           is_measuring_ = false;
+                                                           agreement_.on_disk_measured(!is_full);
+                                                         }});
+}
+
 /// `then` runs after a success. On a full disk, the next tick repeats the job.
 void failure_service::submit(std::function<caf::error(const frontier_files&)> job, std::function<void()> then) {
   is_writing_ = true;
@@ -190,8 +234,17 @@ void failure_service::on_round(slot_number front) {
     broadcast(agreement_.report_waiting(next_batch(), parts_.performed.state().failures.latest));
 }
 
+void failure_service::on_performed() {
+  if (!parts_.performed.is_in_batch())
+    turn_.reset();
+  answer_waiting_peers();
+}
+
 void failure_service::on_tick() {
   reported_ = {};
+  if (!parts_.performed.is_in_batch()) // A snapshot may have replaced the batch.
+    turn_.reset();
+  measure_disk();
 }
 
 void failure_service::on_peer(const peer& change) {
@@ -265,25 +318,29 @@ std::string failure_service::text_of(const failure_agreement::standstill& found)
                           to_string(id), synod::text_of(cause));
   auto seconds = std::chrono::ceil<std::chrono::seconds>(found.ends_at.value_or(time_point{}) - actor_.clock().now()).count();
   auto when = seconds > 0 ? fmt::format("in {} s", seconds) : "now";
+  auto restore =
+    fmt::format("stop all nodes and run synod-ctl restore --fail-slot={} with their data directories, which gives up "
+                "the command and the later ones of its slot, even if they were acknowledged",
+                id.slot);
   if (found.performed_by)
     return fmt::format("{}; node {} has performed it, so it cannot fail; the replica {} {}; to try again at once, remove the "
-                       "cause and restart the node",
+                       "cause and restart the node; if no replica can perform it any more, {}",
                        text, parts_.performed.name_of(*found.performed_by),
-                       found.ends_with_snapshot || !found.ends_at ? "skips it by fetching a snapshot" : "tries again", when);
+                       found.ends_with_snapshot || !found.ends_at ? "skips it by fetching a snapshot" : "tries again", when,
+                       restore);
   if (found.ends_at)
     text += ", and tries again " + when;
   if (cause == interruption_cause::STORAGE || cause == interruption_cause::DAMAGE)
     text += "; check the disk and its free space first";
   if (parts_.performed.overdue())
     text += "; it keeps running, and may still finish";
-  auto restore =
-    fmt::format("stop all nodes and run synod-ctl restore --fail-slot={} with their data directories, which gives up "
-                "the command even if it was acknowledged",
-                id.slot);
   if (!found.unable.empty())
-    return fmt::format("{}; the command cannot fail, because {} may have performed it before a kill, a power cut or a restore; "
-                       "correct the program or use a larger host; only if that is impossible, {}",
-                       text, names_of(found.unable), restore);
+    return fmt::format(
+      "{}; the command cannot fail, because {}; correct the program or use a larger host; only if that is impossible, {}", text,
+      found.past.empty()
+        ? names_of(found.unable) + " may have performed it before its host went down, or its page of shared memory was lost"
+        : names_of(found.past) + " got past it before a restart or a restore, so it may have been acknowledged",
+      restore);
   if (found.missing.empty())
     return text + "; the command is about to fail";
   return fmt::format("{}; the command fails as soon as it has stopped all replicas, and {} not reported that; start missing "
@@ -306,7 +363,12 @@ void failure_service::describe(status_entries& to, schema::ReplicaFacts::Builder
   auto text = found ? text_of(*found) : text_of_following();
   auto& history = parts_.performed.state().failures;
   to.counter("commands interrupted", history.count, "Commands that have failed, because they had stopped every replica")
-    .problem("replica-stuck", !text.empty(), text);
+    .problem("replica-stuck", !text.empty(), text)
+    .problem(
+      "no-shared-page", !why_no_page_.empty(),
+      "the replica of this node cannot keep a page of shared memory (" + why_no_page_
+        + "), so after a kill of its process, a crashing command may need a restore; set RUNTIME_DIRECTORY to a directory on "
+          "a tmpfs, and restart the node");
   if (history.latest.empty())
     return;
   to.text("last interrupted command", fmt::format("{} ({})", history.command, to_string(history.latest.all().back().operation)),

@@ -12,7 +12,7 @@ namespace synod {
 /// Decides before each batch whether the replica may start it. Runs the disk jobs and sends the reports that `failure_agreement`
 /// needs, in the replica's name. The usual batch needs neither. Under rules 1, every batch may start.
 ///
-/// Bounds: one disk job, one waiting peer for each connected replica, and those of `failure_agreement`.
+/// Bounds: two disk jobs, one waiting peer for each connected replica, and those of `failure_agreement`.
 class failure_service {
 public:
   using time_point = caf::actor_clock::time_point;
@@ -27,23 +27,28 @@ public:
     std::function<void()> resume;              ///< `admit` may now return true
   };
 
-  /// `time_limit` is the option `command-time-limit`.
-  failure_service(replica_actor::base& actor, environment& host, node_id self, std::chrono::milliseconds time_limit,
-                  frontier_files::contents stored, other_parts parts);
+  struct options {
+    node_id self;
+    std::chrono::milliseconds time_limit; ///< the option `command-time-limit`
+    uint64_t reserve_bytes;               ///< a disk with less free space is full
+  };
 
-  /// A clean stop leaves a note. No operation can finish afterwards.
+  failure_service(replica_actor::base& actor, environment& host, options given, frontier_files::contents stored,
+                  other_parts parts);
+
+  /// A clean stop leaves a note, and removes the page. No operation can finish afterwards.
   void stop(bool is_clean);
 
   /// Returns whether the batch for slot_out may start now. If so, tells `execution` which of its operations fail.
   bool admit(const message<schema::Pvalue>& decided, time_point now) {
-    return is_ordinary(decided->getSlot()) ? start(decided, {}) : admit_slowly(decided, now);
+    return is_ordinary(decided->getSlot(), now) ? start(decided, {}) : admit_slowly(decided, now);
   }
   /// Returns whether the present batch may continue. It waits at an operation that the state machine has undone.
   bool may_continue(time_point now);
-  /// Call it periodically during a long batch. `waits_for_snapshot`: the batch is paused until a snapshot has made progress.
+  /// Call it periodically during a long batch. `waits_for_snapshot`: the time is that of a snapshot, and not of the batch.
   void update_limits(bool waits_for_snapshot);
   /// Call it when slot_out has advanced.
-  void answer_waiting_peers();
+  void on_performed();
   /// Repeats the report, because it may be lost.
   void on_tick();
 
@@ -58,20 +63,24 @@ public:
   /// Returns `nullopt` unless the replica waits because of an interruption, and not only for a peer or its disk.
   /// Within a batch, the usual time for an agreement does not count.
   std::optional<failure_agreement::standstill> standstill() const;
+  const promises& promised() const { return agreement_.promised(); }
   bool needs_snapshot() const { return is_waiting() && action_ == failure_agreement::action::fetch_snapshot; }
   void describe(status_entries& to, schema::ReplicaFacts::Builder facts) const;
 
 private:
   slot_number slot_out() const { return parts_.performed.slot_out(); }
   failure_agreement::batch_facts next_batch() const;
-  bool is_ordinary(slot_number slot) const;
+  bool is_ordinary(slot_number slot, time_point now) const;
   bool admit_slowly(const message<schema::Pvalue>& decided, time_point now);
+  bool passes_gate(slot_number slot, time_point now);
   bool start(const message<schema::Pvalue>& decided, slot_failures failing);
   void watch_overdue();
+  void measure_disk();
   std::string name_of(const operation_id& id) const;
   bool is_stored() const { return !is_writing_ && stored_revision_ == agreement_.promised().revision(); }
   void submit(std::function<caf::error(const frontier_files&)> job, std::function<void()> then);
   void send_report();
+  void answer_waiting_peers();
   void broadcast(const message<schema::OperationReport>& report);
   void log_standstill();
   std::string text_of(const failure_agreement::standstill& found) const;
@@ -82,13 +91,18 @@ private:
   environment& host_;
   event_reporter events_{host_, "replica"};
   other_parts parts_;
-  node_id self_;
+  uint64_t reserve_bytes_;
   std::optional<frontier_files> files_;
+  std::string why_no_page_;
   std::shared_ptr<operation_tracker> tracker_;
   failure_agreement agreement_;
-  std::optional<slot_number> note_slot_; // the stored note must be removed before this slot
+  std::optional<slot_number> note_slot_;  // the stored note must be removed before this slot
+  std::optional<slot_number> retry_slot_; // has an operation that an earlier process has crashed in
+  retry_gate& gate_ = host_.retries();
+  retry_gate::turn turn_; // while that batch runs
   uint64_t stored_revision_ = agreement_.promised().revision();
   bool is_writing_ = false;
+  bool is_measuring_ = false;
   message<schema::Pvalue> waiting_; // the batch that `admit` has refused last, or null
   failure_agreement::action action_ = failure_agreement::action::wait;
   message<schema::OperationReport> reported_;    // for `waiting_`

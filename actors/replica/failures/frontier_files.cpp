@@ -10,6 +10,19 @@ namespace {
 constexpr const char* promises_file = "promises";
 constexpr const char* note_file = "note";
 
+/// The start of the file `note`.
+struct note_block {
+  frontier_note::words note{};
+  uint64_t token = 0;
+};
+
+/// Returns zeros if the file is unreadable.
+note_block read_note_block(disk& files, const std::filesystem::path& path) {
+  note_block found;
+  auto file = files.open(path);
+  return !file || (*file)->read(0, std::as_writable_bytes(std::span{&found, 1})) ? note_block{} : found;
+}
+
 } // namespace
 
 caf::expected<promises> frontier_files::read_promises(disk& files, const std::filesystem::path& data_directory, node_id owner) {
@@ -34,9 +47,9 @@ caf::expected<promises> frontier_files::read_promises(disk& files, const std::fi
 }
 
 // A killed process may have left unsynced writes, so this function writes again what it relies on.
-caf::expected<frontier_files::contents> frontier_files::open(disk& files, const std::filesystem::path& data_directory,
-                                                             node_id owner) {
-  frontier_files own{files, data_directory / directory_name, owner};
+caf::expected<frontier_files::contents> frontier_files::open(disk& files, shared_pages* pages,
+                                                             const std::filesystem::path& data_directory, node_id owner) {
+  frontier_files own{files, pages, data_directory / directory_name, owner};
   if (auto failure = files.make_directory(own.directory_))
     return failure;
   auto names = files.list(own.directory_);
@@ -49,28 +62,49 @@ caf::expected<frontier_files::contents> frontier_files::open(disk& files, const 
     failure = own.open_note();
   if (failure)
     return failure;
-  auto note = read_note(files, data_directory, owner);
-  auto has_note = note != frontier_note{};
-  if (note.interrupted && note.interrupted->attempts == 0) // An operator's restart means "try again".
-    note.interrupted.reset();
-  if (auto problem = has_note ? caf::error{} : own.remove_note())
-    return problem;
+  auto [stored_note, old_token] = read_note_block(files, own.directory_ / note_file);
+  auto old_page = pages && old_token != 0 ? pages->find(old_token) : nullptr;
+  auto derived = old_page ? operation_tracker::note_in(*old_page, owner) : std::nullopt;
+  contents found{.promised = std::move(*promised), .note = derived.value_or(frontier_note::decode(stored_note, owner))};
+  found.has_stored_note = found.note != frontier_note{};
+  auto words = found.has_stored_note ? found.note.encode(owner) : frontier_note::words{};
+  if (auto& earlier = found.note.interrupted; earlier && !earlier->concerns_replica())
+    earlier.reset();
   if (is_new) // Release 1.0 may have used the data directory, but has finished no operation that can fail in place.
-    note.frontier = operation_id{1};
-  return contents{std::move(own), std::move(*promised), note, has_note};
+    found.note.frontier = operation_id{1};
+  own.create_page(found);
+  if (auto problem = own.write_note(words)) // The new token may be visible now, so both pages stay.
+    return problem;
+  if (derived)
+    pages->remove(old_token);
+  found.files = std::move(own);
+  return found;
+}
+
+void frontier_files::create_page(contents& into) {
+  auto created = pages_ ? pages_->create() : shared_pages::named_page{};
+  if (!created)
+    into.why_no_page = text_of(created.error());
+  if (!created || !created->page)
+    return;
+  operation_tracker::fill(*created->page, owner_, into.note);
+  into.page = created->page;
+  token_ = created->token;
+}
+
+void frontier_files::remove_page() const {
+  if (token_ != 0)
+    pages_->remove(token_);
 }
 
 caf::error frontier_files::create(disk& files, const std::filesystem::path& data_directory, node_id owner,
                                   const operation_id& frontier) {
-  auto opened = open(files, data_directory, owner);
+  auto opened = open(files, nullptr, data_directory, owner);
   return opened ? opened->files->write_note(frontier_note{frontier}.encode(owner)) : opened.error();
 }
 
 frontier_note frontier_files::read_note(disk& files, const std::filesystem::path& data_directory, node_id owner) {
-  frontier_note::words words{};
-  auto file = files.open(data_directory / directory_name / note_file);
-  return !file || (*file)->read(0, std::as_writable_bytes(std::span{words})) ? frontier_note{}
-                                                                             : frontier_note::decode(words, owner);
+  return frontier_note::decode(read_note_block(files, data_directory / directory_name / note_file).note, owner);
 }
 
 caf::error frontier_files::open_note() {
@@ -93,8 +127,9 @@ caf::error frontier_files::store(const promises& all) const {
 
 // A whole block needs no read, so it also replaces an unreadable one.
 caf::error frontier_files::write_note(const frontier_note::words& note) const {
-  static constexpr std::array<std::byte, disk::block_bytes - sizeof note> padding{};
-  const std::span<const std::byte> parts[] = {std::as_bytes(std::span{note}), padding};
+  static constexpr std::array<std::byte, disk::block_bytes - sizeof(note_block)> padding{};
+  const note_block start{note, token_};
+  const std::span<const std::byte> parts[] = {std::as_bytes(std::span{&start, 1}), padding};
   auto failure = note_->write(0, parts);
   return failure ? failure : note_->sync();
 }

@@ -2,12 +2,13 @@
 #pragma once
 
 #include "synod/actors/replica/failures/promises.hpp"
-#include "synod/actors/role/diagnostics/frontier_note.hpp"
+#include "synod/actors/role/diagnostics/operation_tracker.hpp"
 #include "synod/actors/role/disk.hpp"
 
 namespace synod {
 
 /// The directory `replica.frontier` has the files `promises` and `note`. Both keep their size, so they work on a full disk.
+/// The file `note` also has the token of the only page that counts (`shared_pages`), or 0.
 ///
 /// The directory is a required entry of the data directory, because a replica that has lost its promises could break them. It
 /// lies outside of `replica`, whose files an operator may delete or replace. Release 1.0 accepts only directories as new entries.
@@ -20,8 +21,10 @@ public:
   /// What a replica finds at its start.
   struct contents;
 
-  /// Reads the files, or creates them, and makes the result durable. `files` must outlive the result.
-  static caf::expected<contents> open(disk& files, const std::filesystem::path& data_directory, node_id owner);
+  /// Reads the files, or creates them, and makes the result durable. Replaces the page of the previous process by a new one.
+  /// `pages` may be null. It and `files` must outlive the result.
+  static caf::expected<contents> open(disk& files, shared_pages* pages, const std::filesystem::path& data_directory,
+                                      node_id owner);
   /// Creates the files of a new data directory, whose log other replicas may have performed up to `frontier`.
   static caf::error create(disk& files, const std::filesystem::path& data_directory, node_id owner, const operation_id& frontier);
   /// Returns an empty note if there is none, or if it is unreadable.
@@ -33,24 +36,31 @@ public:
   /// Allocates no memory, unless it fails.
   caf::error write_note(const frontier_note::words& note) const;
   caf::error remove_note() const { return write_note({}); }
+  /// The next process then has only the note.
+  void remove_page() const;
 
 private:
-  frontier_files(disk& files, std::filesystem::path directory, node_id owner)
-    : files_{&files}, directory_{std::move(directory)}, owner_{owner} {}
+  frontier_files(disk& files, shared_pages* pages, std::filesystem::path directory, node_id owner)
+    : files_{&files}, pages_{pages}, directory_{std::move(directory)}, owner_{owner} {}
 
   caf::error open_note();
+  void create_page(contents& into);
 
   disk* files_;
+  shared_pages* pages_;
   std::filesystem::path directory_;
   node_id owner_;
   std::shared_ptr<disk::file> note_;
+  uint64_t token_ = 0;
 };
 
 struct frontier_files::contents {
   std::optional<frontier_files> files{}; ///< `nullopt` stores nothing, for tests
   promises promised{};
   frontier_note note{operation_id{1}};
-  bool has_stored_note = false; ///< otherwise the directory is new, or the note is empty
+  bool has_stored_note = false;           ///< otherwise the directory is new, or the note is empty
+  std::shared_ptr<operation_page> page{}; ///< filled with `note`; may be null
+  std::string why_no_page{};              ///< empty unless the creation of the page has failed
 };
 
 } // namespace synod

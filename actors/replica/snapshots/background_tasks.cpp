@@ -1,6 +1,7 @@
 #include "synod/actors/replica/snapshots/background_tasks.hpp"
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/crash_report.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <deque>
@@ -69,7 +70,7 @@ std::unique_ptr<snapshot_source> background_tasks::begin_snapshot() {
     return nullptr;
   auto source = std::make_unique<relay>();
   latest_step_ = source->latest;
-  snapshot_slot_ = execution_.slot_out();
+  snapshot_slot_ = snapshot_slot_out();
   is_snapshot_new_ = true;
   return source;
 }
@@ -131,7 +132,7 @@ void background_tasks::start_commit() {
   auto points = prepare_commit();
   execution_.start_background_task([this, done, points](auto& state) { *done = directory_->commit(state, points); },
                                    [this, done] {
-                                     commits_.on_committed(*done);
+                                     commits_.on_committed(std::move(*done));
                                      ++commit_count_;
                                    });
 }
@@ -140,12 +141,14 @@ void background_tasks::start_step(time_point::duration waited) {
   auto done = std::make_shared<step>();
   auto is_first = std::exchange(is_snapshot_new_, false);
   if (is_first) // The snapshot has the sessions of `snapshot_slot_`, and an export reads the latest commit.
-    check_invariant(execution_.slot_out() == snapshot_slot_ && !execution_.is_in_batch() && !has_uncommitted_slots(), "snapshot",
-                    "the snapshot of slot_out {} would have other data: slot_out={} committed_below={}", snapshot_slot_,
-                    execution_.slot_out(), latest_commit().slot_out);
+    check_invariant(snapshot_slot_out() == snapshot_slot_
+                      && (execution_.undone() || (!execution_.is_in_batch() && !has_uncommitted_slots())),
+                    "snapshot", "the snapshot of slot_out {} would have other data: slot_out={} committed_below={}",
+                    snapshot_slot_, execution_.slot_out(), latest_commit().slot_out);
   auto wanted_bytes =
     is_first ? 0 : std::min(max_step_bytes, static_cast<size_t>(waited / std::chrono::milliseconds{1}) * step_bytes_per_ms);
-  auto take_step = [this, done, is_first, wanted_bytes](replicated_state& state) {
+  auto take_step = [this, done, is_first, wanted_bytes, slot = snapshot_slot_](replicated_state& state) {
+    const machine_call named{"snapshot", slot};
     if (is_first)
       source_ = state.machine->begin_snapshot();
     done->read(*source_, wanted_bytes);

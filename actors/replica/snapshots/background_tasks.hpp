@@ -57,7 +57,10 @@ public:
 
   // -- snapshots
 
-  /// Returns a source for the present state that never blocks, or null if the state machine's own source can be used.
+  /// Returns the slot_out of a snapshot that would start now. While a write is undone, the batch cannot end before all replicas
+  /// have reached it, and some may need a snapshot for that. They get the latest commit.
+  slot_number snapshot_slot_out() const { return execution_.undone() ? latest_commit().slot_out : execution_.slot_out(); }
+  /// Returns a source for that state that never blocks, or null if the state machine's own source can be used.
   std::unique_ptr<snapshot_source> begin_snapshot();
   /// Returns whether `next` of that source may be called.
   bool has_output() const;

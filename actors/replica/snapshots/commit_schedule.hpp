@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <string>
 
 namespace synod {
 
@@ -21,7 +22,7 @@ struct retention_points {
 struct stored_commit {
   slot_number slot_out = 0; ///< 0: there is none
   retention_points points{};
-  uint64_t mark_bytes = 0;
+  std::string mark{};
   uint64_t directory_bytes = 0;
   bool has_left_work = false; ///< see `machine_storage::wants_commit`
 };
@@ -54,7 +55,7 @@ public:
   /// A large mark raises the limits, so that writing marks takes at most about a third of the time.
   bool is_due(slot_number slot_out) const {
     return is_point_due(slot_out) || std::chrono::nanoseconds{work_} >= work_limit()
-           || bytes_ >= std::max<uint64_t>(max_bytes, 2 * latest_.mark_bytes);
+           || bytes_ >= std::max<uint64_t>(max_bytes, 2 * latest_.mark.size());
   }
   /// Returns how long the next commit may wait even if it is not due, or `nullopt` if there is nothing to commit.
   std::optional<std::chrono::nanoseconds> max_delay(slot_number slot_out) const {
@@ -67,8 +68,8 @@ public:
     auto& [older, newer, bytes_since] = latest_.points;
     return is_point_due(slot_out) ? retention_points{newer, slot_out} : retention_points{older, newer, bytes_since + bytes_};
   }
-  void on_committed(const stored_commit& done) {
-    latest_ = done;
+  void on_committed(stored_commit done) {
+    latest_ = std::move(done);
     bytes_ = work_ = 0;
   }
 
@@ -77,7 +78,7 @@ public:
 private:
   std::chrono::nanoseconds work_limit() const {
     constexpr uint64_t work_per_mark_byte = 40;
-    return std::max<std::chrono::nanoseconds>(max_work, std::chrono::nanoseconds{work_per_mark_byte * latest_.mark_bytes});
+    return std::max<std::chrono::nanoseconds>(max_work, std::chrono::nanoseconds{work_per_mark_byte * latest_.mark.size()});
   }
 
   bool is_point_due(slot_number slot_out) const {

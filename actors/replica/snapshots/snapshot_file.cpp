@@ -1,5 +1,7 @@
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/crash_report.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/internal/record_window.hpp"
@@ -150,6 +152,7 @@ public:
 
 private:
   void restore_machine() try {
+    const machine_call named{"restore", into_->slot_out};
     into_->machine->restore([this] { return next_chunk(); }, into_->machine_version());
   } catch (const std::bad_alloc&) {
     throw;
@@ -376,9 +379,18 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, co
 
 // -- serializing the state ----------------------------------------------------
 
+namespace {
+
+std::unique_ptr<snapshot_source> begin_chunks(replicated_state& state) {
+  const machine_call named{"snapshot", state.slot_out};
+  return state.machine->begin_snapshot();
+}
+
+} // namespace
+
 state_snapshot::state_snapshot(replicated_state& state, const snapshot_origin& origin, log_token token,
                                std::unique_ptr<snapshot_source> chunks)
-  : state_snapshot{state, origin, token, chunks ? std::move(chunks) : state.machine->begin_snapshot(),
+  : state_snapshot{state, origin, token, chunks ? std::move(chunks) : begin_chunks(state),
                    [view = std::make_shared<session_table::snapshot_view>(state.sessions)] { return view->next(); }} {}
 
 state_snapshot::state_snapshot(const replicated_state& state, const snapshot_origin& origin, log_token token,
@@ -480,6 +492,7 @@ std::vector<snapshot_record> state_snapshot::next_notifications() {
 }
 
 std::vector<snapshot_record> state_snapshot::next_chunks() {
+  const machine_call named{"snapshot", slot_out_};
   auto output = machine_->next();
   if (std::holds_alternative<snapshot_source::pending>(output)) // Becomes an empty first part of the next chunk.
     return {chunk_record({}, true)};
@@ -574,6 +587,17 @@ std::string make_mark(const replicated_state& state, const mark_description& of)
       for (auto part : record.parts())
         mark.append(reinterpret_cast<const char*>(part.data()), part.size());
   return mark;
+}
+
+std::unique_ptr<state_snapshot> snapshot_of_mark(std::string_view mark, const replicated_state& present, log_token token,
+                                                 std::unique_ptr<snapshot_source> chunks) {
+  auto state = std::make_shared<replicated_state>(replicated_state{present.machine.only_traits(), session_table{0}});
+  auto described = read_mark(mark, {}, state.get());
+  check_invariant(static_cast<bool>(described), "snapshot", "the replica cannot read the mark that it has written");
+  auto next_session = [state, next = state->sessions.all().begin()]() mutable -> state_snapshot::session_reader::result_type {
+    return next == state->sessions.all().end() ? std::nullopt : std::optional{*next++};
+  };
+  return std::unique_ptr<state_snapshot>{new state_snapshot{*state, described->origin, token, std::move(chunks), next_session}};
 }
 
 caf::expected<mark_description> read_mark(std::string_view mark, const fs::path& directory, replicated_state* into) {

@@ -96,6 +96,11 @@ std::string make_mark(const replicated_state& state, const mark_description& of)
 /// and name `directory`.
 caf::expected<mark_description> read_mark(std::string_view mark, const std::filesystem::path& directory, replicated_state* into);
 
+class state_snapshot;
+/// Returns a snapshot of the commit that has stored `mark`, although `present` has changed since. `chunks` must read that commit.
+std::unique_ptr<state_snapshot> snapshot_of_mark(std::string_view mark, const replicated_state& present, log_token token,
+                                                 std::unique_ptr<snapshot_source> chunks);
+
 /// A record to be written.
 struct snapshot_record {
   record_header header;
@@ -128,6 +133,8 @@ public:
 
 private:
   friend std::string make_mark(const replicated_state&, const mark_description&);
+  friend std::unique_ptr<state_snapshot> snapshot_of_mark(std::string_view, const replicated_state&, log_token,
+                                                          std::unique_ptr<snapshot_source>);
 
   /// Returns the next session with its id, or `nullopt` at the end.
   using session_reader = std::function<std::optional<std::pair<uint64_t, session_table::session>>()>;

@@ -28,7 +28,7 @@ slot_number snapshot_taker::restart_slot() const {
 // -- taking -------------------------------------------------------------------
 
 bool snapshot_taker::is_due(time_point now) const {
-  return execution_.has_state() && !comparison_.is_quarantined() && local_.due(execution_.slot_out(), now);
+  return execution_.has_state() && !comparison_.is_quarantined() && local_.due(background_.snapshot_slot_out(), now);
 }
 
 std::optional<disk_work> snapshot_taker::next_write(bool may_start, time_point now) {
@@ -39,7 +39,7 @@ std::optional<disk_work> snapshot_taker::next_write(bool may_start, time_point n
   if (execution_.has_state()) // An old file may be the only usable one.
     local_.expire_pins(now);
   mark_rare<"replica: a snapshot is due within a batch">(execution_.is_in_batch() && is_due(now));
-  if (is_due(now) && may_start && !execution_.is_in_batch() && !execution_.is_paused())
+  if (is_due(now) && may_start && (!execution_.is_in_batch() || execution_.undone()) && !execution_.is_paused())
     begin_snapshot(now);
   background_.run(now);
   if (local_.exceeds_memory_limit()) {
@@ -55,15 +55,20 @@ std::optional<disk_work> snapshot_taker::next_write(bool may_start, time_point n
 }
 
 void snapshot_taker::begin_snapshot(time_point now) {
-  check_invariant(execution_.has_whole_slots(), "atomic batches", "a snapshot would start within slot {}, or without a state",
-                  execution_.slot_out());
+  auto slot_out = background_.snapshot_slot_out();
+  auto is_undone = execution_.undone().has_value();
+  check_invariant(execution_.has_whole_slots() || is_undone, "atomic batches",
+                  "a snapshot would start within slot {}, or without a state", slot_out);
+  mark_rare<"replica: exports its latest commit while a write is undone">(is_undone);
   auto token = std::max<uint64_t>(1, host_.random());
-  local_.begin(execution_.begin_snapshot<state_snapshot>(origin_, token, background_.begin_snapshot()), state_bytes(), now);
-  events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested",
-                  {{"slot_out", execution_.slot_out()}});
+  auto chunks = background_.begin_snapshot();
+  local_.begin(is_undone ? snapshot_of_mark(background_.latest_commit().mark, execution_.state(), token, std::move(chunks))
+                         : execution_.begin_snapshot<state_snapshot>(origin_, token, std::move(chunks)),
+               state_bytes(), now);
+  events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested", {{"slot_out", slot_out}});
   if (local_.is_exporting())
-    host_.log().info("replica: exporting its database for another replica or a backup: slot_out={} database_bytes={}",
-                     execution_.slot_out(), state_bytes());
+    host_.log().info("replica: exporting its database for another replica or a backup: slot_out={} database_bytes={}", slot_out,
+                     state_bytes());
 }
 
 void snapshot_taker::note_stall(time_point::duration length) {

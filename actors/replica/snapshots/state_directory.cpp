@@ -1,6 +1,7 @@
 #include "synod/actors/replica/snapshots/state_directory.hpp"
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/crash_report.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -132,8 +133,9 @@ stored_commit state_directory::commit(replicated_state& state, const retention_p
   if (storage_of(state).failure()) // S2
     return {};
   auto mark = make_mark(state, {origin_, state.slot_out, points});
+  const machine_call named{"commit", state.slot_out};
   storage_of(state).commit(mark);
-  return {state.slot_out, points, mark.size(), files_->used_bytes(path()), storage_of(state).wants_commit()};
+  return {state.slot_out, points, std::move(mark), files_->used_bytes(path()), storage_of(state).wants_commit()};
 }
 
 void state_directory::record_damage(const std::string& text) const {

@@ -1,6 +1,7 @@
 #include "synod/actors/replica/state/execution.hpp"
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/crash_report.hpp"
 #include "synod/actors/role/internal/aligned_arguments.hpp"
 
 #include <spdlog/fmt/ranges.h>
@@ -147,7 +148,7 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   notifications.keep(machine.traits().kept_notification_bytes);
   context_ = batch_context();
   if (!tasks_.has_worker())
-    machine->begin_batch(context_);
+    announce_batch();
   for (auto expired : sessions.expire(log_time))
     machine.end_session(expired, std::nullopt, batch_context());
   fails_ = batch.getFailed();
@@ -155,6 +156,11 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   batch_->is_announced = !tasks_.has_worker();
   batch_->outcomes.reserve(requests);
   count_batch_work();
+}
+
+void execution::announce_batch() {
+  const machine_call named{"begin_batch", slot_out()};
+  state_.machine->begin_batch(context_);
 }
 
 machine_context execution::batch_context(uint64_t session) {
@@ -212,8 +218,9 @@ void execution::resume_query_or_background_task() {
 
 /// Continues with the batch until the turn ends. Runs as a task.
 void execution::perform_requests(replies& to) {
+  tracker_->use_this_thread();
   if (!std::exchange(batch_->is_announced, true))
-    call_machine([this] { state_.machine->begin_batch(context_); });
+    call_machine([this] { announce_batch(); });
   for (auto requests = batch_->decided->getValue().getRequests(); batch_->request < requests.size(); ++batch_->request)
     if (!can_perform() || !perform_request(requests[batch_->request], to))
       return;
@@ -497,7 +504,7 @@ bool execution::fail_in_place(const operation& requested, reply result) {
   auto has_commands = requested.what() == operation::kind::command || requested.what() == operation::kind::transaction;
   if (!failed || (failed->operation != operation_ && !has_commands))
     return false;
-  refuse(result, failing_.error_of(operation_), error_kind::INTERRUPTED);
+  refuse(result, failing_.error_of(operation_), failed->operation == operation_ ? error_kind::INTERRUPTED : error_kind::REFUSED);
   auto& history = state_.failures;
   ++history.count;
   if (failed->operation != operation_)

@@ -238,6 +238,7 @@ private:
   };
 
   void begin_batch(const message<schema::Pvalue>& decided);
+  void announce_batch();
   machine_context batch_context(uint64_t session = 0);
   position emit(std::string_view content) override;
   template <class Call>

@@ -5,7 +5,6 @@
 #include "synod/actors/role/diagnostics/never_destroyed.hpp"
 
 #include <cstdio>
-#include <tuple>
 #include <utility>
 
 #include <unistd.h>
@@ -32,8 +31,8 @@ void fail_invariant(std::string_view invariant, const std::string& details) {
     activity->fail(fmt::format("invariant {} is violated: {}", invariant, details));
     throw violated_invariant{};
   }
-  auto text = fmt::format("invariant {} is violated: {}; stopping the process\n", invariant, details);
-  std::ignore = ::write(STDERR_FILENO, text.data(), text.size()); // A failed write cannot be reported anywhere.
+  limit_exit_time();
+  write_last_words(fmt::format("invariant {} is violated: {}; stopping the process\n", invariant, details));
   report_interruption("was running");
   ::_exit(1);
 }

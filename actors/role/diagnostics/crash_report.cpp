@@ -2,8 +2,11 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
+
+#include <tuple>
 
 namespace synod {
 
@@ -11,61 +14,103 @@ namespace {
 
 constinit std::array<std::atomic<tracked_replica*>, tracked_replica::max_count> all_replicas{};
 
+constinit thread_local const char* called_function = nullptr;
+constinit thread_local slot_number called_slot = 0;
+
 template <class Use>
 void for_each_replica(Use use) {
   for (auto& entry : all_replicas)
-    if (auto* replica = entry.load())
+    if (auto* replica = entry.load(); replica && replica->process_id == ::getpid())
       use(*replica);
 }
 
-/// A hung disk must not keep the process alive, so an alarm ends it.
-void write_notes() {
-  for_each_replica([](tracked_replica& replica) {
-    constexpr unsigned max_seconds = 5;
-    ::signal(SIGALRM, SIG_DFL);
-    ::alarm(max_seconds);
-    replica.tracker.write_note();
-    ::alarm(0);
-  });
+template <class... Ts>
+void write_line(fmt::format_string<const Ts&...> format, const Ts&... args) {
+  std::array<char, 500> line;
+  write_last_words({line.data(), fmt::format_to_n(line.data(), line.size(), format, args...).out});
 }
 
-/// Must not allocate memory or use the logger, whose locks the crashed code may hold.
+/// Returns false between operations.
+bool name_command(const tracked_replica& replica, const char* event) {
+  auto running = replica.tracker.running();
+  if (std::array<char, 200> advice; running)
+    write_line("error: {}the command '{:.100}' of slot {} {:.100}; {}\n", replica.prefix, running->command, running->id.slot,
+               event, replica.tracker.advice(running->id.slot, advice));
+  return running.has_value();
+}
+
+/// Must not allocate memory or use the logger, whose locks the crashed code may hold. The handler stays until the notes are
+/// written, because several groups often crash at the same time.
 void on_fatal_signal(int number) {
   std::array<char, 60> event{};
   fmt::format_to_n(event.data(), event.size() - 1, "was running at a crash with signal {}", number);
   report_interruption(event.data());
+  ::signal(number, SIG_DFL);
   ::raise(number);
 }
 
 } // namespace
 
+// Each crashing thread blames its own operation first, so at least one of them succeeds.
 void report_interruption(const char* event) noexcept {
-  auto has_culprit = false;
-  for_each_replica([&](tracked_replica& replica) { has_culprit |= replica.tracker.runs_in_this_thread(); });
+  limit_exit_time();
+  auto is_explained = false;
   for_each_replica([&](tracked_replica& replica) {
-    auto& tracker = replica.tracker;
-    if (has_culprit && !tracker.runs_in_this_thread())
-      return tracker.freeze(std::nullopt);
-    tracker.freeze(interruption_cause::CRASH);
-    if (auto running = tracker.running()) {
-      std::array<char, 200> advice;
-      std::array<char, 500> line;
-      auto end =
-        fmt::format_to_n(line.data(), line.size(), "error: {}the command '{:.100}' of slot {} {:.100}; {}\n", replica.prefix,
-                         running->command, running->id.slot, event, tracker.advice(running->id.slot, advice));
-      [[maybe_unused]] auto written = ::write(STDERR_FILENO, line.data(), static_cast<size_t>(end.out - line.data()));
-    }
+    if (called_function || !replica.tracker.runs_in_this_thread())
+      return;
+    replica.tracker.freeze(interruption_cause::CRASH);
+    is_explained |= name_command(replica, event);
   });
-  write_notes();
+  if (called_function)
+    write_line(
+      "error: the state machine's {} at slot {} {:.100}; no command is to blame, so correct the program; see the runbook\n",
+      called_function, called_slot, event);
+  if (!called_function && !is_explained) {
+    write_line("error: a thread without a command {:.100}\n", event);
+    for_each_replica([&](tracked_replica& replica) {
+      replica.tracker.freeze_unexplained();
+      name_command(replica, event);
+    });
+  }
+  write_frontier_notes();
 }
 
 void write_frontier_notes() noexcept {
+  limit_exit_time();
   for_each_replica([](tracked_replica& replica) { replica.tracker.freeze(std::nullopt); });
-  write_notes();
+  for_each_replica([](tracked_replica& replica) {
+    replica.tracker.write_note();
+    limit_exit_time();
+  });
+}
+
+void limit_exit_time() noexcept {
+  constexpr unsigned max_seconds = 5;
+  sigset_t only_alarm;
+  ::sigemptyset(&only_alarm);
+  ::sigaddset(&only_alarm, SIGALRM);
+  ::signal(SIGALRM, SIG_DFL);
+  ::pthread_sigmask(SIG_UNBLOCK, &only_alarm, nullptr);
+  ::alarm(max_seconds);
+}
+
+void write_last_words(std::string_view text) noexcept {
+  constexpr int max_wait_ms = 200;
+  if (pollfd out{STDERR_FILENO, POLLOUT, 0}; ::poll(&out, 1, max_wait_ms) == 1 && out.revents == POLLOUT)
+    std::ignore = ::write(STDERR_FILENO, text.data(), text.size()); // A failed write cannot be reported anywhere.
+}
+
+machine_call::machine_call(const char* function, slot_number slot) noexcept {
+  called_function = function;
+  called_slot = slot;
+}
+
+machine_call::~machine_call() {
+  called_function = nullptr;
 }
 
 tracked_replica::tracked_replica(operation_tracker& tracked, std::optional<unsigned> group)
-  : tracker{tracked}, prefix{group ? fmt::format("group {}: ", *group) : ""} {
+  : tracker{tracked}, prefix{group ? fmt::format("group {}: ", *group) : ""}, process_id{::getpid()} {
   for (auto& entry : all_replicas)
     if (tracked_replica* unused = nullptr; !entry_ && entry.compare_exchange_strong(unused, this))
       entry_ = &entry;
@@ -79,7 +124,7 @@ tracked_replica::~tracked_replica() {
 void report_crashing_commands() {
   struct sigaction report {};
   report.sa_handler = on_fatal_signal;
-  report.sa_flags = static_cast<int>(SA_ONSTACK | SA_RESETHAND);
+  report.sa_flags = SA_ONSTACK;
   for (auto number : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT})
     if (struct sigaction before{}; ::sigaction(number, nullptr, &before) == 0 && before.sa_handler == SIG_DFL)
       ::sigaction(number, &report, nullptr);

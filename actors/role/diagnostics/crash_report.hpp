@@ -11,18 +11,35 @@ namespace synod {
 /// handler.
 void report_crashing_commands();
 
-/// Call it before the process ends because of a bug. Writes the name and the slot of each running command to standard error, and
-/// the notes of all replicas to their disks. `event` completes the sentence, as in "was running". Safe in a signal handler.
-/// If the calling thread performs a command, the commands of other threads are not blamed. They belong to other groups.
+/// Call it before the process ends because of a bug. Names the command or the `machine_call` of the calling thread on standard
+/// error, and writes the notes of all replicas to their disks. `event` completes the sentence, as in "was running". If the thread
+/// runs neither, the commands of other threads are named, but only suspected. Calls `limit_exit_time`. Safe in a signal handler.
 void report_interruption(const char* event) noexcept;
 
-/// Call it before any other exit of a process whose replicas still run. Writes their notes, but blames no command.
+/// Call it before any other exit of a process whose replicas still run. Writes their notes, but blames no command. Calls
+/// `limit_exit_time`.
 void write_frontier_notes() noexcept;
 
-/// Makes a tracker known to the three functions above while this object lives.
+/// Lets an alarm end the process after five seconds, because a disk or a log may block its exit. Safe in a signal handler.
+void limit_exit_time() noexcept;
+
+/// Writes to standard error, unless that stays blocked for a fifth of a second. Safe in a signal handler.
+void write_last_words(std::string_view text) noexcept;
+
+/// While this object lives, a crash of its thread names a function of the state machine that performs no operation.
+class machine_call {
+public:
+  /// `function` must be a literal. `slot` is the present one, or else the first one that the state lacks.
+  machine_call(const char* function, slot_number slot) noexcept;
+  ~machine_call();
+  machine_call(const machine_call&) = delete;
+  machine_call& operator=(const machine_call&) = delete;
+};
+
+/// Makes a tracker known to the functions above while this object lives.
 class tracked_replica {
 public:
-  /// The replicas of a process beyond this number leave no note after a crash.
+  /// The replicas of a process beyond this number have only their pages after a crash.
   static constexpr size_t max_count = 1024;
 
   tracked_replica(operation_tracker& tracked, std::optional<unsigned> group);
@@ -32,6 +49,7 @@ public:
 
   operation_tracker& tracker;
   const std::string prefix; ///< "group 2: ", or empty
+  const int process_id;     ///< a forked child must not use the tracker
 
 private:
   std::atomic<tracked_replica*>* entry_ = nullptr;

@@ -30,21 +30,22 @@ frontier_note::words frontier_note::encode(node_id owner) const noexcept {
                offset_of(last.operation),
                static_cast<uint64_t>(last.cause),
                last.attempts,
-               last.was_performed_elsewhere};
+               uint64_t{last.was_performed_elsewhere} | static_cast<uint64_t>(last.at) << 1};
   stored[0] = checksum_of(stored, owner);
   return stored;
 }
 
 frontier_note frontier_note::decode(const words& stored, node_id owner) {
-  auto [checksum, frontier_slot, frontier_offset, slot, offset, cause, attempts, was_performed_elsewhere] = stored;
+  auto [checksum, frontier_slot, frontier_offset, slot, offset, cause, attempts, flags] = stored;
   frontier_note found;
   if (checksum != checksum_of(stored, owner))
     return found;
   if (frontier_slot != 0)
     found.frontier = operation_at(frontier_slot, frontier_offset);
   if (slot != 0)
-    found.interrupted = interruption{operation_at(slot, offset), static_cast<interruption_cause>(cause),
-                                     static_cast<uint32_t>(attempts), was_performed_elsewhere != 0};
+    found.interrupted =
+      interruption{operation_at(slot, offset), static_cast<interruption_cause>(cause), static_cast<uint32_t>(attempts),
+                   (flags & 1) != 0, static_cast<interruption::stage>(flags >> 1)};
   return found;
 }
 

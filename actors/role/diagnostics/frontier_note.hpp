@@ -13,13 +13,24 @@ namespace synod {
 ///
 /// A signal handler writes the note, so it has a fixed layout instead of a schema. A damaged note counts as none, which is safe.
 struct frontier_note {
-  /// The operation that has ended the process.
+  /// An unfinished operation during which a process has ended.
   struct interruption {
+    enum class stage : uint8_t {
+      stuck,     ///< the replica waits before the operation
+      suspected, ///< a process has died during it once, without a known cause
+      released,  ///< it was stuck, and has started again, or an operator has stopped the node
+      blameless, ///< it was only running when something else ended the process
+    };
+
     operation_id operation;
     interruption_cause cause = interruption_cause::CRASH;
-    uint32_t attempts = 1;                ///< that were interrupted in a row; 0 after a clean stop, so only a restore uses it
+    uint32_t attempts = 1;                ///< that were interrupted since the latest clean stop
     bool was_performed_elsewhere = false; ///< the latest attempt has started after a peer had finished the operation
+    stage at = stage::stuck;
 
+    bool is_blamed() const { return at == stage::stuck || at == stage::released; }
+    /// Returns false if only a restore uses this entry. A clean stop means "try again".
+    bool concerns_replica() const { return attempts > 0 || at == stage::suspected; }
     bool operator==(const interruption&) const = default;
   };
 

@@ -3,81 +3,153 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <time.h>
-#include <unistd.h>
 
 namespace synod {
 
-operation_tracker::operation_tracker(options given) : options_{std::move(given)}, process_id_{::getpid()} {}
+namespace {
 
-operation_tracker::batch_facts operation_tracker::facts() const noexcept {
-  auto bits = facts_.load(std::memory_order_relaxed);
+using interruption = frontier_note::interruption;
+
+operation_tracker::batch_facts facts_in(const operation_page& page) {
+  auto bits = page.facts.load(std::memory_order_relaxed);
   return {(bits & 1) != 0, (bits & 2) != 0, (bits & 4) != 0};
 }
 
-/// Reads in the opposite order of `begin`. A concurrent `begin` can then only raise the result, which is the safe side.
-operation_id operation_tracker::latest() const noexcept {
-  auto offset = offset_.load(std::memory_order_acquire);
-  return {slot_.load(std::memory_order_relaxed), static_cast<uint32_t>(offset >> 32), static_cast<uint32_t>(offset)};
+/// Reads in the opposite order of `begin`. A concurrent or unfinished `begin` can then only raise the result, which is safe.
+operation_id latest_in(const operation_page& page) {
+  auto offset = page.offset.load(std::memory_order_acquire);
+  return {page.slot.load(std::memory_order_relaxed), static_cast<uint32_t>(offset >> 32), static_cast<uint32_t>(offset)};
 }
 
 /// Returns the frontier of the earlier processes, or `nullopt` if it is unknown.
-std::optional<operation_id> operation_tracker::first_frontier() const noexcept {
-  auto slot = slot_out_at_first_read_.load();
-  return options_.before.frontier || slot == 0 ? options_.before.frontier : operation_id{slot};
+std::optional<operation_id> first_frontier(const operation_page& page, const frontier_note& before) {
+  auto slot = page.slot_out_at_first_read.load();
+  return before.frontier || slot == 0 ? before.frontier : operation_id{slot};
+}
+
+uint32_t attempts_at(const operation_id& id, const frontier_note& before) {
+  return before.interrupted && before.interrupted->operation == id ? before.interrupted->attempts : 0;
+}
+
+/// What a page shows when its process ends.
+struct last_state {
+  last_state(const operation_page& page, const frontier_note& before) : note{std::nullopt, before.interrupted} {
+    auto is_running = page.is_running.load();
+    auto id = latest_in(page);
+    auto unfinished = is_running ? id : operation_id{id.slot, id.request, id.index + 1};
+    if (auto first = first_frontier(page, before))
+      note.frontier = std::max(*first, unfinished);
+    auto& earlier = note.interrupted;
+    if (earlier && earlier->operation <= id && earlier->operation != unfinished)
+      earlier.reset();
+    if (earlier && earlier->operation == id && earlier->at == interruption::stage::stuck)
+      earlier->at = interruption::stage::released;
+    if (auto facts = facts_in(page); is_running && facts.can_fail)
+      running = {id, interruption_cause::CRASH, attempts_at(id, note) + 1, facts.is_performed_elsewhere};
+  }
+
+  frontier_note with_cause(std::optional<interruption_cause> cause) {
+    if (cause && running)
+      note.interrupted.emplace(*running).cause = *cause;
+    else if (running && !note.interrupted)
+      note.interrupted = {.operation = running->operation, .attempts = 0, .at = interruption::stage::blameless};
+    return note;
+  }
+
+  /// The first death at an operation may be a coincidence. In a replay, it must not hide a later operation that is stuck.
+  frontier_note without_cause() {
+    auto& earlier = note.interrupted;
+    if (running && earlier && earlier->operation == running->operation)
+      return with_cause(earlier->cause);
+    if (running && (!earlier || earlier->at != interruption::stage::stuck))
+      earlier = {.operation = running->operation, .attempts = 0, .at = interruption::stage::suspected};
+    return note;
+  }
+
+  frontier_note note;                  // blames no further operation
+  std::optional<interruption> running; // as it would be blamed
+};
+
+} // namespace
+
+operation_tracker::operation_tracker(options given) : options_{std::move(given)} {}
+
+void operation_tracker::fill(operation_page& page, node_id owner, const frontier_note& before) {
+  page.layout = operation_page::present_layout;
+  page.inherited = before.encode(owner);
+}
+
+std::shared_ptr<operation_page> operation_tracker::private_page(node_id owner, const frontier_note& before) {
+  auto page = std::make_shared<operation_page>();
+  fill(*page, owner, before);
+  return page;
+}
+
+std::optional<frontier_note> operation_tracker::note_in(const operation_page& page, node_id owner) {
+  auto before = frontier_note::decode(page.inherited, owner);
+  if (page.layout != operation_page::present_layout || before.encode(owner) != page.inherited)
+    return std::nullopt;
+  auto frozen = frontier_note::decode(page.frozen, owner);
+  return frozen.encode(owner) == page.frozen ? frozen : last_state{page, before}.without_cause();
 }
 
 std::optional<operation_id> operation_tracker::frontier() const noexcept {
-  auto first = first_frontier();
-  return first ? std::optional{std::max(*first, latest())} : std::nullopt;
-}
-
-uint32_t operation_tracker::earlier_attempts(const operation_id& id) const noexcept {
-  auto& earlier = options_.before.interrupted;
-  return earlier && earlier->operation == id ? earlier->attempts : 0;
+  auto first = first_frontier(page_, before_);
+  return first ? std::optional{std::max(*first, latest_in(page_))} : std::nullopt;
 }
 
 bool operation_tracker::may_fail() const noexcept {
-  auto known = facts();
-  return known.can_fail && !known.is_performed_elsewhere && latest() >= first_frontier();
+  auto known = facts_in(page_);
+  return known.can_fail && !known.is_performed_elsewhere && latest_in(page_) >= first_frontier(page_, before_);
 }
 
 std::optional<operation_tracker::running_operation> operation_tracker::running() const noexcept {
-  if (!is_running_.load())
+  if (!page_.is_running.load())
     return std::nullopt;
-  auto id = latest();
-  auto attempts = earlier_attempts(id);
-  // A repeated attempt always has limits. If a peer has performed the operation, its snapshot is the way out.
-  auto is_limited = (may_fail() || attempts > 0) && !facts().waits_for_snapshot;
+  auto id = latest_in(page_);
+  auto attempts = attempts_at(id, before_);
+  // A repeated attempt always has a limit. If a peer has performed the operation, its snapshot is the way out.
+  auto is_limited = (may_fail() || attempts > 0) && !facts_in(page_).waits_for_snapshot;
   auto limit = is_limited ? doubled(options_.time_limit, attempts) : std::chrono::milliseconds{0};
   return running_operation{id, command_.load(std::memory_order_relaxed),
-                           limit.count() > 0 ? std::max(limit, allowed_time_.load(std::memory_order_relaxed)) : limit,
-                           is_limited && first_frontier().has_value()};
+                           limit.count() > 0 ? std::max(limit, allowed_time_.load(std::memory_order_relaxed)) : limit};
 }
 
-void operation_tracker::freeze(std::optional<interruption_cause> cause, std::optional<failed_operation> stuck) noexcept {
+template <class Derive>
+void operation_tracker::freeze_with(Derive derive) noexcept {
   if (auto expected = note_stage::none; !stage_.compare_exchange_strong(expected, note_stage::building))
     return;
   is_frozen_ = true; // Either `finish` sees this store, or the next load sees the end of the operation.
-  auto is_running = is_running_.load();
-  auto id = latest();
-  if (auto first = first_frontier())
-    note_.frontier = std::max(*first, is_running ? id : operation_id{id.slot, id.request, id.index + 1});
-  if (auto known = facts(); cause && is_running && known.can_fail)
-    note_.interrupted = frontier_note::interruption{id, *cause, earlier_attempts(id) + 1, known.is_performed_elsewhere};
-  else if (stuck)
-    note_.interrupted = frontier_note::interruption{stuck->operation, stuck->cause, 0};
+  page_.frozen = derive(last_state{page_, before_}).encode(options_.node);
   stage_ = note_stage::built;
 }
 
-void operation_tracker::write_note() noexcept {
-  if (::getpid() != process_id_)
-    return;
+void operation_tracker::freeze(std::optional<interruption_cause> cause) noexcept {
+  freeze_with([cause](last_state last) { return last.with_cause(cause); });
+}
+
+void operation_tracker::freeze_unexplained() noexcept {
+  freeze_with([](last_state last) { return last.without_cause(); });
+}
+
+void operation_tracker::freeze_stopped(std::optional<failed_operation> stuck) noexcept {
+  freeze_with([&stuck](last_state last) {
+    last.note.interrupted.reset();
+    if (stuck)
+      last.note.interrupted = {stuck->operation, stuck->cause, 0, false, interruption::stage::released};
+    return last.with_cause(std::nullopt);
+  });
+}
+
+bool operation_tracker::write_note() noexcept {
   wait_while(note_stage::building);
-  if (auto expected = note_stage::built; !stage_.compare_exchange_strong(expected, note_stage::writing))
-    return wait_while(note_stage::writing);
-  if (options_.write)
-    options_.write(note_.encode(options_.node));
+  if (auto expected = note_stage::built; !stage_.compare_exchange_strong(expected, note_stage::writing)) {
+    wait_while(note_stage::writing);
+    return false;
+  }
+  auto is_stored = options_.write && options_.write(page_.frozen);
   stage_ = note_stage::written;
+  return is_stored;
 }
 
 /// Polls, because a signal handler cannot use a lock. Gives up after some seconds, because the handler may have interrupted the
@@ -89,7 +161,7 @@ void operation_tracker::wait_while(note_stage stage) const noexcept {
 }
 
 std::string_view operation_tracker::advice(slot_number slot, std::span<char> buffer) const noexcept {
-  auto end = facts().can_fail
+  auto end = facts_in(page_).can_fail
                ? fmt::format_to_n(buffer.data(), buffer.size(),
                                   "a command that stops every replica fails after their restart; otherwise see synod-ctl status")
                : fmt::format_to_n(buffer.data(), buffer.size(),
@@ -107,17 +179,16 @@ std::string operation_tracker::advice(slot_number slot) const {
 std::string operation_tracker::advice_while_running() const {
   constexpr auto* patience = "give a large command such as a migration time to finish";
   auto found = running();
-  if (found && facts().can_fail && !facts().is_performed_elsewhere && found->id < first_frontier())
+  if (found && facts_in(page_).can_fail && !facts_in(page_).is_performed_elsewhere && found->id < first_frontier(page_, before_))
     return fmt::format(
       "{}; it cannot fail, because it may have been acknowledged; if it stops all replicas for good, stop all nodes, "
-      "and give it up with synod-ctl restore --fail-slot={}",
+      "and run synod-ctl restore --fail-slot={}, which also gives up the later commands of that slot",
       patience, found->id.slot);
-  if (!found || (facts().can_fail && found->time_limit.count() == 0))
+  if (!found || (facts_in(page_).can_fail && found->time_limit.count() == 0))
     return patience;
-  if (!facts().can_fail)
+  if (!facts_in(page_).can_fail)
     return fmt::format("{}; {}", patience, advice(found->id.slot));
-  return fmt::format("the node exits after {} s of it (replica.command-time-limit), and the command fails if all replicas do so; "
-                     "do not kill the nodes",
+  return fmt::format("the node exits after {} s of it (replica.command-time-limit), and the command fails if all replicas do so",
                      std::chrono::ceil<std::chrono::seconds>(found->time_limit).count());
 }
 

@@ -17,6 +17,12 @@ public:
   const state_machine& operator*() const { return *machine_; }
   const state_machine* get() const { return machine_.get(); }
   const machine_traits& traits() const { return traits_; }
+  /// Returns a handle for a state whose state machine is never called.
+  machine_handle only_traits() const {
+    machine_handle empty;
+    empty.traits_ = traits_;
+    return empty;
+  }
   std::unique_ptr<state_machine> release() && { return std::move(machine_); }
 
   std::optional<std::string> begin_transaction(const operation& all) {

@@ -37,6 +37,7 @@ struct storage_engine {
 /// - The constructor opens nothing, because nodes also create spare objects.
 /// - `restore` fills a directory that was opened empty. It may store parts of the data before the next `commit`.
 /// - `begin_snapshot` follows a `commit`. Its source must read that commit, while later commands and commits run.
+/// - If the state machine stops writes (`machine_attempt`), further commands may have run between these two calls.
 class machine_storage {
 public:
   /// Opens an existing directory, which may be empty. Returns the mark of the last commit, or an empty string if there is none.

@@ -61,8 +61,10 @@ public:
   void on_query() override { checks_.check_between_batches(node_, machine_id_, "answers a read"); }
 
   void on_begin_snapshot() override {
-    checks_.check_between_batches(node_, machine_id_, "starts a snapshot");
-    if (auto& view = checks_.replicas_[node_]; view.role && (view.machine_id == machine_id_ || view.restored_id == machine_id_))
+    auto& view = checks_.replicas_[node_];
+    if (!view.role || !view.role->performed().undone())
+      checks_.check_between_batches(node_, machine_id_, "starts a snapshot");
+    if (view.role && (view.machine_id == machine_id_ || view.restored_id == machine_id_))
       view.snapshot.on_begin(*view.role);
   }
 

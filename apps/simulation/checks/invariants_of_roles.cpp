@@ -126,15 +126,17 @@ bool invariants::is_blocked_by_damage() const {
   });
 }
 
-/// Returns whether every running replica of a slot has promised one of its operations, and another replica is missing.
+/// Returns whether a replica has promised an operation that no running replica is past, and a replica of its slot is missing.
 bool invariants::is_blocked_by_lost_replica() const {
-  return std::ranges::any_of(replicas_, [this](auto& view) {
-    auto found = view.role ? view.role->parts().failures.standstill() : std::nullopt;
-    auto is_lost = [this](node_id id) {
-      auto node = std::ranges::find(ids_, id);
-      return node == ids_.end() || !replicas_[static_cast<size_t>(node - ids_.begin())].role;
-    };
-    return found && !found->ends_at && !found->missing.empty() && std::ranges::all_of(found->missing, is_lost);
+  auto is_lost = [this](node_id id) {
+    auto node = std::ranges::find(ids_, id);
+    return node == ids_.end() || !replicas_[static_cast<size_t>(node - ids_.begin())].role;
+  };
+  return std::ranges::any_of(replicas_, [&](auto& view) {
+    auto slot = view.role ? view.role->slot_out() : 0;
+    return view.role && view.role->parts().failures.promised().open_in(slot)
+           && std::ranges::none_of(replicas_, [&](auto& other) { return other.role && other.role->slot_out() > slot; })
+           && std::ranges::any_of(reference_.for_slot(slot).replicas(), is_lost);
   });
 }
 

@@ -48,7 +48,7 @@ void interruptions::on_timer() {
     for (auto count = random_.of<int>({1, 1, 1, 2, 3}); count > 0; --count)
       commands_[key_of(end_cid_++)] = {
         random_.of<pattern>({pattern::all_attempts, pattern::all_attempts, pattern::some_hosts, pattern::all_but_one}),
-        random_.next(), random_.between(0, 5)};
+        random_.next(), random_.between(0, 5), random_.below(3) == 0};
   }
   if (session_ == 0 || answered_below_ < end_cid_)
     send_request();
@@ -125,8 +125,15 @@ bool interruptions::interrupts(uint32_t node, const std::string& key) {
   auto is_spared = command.interrupts == pattern::some_hosts    ? (command.hosts >> node & 1) != 0
                    : command.interrupts == pattern::all_but_one ? command.until_success-- == 0
                                                                 : false;
-  if (is_spared && command.interrupts == pattern::all_but_one && random_.below(3) > 0)
-    context_.hosts[node]->exit("it is killed after a risky command");
+  auto& host = *context_.hosts[node];
+  if (is_spared && command.interrupts == pattern::all_but_one && random_.below(3) > 0) {
+    host.exit("it is killed after a risky command");
+    if (random_.below(2) == 0)
+      host.lose_pages();
+  } else if (!is_spared && command.is_sudden) {
+    host.exit_during_command();
+  }
+  host.lacks_pages = random_.below(8) == 0;
   return !is_spared;
 }
 

@@ -10,10 +10,10 @@ namespace synod::simulation {
 
 /// A client that sends up to three risky commands at a time (`interruption_check`), and decides which attempts they interrupt:
 /// all, those on some hosts, or all but one. A replica that finishes such a command is often killed at once, so that only its
-/// frontier shows that the command must not fail.
+/// frontier shows that the command must not fail. Some hosts lose their pages, or start without one.
 ///
 /// After some seconds, an operator *corrects the program*: the commands then succeed, and stuck nodes restart. Otherwise a
-/// replica without a note would block the rest of the run.
+/// replica without a frontier would block the rest of the run.
 class interruptions : public participant {
 public:
   /// `restart` stops a node cleanly, and starts it again.
@@ -34,6 +34,7 @@ private:
     pattern interrupts;
     uint64_t hosts;                         // one bit for each host, with `some_hosts`
     int64_t until_success;                  // attempts, with `all_but_one`
+    bool is_sudden;                         // the process cannot write its note
     std::optional<duration> corrected_at{}; // set at the first attempt
   };
 

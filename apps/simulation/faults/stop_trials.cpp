@@ -76,8 +76,7 @@ void stop_trials::run(const trial& copied, steady_client& client) {
   // A write may have run away just when the node was released. Its failure needs all replicas.
   auto has_promised = [](simulated_host& host) {
     auto* role = host.has_roles() ? host.inspect().find<replica>() : nullptr;
-    auto found = role ? role->parts().failures.standstill() : std::nullopt;
-    return found && !found->ends_at;
+    return role && role->parts().failures.promised().open_in(role->slot_out());
   };
   auto is_exempt = [&] {
     return sum_of([&](auto& host) { return host.members().number() > copied.configuration || has_promised(host); }) > 0;

@@ -120,6 +120,7 @@ public:
       return std::make_unique<observed_machine>(std::move(made), host_.observer);
     return is_replica && !host_.runs_copy ? host_.context_.checks->observe(host_.index_, std::move(made)) : std::move(made);
   }
+  shared_pages* pages() override { return host_.lacks_pages ? nullptr : &host_.pages_; }
   bool has_threads() const override { return false; }
   std::unique_ptr<worker> make_worker(std::function<void()> on_entered) override {
     auto draw_wait = [&random = host_.machine_random_, &stall = host_.disk_jobs.stall] {
@@ -171,7 +172,7 @@ private:
             host_.engine,
             [&on = host_] { return on.machine_random_.next(); },
             [&on = host_](slot_number slot) { return on.context_.checks->allows_storage_error(slot); },
-            host_.index_ == 2,
+            host_.index_ == 2 && !host_.context_.drawn.has(fault::interrupt), // It could not export its last visible commit.
             [&on = host_](std::string file) { on.torn_database = std::move(file); }};
   }
 
@@ -238,6 +239,7 @@ void simulated_host::start_from(const image& earlier) {
   runs_copy = true;
   installed = earlier.installed;
   disk_.put_back(earlier.files);
+  pages_.clear();
   assign(earlier.file, earlier.node_name);
   drop_packets(false);
   start();
@@ -501,6 +503,14 @@ void simulated_host::exit(const std::string& why) {
   });
 }
 
+void simulated_host::exit_during_command() {
+  if (!alive_)
+    return;
+  pages_.detach();
+  has_died_in_command_ = true;
+  exit("it is killed during a command");
+}
+
 void simulated_host::stop(stop_mode how) {
   if (!runs())
     return;
@@ -521,6 +531,12 @@ void simulated_host::stop(stop_mode how) {
     disk_jobs.interrupt();
   if (how == stop_mode::power)
     disk_.cut_power();
+  // Two kills could fail an ordinary command in place, which the reference cannot foresee.
+  auto hits_ordinary_command = !std::exchange(has_died_in_command_, false) && how != stop_mode::clean && pages_.would_blame(id_);
+  if (how == stop_mode::power || hits_ordinary_command)
+    pages_.clear();
+  else if (how != stop_mode::clean)
+    pages_.detach();
   if (node_)
     last_members_ = std::exchange(node_, nullptr)->members();
   if (!runs_copy)

@@ -9,6 +9,7 @@
 #include "synod/apps/simulation/hosts/disk_queue.hpp"
 #include "synod/apps/simulation/hosts/host_clocks.hpp"
 #include "synod/apps/simulation/hosts/role_inspector.hpp"
+#include "synod/apps/simulation/hosts/simulated_pages.hpp"
 #include "synod/apps/simulation/plan/plan.hpp"
 #include "synod/apps/simulation/world/network.hpp"
 #include "synod/apps/simulation/world/simulated_disk.hpp"
@@ -99,7 +100,7 @@ public:
 
   enum class stop_mode {
     clean, ///< the roles close their files, and all disk jobs complete
-    kill,  ///< only the process dies; written data survives
+    kill,  ///< only the process dies; written data and shared memory survive
     power, ///< the host loses power; unsynced data may be lost
     quiet, ///< the run is over
   };
@@ -110,6 +111,12 @@ public:
   void stop(stop_mode how);
   /// Ends the process from within one of its steps, without a note. Calls `on_end` afterwards.
   void exit(const std::string& why);
+  /// Like `exit`, but the page shows this very moment, and the death may count against the running command.
+  void exit_during_command();
+  /// Loses the shared memory, but no unsynced data. A running process keeps its page, which no later one finds.
+  void lose_pages() { pages_.clear(); }
+  /// Whether the following processes get no shared memory.
+  bool lacks_pages = false;
   /// Makes the node unready, as a process does after SIGTERM.
   void announce_stop();
   /// Lets the gateway answer the commands that it has read, and exit.
@@ -220,6 +227,8 @@ private:
   bool is_copy_refused_ = false; // roles start again only after the copy was set aside
   bool waits_ = false;           // the latest process has started no roles
   simulated_disk disk_;
+  simulated_pages pages_{index_};
+  bool has_died_in_command_ = false;
   environment_ptr environment_; // of the current process
   std::string spawning_;        // name of the role being spawned
   random_stream random_;

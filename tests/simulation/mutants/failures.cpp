@@ -22,6 +22,8 @@ role_definition at_start() {
     if (!before)
       return before.error();
     Change(before->frontier);
+    if (auto& page = before->frontier.page)
+      operation_tracker::fill(*page, options.node, before->frontier.note);
     return caf::actor_cast<caf::actor>(
       context.environment->system().spawn<Replica>(context.environment, std::move(*before), options));
   };
@@ -41,6 +43,15 @@ void starts_frontier_at_one(found_files& found) {
 
 void keeps_note(found_files& found) {
   found.has_stored_note = false;
+}
+
+void keeps_token(found_files& found) {
+  found.page = nullptr;
+}
+
+void counts_first_death(found_files& found) {
+  if (auto& earlier = found.note.interrupted)
+    earlier = {earlier->operation, earlier->cause, std::max(earlier->attempts, 1u)};
 }
 
 void notes_position(found_files& found) {
@@ -129,6 +140,10 @@ std::vector<mutant> wrong_failures() {
     {"promises-without-frontier", "a replica promises without knowing its frontier", "one outcome", at_start<assumes_frontier>,
      "interrupt"},
     in_scenario("keeps-note", "a replica's note stays while later commands run", at_start<keeps_note>, "killed-after-note"),
+    in_scenario("keeps-token", "the token names a page that the process does not use", at_start<keeps_token>,
+                "killed-after-command"),
+    {"counts-first-death", "a single kill counts as an interruption", "scenario", at_start<counts_first_death>, nullptr, nullptr,
+     "all-killed-during-command"},
     in_scenario("notes-replay", "a replica's note has the position of a replay", at_start<notes_position>,
                 "stopped-after-command"),
     {"restored-frontier-is-one", "a restored replica believes that nobody has performed its log", "scenario",

@@ -85,6 +85,40 @@ void crashes_all(scripted_cluster& cluster) {
   cluster.expect(2, "GET count", "2");
 }
 
+/// The first `count` attempts of each node end its process, which writes no note.
+void kill_during_command(scripted_cluster& cluster, int count) {
+  supervise(cluster, [&cluster, deaths = std::map<node, int>{}, count](node at) mutable {
+    if (++deaths[at] > count)
+      return false;
+    cluster.host(at).exit_during_command();
+    return true;
+  });
+}
+
+void kills_all(scripted_cluster& cluster) {
+  kill_during_command(cluster, 100);
+  auto starts = cluster.host(0).starts();
+  cluster.send(0, "DEL risky:1");
+  await_failures(cluster, {0, 1, 2}, 1, 6s);
+  cluster.check(cluster.host(0).starts() == starts + 2, "the second death has counted");
+}
+
+void fails_after_kill(scripted_cluster& cluster) {
+  supervise(cluster, all_nodes);
+  cluster.kill(2);
+  await_write(cluster, 0, 5s);
+  cluster.send(0, "DEL risky:1");
+  await_stuck(cluster, 0, "node c has not reported");
+  for (node at : {0, 1}) { // These kills must not cost another attempt.
+    cluster.kill(at);
+    cluster.start(at);
+  }
+  auto starts = cluster.host(0).starts();
+  cluster.start(2);
+  await_failures(cluster, {0, 1, 2}, 1, 5s);
+  cluster.check(cluster.host(0).starts() == starts, "node a has remembered the interruption");
+}
+
 void waits_for_missing_replica(scripted_cluster& cluster) {
   supervise(cluster, all_nodes);
   cluster.terminate(2);
@@ -174,6 +208,30 @@ void stuck_database_exports(scripted_cluster& cluster) {
   cluster.expect(2, "total", "1");
 }
 
+// The other replicas wait within the batch, and have performed slots since their latest commit.
+void undone_database_exports(scripted_cluster& cluster) {
+  supervise(cluster, all_nodes);
+  cluster.terminate(2);
+  await_write(cluster, 0, 5s);
+  for (int i = 0; i < 40; ++i)
+    cluster.expect(0, set_command("key", 10'000), "OK");
+  cluster.wait(3s);
+  cluster.check(cluster.host(0).inspect().find<acceptor>()->accepted().first_kept() > 20, "the log is truncated");
+  cluster.expect(0, "add 1", "1");
+  cluster.send(0, "run-away risky:1 1");
+  cluster.wait(1s);
+  cluster.start(2);
+  cluster.wait_until("a replica exports within the batch", 3s, [&] {
+    return std::ranges::any_of(std::array<node, 2>{0, 1}, [&](node at) {
+      auto* role = replica_of(cluster, at);
+      return role && role->performed().undone() && role->parts().snapshots.taken() > 0;
+    });
+  });
+  await_failures(cluster, {0, 1, 2}, 1, 10s);
+  await_write(cluster, 2, 5s);
+  cluster.expect(2, "total", "1");
+}
+
 void restore_applies_failure(scripted_cluster& cluster) {
   supervise(cluster, all_nodes);
   cluster.send(0, "INCR count\r\nDEL risky:1\r\nINCR count");
@@ -223,10 +281,15 @@ void restore_fails_unfinished(scripted_cluster& cluster) {
   await_write(cluster, 0, 5s);
   cluster.expect(0, "INCR count", "1");
   cluster.send(0, "DEL risky:1");
-  cluster.wait_until("both nodes crash", 5s, [&] { return !cluster.host(0).alive() && !cluster.host(1).alive(); });
+  cluster.wait_until("both nodes crash", 5s, [&] { return !cluster.host(0).runs() && !cluster.host(1).runs(); });
+  auto unproven = cluster.restore(survivors_of(cluster), false);
+  cluster.check(unproven.report.failed == 0 && warns_of(unproven, "--fail-slot="),
+                "c may be an older copy, so the operator decides");
+  for (node at = 0; at < 3; ++at)
+    cluster.start(at);
+  cluster.wait_until("node c crashes too", 5s, [&] { return !cluster.host(2).alive(); });
   auto all = survivors_of(cluster);
-  auto unproven = cluster.restore({all[0], all[1]}, false);
-  cluster.check(unproven.report.failed == 0 && warns_of(unproven, "--fail-slot="), "without the note of c, the operator decides");
+  cluster.check(cluster.restore({all[0], all[1]}, false).report.failed == 0, "without the note of c, the operator decides");
   auto restored = cluster.restore(all, false);
   auto& failed = restored.report.failed_commands;
   cluster.check(failed.size() == 1 && failed.front().ends_with("DEL risky:1"), "the restore lists the command");
@@ -235,6 +298,16 @@ void restore_fails_unfinished(scripted_cluster& cluster) {
 }
 
 // -- commands that must not fail ------------------------------------------------------
+
+void one_kill_fails_nothing(scripted_cluster& cluster) {
+  kill_during_command(cluster, 1);
+  cluster.send(0, "DEL risky:1");
+  cluster.wait(1s);
+  for (node at = 0; at < 3; ++at) {
+    await_write(cluster, at, 4s);
+    cluster.check(failures_at(cluster, at) == 0, "the command has not failed");
+  }
+}
 
 void crashes_some(scripted_cluster& cluster) {
   auto [leader, passive, spared] = cluster.nodes();
@@ -277,10 +350,22 @@ void killed_after_command(scripted_cluster& cluster) {
   finishes_once(cluster, [&host = cluster.host(2)] { host.exit("it is killed"); });
 }
 
+// The page of the first process would be untrue after the command.
+void killed_without_page(scripted_cluster& cluster) {
+  auto& host = cluster.host(2);
+  cluster.kill(2);
+  host.lacks_pages = true;
+  cluster.start(2);
+  host.lacks_pages = false;
+  await_write(cluster, 2, 10s);
+  killed_after_command(cluster);
+}
+
 // The note of the clean stop would be untrue after the command.
 void killed_after_note(scripted_cluster& cluster) {
   restart(cluster, 2);
   await_write(cluster, 2, 10s);
+  cluster.host(2).lose_pages();
   killed_after_command(cluster);
 }
 
@@ -353,6 +438,8 @@ void joiner_misses_two_failures(scripted_cluster& cluster) {
 
 constexpr scenario all_interruption_scenarios[] = {
   {"command-crashes-all", "a command that crashes all replicas fails within 3 s, and no restart runs it again", crashes_all},
+  {"command-kills-all", "a command fails after two deaths without a known cause", kills_all},
+  {"failure-after-kill", "a command fails although each replica was killed before or after it", fails_after_kill},
   {"failure-waits-for-replica", "the status names a missing replica, and the command fails when that replica returns",
    waits_for_missing_replica},
   {"failure-without-link", "a command fails although two replicas have no link to each other", agrees_without_link},
@@ -363,6 +450,13 @@ constexpr scenario all_interruption_scenarios[] = {
    stuck_database_exports,
    {.options = "spare-limit = \"64KiB\"\n[replica]\nsnapshot-after = \"16KiB\"",
     .machine = []() -> state_machine_definition { return stored::described<stored::counter>(); }}},
+  {"undone-database-exports",
+   "a replica within an endless write exports its latest commit for the missing one",
+   undone_database_exports,
+   {.options = "spare-limit = \"64KiB\"\n[replica]\nsnapshot-after = \"16KiB\"",
+    .machine = []() -> state_machine_definition {
+      return stored::described<stored::stopping_counter>().command<stored::run_away>("run-away");
+    }}},
   {"restore-applies-failure", "a restore from a data directory leaves a failed command out", restore_applies_failure},
   {"restore-fails-unfinished", "a restore fails an interrupted command only with the notes of all replicas",
    restore_fails_unfinished},
@@ -370,7 +464,9 @@ constexpr scenario all_interruption_scenarios[] = {
    restored_write_never_fails},
   {"command-crashes-some", "a command that crashes two of three replicas does not fail, and they skip it after a minute",
    crashes_some},
-  {"killed-after-command", "a replica without a note never promises", killed_after_command},
+  {"all-killed-during-command", "one kill of all nodes fails no command, and causes no pause", one_kill_fails_nothing},
+  {"killed-after-command", "a replica that is killed after a command never promises it", killed_after_command},
+  {"killed-without-page", "a process without a page makes the page of an earlier one invalid", killed_without_page},
   {"killed-after-note", "a replica removes its note before it performs a later command", killed_after_note},
   {"stopped-after-command", "a replica that crashes in a replay never promises", stopped_after_command},
   {"joiner-follows", "a new node is never the first to perform a command, and takes part once it is a member", joiner_follows},

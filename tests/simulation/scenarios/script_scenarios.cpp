@@ -101,8 +101,11 @@ void endless_script(scripted_cluster& cluster) {
   cluster.kill(passive);
   for (auto stopped : {leader, passive, other})
     cluster.start(stopped);
-  for (auto restarted : {leader, passive, other})
+  // The replay delays the gateways' sessions by two seconds, after which they may close their connections.
+  for (auto restarted : {leader, passive, other}) {
+    cluster.wait_until("the node is ready", 3s, [&] { return cluster.readiness(restarted, true) == "ok"; });
     cluster.expect(restarted, "GET n", "1");
+  }
 }
 
 void expect_problem(scripted_cluster& cluster, node at, const std::string& code, int steps) {

@@ -256,6 +256,30 @@ void database_disk_full(scripted_cluster& cluster) {
   cluster.check(snapshots_of(cluster, 3) == 0, "it has needed no transfer");
 }
 
+// No other replica can perform the write, or fail it.
+void only_database_disk_full(scripted_cluster& cluster) {
+  auto& host = cluster.host(0);
+  cluster.terminate(1);
+  int64_t total = 0;
+  for (auto stays_full : {false, true}) {
+    cluster.wait(5s);
+    cluster.expect(0, "add 1", std::to_string(++total));
+    cluster.wait(2s);
+    host.disk().fill(0);
+    cluster.send(0, "add 1");
+    cluster.wait_until("the node stops", 1s, [&] { return !host.runs(); });
+    host.disk().fill(stays_full ? std::optional{100'000} : std::nullopt);
+    cluster.start(0);
+    if (stays_full) {
+      cluster.wait(20s);
+      cluster.check(replica_of(cluster, 0).parts().failures.is_waiting(), "the replica waits while its disk is nearly full");
+      host.disk().fill(std::nullopt);
+    }
+    wait_until_caught_up(cluster, 0, stays_full ? 200ms : 3s);
+    ++total;
+  }
+}
+
 void damaged_database(scripted_cluster& cluster) {
   auto [damaged, passive, other] = cluster.nodes();
   hooks.finds_damage = only_on(cluster, damaged);
@@ -626,6 +650,10 @@ constexpr scenario all_storage_scenarios[] = {
    with_short_log},
   {"database-disk-full", "a node whose database cannot write stops, and catches up when it has space", database_disk_full,
    with_database},
+  {"only-database-disk-full",
+   "the only running replica tries a write again as soon as its disk has space",
+   only_database_disk_full,
+   {.full_nodes = 2, .witnesses = 1, .machine = on_disk}},
   {"damaged-database", "a node whose database is damaged stops, and then fetches the state", damaged_database, with_database},
   {"slow-select", "a query of 6 s runs once, and delays writers elsewhere by at most 50 ms, or 1 s on the leader's node",
    slow_select, with_database},

@@ -59,7 +59,7 @@ struct fixture {
 
   void write_note(const std::string& name, const frontier_note& note) {
     auto owner = config.find(name)->id;
-    REQUIRE(!frontier_files::open(*files, "/" + name, owner)->files->write_note(note.encode(owner)));
+    REQUIRE(!frontier_files::open(*files, nullptr, "/" + name, owner)->files->write_note(note.encode(owner)));
   }
 
   /// Returns whether the directory `target` was created.
@@ -132,7 +132,7 @@ TEST_CASE_FIXTURE(fixture, "an interrupted command fails only if each replica's 
   for (auto* name : {"a", "b", "c"})
     create(name);
   write_note("a", {interrupted, {{interrupted}}});
-  write_note("b", {operation_id{2}});
+  write_note("b", {interrupted, {{interrupted}}});
   auto is_proven = false;
   SUBCASE("c has no note") {
     write_note("c", {});
@@ -143,8 +143,11 @@ TEST_CASE_FIXTURE(fixture, "an interrupted command fails only if each replica's 
   SUBCASE("c does not know its frontier") {
     write_note("c", {std::nullopt, {{interrupted}}});
   }
-  SUBCASE("c has stopped at the command") {
+  SUBCASE("c may be an older copy") {
     write_note("c", {interrupted});
+  }
+  SUBCASE("c has stopped at the command") {
+    write_note("c", {interrupted, {{interrupted}}});
     is_proven = true;
   }
   REQUIRE(restore({"/a", "/b", "/c"}));
@@ -152,9 +155,24 @@ TEST_CASE_FIXTURE(fixture, "an interrupted command fails only if each replica's 
   CHECK(warns_of("--fail-slot=3") == !is_proven);
 }
 
+TEST_CASE_FIXTURE(fixture, "a restore performs a command during which all nodes were killed once") {
+  const operation_id running{3, 0, 1};
+  for (auto* name : {"a", "b", "c"}) {
+    create(name);
+    write_note(name, {running, {{.operation = running, .attempts = 0, .at = frontier_note::interruption::stage::suspected}}});
+  }
+  REQUIRE(restore({"/a", "/b", "/c"}));
+  CHECK((report.failed == 0 && report.warnings.empty()));
+}
+
 TEST_CASE_FIXTURE(fixture, "in a failed slot, the commands before an interrupted one stay") {
   create("a");
-  write_note("a", {std::nullopt, {{{4, 0, 1}}}});
+  frontier_note::interruption noted{{4, 0, 1}};
+  SUBCASE("it has crashed") {}
+  SUBCASE("the node was stopped during it") {
+    noted.at = frontier_note::interruption::stage::blameless;
+  }
+  write_note("a", {std::nullopt, noted});
   REQUIRE(restore({"/a"}, "/new", {4}));
   CHECK((report.performed == 6 && report.failed == 3 && report.warnings.empty()));
   REQUIRE(restore({"/new"}, "/again"));

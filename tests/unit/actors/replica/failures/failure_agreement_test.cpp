@@ -98,4 +98,190 @@ TEST_CASE("a replica that has dropped an entry follows its peers up to that slot
   CHECK(subject.judge(batch, start) == action::perform);
 }
 
+/// Returns for how long the replica waits.
+std::chrono::nanoseconds pause_of(failure_agreement& subject) {
+  subject.judge(batch, start);
+  return subject.standstill_in(batch).value().ends_at.value() - start;
+}
+
+std::chrono::nanoseconds pause_of(failure_agreement&& subject) {
+  return pause_of(subject);
+}
+
+failure_agreement with_frontier(node_id self, std::optional<operation_id> frontier, interruption_cause cause, uint32_t attempts) {
+  return {self, {}, {frontier, frontier_note::interruption{risky, cause, attempts}}, 4min};
+}
+
+message<schema::OperationReport> report_of(node_id node, operation_id position, stage at) {
+  builder<schema::OperationReport> built;
+  built->setNode(node);
+  position.write(built->initPosition());
+  built->setStage(at);
+  return built.finish();
+}
+
+slot_failures failure_in(slot_number slot) {
+  slot_failures all;
+  all.add({{slot}});
+  return all;
+}
+
+TEST_CASE("a replica that only suspects an operation performs it at once") {
+  using interruption = frontier_note::interruption;
+  failure_agreement subject{1, {}, {risky, interruption{.operation = risky, .at = interruption::stage::suspected}}, 4min};
+  CHECK(subject.is_ordinary(risky.slot, members));
+  CHECK_FALSE(subject.is_ordinary(risky.slot, {2, 3}));
+}
+
+TEST_CASE("a replica is stuck only in the slot of its operation, and only until it starts or skips that slot") {
+  auto subject = stuck(1), skipping = stuck(1);
+  CHECK(subject.judge({risky.slot - 1, members, 1}, start) == action::perform);
+  CHECK_FALSE(subject.standstill_in(batch));
+  subject.on_started(risky.slot - 1);
+  CHECK(subject.judge(batch, start) == action::wait);
+  CHECK_FALSE(subject.standstill_in({risky.slot - 1, members, 1}));
+  subject.on_started(risky.slot);
+  CHECK(subject.is_ordinary(risky.slot, members));
+  skipping.judge({risky.slot + 1, members, 1}, start);
+  CHECK_FALSE(skipping.stuck_at());
+}
+
+TEST_CASE("a lone replica tries once more, unless the cause was a limit") {
+  const node_set alone{1};
+  for (auto [cause, attempts, fails] : {std::tuple{interruption_cause::CRASH, 1u, false},
+                                        {interruption_cause::CRASH, 2u, true},
+                                        {interruption_cause::TIME_LIMIT, 1u, true}}) {
+    auto subject = stuck(1, cause, attempts);
+    CHECK(subject.judge({risky.slot, alone, 1}, start) == action::perform);
+    CHECK(subject.promised().reaches(1) == fails);
+  }
+}
+
+TEST_CASE("a replica promises only at its frontier, as a member with space, and not after a peer's success") {
+  const node_set others{2, 3};
+  promises full;
+  for (uint32_t index = 0; index < promises::max_size; ++index)
+    full.set({{1, 0, index}}, promises::outcome::PERFORMED);
+  auto usual = stuck(1), past = with_frontier(1, operation_id{6}, interruption_cause::CRASH, 2), outdone = stuck(1);
+  failure_agreement without_space{1, full, {risky, frontier_note::interruption{risky}}, 4min};
+  for (auto* each : {&usual, &past, &outdone, &without_space})
+    each->on_report(*report_of(2, risky, stage::PROMISED));
+  report_success(outdone);
+  CHECK(usual.would_promise(batch));
+  CHECK_FALSE(usual.would_promise({risky.slot, others, 1}));
+  for (auto* each : {&past, &outdone, &without_space})
+    CHECK_FALSE(each->would_promise(batch));
+}
+
+TEST_CASE("only a promise of the same operation counts, and the latest report of a peer") {
+  auto subject = stuck(1);
+  subject.on_report(*report_of(2, {5, 1, 1}, stage::PROMISED));
+  CHECK_FALSE(subject.would_promise(batch));
+  subject.on_report(*report_of(2, risky, stage::WILLING));
+  subject.on_report(*report_of(2, risky, stage::FOLLOWING));
+  subject.on_report(*report_of(2, {4}, stage::STUCK));
+  subject.judge(batch, start);
+  CHECK(subject.standstill_in(batch)->missing == node_set{3});
+  subject.on_report(*report_of(3, risky, stage::WILLING));
+  CHECK(subject.judge(batch, start) == action::wait);
+  CHECK(subject.standstill_in(batch)->missing == node_set{2, 3});
+  subject.on_report(*report_of(3, risky, stage::PROMISED));
+  CHECK(subject.judge(batch, start) == action::wait);
+  subject.on_report(*report_of(2, risky, stage::PROMISED));
+  CHECK(subject.judge(batch, start) == action::perform);
+  CHECK(subject.promised().failures_in(risky.slot).find(risky));
+}
+
+TEST_CASE("the reports of nodes that have left prove nothing") {
+  auto subject = stuck(1);
+  report_success(subject);
+  subject.keep_reports([](node_id node) { return node == 3; });
+  CHECK(subject.peer_past(risky) == 3);
+  subject.keep_reports([](node_id) { return false; });
+  CHECK_FALSE(subject.peer_past(risky));
+}
+
+TEST_CASE("a replica outside the configuration adopts the failures of its slot, and needs a snapshot after a later one") {
+  for (auto slot : {risky.slot - 1, risky.slot, risky.slot + 1}) {
+    failure_agreement subject{4, {}, {}, 4min};
+    subject.on_report(*stuck(3).report_past(9, failure_in(slot)));
+    CHECK(subject.judge(batch, start) == (slot > risky.slot ? action::fetch_snapshot : action::perform));
+    CHECK(subject.promised().reaches(1) == (slot == risky.slot));
+  }
+}
+
+TEST_CASE("a replica needs a snapshot for failures that it would forget again") {
+  promises full;
+  for (slot_number slot = risky.slot; slot <= risky.slot + promises::max_size; ++slot)
+    full.set({{slot}}, promises::outcome::FAILED);
+  failure_agreement subject{1, full, {}, 4min};
+  subject.on_report(*stuck(3).report_past(9, failure_in(risky.slot)));
+  CHECK(subject.judge(batch, start) == action::fetch_snapshot);
+}
+
+TEST_CASE("a report names the failures that precede the operation in its slot, or else the earlier ones") {
+  promises failed;
+  failed.set({{risky.slot}}, promises::outcome::FAILED);
+  failure_agreement second{1, failed, {risky, frontier_note::interruption{risky}}, 4min}, first = stuck(1);
+  for (auto* each : {&first, &second}) {
+    each->judge(batch, start);
+    CHECK(slot_failures::of(each->report_waiting(batch, failure_in(2))->getFailures()).slot()
+          == (each == &first ? 2 : risky.slot));
+  }
+}
+
+TEST_CASE("a replica that has learned of a success neither promises nor pauses in a replay") {
+  promises known;
+  known.set({risky}, promises::outcome::PERFORMED);
+  CHECK(pause_of({1, known, {risky, frontier_note::interruption{risky}}, 4min}) == 0s);
+}
+
+TEST_CASE("the status distinguishes a replica that is past the operation from one without a frontier") {
+  auto a = stuck(1), b = with_frontier(2, operation_id{6}, interruption_cause::CRASH, 2),
+       c = with_frontier(3, std::nullopt, interruption_cause::CRASH, 2);
+  exchange({&a, &b, &c});
+  for (auto* each : {&a, &b, &c})
+    CHECK((each->standstill_in(batch)->unable == node_set{2, 3} && each->standstill_in(batch)->past == node_set{2}));
+}
+
+TEST_CASE("the pause doubles, but is skipped once if the operation can never fail") {
+  CHECK(pause_of(stuck(1, interruption_cause::CRASH, 3)) == 4min);
+  CHECK(pause_of(with_frontier(1, std::nullopt, interruption_cause::CRASH, 1)) == 0s);
+  CHECK(pause_of(with_frontier(1, operation_id{6}, interruption_cause::CRASH, 1)) == 0s);
+  CHECK(pause_of(with_frontier(1, operation_id{6}, interruption_cause::CRASH, 2)) == 2min);
+  CHECK(pause_of(with_frontier(1, operation_id{6}, interruption_cause::STORAGE, 2)) == 5s);
+}
+
+TEST_CASE("after a peer's success, only a damaged database or a repeated interruption needs a snapshot") {
+  auto damaged = stuck(1, interruption_cause::DAMAGE), unaware = stuck(1, interruption_cause::CRASH, 5),
+       once = stuck(1, interruption_cause::CRASH, 1, true);
+  CHECK(damaged.judge(batch, start + 60s) == action::wait);
+  for (auto* each : {&damaged, &unaware, &once})
+    report_success(*each);
+  CHECK(damaged.judge(batch, start + 60s) == action::fetch_snapshot);
+  CHECK(unaware.judge(batch, start) == action::perform);
+  CHECK(once.judge(batch, start) == action::perform);
+}
+
+TEST_CASE("after a storage error, a replica tries again as soon as it has space") {
+  auto first = stuck(1, interruption_cause::STORAGE), third = stuck(1, interruption_cause::STORAGE, 3), crashed = stuck(1);
+  CHECK(pause_of(first) == 60s);
+  for (auto* each : {&first, &third, &crashed})
+    each->on_disk_measured(true);
+  CHECK((pause_of(first) == 0s && pause_of(third) == 10s && pause_of(crashed) == 60s));
+  third.on_disk_measured(false);
+  CHECK(pause_of(third) == 60s);
+  third.on_disk_measured(true);
+  third.on_disk_measured(true);
+  CHECK(pause_of(third) == 0s);
+}
+
+TEST_CASE("the last failure of a slot covers the later operations with an error that allows a retry") {
+  slot_failures all;
+  for (uint32_t index = 0; index < slot_failures::max_size; ++index)
+    all.add({{5, 0, index}});
+  CHECK(all.error_of({5, 0, 15}).starts_with("INTERRUPTED "));
+  CHECK(all.error_of({5, 1, 0}).starts_with("TRYAGAIN "));
+}
+
 } // namespace synod::failure_agreement_test

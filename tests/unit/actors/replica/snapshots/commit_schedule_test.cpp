@@ -8,7 +8,7 @@ constexpr uint64_t mebibyte = 1u << 20, max_work = std::chrono::nanoseconds{comm
 
 struct fixture {
   void commit(slot_number slot_out) {
-    subject.on_committed({slot_out, subject.next_points(slot_out), mark_bytes, directory_bytes});
+    subject.on_committed({slot_out, subject.next_points(slot_out), std::string(mark_bytes, 'm'), directory_bytes});
   }
 
   commit_schedule subject{64 * mebibyte};

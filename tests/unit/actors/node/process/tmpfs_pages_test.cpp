@@ -1,0 +1,71 @@
+#include "synod/actors/node/process/tmpfs_pages.hpp"
+
+#include "synod/actors/role/diagnostics/error_text.hpp"
+
+#include <doctest/doctest.h>
+#include <spdlog/fmt/fmt.h>
+
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
+
+namespace synod::tmpfs_pages_test {
+
+namespace fs = std::filesystem;
+
+struct one_page {
+  ~one_page() { pages.remove(made.token); }
+
+  tmpfs_pages pages{{"/missing", "/dev/shm"}};
+  shared_pages::named_page made = *pages.create();
+  fs::path path = fmt::format("/dev/shm/synod-page-{:016x}", made.token);
+};
+
+TEST_CASE_FIXTURE(one_page, "a page keeps its content until it is removed") {
+  made.page->slot = 7;
+  made.page.reset();
+  CHECK(pages.find(made.token)->slot == 7);
+  CHECK_FALSE(pages.find(made.token + 1));
+  pages.remove(made.token);
+  CHECK_FALSE(pages.find(made.token));
+}
+
+TEST_CASE_FIXTURE(one_page, "a file that this user has not created as a page counts as none") {
+  SUBCASE("another size") {
+    fs::resize_file(path, 0);
+  }
+  SUBCASE("another owner") {
+    if (::chown(path.c_str(), ::geteuid() + 1, ::getegid()) != 0) // Only root can do that.
+      return;
+  }
+  SUBCASE("a pipe") {
+    fs::remove(path);
+    REQUIRE(::mkfifo(path.c_str(), 0600) == 0);
+  }
+  one_page other;
+  SUBCASE("a link") {
+    fs::remove(path);
+    fs::create_symlink(other.path, path);
+  }
+  CHECK_FALSE(pages.find(made.token));
+}
+
+TEST_CASE_FIXTURE(one_page, "a forked child cannot change a page") {
+  auto child = ::fork();
+  if (child == 0) {
+    std::signal(SIGSEGV, [](int) { ::_exit(0); });
+    made.page->slot = 1;
+    ::_exit(0);
+  }
+  ::waitpid(child, nullptr, 0);
+  CHECK(made.page->slot == 0);
+}
+
+TEST_CASE("without a usable directory, the error names each one") {
+  auto refused = tmpfs_pages{{"/missing", "/absent"}}.create();
+  CHECK(text_of(refused.error()) == "/missing: No such file or directory, and /absent: No such file or directory");
+}
+
+} // namespace synod::tmpfs_pages_test

@@ -1,0 +1,174 @@
+#include "actors/replica/fresh_state.hpp"
+#include "harness.hpp"
+
+#include "synod/actors/replica/reads/parallel_queries.hpp"
+#include "synod/actors/role/machine/machine_wrapper.hpp"
+
+#include <doctest/doctest.h>
+
+namespace synod::parallel_queries_test {
+
+using namespace synod::test;
+
+/// Each task pauses after its first blocking call, until the test calls the notification.
+class pausing_worker : public worker {
+public:
+  void start(std::function<void()> task) override {
+    pauses_ = true;
+    stack_.start(std::move(task));
+  }
+  void resume() override { stack_.resume(); }
+  void finish() override try { stack_.resume(); } catch (...) {
+  }
+  bool is_paused() const override { return stack_.is_paused(); }
+  void leave() override {}
+  void enter() override {
+    if (std::exchange(pauses_, false))
+      fiber::pause();
+  }
+
+private:
+  fiber stack_;
+  bool pauses_ = false;
+};
+
+/// `GET KEY` returns the key. The key "large" exceeds the limit for replies.
+struct database : machine_wrapper, machine_storage {
+  database() : machine_wrapper{std::make_unique<string_machine>()} {}
+
+  machine_traits traits() override {
+    auto all = machine_wrapper::traits();
+    all.storage = this;
+    return all;
+  }
+  void query(arguments command, reply result, const context&) const override {
+    result.bulk(command[1] == "large" ? std::string(reply_limit_bytes + 1, 'x') : command[1]);
+  }
+  std::unique_ptr<state_machine> open_reader(std::chrono::milliseconds) const override { return std::make_unique<database>(); }
+  std::string open(const std::filesystem::path&) override { return {}; }
+  void commit(std::string_view) override {}
+  void close() override {}
+  std::optional<storage_failure> failure() const override { return std::nullopt; }
+};
+
+struct fixture : actor_world {
+  fixture() {
+    state_of(state).machine = std::make_unique<database>();
+    subject.on_finished = [] {};
+    for (auto& notify : finish)
+      subject.add_thread([&](auto on_entered) { return notify = on_entered, std::make_unique<pausing_worker>(); }, {});
+  }
+
+  /// Parks the next held read of the client, as if it were slow.
+  void park_next(probe& from) { subject.add(rounds.take_held(from.ptr()).value(), {}); }
+  void park(probe& from, uint64_t number, const std::vector<std::vector<std::string>>& commands, uint32_t stream = 0) {
+    rounds.hold({.content = query_of(number, commands), .from = from.ptr(), .stream = stream});
+    park_next(from);
+  }
+  void launch() {
+    REQUIRE(subject.is_due(false));
+    subject.open_next({});
+    subject.launch_opened();
+    subject.launch_opened();
+  }
+  std::vector<std::string> answers() {
+    std::vector<std::string> all;
+    outbox.drain([&](auto entry) {
+      auto first = std::get<message<schema::QueryReplies>>(entry.content)->getReplies()[0];
+      all.emplace_back(first.isError() ? std::string_view{"error"} : view(first.getBulk()));
+    });
+    return all;
+  }
+  using texts = std::vector<std::string>;
+
+  execution state{fresh()};
+  state_comparison comparison;
+  probe client{*this}, other{*this};
+  clients flow{1000};
+  client_outbox outbox{system.clock(), flow};
+  read_rounds rounds{state.members(), 1 << 20};
+  std::array<std::function<void()>, 2> finish; // by thread
+  parallel_queries subject{{state, rounds, outbox, comparison}};
+};
+
+TEST_CASE_FIXTURE(fixture, "each thread runs one slow query, and the oldest one starts first") {
+  CHECK_FALSE(subject.is_due(false));
+  park(client, 1, {{"GET", "a"}});
+  park(client, 2, {{"GET", "b"}}, 1);
+  park(other, 1, {{"GET", "c"}});
+  launch();
+  CHECK_FALSE(subject.is_due(true));
+  launch();
+  CHECK_FALSE(subject.is_due(false));
+  finish[1]();
+  launch();
+  finish[1]();
+  CHECK((subject.has(client.ptr()) && !subject.has(other.ptr())));
+  finish[0]();
+  CHECK(answers() == texts{"b", "c", "a"});
+  CHECK(subject.empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "a stream continues after its slow operation") {
+  park(client, 1, {{"GET", "a"}, {"GET", "large"}});
+  launch();
+  finish[0]();
+  park_next(client);
+  launch();
+  finish[0]();
+  CHECK(answers() == texts{"a", "error"});
+}
+
+TEST_CASE_FIXTURE(fixture, "an error that needs no reader is answered at once") {
+  park(client, 1, {{"GET"}});
+  launch();
+  CHECK(answers() == texts{"error"});
+}
+
+TEST_CASE_FIXTURE(fixture, "a query does not start while its client is blocked, or after it has left") {
+  park(client, 1, {{"GET", "a"}});
+  SUBCASE("blocked") {
+    flow.sent(client.ptr(), 2000, system.clock().now());
+    CHECK_FALSE(subject.is_due(false));
+    CHECK_FALSE(subject.empty());
+  }
+  SUBCASE("left") {
+    rounds.forget(client.ptr()->address());
+    CHECK_FALSE(subject.is_due(false));
+    CHECK(subject.empty());
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a result is dropped unless its operation still waits, and the state is trusted") {
+  park(client, 1, {{"GET", "a"}, {"GET", "b"}});
+  launch();
+  SUBCASE("the client has left") {
+    rounds.forget(client.ptr()->address());
+  }
+  SUBCASE("the client awaits only the next operation") {
+    rounds.drop_before(client.ptr(), 1, 1);
+  }
+  SUBCASE("the stream has another query") {
+    rounds.drop_before(client.ptr(), 2, 0);
+    park(client, 2, {{"GET", "c"}});
+  }
+  SUBCASE("the replica is quarantined") {
+    comparison.quarantine();
+  }
+  CHECK_FALSE(subject.is_due(false));
+  finish[0]();
+  CHECK(answers().empty());
+  CHECK(subject.empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "an abandoned query gets no answer, and frees its stream and its thread") {
+  park(client, 1, {{"GET", "a"}});
+  launch();
+  subject.abandon();
+  finish[0]();
+  CHECK(answers().empty());
+  park_next(client);
+  CHECK(subject.is_due(true));
+}
+
+} // namespace synod::parallel_queries_test
