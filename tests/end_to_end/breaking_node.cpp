@@ -1,4 +1,5 @@
 // Three counters with a command that stops their replica: "typed", "blocking" and "database".
+// With HAS_OWN_HANDLER in the environment, the program handles SIGSEGV itself. CRASHES_IN names another function that crashes.
 // Usage: breaking-node OPTION ...                    like synod-node
 //        breaking-node ctl OPTION ...                like synod-ctl
 //        breaking-node dev OPTION ...                like synod-dev
@@ -6,11 +7,14 @@
 //        breaking-node embedded DIRECTORY HOW        likewise, with a node that has its own `node_options`
 //        breaking-node local HOW                     likewise, with a `local_cluster`
 #include "synod/actors/library/embedding/run.hpp"
+#include "synod/actors/role/machine/machine_wrapper.hpp"
+#include "synod/actors/role/machine_definition.hpp"
 #include "synod/apps/control/run_control.hpp"
 #include "synod/apps/store/with_gateway.hpp"
 #include "synod/sqlite.hpp"
 #include "synod/synod.hpp"
 
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -48,6 +52,18 @@ void allocate() {
   std::this_thread::sleep_for(std::chrono::hours{1});
 }
 
+/// The pages of a file count as resident, but the kernel can drop them.
+void read_mapped_file() {
+  constexpr size_t bytes = 500u << 20;
+  auto file = ::fileno(std::tmpfile());
+  if (::ftruncate(file, bytes) != 0)
+    std::abort();
+  auto* content = static_cast<const volatile char*>(::mmap(nullptr, bytes, PROT_READ, MAP_SHARED, file, 0));
+  for (size_t i = 0; i < bytes; i += 4096)
+    static_cast<void>(content[i]);
+  std::this_thread::sleep_for(std::chrono::seconds{1});
+}
+
 void misbehave(const std::string& how) {
   if (std::getenv("IS_IMMUNE"))
     return;
@@ -63,7 +79,14 @@ void misbehave(const std::string& how) {
     std::terminate();
   if (how == "allocate")
     allocate();
+  if (how == "kill")
+    std::raise(SIGKILL);
+  if (how == "other-thread")
+    std::thread{[] { std::abort(); }}.join();
+  if (how == "map")
+    read_mapped_file();
   if (how == "sleep") {
+    std::cerr << "the command sleeps" << std::endl;
     std::this_thread::sleep_for(std::chrono::seconds{6});
     std::cerr << "the command has slept" << std::endl;
   }
@@ -114,6 +137,32 @@ synod::machine<in_memory> counter(const std::string& name) {
   return name == "blocking" ? made.may_block() : made;
 }
 
+/// Crashes in the function that CRASHES_IN names.
+struct crashing_wrapper : synod::machine_wrapper {
+  using machine_wrapper::machine_wrapper;
+
+  void begin_batch(context& at) override { crash_in("begin_batch"), machine_wrapper::begin_batch(at); }
+  std::unique_ptr<synod::snapshot_source> begin_snapshot() override {
+    return crash_in("snapshot"), machine_wrapper::begin_snapshot();
+  }
+  void restore(const chunk_reader& read, uint16_t version) override {
+    crash_in("restore"), machine_wrapper::restore(read, version);
+  }
+
+  static void crash_in(std::string_view function) {
+    if (function == std::getenv("CRASHES_IN"))
+      std::raise(SIGSEGV);
+  }
+};
+
+synod::state_machine_definition wrapped_on_request(synod::state_machine_definition defined) {
+  if (std::getenv("CRASHES_IN"))
+    defined.make = [make = defined.make](auto& options, uint64_t seed) {
+      return std::make_unique<crashing_wrapper>(make(options, seed));
+    };
+  return defined;
+}
+
 int print_outcome(auto client, const std::string& how) try {
   std::cout << client.call(break_replica{how}, std::chrono::minutes{2}).get() << std::endl;
   return 0;
@@ -141,6 +190,8 @@ int print_outcome(auto client, const std::string& how) try {
 
 int main(int argc, char** argv) {
   const std::vector<std::string> words(argv, argv + argc);
+  if (std::getenv("HAS_OWN_HANDLER"))
+    std::signal(SIGSEGV, [](int) { std::_Exit(9); });
   auto mode = argc > 1 ? words[1] : "";
   if (mode == "call" && words.at(3) == "database")
     return print_outcome(synod::connect(words[2], described<on_disk>("database")), words.at(4));
@@ -151,8 +202,8 @@ int main(int argc, char** argv) {
   if (mode == "embedded")
     call_embedded(words.at(2), words.at(3));
   auto known = synod::with_gateway();
-  known.add(counter("typed"));
-  known.add(counter("blocking"));
+  known.add(wrapped_on_request(counter("typed")));
+  known.add(wrapped_on_request(counter("blocking")));
   known.add(described<on_disk>("database"));
   if (mode == "ctl")
     synod::run_control(known, argc - 1, argv + 1);

@@ -45,8 +45,11 @@ pytest_runtest_setup = pytest_runtest_call
 @pytest.fixture(autouse=True)
 def leave_nothing(monkeypatch):
     """Removes the clients, processes and temporary files of the case, also after a failure or a timeout."""
-    with tempfile.TemporaryDirectory(prefix="synod-case-") as directory, own_processes():
+    pages = tempfile.TemporaryDirectory(prefix="synod-case-", dir="/dev/shm")
+    with tempfile.TemporaryDirectory(prefix="synod-case-") as directory, pages, own_processes():
         os.chmod(directory, 0o711)  # A case may run a node as another user.
+        os.chmod(pages.name, 0o1777)
+        monkeypatch.setenv("RUNTIME_DIRECTORY", pages.name)
         monkeypatch.setenv("TMPDIR", directory)
         monkeypatch.setattr(tempfile, "tempdir", directory)
         yield

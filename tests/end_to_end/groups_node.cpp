@@ -1,4 +1,5 @@
 // Counters in groups, as a node and as a client. With MAY_BLOCK in the environment, the state machine has a thread of its own.
+// With HAS_OWN_HANDLER, the program handles SIGABRT itself.
 // Usage: groups-node OPTION ...              runs `node_groups` until SIGTERM
 //        groups-node client CLUSTER-FILE     uses `connect_groups` until standard input ends
 // Both read these commands from standard input, and answer each with a line of JSON:
@@ -157,6 +158,8 @@ int main(int argc, char** argv) try {
     read_commands(clients, nullptr);
     return 0;
   }
+  if (std::getenv("HAS_OWN_HANDLER"))
+    std::signal(SIGABRT, [](int) { std::_Exit(9); });
   sigset_t stops;
   sigemptyset(&stops);
   sigaddset(&stops, SIGTERM);

@@ -337,6 +337,22 @@ def test_a_command_that_crashes_one_group_fails_and_all_groups_continue(start):
         assert cluster.logged(name, "error: group 0") == 0
 
 
+@pytest.mark.parametrize("variables", [[], ["MAY_BLOCK"], ["HAS_OWN_HANDLER"]], ids="".join)
+def test_a_command_that_crashes_four_groups_at_once_fails_in_each(start, variables):
+    cluster = Groups(5)
+    cluster.base_environment = {**cluster.base_environment, **dict.fromkeys(variables, "1")}
+    start(cluster).await_health()
+    start(Supervisor(cluster))
+    client, *culprits = [cluster.connect(start) for _ in range(5)]
+    ask(client, "start 1 0 200")  # Group 0 is nearly always within a command.
+    for group, culprit in enumerate(culprits, 1):
+        print("crash %d" % group, file=culprit.stdin, flush=True)
+    for culprit in culprits:
+        assert culprit.stdout.readline().startswith('"INTERRUPTED the command has crashed on every replica')
+    assert_exact(ask(client, "stop"))
+    assert [ask(client, "add %d" % group) for group in range(5)] == [1] * 5
+
+
 def test_each_group_of_the_store_runs_in_a_process_of_its_own(start):
     cluster = Cluster({"a": ["replica", "leader", "acceptor", "gateway"]}, top="groups = 2\n")
     cluster.address["a"], _, cluster.resp["a"], _ = free_ports(4)

@@ -1,6 +1,7 @@
 """Commands that crash replicas, never return or allocate without end, with real processes under a supervisor."""
 
 import contextlib
+import fcntl
 import os
 import re
 import shutil
@@ -11,6 +12,7 @@ import time
 import pytest
 
 from cluster import BIN, EVERY_ROLE, Cluster, Load, ReplyError, free_ports, wait_until
+from isolation import memory_cgroup
 from monitoring import get
 from supervisor import Supervisor
 
@@ -126,14 +128,101 @@ def test_a_command_that_never_returns_fails_after_its_limit(supervised, machine,
 
 
 @pytest.mark.parametrize("machine", MACHINES)
-@pytest.mark.parametrize("how", ["allocate", "bad-alloc"])
-def test_a_command_that_allocates_without_end_fails(mounts, scratch, supervised, machine, how):
+def test_a_command_that_throws_bad_alloc_fails(supervised, machine):
+    cluster = supervised(machine)
+    with other_writes(cluster):
+        assert "INTERRUPTED the command has run out of memory on every replica" in cluster.start_breaking("bad-alloc")()
+
+
+@pytest.mark.parametrize("machine", MACHINES)
+@pytest.mark.parametrize("how", ["segfault", "kill", "other-thread"])
+def test_a_command_fails_after_two_deaths_without_a_known_cause(supervised, machine, how):
+    cluster = supervised(machine, environment=dict.fromkeys("abc", {"HAS_OWN_HANDLER": "1"}))
+    with other_writes(cluster):
+        assert cluster.start_breaking(how)().startswith(CRASHED)
+    assert cluster.supervisor.restarts == dict.fromkeys("abc", 2)
+    assert all(cluster.logged(node, "an earlier process has ended during a command") == 1 for node in "abc")
+
+
+@pytest.mark.parametrize("machine", ["typed", "database"])
+def test_a_command_that_the_kernel_kills_for_memory_fails(start, supervised, monkeypatch, machine):
+    try:
+        prefixes = {node: start(memory_cgroup(300 << 20)) for node in "abc"}
+    except OSError as problem:
+        pytest.skip("a memory limit needs a cgroup: %s" % problem)
+    monkeypatch.setattr(Counters, "command_prefix", lambda _, node: prefixes[node])
+    cluster = supervised(machine)
+    with other_writes(cluster):
+        assert cluster.start_breaking("allocate")().startswith(CRASHED)
+    assert cluster.supervisor.restarts == dict.fromkeys("abc", 2)
+
+
+def test_a_command_may_read_a_mapped_file_that_exceeds_the_memory(mounts, scratch, supervised):
     with open(scratch + "/meminfo", "w") as file:
         file.write("MemTotal: %d kB\n" % (400 << 10))
     subprocess.run(["mount", "--bind", file.name, "/proc/meminfo"], check=True)
-    cluster = supervised(machine)
-    with other_writes(cluster):
-        assert "INTERRUPTED the command has run out of memory on every replica" in cluster.start_breaking(how)()
+    cluster = supervised("typed")
+    assert cluster.start_breaking("map")() == "%d\n" % (MILLION + 1)
+    assert not cluster.supervisor.restarts
+
+
+def test_one_kill_of_all_nodes_fails_no_command(supervised):
+    cluster = supervised("blocking")
+    outcome = cluster.start_breaking("sleep")
+    wait_until(lambda: all(cluster.logged(node, "the command sleeps") for node in "abc"), "all replicas run the command")
+    for node in "abc":
+        cluster.signal(node, signal.SIGKILL)
+    assert outcome() == "%d\n" % (MILLION + 1)
+    assert not any(cluster.logged(node, "is stuck") for node in "abc")
+
+
+def test_a_crash_leaves_its_note_although_standard_error_is_blocked(supervised):
+    cluster = supervised("typed")
+    _, blocked = os.pipe()
+    os.write(blocked, bytes(fcntl.fcntl(blocked, fcntl.F_GETPIPE_SZ)))
+    assert cluster.terminate("c") == 0
+    cluster.stderr["c"] = blocked
+    cluster.start("c")
+    cluster.wait_for_service()
+    cluster.lose_page("c")
+    crashing = cluster.processes["c"]
+    assert cluster.start_breaking("segfault")().startswith(CRASHED)
+    assert crashing.returncode == -signal.SIGSEGV
+
+
+@pytest.mark.parametrize("machine", ["typed", "blocking"])
+@pytest.mark.parametrize("function", ["begin_batch", "snapshot", "restore"])
+def test_the_log_names_a_crash_outside_of_commands(serving, machine, function):
+    cluster = serving(Counters(machine, layout={"a": EVERY_ROLE}))
+    if function == "restore":
+        cluster.must("backup", cluster.dir + "/backup")
+    assert cluster.terminate("a") == 0
+    cluster.environment["a"] = {"CRASHES_IN": function}
+    cluster.launch("a")
+    if function == "snapshot":
+        cluster.wait_for_service()
+        cluster.ctl("compare-states")
+    assert cluster.processes["a"].wait(30) == -signal.SIGSEGV
+    with open(cluster.log("a")) as log:
+        assert re.search(r"the state machine's %s at slot \d+ was running at a crash with signal 11" % function, log.read())
+
+
+def test_only_a_clean_stop_removes_the_page(serving):
+    cluster = serving(Counters("typed", layout={"a": EVERY_ROLE}))
+    cluster.kill("a")
+    first = cluster.page("a")
+    assert os.stat(first).st_mode & 0o777 == 0o600
+    cluster.start("a")
+    assert [os.path.join(os.path.dirname(first), name) for name in os.listdir(os.path.dirname(first))] == [cluster.page("a")] != [first]
+    assert cluster.terminate("a") == 0
+    assert os.listdir(os.path.dirname(first)) == []
+
+
+def test_the_status_names_a_node_without_a_page(mounts, serving, monkeypatch):
+    read_only = 'mount -t tmpfs -o ro none /dev/shm && exec "$@"'
+    monkeypatch.setattr(Counters, "command_prefix", lambda *_: ["unshare", "--mount", "sh", "-c", read_only, "sh"])
+    cluster = serving(Counters("typed", layout={"a": EVERY_ROLE}))
+    assert "/dev/shm: Read-only file system" in cluster.problems()["no-shared-page"]
 
 
 def test_a_pause_of_all_hosts_does_not_count_towards_the_limit(supervised):
@@ -153,7 +242,7 @@ def test_nodes_that_are_stopped_during_an_endless_command_can_still_fail_it(supe
     cluster = supervised(machine)
     outcome = cluster.start_breaking("spin")
     # The third replica may lack the decision, because a blocked node sends nothing.
-    wait_until(lambda: sum(cluster.logged(node, "do not kill the nodes") for node in "abc") >= 2, "the logs name the command", 60)
+    wait_until(lambda: sum(cluster.logged(node, "the node exits after") for node in "abc") >= 2, "the logs name the command", 60)
     cluster.extra = cluster.extra.replace("4min", "1s")
     cluster.write_config(cluster.config, cluster.layout)
     for node in "abc":
@@ -186,9 +275,10 @@ def test_the_time_limit_ends_when_one_peer_has_performed_the_command(supervised)
 
 
 @pytest.mark.parametrize("machine", MACHINES)
-def test_a_failure_waits_for_a_missing_replica(supervised, machine):
+@pytest.mark.parametrize("stop", ["terminate", "kill"])
+def test_a_failure_waits_for_a_missing_replica(supervised, machine, stop):
     cluster = supervised(machine)
-    assert cluster.terminate("c") == 0
+    getattr(cluster, stop)("c")
     outcome = cluster.start_breaking("abort")
     cluster.await_status("is stuck at the command 'break' (slot=", "node c has not reported that")
     cluster.launch("c")
@@ -201,10 +291,11 @@ def test_a_failure_waits_for_a_missing_replica(supervised, machine):
 def test_a_restore_fails_a_command_for_which_a_replica_cannot_promise(supervised, machine):
     cluster = supervised(machine)
     cluster.kill("c")
+    cluster.lose_page("c")
     cluster.start_breaking("abort")
     cluster.await_status("node c has not reported that")
     cluster.launch("c")
-    cluster.await_status("the command cannot fail, because node c may have performed it before a kill", "run synod-ctl restore")
+    cluster.await_status("the command cannot fail, because node c may have performed it before its host went down", "run synod-ctl restore")
     option = re.search(r"--fail-slot=\d+", cluster.ctl("status").stdout)[0]
     assert "FAILS: " in restore(cluster, option, *map(cluster.data, "abc"))
     assert cluster.call("a", "ADD", 1) == 2
@@ -217,7 +308,7 @@ def test_a_restored_node_never_fails_an_acknowledged_command(supervised, machine
     assert cluster.call("a", "ADD", 1) == MILLION + 2
     del cluster.environment["a"]
     restore(cluster, *map(cluster.data, "abc"), serves=False)
-    cluster.await_status("the command cannot fail, because node a may have performed it")
+    cluster.await_status("the command cannot fail, because node a got past it before a restart or a restore")
     cluster.environment["a"] = IMMUNE
     assert cluster.terminate("a") == 0
     cluster.launch("a")
@@ -280,18 +371,18 @@ def call_embedded(directory, how):
     return subprocess.run([PROGRAM, "embedded", directory, how], capture_output=True, text=True, timeout=60)
 
 
-@pytest.mark.parametrize("how, attempts", [("segfault", 2), ("bad-alloc", 2), ("spin", 1), ("pause", 1)])
+@pytest.mark.parametrize("how, attempts", [("segfault", 2), ("bad-alloc", 2), ("kill", 3), ("spin", 1), ("pause", 1)])
 def test_an_embedded_node_with_its_own_options_recovers(scratch, how, attempts):
     for _ in range(attempts):
         ended = call_embedded(scratch, how)
-        assert ended.returncode != 0 and "command 'break'" in ended.stderr
+        assert ended.returncode != 0 and (how == "kill" or "command 'break'" in ended.stderr)
     assert call_embedded(scratch, "none").stdout == "%d\n" % MILLION
 
 
 def test_a_child_that_crashes_leaves_no_note(scratch):
     assert call_embedded(scratch, "fork").stdout == "%d\n" % MILLION
     with open(scratch + "/data/replica.frontier/note", "rb") as note:
-        assert not any(note.read())
+        assert not any(note.read(64))
 
 
 @pytest.mark.parametrize("how", ["overflow", "bad-alloc"])

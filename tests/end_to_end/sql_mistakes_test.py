@@ -138,8 +138,27 @@ def test_an_endless_write_waits_for_a_stopped_replica_and_the_status_says_so(sho
 
 
 @pytest.mark.alone
-def test_an_endless_write_needs_a_restore_if_a_replica_was_killed(shop):
+def test_an_endless_write_fails_although_a_replica_needs_a_snapshot_first(serving):
+    cluster = serving(Ledger('[replica]\nsnapshot-after = "64KiB"\n'))
+    cluster.sql("a", "CREATE TABLE users(id INTEGER PRIMARY KEY, name); CREATE TABLE files(content)")
+    cluster.kill("c")
+    cluster.wait_for_service("ab")
+    for _ in range(90):
+        cluster.sql("a", "INSERT INTO files VALUES('%s')" % ("x" * 1_000_000))
+    cluster.client("a").send(["SQL", numbers(-1) + "INSERT INTO files SELECT i FROM n WHERE i < 0"])
+    wait_until(lambda: "replica-stuck" in cluster.problems(), "the write is overdue", 40)
+    cluster.start("c")
+    wait_until(lambda: cluster.logged("a", "so it has failed without an effect"), "the write fails", 50)
+    assert cluster.logged("a", "exporting its database") + cluster.logged("b", "exporting its database") > 0
+    cluster.wait_for_service()
+    cluster.must("compare-states")
+    assert cluster.number("c", "SELECT count(*) FROM files") == 90
+
+
+@pytest.mark.alone
+def test_an_endless_write_needs_a_restore_if_a_host_went_down(shop):
     shop.kill("c")
+    shop.lose_page("c")
     shop.wait_for_service("ab")
     shop.client("a").send(["SQL", ENDLESS_WRITE])
     wait_until(lambda: "replica-stuck" in shop.problems(), "the write is overdue", 40)

@@ -387,6 +387,16 @@ class Cluster:
             process.wait()
             process.stdout.close()
 
+    def page(self, name):
+        """Returns the path of the replica's page of shared memory."""
+        with open(self.data(name) + "/replica.frontier/note", "rb") as note:
+            token = int.from_bytes(note.read(72)[64:], "little")
+        return "%s/synod-page-%016x" % (os.environ.get("RUNTIME_DIRECTORY", "/dev/shm"), token)
+
+    def lose_page(self, name):
+        """After `kill`, the node then knows only what it would know after a power cut."""
+        os.remove(self.page(name))
+
     def terminate(self, name, limit=10):
         """Stops a node with SIGTERM and returns its exit status."""
         process = self.processes.pop(name)

@@ -6,6 +6,7 @@ import os
 import pathlib
 import signal
 import subprocess
+import tempfile
 
 CLONE_NEWNS, CLONE_NEWNET, PR_SET_CHILD_SUBREAPER = 0x20000, 0x40000000, 36
 LIBC = ctypes.CDLL(None, use_errno=True)  # Python 3.11 has neither os.unshare nor os.setns.
@@ -77,3 +78,21 @@ def own_network():
             yield
         finally:
             system_call("setns", original.fileno(), CLONE_NEWNET)
+
+
+@contextlib.contextmanager
+def memory_cgroup(limit_bytes):
+    """Yields the start of a command that runs in a new cgroup with this limit. Raises OSError if there can be none."""
+    with open("/proc/self/cgroup") as lines:
+        own = dict(line.strip().split(":", 2)[1:] for line in lines)
+    is_version_1 = "memory" in own
+    parent = "/sys/fs/cgroup/memory" + own["memory"] if is_version_1 else "/sys/fs/cgroup" + own[""]
+    directory = tempfile.mkdtemp(prefix="synod-", dir=parent)
+    try:
+        limits = {"limit_in_bytes": limit_bytes, "swappiness": 0} if is_version_1 else {"max": limit_bytes, "swap.max": 0}
+        for name, value in limits.items():
+            with open("%s/memory.%s" % (directory, name), "r+") as file:
+                file.write(str(value))
+        yield ["sh", "-c", 'echo 0 >"$0" && exec "$@"', directory + "/cgroup.procs"]
+    finally:
+        os.rmdir(directory)
