@@ -8,7 +8,8 @@ x-container: &container
 
 x-node: &node
   <<: *container
-  depends_on: {setup: {condition: service_completed_successfully}}
+  depends_on: {setup: {condition: service_completed_successfully}, pages: {condition: service_started}}
+  environment: {RUNTIME_DIRECTORY: /run/synod}
   restart: unless-stopped
   stop_grace_period: 15s
   networks: {default: {aliases: [synod]}}
@@ -27,17 +28,25 @@ services:
         [ -e /var/tmp/founded ] || { until synod-ctl init; do sleep 1; done; touch /var/tmp/founded; } &
         exec synod-node --config-file=/etc/synod/cluster.conf --data-dir=/data/node --node=a
     ports: ["127.0.0.1:7201:6379", "127.0.0.1:7401:7401"]
-    volumes: [*config, "data-a:/data", "founded:/var/tmp"]
+    volumes: [*config, "pages:/run/synod", "data-a:/data", "founded:/var/tmp"]
   b:
     <<: *node
     command: synod-node --config-file=/etc/synod/cluster.conf --data-dir=/data/node --node=b
     ports: ["127.0.0.1:7202:6379", "127.0.0.1:7402:7401"]
-    volumes: [*config, "data-b:/data"]
+    volumes: [*config, "pages:/run/synod", "data-b:/data"]
   c:
     <<: *node
     command: synod-node --config-file=/etc/synod/cluster.conf --data-dir=/data/node --node=c
     ports: ["127.0.0.1:7203:6379", "127.0.0.1:7403:7401"]
-    volumes: [*config, "data-c:/data"]
+    volumes: [*config, "pages:/run/synod", "data-c:/data"]
+
+  # The replicas' pages of shared memory must outlast a restart of all nodes, but a tmpfs ends with its last container.
+  pages:
+    <<: *container
+    network_mode: none
+    restart: unless-stopped
+    volumes: ["pages:/run/synod"]
+    command: sleep infinity
 
   # Writes the files that the nodes share. Files of the host would have owners and modes that nodes refuse.
   setup:
@@ -71,4 +80,5 @@ services:
         END
 
 # The volume "founded" keeps its name, or an existing deployment would run init again.
-volumes: {config: {}, founded: {}, data-a: {}, data-b: {}, data-c: {}}
+volumes:
+  {config: {}, founded: {}, data-a: {}, data-b: {}, data-c: {}, pages: {driver_opts: {type: tmpfs, device: tmpfs, o: "mode=1777,size=1m"}}}

@@ -28,6 +28,7 @@ spec:
       annotations: {{ merge (dict "synod/settings" (print (include "synod.settings" $) $group.roles $.Values.listen (ternary "sentinel" "" $.Values.sentinel) | sha256sum)) $.Values.podAnnotations | toJson }}
     spec:
       {{- include "synod.pod" $ | nindent 6 }}
+        - {name: pages, emptyDir: {medium: Memory}} # Outlasts the restarts of the container.
         {{- if not $hasData }}
         - {name: data, emptyDir: {}}
         {{- end }}
@@ -44,9 +45,10 @@ spec:
       containers:
         - {{ include "synod.container" $ | indent 10 | trim }}
             - {name: data, mountPath: /data}
+            - {name: pages, mountPath: /run/synod}
           command: [{{ quote $.Values.image.node }}, --config-file=/etc/synod/cluster.conf, --node=$(POD), --data-dir=/data/node]
           args: {{ toJson $.Values.extraArgs }}
-          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}]
+          env: [{name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}, {name: RUNTIME_DIRECTORY, value: /run/synod}]
           ports: [{name: redis, containerPort: 6379}, {name: tcp-nodes, containerPort: 7301}, {name: http, containerPort: 7401}{{ if $.Values.sentinel }}, {name: sentinel, containerPort: 26379}{{ end }}]
           resources: {requests: {cpu: {{ quote $.Values.cpu }}, memory: {{ $.Values.memory }}}, limits: {memory: {{ $.Values.memory }}}}
           # A restart helps only a frozen process. With /readyz?write, a full store would remove every pod from the Service.
