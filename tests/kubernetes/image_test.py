@@ -137,11 +137,31 @@ def test_one_command_gives_the_host_a_development_cluster():
         assert container.wait(PATIENCE) == 0
 
 
-def test_the_nodes_of_compose_fail_over_and_keep_their_data():
+@contextlib.contextmanager
+def podman_service():
     # Without systemd, Podman runs no health checks by itself.
     checks = "while sleep 2; do for id in $(docker ps --quiet); do docker healthcheck run $id; done; done"
     with server("docker", "system", "service", "--time=0", os.environ["DOCKER_HOST"]), server("bash", "-c", checks):
         wait_until(pathlib.Path("/run/podman.sock").exists, "Podman listens", PATIENCE)
+        yield
+
+
+def test_compose_keeps_the_pages_while_all_containers_restart():
+    with podman_service():
+        password = shell(documented("Three nodes with Compose") + "\necho $password").split()[1]
+        client = "REDISCLI_AUTH=%s redis-cli -p 7201 " % password
+        shell(client + "config set synod-script-limit 60000000000")
+        shell(client + "eval 'redis.call(\"incr\", \"visits\") while true do end' 0 >/dev/null 2>&1 &")
+        logs = [COMPOSE + "logs " + node for node in "abc"]
+        for count in 1, 2:  # The kernel ends a node without memory in the same way.
+            wait_until(lambda: all(shell(each).count("has run for 10 s") == count for each in logs), "the script runs", PATIENCE)
+            shell("for node in a b c; do docker exec synod-$node-1 sh -c 'kill -9 $(pidof synod-node)' & done; wait")
+        wait_until(lambda: all("so it has failed without an effect" in shell(each) for each in logs), "the script fails", PATIENCE)
+        wait_until(lambda: shell(client + "get visits || true") == "1", "the cluster serves", PATIENCE)
+
+
+def test_the_nodes_of_compose_fail_over_and_keep_their_data():
+    with podman_service():
         start = documented("Three nodes with Compose") + "\necho $password"
         visits, password = shell(start).split()
         assert visits == "1" and "NOAUTH" in shell("redis-cli -p 7202 get visits")

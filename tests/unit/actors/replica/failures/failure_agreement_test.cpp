@@ -112,8 +112,9 @@ failure_agreement with_frontier(node_id self, std::optional<operation_id> fronti
   return {self, {}, {frontier, frontier_note::interruption{risky, cause, attempts}}, 4min};
 }
 
-message<schema::OperationReport> report_of(node_id node, operation_id position, stage at) {
+message<schema::OperationReport> report_of(node_id node, operation_id position, stage at, interruption_cause cause = {}) {
   builder<schema::OperationReport> built;
+  built->setCause(cause);
   built->setNode(node);
   position.write(built->initPosition());
   built->setStage(at);
@@ -131,6 +132,7 @@ TEST_CASE("a replica that only suspects an operation performs it at once") {
   failure_agreement subject{1, {}, {risky, interruption{.operation = risky, .at = interruption::stage::suspected}}, 4min};
   CHECK(subject.is_ordinary(risky.slot, members));
   CHECK_FALSE(subject.is_ordinary(risky.slot, {2, 3}));
+  CHECK_FALSE(stuck(1).is_ordinary(risky.slot, members));
 }
 
 TEST_CASE("a replica is stuck only in the slot of its operation, and only until it starts or skips that slot") {
@@ -187,9 +189,17 @@ TEST_CASE("only a promise of the same operation counts, and the latest report of
   CHECK(subject.standstill_in(batch)->missing == node_set{2, 3});
   subject.on_report(*report_of(3, risky, stage::PROMISED));
   CHECK(subject.judge(batch, start) == action::wait);
-  subject.on_report(*report_of(2, risky, stage::PROMISED));
+  subject.on_report(*report_of(2, risky, stage::PROMISED, interruption_cause::MEMORY));
   CHECK(subject.judge(batch, start) == action::perform);
-  CHECK(subject.promised().failures_in(risky.slot).find(risky));
+  CHECK(subject.promised().failures_in(risky.slot).all().front() == failed_operation{risky, interruption_cause::MEMORY});
+  auto revision = subject.promised().revision();
+  CHECK((subject.judge(batch, start) == action::perform && subject.promised().revision() == revision));
+}
+
+TEST_CASE("a promise holds without a note") {
+  promises open;
+  open.set({risky}, promises::outcome::UNKNOWN);
+  CHECK(failure_agreement{1, open, {}, 4min}.judge(batch, start) == action::wait);
 }
 
 TEST_CASE("the reports of nodes that have left prove nothing") {

@@ -1,3 +1,4 @@
+#include "actors/replica/blocking_parts.hpp"
 #include "actors/replica/replica_fixture.hpp"
 
 #include "synod/apps/simulation/hosts/simulated_pages.hpp"
@@ -57,7 +58,6 @@ struct fixture : replica_fixture {
     return false;
   }
   void perform() {
-    no_client nobody;
     state.perform(next_batch(), nobody);
     service->on_performed();
     run();
@@ -84,6 +84,7 @@ struct fixture : replica_fixture {
   }
 
   caf::actor_clock::time_point now{1h};
+  no_client nobody;
   execution state{fresh()};
   peers<replica_actor> replicas{1 << 20};
   simulation::simulated_pages pages{0};
@@ -294,6 +295,61 @@ TEST_CASE_FIXTURE(fixture, "a replay does not use up the turn of a later repetit
   CHECK(is_gate_open());
   perform();
   CHECK(admits());
+  CHECK_FALSE(is_gate_open());
+}
+
+TEST_CASE_FIXTURE(fixture, "a replica that only waits for its turn is not stuck") {
+  start_with(stuck);
+  auto other_group = outside->retries().try_close(now);
+  CHECK_FALSE(admits());
+  CHECK(service->standstill());
+  now += 1min;
+  CHECK_FALSE(admits());
+  CHECK_FALSE(service->standstill());
+}
+
+/// The replica is within a write that has exceeded its time.
+struct overdue_fixture : fixture {
+  struct endless_database : empty_database {
+    void apply(arguments, reply, context& at) override {
+      while (!at.attempt->should_stop(machine_attempt::limit::time))
+        fiber::pause();
+      throw std::runtime_error{"it runs away"};
+    }
+  };
+
+  overdue_fixture() {
+    state_of(state).machine = std::make_unique<endless_database>();
+    state_of(state).sessions.open(1, session, false, 0);
+    start_with(suspected);
+    state.use_clock(system.clock());
+    state.use_worker(std::make_unique<fiber_worker>(false), {});
+    REQUIRE(admits());
+    perform();
+  }
+  void continue_write() {
+    state.begin_turn();
+    perform();
+  }
+};
+
+TEST_CASE_FIXTURE(overdue_fixture, "an overdue write is reported at once, and undone only when it can fail") {
+  service->update_limits(false);
+  CHECK(sent() == std::vector{stage::WILLING});
+  receive(1, risky, stage::WILLING);
+  continue_write();
+  CHECK_FALSE(state.undone());
+  receive(2, risky, stage::WILLING);
+  continue_write();
+  CHECK(state.undone());
+}
+
+TEST_CASE_FIXTURE(overdue_fixture, "a batch that outlasts a round of probes keeps its turn, and asks the peers") {
+  service->on_round(0);
+  CHECK(sent().empty());
+  service->on_round(0);
+  CHECK(sent() == std::vector{stage::FOLLOWING});
+  service->on_tick();
   CHECK_FALSE(is_gate_open());
 }
 

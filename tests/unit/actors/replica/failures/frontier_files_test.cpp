@@ -128,7 +128,7 @@ TEST_CASE_FIXTURE(host, "after a clean stop, the note keeps the interruption for
 
 TEST_CASE_FIXTURE(host, "a note of the wrong size is replaced") {
   start();
-  change([](auto& image) { image[directory + "/note"].resize(10); });
+  change([](auto& image) { image[directory + "/note"].resize(2 * disk::block_bytes); });
   CHECK(start() == frontier_note{});
   CHECK(storage.copy().at(directory + "/note").size() == disk::block_bytes);
 }

@@ -1,8 +1,8 @@
+#include "actors/replica/blocking_parts.hpp"
 #include "actors/replica/fresh_state.hpp"
 #include "harness.hpp"
 
 #include "synod/actors/replica/reads/parallel_queries.hpp"
-#include "synod/actors/role/machine/machine_wrapper.hpp"
 
 #include <doctest/doctest.h>
 
@@ -10,45 +10,12 @@ namespace synod::parallel_queries_test {
 
 using namespace synod::test;
 
-/// Each task pauses after its first blocking call, until the test calls the notification.
-class pausing_worker : public worker {
-public:
-  void start(std::function<void()> task) override {
-    pauses_ = true;
-    stack_.start(std::move(task));
-  }
-  void resume() override { stack_.resume(); }
-  void finish() override try { stack_.resume(); } catch (...) {
-  }
-  bool is_paused() const override { return stack_.is_paused(); }
-  void leave() override {}
-  void enter() override {
-    if (std::exchange(pauses_, false))
-      fiber::pause();
-  }
-
-private:
-  fiber stack_;
-  bool pauses_ = false;
-};
-
 /// `GET KEY` returns the key. The key "large" exceeds the limit for replies.
-struct database : machine_wrapper, machine_storage {
-  database() : machine_wrapper{std::make_unique<string_machine>()} {}
-
-  machine_traits traits() override {
-    auto all = machine_wrapper::traits();
-    all.storage = this;
-    return all;
-  }
+struct database : empty_database {
   void query(arguments command, reply result, const context&) const override {
     result.bulk(command[1] == "large" ? std::string(reply_limit_bytes + 1, 'x') : command[1]);
   }
   std::unique_ptr<state_machine> open_reader(std::chrono::milliseconds) const override { return std::make_unique<database>(); }
-  std::string open(const std::filesystem::path&) override { return {}; }
-  void commit(std::string_view) override {}
-  void close() override {}
-  std::optional<storage_failure> failure() const override { return std::nullopt; }
 };
 
 struct fixture : actor_world {
@@ -56,7 +23,7 @@ struct fixture : actor_world {
     state_of(state).machine = std::make_unique<database>();
     subject.on_finished = [] {};
     for (auto& notify : finish)
-      subject.add_thread([&](auto on_entered) { return notify = on_entered, std::make_unique<pausing_worker>(); }, {});
+      subject.add_thread([&](auto on_entered) { return notify = on_entered, std::make_unique<fiber_worker>(true); }, {});
   }
 
   /// Parks the next held read of the client, as if it were slow.

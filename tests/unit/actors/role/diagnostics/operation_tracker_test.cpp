@@ -76,6 +76,9 @@ TEST_CASE("a replay has no limits, and does not lower the frontier") {
 
 TEST_CASE("without a note, only the first read gives a frontier") {
   process unread{{}}, read{{}};
+  process known;
+  known.subject.on_read(4);
+  CHECK(known.kill().frontier == operation_id{1});
   read.subject.on_read(4);
   read.subject.on_read(9);
   for (auto* each : {&unread, &read})
