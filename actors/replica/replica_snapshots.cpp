@@ -138,6 +138,10 @@ message<schema::SnapshotChunk> replica_snapshots::answer_to(const message<schema
   auto needs_new = slot_out() > request->getAbove() && (!latest || latest->slot_out <= request->getAbove());
   if (needs_new)
     files_.want(request->getAbove() + 1); // No snapshot is recent enough, so take one for the next request.
+  if (needs_new && parts_.performed.undone() && request->getAbove() < background_.snapshot_slot_out()) {
+    files_.want_only(request->getAbove() + 1); // A later slot is out of reach for now, and its request will be repeated.
+    take();
+  }
   if (needs_new && parts_.performed.overdue() && is_replica_of_slot(from))
     parts_.performed.stop_overdue(); // The write occupies the worker, and cannot fail without that replica.
   if (needs_new && background_.has_storage()

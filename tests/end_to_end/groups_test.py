@@ -353,6 +353,21 @@ def test_a_command_that_crashes_four_groups_at_once_fails_in_each(start, variabl
     assert [ask(client, "add %d" % group) for group in range(5)] == [1] * 5
 
 
+def test_a_kill_and_a_crash_of_another_group_fail_no_long_command(start):
+    cluster = Groups(2)
+    cluster.base_environment = {**cluster.base_environment, "MAY_BLOCK": "1", "HAS_OWN_HANDLER": "1"}
+    start(cluster).await_health()
+    start(Supervisor(cluster))
+    client, culprit = cluster.connect(start), cluster.connect(start)
+    ask(client, "start 1 0 14000")
+    wait_until(lambda: all(cluster.logged(name, "has run for 10 s") for name in "abc"), "all replicas run the command", 60)
+    for name in "abc":
+        cluster.signal(name, signal.SIGKILL)
+    wait_until(lambda: all(cluster.logged(name, "has run for 10 s") == 2 for name in "abc"), "they repeat it", 60)
+    assert ask(culprit, "crash 1").startswith("INTERRUPTED the command has crashed on every replica")
+    assert_exact(ask(client, "stop"))
+
+
 def test_each_group_of_the_store_runs_in_a_process_of_its_own(start):
     cluster = Cluster({"a": ["replica", "leader", "acceptor", "gateway"]}, top="groups = 2\n")
     cluster.address["a"], _, cluster.resp["a"], _ = free_ports(4)

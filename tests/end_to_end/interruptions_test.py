@@ -220,6 +220,7 @@ def test_only_a_clean_stop_removes_the_page(serving):
 
 def test_the_status_names_a_node_without_a_page(mounts, serving, monkeypatch):
     read_only = 'mount -t tmpfs -o ro none /dev/shm && exec "$@"'
+    monkeypatch.delenv("RUNTIME_DIRECTORY")
     monkeypatch.setattr(Counters, "command_prefix", lambda *_: ["unshare", "--mount", "sh", "-c", read_only, "sh"])
     cluster = serving(Counters("typed", layout={"a": EVERY_ROLE}))
     assert "/dev/shm: Read-only file system" in cluster.problems()["no-shared-page"]

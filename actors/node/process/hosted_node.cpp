@@ -223,7 +223,7 @@ public:
   shared_pages* pages() override { return options_.connects ? &pages_ : nullptr; }
 
   retry_gate& retries() override {
-    static constinit retry_gate of_process;
+    static retry_gate& of_process = *new retry_gate; // A node may stop during the exit of the process.
     return of_process;
   }
 

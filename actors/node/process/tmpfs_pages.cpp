@@ -67,14 +67,10 @@ std::vector<std::filesystem::path> tmpfs_pages::usual_directories() {
 
 caf::expected<shared_pages::named_page> tmpfs_pages::create() {
   auto token = system_random() | 1;
-  std::string problems;
-  for (auto& directory : directories_) {
-    auto page = create_page(path_of_page(directory, token));
-    if (page)
-      return named_page{token, std::move(*page)};
-    problems += (problems.empty() ? "" : ", and ") + text_of(page.error());
-  }
-  return runtime_failure(problems);
+  auto page = create_page(path_of_page(directories_.front(), token));
+  if (!page)
+    return page.error();
+  return named_page{token, std::move(*page)};
 }
 
 // Every user may create files in /dev/shm, also under the name of a removed page.

@@ -16,7 +16,7 @@ public:
   /// Returns the first directory in the variable `RUNTIME_DIRECTORY`, if that is set, and then `/dev/shm`.
   static std::vector<std::filesystem::path> usual_directories();
 
-  /// New pages go into the first directory that is usable.
+  /// New pages go into the first directory. The others may have the page of a process with other settings.
   explicit tmpfs_pages(std::vector<std::filesystem::path> directories) : directories_{std::move(directories)} {}
 
   caf::expected<named_page> create() override;

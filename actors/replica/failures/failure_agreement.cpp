@@ -119,7 +119,7 @@ bool failure_agreement::is_performed_elsewhere(const operation_id& id) const {
 
 /// Returns whether a peer has performed the operation, and this replica's database is damaged or has been interrupted again.
 bool failure_agreement::is_hopeless() const {
-  auto [id, cause, attempts, was_performed_elsewhere, at] = *stuck_;
+  auto [id, cause, attempts, was_performed_elsewhere, at, needs_exclusive_turn] = *stuck_;
   auto is_repeated = attempts > 1 && was_performed_elsewhere && cause != interruption_cause::STORAGE;
   return is_performed_elsewhere(id) && (is_repeated || cause == interruption_cause::DAMAGE);
 }
@@ -128,7 +128,7 @@ bool failure_agreement::is_hopeless() const {
 /// roles running.
 std::chrono::milliseconds failure_agreement::pause() const {
   const std::chrono::milliseconds first_pause{first_pause_ms};
-  auto [id, cause, attempts, was_performed_elsewhere, at] = *stuck_;
+  auto [id, cause, attempts, was_performed_elsewhere, at, needs_exclusive_turn] = *stuck_;
   if (is_hopeless())
     return cause == interruption_cause::DAMAGE ? std::chrono::seconds{0} : first_pause;
   if (cause == interruption_cause::STORAGE && space_ >= (attempts == 1 ? disk_space::present : disk_space::regained))

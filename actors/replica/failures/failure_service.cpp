@@ -48,7 +48,7 @@ failure_service::failure_service(replica_actor::base& actor, environment& host, 
   host_.watch_operations(tracker_);
   auto& earlier = stored.note.interrupted;
   if (earlier && earlier->cause == interruption_cause::CRASH)
-    retry_slot_ = earlier->operation.slot;
+    retry_ = earlier;
   if (earlier && earlier->at == frontier_note::interruption::stage::suspected)
     host_.log().warn("replica: an earlier process has ended during a command, by a kill, a lack of memory or a crash; if that "
                      "happens again at this command, it counts as interrupted; {}",
@@ -76,8 +76,8 @@ failure_agreement::batch_facts failure_service::next_batch() const {
   return {slot_out(), parts_.performed.members().for_slot(slot_out()).replicas(), parts_.restart_slot()};
 }
 
-bool failure_service::is_ordinary(slot_number slot, time_point now) const {
-  return !note_slot_ && !retry_slot_ && !gate_.delays_others(now) && is_stored()
+bool failure_service::is_ordinary(slot_number slot) const {
+  return !note_slot_ && !retry_ && !gate_.is_closed() && is_stored()
          && agreement_.is_ordinary(slot, parts_.performed.members().for_slot(slot).replicas());
 }
 
@@ -112,15 +112,16 @@ bool failure_service::admit_slowly(const message<schema::Pvalue>& decided, time_
   return false;
 }
 
-/// A batch that other replicas have performed cannot fail, so it need not wait for a turn.
+/// An operation that has failed, or that other replicas have performed, need not wait for a turn.
 bool failure_service::passes_gate(slot_number slot, time_point now) {
-  auto is_retry = slot == retry_slot_ && front_ <= slot;
+  auto is_retry =
+    retry_ && slot == retry_->operation.slot && front_ <= slot && !agreement_.promised().outcome_of(retry_->operation);
   if (is_retry)
-    turn_ = gate_.try_close(now);
-  if (is_retry ? !turn_ : gate_.delays_others(now))
+    turn_ = gate_.try_close(now, retry_->needs_exclusive_turn, [tracker = tracker_] { tracker->on_turn_shared(); });
+  if (is_retry ? !turn_ : !gate_.admits_other(now))
     return false;
-  if (slot >= retry_slot_)
-    retry_slot_.reset();
+  if (retry_ && slot >= retry_->operation.slot)
+    retry_.reset();
   return true;
 }
 
@@ -348,9 +349,13 @@ std::string failure_service::text_of(const failure_agreement::standstill& found)
                      text, names_of(found.missing) + (found.missing.size() == 1 ? " has" : " have"), restore);
 }
 
-/// Returns an empty text unless the replica has waited for its peers for some seconds.
+/// Returns an empty text unless the replica has waited for its peers or for its turn for some seconds.
 std::string failure_service::text_of_following() const {
-  if (!is_waiting() || action_ != action::wait || actor_.clock().now() - waiting_since_ < std::chrono::seconds{5})
+  if (!is_waiting() || actor_.clock().now() - waiting_since_ < std::chrono::seconds{5})
+    return {};
+  if (action_ == action::perform && gate_.is_closed())
+    return "the replica of this node waits while another group of its process repeats a command after a crash or a kill";
+  if (action_ != action::wait)
     return {};
   return fmt::format(
     "the replica of this node may perform slot {} only after another replica of that slot, and none has reported "
@@ -358,17 +363,23 @@ std::string failure_service::text_of_following() const {
     slot_out(), names_of(next_batch().replicas));
 }
 
+std::string failure_service::text_of_missing_page() const {
+  auto why = files_ && files_->has_lost_page() ? "its file was deleted" : why_no_page_;
+  if (why.empty())
+    return {};
+  return fmt::format("the replica of this node cannot keep a page of shared memory ({}), so after a kill of its process, a "
+                     "crashing command may need a restore; set RUNTIME_DIRECTORY to a directory on a tmpfs, and restart the node",
+                     why);
+}
+
 void failure_service::describe(status_entries& to, schema::ReplicaFacts::Builder facts) const {
   auto found = standstill();
   auto text = found ? text_of(*found) : text_of_following();
+  auto without_page = text_of_missing_page();
   auto& history = parts_.performed.state().failures;
   to.counter("commands interrupted", history.count, "Commands that have failed, because they had stopped every replica")
     .problem("replica-stuck", !text.empty(), text)
-    .problem(
-      "no-shared-page", !why_no_page_.empty(),
-      "the replica of this node cannot keep a page of shared memory (" + why_no_page_
-        + "), so after a kill of its process, a crashing command may need a restore; set RUNTIME_DIRECTORY to a directory on "
-          "a tmpfs, and restart the node");
+    .problem("no-shared-page", !without_page.empty(), without_page);
   if (history.latest.empty())
     return;
   to.text("last interrupted command", fmt::format("{} ({})", history.command, to_string(history.latest.all().back().operation)),

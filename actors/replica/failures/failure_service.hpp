@@ -41,7 +41,7 @@ public:
 
   /// Returns whether the batch for slot_out may start now. If so, tells `execution` which of its operations fail.
   bool admit(const message<schema::Pvalue>& decided, time_point now) {
-    return is_ordinary(decided->getSlot(), now) ? start(decided, {}) : admit_slowly(decided, now);
+    return is_ordinary(decided->getSlot()) ? start(decided, {}) : admit_slowly(decided, now);
   }
   /// Returns whether the present batch may continue. It waits at an operation that the state machine has undone.
   bool may_continue(time_point now);
@@ -70,7 +70,7 @@ public:
 private:
   slot_number slot_out() const { return parts_.performed.slot_out(); }
   failure_agreement::batch_facts next_batch() const;
-  bool is_ordinary(slot_number slot, time_point now) const;
+  bool is_ordinary(slot_number slot) const;
   bool admit_slowly(const message<schema::Pvalue>& decided, time_point now);
   bool passes_gate(slot_number slot, time_point now);
   bool start(const message<schema::Pvalue>& decided, slot_failures failing);
@@ -85,6 +85,7 @@ private:
   void log_standstill();
   std::string text_of(const failure_agreement::standstill& found) const;
   std::string text_of_following() const;
+  std::string text_of_missing_page() const;
   std::string names_of(const node_set& nodes) const;
 
   replica_actor::base& actor_;
@@ -96,8 +97,8 @@ private:
   std::string why_no_page_;
   std::shared_ptr<operation_tracker> tracker_;
   failure_agreement agreement_;
-  std::optional<slot_number> note_slot_;  // the stored note must be removed before this slot
-  std::optional<slot_number> retry_slot_; // has an operation that an earlier process has crashed in
+  std::optional<slot_number> note_slot_;             // the stored note must be removed before this slot
+  std::optional<frontier_note::interruption> retry_; // an earlier process has crashed in it
   retry_gate& gate_ = host_.retries();
   retry_gate::turn turn_; // while that batch runs
   uint64_t stored_revision_ = agreement_.promised().revision();

@@ -73,8 +73,10 @@ caf::expected<frontier_files::contents> frontier_files::open(disk& files, shared
   if (is_new) // Release 1.0 may have used the data directory, but has finished no operation that can fail in place.
     found.note.frontier = operation_id{1};
   own.create_page(found);
-  if (auto problem = own.write_note(words)) // The new token may be visible now, so both pages stay.
+  if (auto problem = own.write_note(words)) {
+    own.remove_page(); // If its token is visible, so is its note.
     return problem;
+  }
   if (derived)
     pages->remove(old_token);
   found.files = std::move(own);

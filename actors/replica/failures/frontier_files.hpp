@@ -38,6 +38,8 @@ public:
   caf::error remove_note() const { return write_note({}); }
   /// The next process then has only the note.
   void remove_page() const;
+  /// Returns whether another program has deleted the page. Takes some system calls, but does not block.
+  bool has_lost_page() const { return token_ != 0 && !pages_->find(token_); }
 
 private:
   frontier_files(disk& files, shared_pages* pages, std::filesystem::path directory, node_id owner)

@@ -59,6 +59,8 @@ public:
   void performed(uint64_t bytes, uint64_t work = 0) { since_bytes_ += std::max(bytes, work / work_per_byte); }
   /// Requests a snapshot at `slot_out` or later, regardless of the bytes performed.
   void want(slot_number slot_out) { wanted_ = std::max(wanted_, slot_out); }
+  /// Like `want`, but drops the requests for later slots.
+  void want_only(slot_number slot_out) { wanted_ = slot_out; }
   /// Makes a snapshot due at once, and aborts the one in progress. `slot_out` is the replica's present one.
   void restart_at(slot_number slot_out, time_point now) {
     give_up(now);

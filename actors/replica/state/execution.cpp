@@ -158,6 +158,11 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   count_batch_work();
 }
 
+bool execution::background_step() {
+  const machine_call named{"snapshot or background_step", slot_out()};
+  return state_.machine.background_step();
+}
+
 void execution::announce_batch() {
   const machine_call named{"begin_batch", slot_out()};
   state_.machine->begin_batch(context_);

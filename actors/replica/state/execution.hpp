@@ -182,7 +182,7 @@ public:
     return std::make_unique<Snapshot>(state_, std::forward<decltype(further)>(further)...);
   }
   /// See `machine_work::background_step`.
-  bool background_step() { return state_.machine.background_step(); }
+  bool background_step();
 
   /// Replaces the state by that of a snapshot, or by one without members. Returns the previous state.
   replicated_state install(replicated_state next);

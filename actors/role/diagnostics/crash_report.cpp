@@ -39,14 +39,29 @@ bool name_command(const tracked_replica& replica, const char* event) {
   return running.has_value();
 }
 
+/// Also unblocks the signal in this thread.
+void use_handler(int number, void (*handler)(int)) {
+  sigset_t only;
+  ::sigemptyset(&only);
+  ::sigaddset(&only, number);
+  ::signal(number, handler);
+  ::pthread_sigmask(SIG_UNBLOCK, &only, nullptr);
+}
+
+/// As process 1 of a container, the process ignores the signals that have no handler.
+void exit_for_signal(int number) {
+  ::_exit(128 + number);
+}
+
 /// Must not allocate memory or use the logger, whose locks the crashed code may hold. The handler stays until the notes are
 /// written, because several groups often crash at the same time.
 void on_fatal_signal(int number) {
   std::array<char, 60> event{};
   fmt::format_to_n(event.data(), event.size() - 1, "was running at a crash with signal {}", number);
   report_interruption(event.data());
-  ::signal(number, SIG_DFL);
+  use_handler(number, SIG_DFL);
   ::raise(number);
+  exit_for_signal(number);
 }
 
 } // namespace
@@ -86,11 +101,7 @@ void write_frontier_notes() noexcept {
 
 void limit_exit_time() noexcept {
   constexpr unsigned max_seconds = 5;
-  sigset_t only_alarm;
-  ::sigemptyset(&only_alarm);
-  ::sigaddset(&only_alarm, SIGALRM);
-  ::signal(SIGALRM, SIG_DFL);
-  ::pthread_sigmask(SIG_UNBLOCK, &only_alarm, nullptr);
+  use_handler(SIGALRM, exit_for_signal);
   ::alarm(max_seconds);
 }
 

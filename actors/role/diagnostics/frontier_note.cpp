@@ -30,7 +30,8 @@ frontier_note::words frontier_note::encode(node_id owner) const noexcept {
                offset_of(last.operation),
                static_cast<uint64_t>(last.cause),
                last.attempts,
-               uint64_t{last.was_performed_elsewhere} | static_cast<uint64_t>(last.at) << 1};
+               uint64_t{last.was_performed_elsewhere} | uint64_t{last.needs_exclusive_turn} << 1
+                 | static_cast<uint64_t>(last.at) << 2};
   stored[0] = checksum_of(stored, owner);
   return stored;
 }
@@ -44,8 +45,8 @@ frontier_note frontier_note::decode(const words& stored, node_id owner) {
     found.frontier = operation_at(frontier_slot, frontier_offset);
   if (slot != 0)
     found.interrupted =
-      interruption{operation_at(slot, offset), static_cast<interruption_cause>(cause), static_cast<uint32_t>(attempts),
-                   (flags & 1) != 0, static_cast<interruption::stage>(flags >> 1)};
+      interruption{operation_at(slot, offset), static_cast<interruption_cause>(cause),       static_cast<uint32_t>(attempts),
+                   (flags & 1) != 0,           static_cast<interruption::stage>(flags >> 2), (flags & 2) != 0};
   return found;
 }
 

@@ -27,6 +27,7 @@ struct frontier_note {
     uint32_t attempts = 1;                ///< that were interrupted since the latest clean stop
     bool was_performed_elsewhere = false; ///< the latest attempt has started after a peer had finished the operation
     stage at = stage::stuck;
+    bool needs_exclusive_turn = false; ///< a second death has not counted, because other groups were running too
 
     bool is_blamed() const { return at == stage::stuck || at == stage::released; }
     /// Returns false if only a restore uses this entry. A clean stop means "try again".

@@ -23,6 +23,7 @@ struct operation_page {
   std::atomic<slot_number> slot_out_at_first_read{0};
   std::atomic<bool> is_running{false};
   std::atomic<uint8_t> facts{0};
+  std::atomic<bool> has_shared_turn{false}; ///< see `retry_gate`
 };
 
 /// The pages of a host. They must end with its kernel, because an older content could make a replica promise an operation that

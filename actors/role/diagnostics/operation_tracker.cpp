@@ -33,7 +33,10 @@ uint32_t attempts_at(const operation_id& id, const frontier_note& before) {
 
 /// What a page shows when its process ends.
 struct last_state {
-  last_state(const operation_page& page, const frontier_note& before) : note{std::nullopt, before.interrupted} {
+  last_state(const operation_page& page, const frontier_note& before)
+    : note{std::nullopt, before.interrupted},
+      has_shared_turn{page.has_shared_turn},
+      waits_for_snapshot{facts_in(page).waits_for_snapshot} {
     auto is_running = page.is_running.load();
     auto id = latest_in(page);
     auto unfinished = is_running ? id : operation_id{id.slot, id.request, id.index + 1};
@@ -59,15 +62,22 @@ struct last_state {
   /// The first death at an operation may be a coincidence. In a replay, it must not hide a later operation that is stuck.
   frontier_note without_cause() {
     auto& earlier = note.interrupted;
-    if (running && earlier && earlier->operation == running->operation)
+    if (!running || waits_for_snapshot)
+      return note;
+    auto is_repeated = earlier && earlier->operation == running->operation;
+    if (is_repeated && has_shared_turn)
+      earlier->needs_exclusive_turn = true;
+    else if (is_repeated)
       return with_cause(earlier->cause);
-    if (running && (!earlier || earlier->at != interruption::stage::stuck))
+    else if (!earlier || earlier->at != interruption::stage::stuck)
       earlier = {.operation = running->operation, .attempts = 0, .at = interruption::stage::suspected};
     return note;
   }
 
   frontier_note note;                  // blames no further operation
   std::optional<interruption> running; // as it would be blamed
+  bool has_shared_turn;
+  bool waits_for_snapshot;
 };
 
 } // namespace

@@ -93,6 +93,8 @@ public:
   /// Writes the note of a frozen tracker, and blocks until it is durable. Further calls only wait for the first one.
   /// Returns whether this call has stored the note. A missing note is safe.
   bool write_note() noexcept;
+  /// Call it when another group starts a batch while this replica repeats an operation.
+  void on_turn_shared() noexcept { page_.has_shared_turn = true; }
   bool is_frozen() const noexcept { return is_frozen_.load(); }
   /// Writes what happens after an interruption of this operation, or what the operator can do. Returns the used part of `buffer`.
   std::string_view advice(slot_number slot, std::span<char> buffer) const noexcept;

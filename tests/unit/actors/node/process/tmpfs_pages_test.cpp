@@ -18,7 +18,7 @@ namespace fs = std::filesystem;
 struct one_page {
   ~one_page() { pages.remove(made.token); }
 
-  tmpfs_pages pages{{"/missing", "/dev/shm"}};
+  tmpfs_pages pages{{"/dev/shm"}};
   shared_pages::named_page made = *pages.create();
   fs::path path = fmt::format("/dev/shm/synod-page-{:016x}", made.token);
 };
@@ -63,9 +63,10 @@ TEST_CASE_FIXTURE(one_page, "a forked child cannot change a page") {
   CHECK(made.page->slot == 0);
 }
 
-TEST_CASE("without a usable directory, the error names each one") {
-  auto refused = tmpfs_pages{{"/missing", "/absent"}}.create();
-  CHECK(text_of(refused.error()) == "/missing: No such file or directory, and /absent: No such file or directory");
+TEST_CASE_FIXTURE(one_page, "a page is found in any directory, but created only in the first one") {
+  tmpfs_pages others{{"/missing", "/dev/shm"}};
+  CHECK(others.find(made.token));
+  CHECK(text_of(others.create().error()) == "/missing: No such file or directory");
 }
 
 } // namespace synod::tmpfs_pages_test

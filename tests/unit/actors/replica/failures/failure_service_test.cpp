@@ -77,7 +77,8 @@ struct fixture : replica_fixture {
     return all;
   }
   frontier_note stored_note() { return frontier_files::read_note(disk.files(), "/data", 0); }
-  bool is_gate_open() { return outside->retries().try_close(now) != nullptr; }
+  retry_gate::turn take_turn() { return outside->retries().try_close(now, false, {}); }
+  bool is_gate_open() { return take_turn() != nullptr; }
   bool may_fail() {
     const_cast<operation_tracker&>(state.tracker()).begin({state.slot_out()});
     return state.tracker().may_fail();
@@ -249,7 +250,7 @@ TEST_CASE_FIXTURE(fixture, "only a clean stop with a durable note removes the pa
 
 TEST_CASE_FIXTURE(fixture, "the replicas of a process repeat the operations of a crash one at a time") {
   start_with(suspected);
-  auto other_group = outside->retries().try_close(now);
+  auto other_group = take_turn();
   now += 1h;
   CHECK_FALSE(admits());
   CHECK_FALSE(service->standstill());
@@ -280,13 +281,48 @@ TEST_CASE_FIXTURE(fixture, "any other batch waits only briefly for the repetitio
     start_with(suspected);
     service->on_round(6);
   }
+  SUBCASE("an operation that has failed") {
+    promises failed;
+    failed.set({risky}, promises::outcome::FAILED);
+    REQUIRE(!frontier_files::open(disk.files(), nullptr, "/data", 0)->files->store(failed));
+    start_with(stuck);
+  }
   SUBCASE("a repetition after the time limit") {
     start_with({risky, interruption{risky, interruption_cause::TIME_LIMIT, 1, false, interruption::stage::released}});
   }
-  auto other_group = outside->retries().try_close(now);
+  auto other_group = take_turn();
   CHECK_FALSE(admits());
   now += retry_gate::max_delay_of_others;
   CHECK(admits());
+}
+
+TEST_CASE_FIXTURE(fixture, "other groups run during a long repetition, unless a death during such a time has not counted") {
+  auto note = suspected;
+  auto& is_exclusive = note.interrupted->needs_exclusive_turn;
+  SUBCASE("the first repetition") {}
+  SUBCASE("the second one") {
+    is_exclusive = true;
+  }
+  start_with(note);
+  REQUIRE(admits());
+  CHECK(may_fail());
+  CHECK(outside->retries().admits_other(now + 1h) == !is_exclusive);
+  auto after_kill = operation_tracker::note_in(*page.lock(), 0)->interrupted.value();
+  CHECK((after_kill.is_blamed() == is_exclusive && after_kill.needs_exclusive_turn == !is_exclusive));
+}
+
+TEST_CASE_FIXTURE(fixture, "the status notices that the page is deleted") {
+  start_with({});
+  for (auto is_deleted : {false, true}) {
+    status_entries entries;
+    builder<schema::ReplicaFacts> facts;
+    builder<schema::RoleStatus> status;
+    service->describe(entries, facts.getRoot<schema::ReplicaFacts>());
+    entries.write("replica", status.getRoot<schema::RoleStatus>());
+    CHECK((std::string_view{status->toString().flatten().cStr()}.find("its file was deleted") != std::string::npos)
+          == is_deleted);
+    pages.clear();
+  }
 }
 
 TEST_CASE_FIXTURE(fixture, "a replay does not use up the turn of a later repetition") {
@@ -300,7 +336,7 @@ TEST_CASE_FIXTURE(fixture, "a replay does not use up the turn of a later repetit
 
 TEST_CASE_FIXTURE(fixture, "a replica that only waits for its turn is not stuck") {
   start_with(stuck);
-  auto other_group = outside->retries().try_close(now);
+  auto other_group = take_turn();
   CHECK_FALSE(admits());
   CHECK(service->standstill());
   now += 1min;

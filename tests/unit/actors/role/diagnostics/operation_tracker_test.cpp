@@ -155,6 +155,13 @@ TEST_CASE("an interruption is remembered until its operation starts again, and i
   CHECK_FALSE(last.kill().interrupted);
 }
 
+TEST_CASE("a death does not count against an operation that waits for a snapshot") {
+  process waiting{{risky, suspected}};
+  waiting.subject.begin(risky);
+  waiting.subject.set_facts({.can_fail = true, .waits_for_snapshot = true});
+  CHECK(waiting.kill().interrupted == suspected);
+}
+
 TEST_CASE("a kill during a replay hides no interruption, but replaces a suspicion") {
   process interrupted{{risky, stuck}}, killed{{risky, suspected}};
   for (auto* each : {&interrupted, &killed})
