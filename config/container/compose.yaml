@@ -81,4 +81,4 @@ services:
 
 # The volume "founded" keeps its name, or an existing deployment would run init again.
 volumes:
-  {config: {}, founded: {}, data-a: {}, data-b: {}, data-c: {}, pages: {driver_opts: {type: tmpfs, device: tmpfs, o: "mode=1777,size=1m"}}}
+  {config: {}, founded: {}, data-a: {}, data-b: {}, data-c: {}, pages: {driver_opts: {type: tmpfs, device: tmpfs, o: "mode=1777"}}}

@@ -151,12 +151,14 @@ def test_compose_keeps_the_pages_while_all_containers_restart():
         password = shell(documented("Three nodes with Compose") + "\necho $password").split()[1]
         client = "REDISCLI_AUTH=%s redis-cli -p 7201 " % password
         shell(client + "config set synod-script-limit 60000000000")
-        shell(client + "eval 'redis.call(\"incr\", \"visits\") while true do end' 0 >/dev/null 2>&1 &")
+        shell(client + 'eval \'redis.call("incr", "visits") while true do end\' 0 >/dev/null 2>&1 &')
         logs = [COMPOSE + "logs " + node for node in "abc"]
         for count in 1, 2:  # The kernel ends a node without memory in the same way.
             wait_until(lambda: all(shell(each).count("has run for 10 s") == count for each in logs), "the script runs", PATIENCE)
-            shell("for node in a b c; do docker exec synod-$node-1 sh -c 'kill -9 $(pidof synod-node)' & done; wait")
-        wait_until(lambda: all("so it has failed without an effect" in shell(each) for each in logs), "the script fails", PATIENCE)
+            shell("for node in a b c; do docker exec --detach synod-$node-1 sh -c 'kill -9 $(pidof synod-node)'; done")
+        wait_until(
+            lambda: all("so it has failed without an effect" in shell(each) for each in logs), "the script fails", PATIENCE
+        )
         wait_until(lambda: shell(client + "get visits || true") == "1", "the cluster serves", PATIENCE)
 
 
