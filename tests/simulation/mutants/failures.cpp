@@ -45,8 +45,22 @@ void keeps_note(found_files& found) {
   found.has_stored_note = false;
 }
 
-void keeps_token(found_files& found) {
-  found.page = nullptr;
+/// The process writes its notes, but not to the page of its token.
+role_definition keeps_token() {
+  auto role = replica_role();
+  role.spawn = [](const role_context& context) -> caf::expected<caf::actor> {
+    auto& host = *context.environment;
+    auto options = replica_options(context);
+    auto written = frontier_files::read_note(host.files(), host.data_directory(), options.node);
+    auto before = recover_replica(host, options);
+    if (!before)
+      return before.error();
+    before->frontier.page = nullptr;
+    if (written.interrupted)
+      before->frontier.note = written;
+    return caf::actor_cast<caf::actor>(host.system().spawn<replica>(context.environment, std::move(*before), options));
+  };
+  return role;
 }
 
 void counts_first_death(found_files& found) {
@@ -140,13 +154,12 @@ std::vector<mutant> wrong_failures() {
     {"promises-without-frontier", "a replica promises without knowing its frontier", "one outcome", at_start<assumes_frontier>,
      "interrupt"},
     in_scenario("keeps-note", "a replica's note stays while later commands run", at_start<keeps_note>, "killed-after-note"),
-    in_scenario("keeps-token", "the token names a page that the process does not use", at_start<keeps_token>,
-                "killed-after-command"),
+    in_scenario("keeps-token", "the token names a page that the process does not use", keeps_token, "killed-after-command"),
     {"counts-first-death", "a single kill counts as an interruption", "scenario", at_start<counts_first_death>, nullptr, nullptr,
      "all-killed-during-command"},
     in_scenario("notes-replay", "a replica's note has the position of a replay", at_start<notes_position>,
                 "stopped-after-command"),
-    {"restored-frontier-is-one", "a restored replica believes that nobody has performed its log", "scenario",
+    {"restored-frontier-is-one", "a restored replica believes that no replica has performed its log", "scenario",
      at_start<starts_frontier_at_one>, nullptr, nullptr, "restored-write-never-fails"},
     in_scenario("forgets-promise", "a restart loses a promise", at_start<drops_promises<false>>, "promise-survives"),
     in_scenario("withdraws-promise", "a promise ends after a timeout",
