@@ -213,7 +213,11 @@ def test_only_a_clean_stop_removes_the_page(serving):
     first = cluster.page("a")
     assert os.stat(first).st_mode & 0o777 == 0o600
     cluster.start("a")
-    assert [os.path.join(os.path.dirname(first), name) for name in os.listdir(os.path.dirname(first))] == [cluster.page("a")] != [first]
+    assert (
+        [os.path.join(os.path.dirname(first), name) for name in os.listdir(os.path.dirname(first))]
+        == [cluster.page("a")]
+        != [first]
+    )
     assert cluster.terminate("a") == 0
     assert os.listdir(os.path.dirname(first)) == []
 
@@ -296,7 +300,9 @@ def test_a_restore_fails_a_command_for_which_a_replica_cannot_promise(supervised
     cluster.start_breaking("abort")
     cluster.await_status("node c has not reported that")
     cluster.launch("c")
-    cluster.await_status("the command cannot fail, because node c may have performed it before its host went down", "run synod-ctl restore")
+    cluster.await_status(
+        "the command cannot fail, because node c may have performed it before its host went down", "run synod-ctl restore"
+    )
     option = re.search(r"--fail-slot=\d+", cluster.ctl("status").stdout)[0]
     assert "FAILS: " in restore(cluster, option, *map(cluster.data, "abc"))
     assert cluster.call("a", "ADD", 1) == 2

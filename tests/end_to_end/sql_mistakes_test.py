@@ -319,7 +319,9 @@ def test_a_replica_whose_write_alone_ends_in_an_sql_error_is_quarantined(serving
     cluster.environment["c"] = {"HAS_SQL_ERROR": "1"}
     serving(cluster)
     # Replicas compare only the seconds after their start.
-    wait_until(lambda: cluster.call("a", "RETURNING", "SELECT 1") and "replica-quarantined" in cluster.problems(), "quarantine", 60)
+    wait_until(
+        lambda: cluster.call("a", "RETURNING", "SELECT 1") and "replica-quarantined" in cluster.problems(), "quarantine", 60
+    )
     assert [bool(cluster.logged(node, "is quarantined")) for node in "abc"] == [False, False, True]
 
 

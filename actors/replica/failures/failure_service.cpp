@@ -325,7 +325,7 @@ std::string failure_service::text_of(const failure_agreement::standstill& found)
                 id.slot);
   if (found.performed_by)
     return fmt::format("{}; node {} has performed it, so it cannot fail; the replica {} {}; to try again at once, remove the "
-                       "cause and restart the node; if no replica can perform it any more, {}",
+                       "cause and restart the node; if no replica is left that can perform it, {}",
                        text, parts_.performed.name_of(*found.performed_by),
                        found.ends_with_snapshot || !found.ends_at ? "skips it by fetching a snapshot" : "tries again", when,
                        restore);

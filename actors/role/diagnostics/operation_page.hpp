@@ -18,7 +18,7 @@ struct operation_page {
   uint64_t layout = 0;
   frontier_note::words inherited{}; ///< from the previous process
   frontier_note::words frozen{};    ///< valid once the process has fixed its note
-  std::atomic<slot_number> slot{0}; ///< with `offset`: the latest operation that has begun
+  std::atomic<slot_number> slot{0}; ///< with `offset`: the latest operation that has started
   std::atomic<uint64_t> offset{0};
   std::atomic<slot_number> slot_out_at_first_read{0};
   std::atomic<bool> is_running{false};

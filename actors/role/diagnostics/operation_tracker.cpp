@@ -31,7 +31,7 @@ uint32_t attempts_at(const operation_id& id, const frontier_note& before) {
   return before.interrupted && before.interrupted->operation == id ? before.interrupted->attempts : 0;
 }
 
-/// What a page shows when its process ends.
+/// The state that a page shows when its process ends.
 struct last_state {
   last_state(const operation_page& page, const frontier_note& before)
     : note{std::nullopt, before.interrupted},

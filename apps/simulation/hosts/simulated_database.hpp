@@ -13,8 +13,8 @@ namespace synod::simulation {
 ///
 /// `close` opens the real directory again, and requires the mark and the state of the last commit (S1).
 ///
-/// One host *reopens* its database between all batches. A command whose result depends on a cache or a connection then makes the
-/// replicas differ.
+/// The third host *reopens* its database between batches. A command whose result depends on a cache or a connection then makes
+/// the replicas differ.
 class simulated_database final : public machine_wrapper, private machine_storage {
 public:
   static constexpr const char* file_name = "database";

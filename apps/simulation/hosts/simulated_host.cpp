@@ -172,7 +172,8 @@ private:
             host_.engine,
             [&on = host_] { return on.machine_random_.next(); },
             [&on = host_](slot_number slot) { return on.context_.checks->allows_storage_error(slot); },
-            host_.index_ == 2 && !host_.context_.drawn.has(fault::interrupt), // It could not export its last visible commit.
+            host_.index_ == 2
+              && !host_.context_.drawn.has(fault::interrupt), // Reopening would spoil the export of an undone write.
             [&on = host_](std::string file) { on.torn_database = std::move(file); }};
   }
 

@@ -257,7 +257,7 @@ bool warns_of(const simulated_restore& restored, const std::string& words) {
   return std::ranges::any_of(restored.report.warnings, [&](auto& text) { return text.find(words) != text.npos; });
 }
 
-/// One risky command crashes a restored node.
+/// Lets one risky command crash a restored node.
 struct restored_host : observed_machine::observer {
   void on_begin_batch(int64_t, uint64_t) override {}
   void on_apply(arguments command) override { risky_commands += interruption_check::is_risky(command); }

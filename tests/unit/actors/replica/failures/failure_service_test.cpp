@@ -58,7 +58,7 @@ struct fixture : replica_fixture {
     return false;
   }
   void perform() {
-    state.perform(next_batch(), nobody);
+    state.perform(next_batch(), unwanted);
     service->on_performed();
     run();
   }
@@ -85,7 +85,7 @@ struct fixture : replica_fixture {
   }
 
   caf::actor_clock::time_point now{1h};
-  no_client nobody;
+  no_client unwanted;
   execution state{fresh()};
   peers<replica_actor> replicas{1 << 20};
   simulation::simulated_pages pages{0};
