@@ -191,15 +191,19 @@ void long_batch(scripted_cluster& cluster) {
   cluster.check(cluster.host(0).starts() == starts + slot_failures::max_size, "the later commands have cost no restart");
 }
 
-// Replica c is so far behind that it needs the state of a stuck replica before it can reach the command.
-void stuck_database_exports(scripted_cluster& cluster) {
-  supervise(cluster, all_nodes);
+void truncate_log_without_c(scripted_cluster& cluster) {
   cluster.terminate(2);
   await_write(cluster, 0, 5s);
   for (int i = 0; i < 40; ++i)
     cluster.expect(0, set_command("key", 10'000), "OK");
   cluster.wait(3s);
   cluster.check(cluster.host(0).inspect().find<acceptor>()->accepted().first_kept() > 20, "the log is truncated");
+}
+
+// Replica c is so far behind that it needs the state of a stuck replica before it can reach the command.
+void stuck_database_exports(scripted_cluster& cluster) {
+  supervise(cluster, all_nodes);
+  truncate_log_without_c(cluster);
   cluster.send(0, "add 1\r\nset risky:1 value");
   await_stuck(cluster, 1, "node c");
   cluster.start(2);
@@ -211,12 +215,7 @@ void stuck_database_exports(scripted_cluster& cluster) {
 // The other replicas wait within the batch, and have performed slots since their latest commit.
 void undone_database_exports(scripted_cluster& cluster) {
   supervise(cluster, all_nodes);
-  cluster.terminate(2);
-  await_write(cluster, 0, 5s);
-  for (int i = 0; i < 40; ++i)
-    cluster.expect(0, set_command("key", 10'000), "OK");
-  cluster.wait(3s);
-  cluster.check(cluster.host(0).inspect().find<acceptor>()->accepted().first_kept() > 20, "the log is truncated");
+  truncate_log_without_c(cluster);
   cluster.expect(0, "add 1", "1");
   cluster.send(0, "run-away risky:1 1");
   cluster.wait(1s);
