@@ -68,7 +68,9 @@ void disasters::restore(std::vector<simulated_disk::image> survivors, const ackn
   host.observer = applied;
   restored.start_on(host);
   // Progress extends the limit, because a replica with a WINDOW of one slot learns slowly.
-  auto is_done = [&] { return host.inspect().slot_out() >= restored.report.end; };
+  auto is_done = [&, &report = restored.report] { // The new log may have further slots, for commands that had to move.
+    return host.inspect().slot_out() >= report.end && host.inspect().commands_performed() >= report.performed + report.failed;
+  };
   for (auto before = host.inspect().slot_out(); !world_.run_until(world_.time.now() + liveness_limit, is_done);)
     if (std::exchange(before, host.inspect().slot_out()) == host.inspect().slot_out())
       world_.checks->fail("restore",
