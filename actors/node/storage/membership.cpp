@@ -224,8 +224,7 @@ std::optional<std::string> membership::contradiction(const cluster& file) const 
 std::string removed_node_error(const std::string& name, const std::filesystem::path& directory) {
   return directory.string() + ": node '" + name
          + "' was removed from the cluster and has left. To add this host again, move the data directory aside, start the node, "
-           "and "
-           "run synod-ctl apply";
+           "and run synod-ctl apply";
 }
 
 } // namespace synod
