@@ -224,6 +224,33 @@ def test_a_changed_database_is_quarantined_and_repaired(ledger):
     ledger.must("compare-states")
 
 
+def test_the_only_replica_waits_while_its_disk_is_full_and_continues_when_it_has_space(mounts, start):
+    """The scenario only-database-disk-full has the limit for the time."""
+    cluster = Ledger('[acceptor]\ndisk-reserve = "1MiB"\n', layout={"a": EVERY_ROLE, "b": EVERY_ROLE, "w": ["acceptor"]})
+    start(cluster).wait_for_service()
+    assert cluster.terminate("b") == cluster.terminate("a") == 0
+    directory = os.path.join(cluster.data("a"), "replica")
+    shutil.move(directory, cluster.dir + "/kept")
+    disk = Disk(directory, 400 << 20)
+    try:
+        shutil.copytree(cluster.dir + "/kept", directory, dirs_exist_ok=True)
+        cluster.start("a")
+        cluster.fill(1)
+        disk.fill()
+        cluster.client("a").send(["SQL", numbers(100_000) + "INSERT INTO filler(bytes) SELECT zeroblob(1000) FROM n"])
+        assert exit_of(cluster, "a") == 1 and cluster.logged("a", "database or disk is full")
+        disk.free()
+        disk.fill(left=512 << 10)
+        cluster.start("a")
+        wait_until(lambda: "replica-stuck" in cluster.problems(), "the replica waits")
+        disk.free()
+        wait_until(lambda: "replica-stuck" not in cluster.problems(), "it tries again before its pause of a minute ends", 40)
+        assert cluster.number("a", "SELECT count(*) FROM filler") == 101_000
+    finally:
+        cluster.kill(*cluster.processes)
+        disk.close()
+
+
 def test_a_node_with_a_full_database_disk_stops_and_catches_up_later(mounts, start):
     cluster = Ledger('[acceptor]\ndisk-reserve = "1MiB"\n')
     start(cluster).wait_for_service()

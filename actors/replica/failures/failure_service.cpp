@@ -181,7 +181,8 @@ void failure_service::measure_disk() {
   auto stuck = agreement_.stuck_at();
   if (!stuck || stuck->cause != interruption_cause::STORAGE || std::exchange(is_measuring_, true))
     return;
-  auto measure = [&files = host_.files(), directory = host_.data_directory(), needed = reserve_bytes_] {
+  // The replica's directory may be on a disk of its own.
+  auto measure = [&files = host_.files(), directory = host_.data_directory() / "replica", needed = reserve_bytes_] {
     auto free = files.free_bytes(directory);
     return free && *free > needed ? caf::error{} : caf::error{caf::sec::runtime_error};
   };
