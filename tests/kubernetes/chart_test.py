@@ -291,6 +291,25 @@ def test_a_client_that_writes_for_ever_gets_oom_and_the_nodes_stay_below_their_l
     assert max(peaks) < 2048
 
 
+def test_an_endless_script_fails_when_all_containers_are_killed_twice(space):
+    shell("helm install synod config/helm --wait")
+    before, client = pod_ids(), space.direct("synod-0.synod-nodes")
+    assert client.set("visits", 1) and client.config_set("synod-script-limit", 60_000_000_000)
+    client.connection_pool.get_connection("EVAL").send_command("EVAL", "redis.call('incr', 'visits') while true do end", 0)
+
+    def all_have_logged(text):
+        return all(text in shell("kubectl logs synod-%d" % pod, check=False) for pod in range(3))
+
+    for restarts in "111", "222":  # The kernel ends a node without memory in the same way.
+        await_true(lambda: all_have_logged("has run for 10 s"))
+        shell("for pod in 0 1 2; do kubectl exec synod-$pod -- sh -c 'kill -9 $(pidof synod-node)' & done; wait")
+        counts = "kubectl get pods -l synod/is-node -o jsonpath='{.items[*].status.containerStatuses[0].restartCount}'"
+        await_true(lambda: shell(counts).replace(" ", "") == restarts)
+    await_true(lambda: all_have_logged("so it has failed without an effect"))
+    await_true(lambda: "is healthy" in status())
+    assert space.direct("synod-1.synod-nodes").get("visits") == b"1" and pod_ids() == before
+
+
 def test_an_image_with_another_state_machine_and_role_runs_with_the_same_chart(space):
     space.follow("Your own state machine")
     space.direct("bank").execute_command("bank.open", "anna", 100)
