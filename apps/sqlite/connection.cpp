@@ -147,6 +147,11 @@ connection::connection(const std::filesystem::path& file, int flags, const char*
   sqlite3_busy_timeout(handle, busy_timeout_ms);
   for (auto option : {SQLITE_DBCONFIG_DQS_DDL, SQLITE_DBCONFIG_DQS_DML}) // The default for a "text" depends on the build.
     configure(option, true);
+  configure(SQLITE_DBCONFIG_DEFENSIVE, true);
+  for (auto option : {SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION}) // Both let SQL run any code.
+    configure(option, false);
+  const char* kept_modules[] = {"json_each", "json_tree", "fts5", "fts5vocab", nullptr}; // Others expose pages and statistics.
+  sqlite3_drop_modules(handle, kept_modules);
 }
 
 void connection::check_transaction() const {

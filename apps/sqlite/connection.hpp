@@ -56,6 +56,9 @@ private:
 };
 
 /// A connection to one database file. It must outlive its statements. Closing it undoes an open transaction.
+///
+/// Files and SQL may come from outside. So each connection starts in SQLite's defensive mode, accepts no addresses and no
+/// extensions from SQL, and has only the virtual tables of FTS5 and JSON.
 class connection {
 public:
   /// `flags` are those of `sqlite3_open_v2`. `file_system` is the name of a VFS, or null.

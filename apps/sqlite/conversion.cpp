@@ -99,7 +99,8 @@ void create_sequences_for(std::string_view sql, const connection& to) {
                            std::string{reserved_prefix} + "_counter"));
 }
 
-/// Runs a `.dump` on plain SQLite, because it writes virtual tables into the schema directly.
+/// Runs a `.dump` without the defensive mode, because it writes virtual tables into the schema directly. The result is therefore
+/// trusted no more than a database file from outside.
 void run_sql_file(const fs::path& source, const fs::path& target, const database_options& options, const progress& on_progress) {
   const connection to{target, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE};
   add_functions(to, options);
@@ -217,7 +218,7 @@ void to_backup(const fs::path& source, const std::string& machine, const fs::pat
   const connection from{original, SQLITE_OPEN_READONLY};
   ignore_missing_collations(from);
   sqlite3_limit(from.get(), SQLITE_LIMIT_LENGTH, max_value_bytes);
-  from.execute("BEGIN");
+  from.execute("PRAGMA cell_size_check = ON; BEGIN");
   if (fs::file_size(original) % static_cast<uint64_t>(from.number("PRAGMA page_size")) != 0) // SQLite would add zeros.
     throw error{source.string() + ": ends within a page, so the file is incomplete"};
   if (dumped_entries(from).empty())

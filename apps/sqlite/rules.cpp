@@ -112,9 +112,6 @@ rules::scope::scope(rules& applied, findings& found, token verb, bool may_write,
 
 rules::rules(connection& checked) : known_pragmas_{checked.rows<std::string>("PRAGMA pragma_list")} {
   auto* handle = checked.get();
-  checked.configure(SQLITE_DBCONFIG_DEFENSIVE, true);
-  const char* kept_modules[] = {"json_each", "json_tree", "fts5", "fts5vocab", nullptr}; // Others show pages and statistics.
-  sqlite3_drop_modules(handle, kept_modules);
   replace_functions(handle);
   auto authorizer = [](void* self, int action, const char* first, const char* second, const char* schema, const char* trigger) {
     auto text = [](const char* name) { return name ? std::string_view{name} : std::string_view{}; };

@@ -421,6 +421,39 @@ def test_a_dump_converts_after_its_last_table_with_autoincrement_was_dropped(tmp
         assert file.execute("SELECT a FROM t").fetchall() == [(7,)]
 
 
+@pytest.mark.parametrize(
+    "sql, error",
+    [
+        ("SELECT fts3_tokenizer('t', x'0800000000000000'); CREATE VIRTUAL TABLE v USING fts3(tokenize=t);", "line 1: "),
+        ("CREATE TABLE t(a); SELECT load_extension('libm.so.6');", "line 1: "),
+        ("CREATE VIRTUAL TABLE v USING fts4(a);", "no such module: fts4"),
+        ("CREATE TABLE t(a); VACUUM INTO 'copy';", "too many attached"),
+    ],
+)
+def test_a_dump_can_neither_run_code_nor_write_another_file(tmp_path, sql, error):
+    (tmp_path / "app.sql").write_text(sql + "\n")
+    done = convert("to-backup", tmp_path / "app.sql", "ledger", tmp_path / "backup")
+    assert done.returncode == 1 and error in done.stderr and os.listdir(tmp_path) == ["app.sql"]
+
+
+def test_no_other_user_can_enter_the_directories_of_a_new_or_an_existing_node(start):
+    start(contextlib.ExitStack()).callback(os.umask, os.umask(0o022))
+    cluster = start(Ledger(layout=ALONE))
+    cluster.wait_for_service()
+
+    def directories():
+        return [path for path, _, _ in os.walk(cluster.data("a"))]
+
+    assert os.path.dirname(cluster.database("a")) in directories() and not cluster.logged("a", "other users")
+    assert {os.stat(path).st_mode & 0o777 for path in directories()} == {0o700}
+    assert cluster.terminate("a") == 0
+    for path in directories():
+        os.chmod(path, 0o777)
+    cluster.start("a")
+    assert {os.stat(path).st_mode & 0o777 for path in directories()} == {0o700}
+    assert cluster.logged("a", "other users can no longer access the data directory") == 1
+
+
 def test_an_idle_database_expires_a_token_commits_and_returns_space(ledger):
     def is_in_file():
         with contextlib.closing(sqlite3.connect("file:%s?mode=ro" % ledger.database("b"), uri=True)) as file:
