@@ -70,7 +70,7 @@ public:
   /// Returns the names in a directory, in unspecified order.
   virtual caf::expected<std::vector<std::string>> list(const std::filesystem::path& directory) = 0;
   /// Creates a directory and its parents durably, unless they exist. Also syncs the directory's existing entries, because an
-  /// earlier process may have been killed before it synced them.
+  /// earlier process may have been killed before it synced them. Only the owner can use a new directory.
   virtual caf::error make_directory(const std::filesystem::path& directory) = 0;
   /// Opens an existing file for reading and writing. Unlike sequential writes, its writes stay in the page cache.
   virtual caf::expected<std::unique_ptr<file>> open(const std::filesystem::path& path) = 0;

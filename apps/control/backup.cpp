@@ -11,6 +11,7 @@
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/health/cluster_status.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/storage/local_file.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/system_random.hpp"
@@ -19,6 +20,7 @@
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -205,8 +207,8 @@ caf::expected<written_backup> write_backup(const cluster& file, const std::strin
 caf::expected<std::vector<written_backup>> write_backups(disk& files, const std::vector<cluster>& groups, const std::string& only,
                                                          const std::filesystem::path& temporary,
                                                          const std::filesystem::path& to) {
-  if (std::error_code problem; !std::filesystem::create_directory(temporary, problem))
-    return runtime_failure(temporary.string() + ": cannot create: " + problem.message());
+  if (::mkdir(temporary.c_str(), 0700) != 0)
+    return file_problem(temporary, "cannot create");
   std::vector<written_backup> all;
   for (auto& group : groups) {
     auto written = write_backup(group, group.find(only) ? only : "", temporary / (group.name + backup_suffix), "");

@@ -10,6 +10,7 @@
 #include "synod/actors/node/process/operation_watchdog.hpp"
 #include "synod/actors/node/process/tmpfs_pages.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/storage/private_directories.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/internal/message_types.hpp"
 #include "synod/actors/role/internal/system_random.hpp"
@@ -260,8 +261,6 @@ private:
   std::shared_ptr<spdlog::logger> log_ = options_.log;
   std::mutex lost_mutex_;
   std::string last_loss_;
-  std::mutex random_mutex_;
-  std::mt19937_64 random_{system_random()};
   tmpfs_pages pages_{tmpfs_pages::usual_directories()};
   local_disk files_{&loop_scheduler::of(options_.system)};
   std::optional<operation_watchdog> watchdog_; // only with a replica
@@ -348,6 +347,9 @@ caf::error hosted_node::claim() {
   // Check the ports before changing the directory, because another process may still be running as this node.
   if (auto problem = check_ports(self()))
     return problem;
+  if (environment_->start.config()->group)
+    make_parent_private(environment_->start.path(), *options_.log);
+  make_private(environment_->start.path(), *options_.log);
   return options_.open_http();
 }
 

@@ -41,7 +41,7 @@ caf::error local_disk::make_directory(const fs::path& directory) {
   if (!fs::exists(parent, unknown)) // An existing parent is synced below.
     if (auto failure = make_directory(parent))
       return failure;
-  if (::mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST)
+  if (::mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST)
     return file_problem(directory, "cannot create");
   return sync_directory(parent);
 }
