@@ -192,6 +192,22 @@ bool monitor_actor::is_trusted(const http::request& received) const {
          || (options_.trusted == trusted_clients::loopback && from && is_loopback(from->host));
 }
 
+/// A web site can make its own name resolve to 127.0.0.1. The browser then sends that name.
+bool monitor_actor::names_loopback(const std::string& host) {
+  auto named = parse_endpoint(host.ends_with(']') || host.find(':') == host.npos ? host + ":80" : host);
+  return named && is_loopback(named->host);
+}
+
+/// Returns the refusal, or `nullopt` if the client may read the metrics. A request without a host name comes from no browser.
+std::optional<response> monitor_actor::check_scraper(uint64_t client, const http::request& received) {
+  if (options_.metrics_open || (is_trusted(received) && (received.host.empty() || names_loopback(received.host))))
+    return std::nullopt;
+  if (is_trusted(received) && received.authorization.empty())
+    return plain_response(
+      403, "without a login or metrics-open = true, the metrics are served only under the names localhost and 127.0.0.1");
+  return check_login(client, received);
+}
+
 /// Returns the refusal, or `nullopt` if the client has the right monitor.
 std::optional<response> monitor_actor::check_login(uint64_t client, const http::request& received) {
   auto users = options_.users();
@@ -222,7 +238,7 @@ std::optional<response> monitor_actor::check_login(uint64_t client, const http::
 }
 
 void monitor_actor::on_metrics_request(uint64_t client, const http::request& received, names nodes) {
-  if (auto refusal = options_.metrics_open || is_trusted(received) ? std::nullopt : check_login(client, received))
+  if (auto refusal = check_scraper(client, received))
     return server_.respond(client, *refusal);
   auto host = received.remote.substr(0, received.remote.rfind(':'));
   auto of_host = std::count_if(waiting_.begin(), waiting_.end(), [&](auto& other) { return other.host == host; });

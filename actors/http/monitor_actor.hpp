@@ -79,6 +79,8 @@ private:
   void on_readiness_request(uint64_t client, const http::request& received, names nodes);
   void on_metrics_request(uint64_t client, const http::request& received, names nodes);
   bool is_trusted(const http::request& received) const;
+  static bool names_loopback(const std::string& host);
+  std::optional<http::response> check_scraper(uint64_t client, const http::request& received);
   std::optional<http::response> check_login(uint64_t client, const http::request& received);
   void start_checks();
   void schedule_scrapes();

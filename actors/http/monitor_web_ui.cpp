@@ -18,12 +18,6 @@ constexpr const char* web_ui_headers = "Content-Security-Policy: default-src 'no
                                        "frame-ancestors 'none'\r\n"
                                        "Cross-Origin-Resource-Policy: same-origin\r\nReferrer-Policy: same-origin\r\n";
 
-/// A web site can make its own name resolve to 127.0.0.1. The browser then sends that name.
-bool names_loopback(const std::string& host) {
-  auto named = parse_endpoint(host.ends_with(']') || host.find(':') == host.npos ? host + ":80" : host);
-  return named && is_loopback(named->host);
-}
-
 } // namespace
 
 std::string monitor_actor::random_token() {

@@ -44,6 +44,13 @@ TEST_CASE_FIXTURE(fixture, "another host needs the right monitor for the metrics
   CHECK(response_to(send("/metrics", "[::ffff:127.0.0.1]:1")).starts_with("200 "));
 }
 
+TEST_CASE_FIXTURE(fixture, "on loopback, the metrics need a login under a foreign name") {
+  for (auto* host : {"Host: 127.0.0.1:7401\r\n", "Host: localhost\r\n", ""})
+    CHECK(response_to(send("/metrics", "127.0.0.1:1", host)).starts_with("200 "));
+  CHECK(response_to(send("/metrics", "127.0.0.1:1", "Host: example.com:7401\r\n")).starts_with("403 without a login"));
+  CHECK(response_to(send("/metrics", "127.0.0.1:1", "Host: example.com:7401\r\n" + as_scraper)).starts_with("200 "));
+}
+
 TEST_CASE_FIXTURE(fixture, "on loopback, the web UI refuses foreign names and foreign origins") {
   auto status_of = [&](const std::string& headers) {
     return response_to(send("/data/about", "127.0.0.1:1", headers)).substr(0, 3);
