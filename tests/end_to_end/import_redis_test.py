@@ -481,3 +481,14 @@ def test_both_sides_can_have_tls_and_users_with_the_documented_rights(importer, 
                 CTL, "--config-file=" + secure.config, "import", url % port, "--source-tls-authorities=" + secure.path(authority)
             )
             assert ended.returncode == 1 and "TLS has failed" in ended.stderr, "a wrong certificate is accepted: " + ended.stderr
+
+
+def test_the_escape_sequences_of_a_server_do_not_reach_the_terminal(cluster):
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        command = [CTL, "--config-file=" + cluster.config, "import", "redis://127.0.0.1:%d" % listener.getsockname()[1]]
+        process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        with listener.accept()[0] as source:
+            source.recv(1000)
+            source.sendall(b"-ERR \x1b]0;title\x07\x9b2J\r\n")
+            output = process.communicate(timeout=60)[0]
+    assert process.returncode == 1 and rb"ERR \x1b]0;title\x07\x9b2J" in output

@@ -1,6 +1,7 @@
 #include "synod/apps/store/import/import_report.hpp"
 
 #include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/actors/role/internal/message_description.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
@@ -29,6 +30,10 @@ std::string json_line(const nlohmann::json& value) {
 }
 
 } // namespace
+
+std::string without_controls(std::string_view text) {
+  return printable(text, SIZE_MAX);
+}
 
 import_report::import_report(bool json) : json_{json} {
   if (json_)
@@ -68,7 +73,8 @@ void import_report::print(const char* label, std::optional<uint32_t> database, s
     entry["key"] = *key;
     line += fmt::format(" key=\"{}\"", *key);
   }
-  std::cout << (json_ ? (has_skipped_ ? "," : "") + json_line(entry) : line + (database ? ": " : " ") + reason) << std::endl;
+  std::cout << (json_ ? (has_skipped_ ? "," : "") + json_line(entry) : line + (database ? ": " : " ") + without_controls(reason))
+            << std::endl;
   has_skipped_ = true;
 }
 
@@ -108,7 +114,8 @@ int import_report::finish(const std::string& failure) {
       gone, not_copied, extra + deleted, deleted > 0 ? " and deleted" : "", seconds);
   std::cout << std::endl;
   if (!failure.empty())
-    return synod::failure(failure + "\nThe import is incomplete. The keys that it has copied are whole, and you can repeat it.");
+    return synod::failure(without_controls(failure)
+                          + "\nThe import is incomplete. The keys that it has copied are whole, and you can repeat it.");
   return has_skipped_ ? exit_status::failed : exit_status::clean;
 }
 

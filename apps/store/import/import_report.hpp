@@ -10,6 +10,9 @@
 
 namespace synod::ctl {
 
+/// Escapes all bytes except printable ASCII. A server's texts may contain the escape sequences of terminals.
+std::string without_controls(std::string_view text);
+
 /// Prints progress to standard error, and the result to standard output, as text or as one JSON object.
 /// Bound: everything that was not copied is printed at once, and only counted here.
 class import_report {

@@ -144,7 +144,7 @@ void source_follower::lift_pause() {
     write_pause::lift(*connect("the source")); // The failure may have broken the other connections.
     report_.announce("the pause is lifted; keep your applications on Redis");
   } catch (const import_failure& failure) {
-    print_warning(fmt::format("cannot lift the pause: {}; send CLIENT UNPAUSE to the source", failure.what()));
+    print_warning(fmt::format("cannot lift the pause: {}; send CLIENT UNPAUSE to the source", without_controls(failure.what())));
   }
 }
 
