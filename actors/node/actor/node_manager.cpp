@@ -65,7 +65,7 @@ node_manager::behavior_type node_manager::make_behavior() {
     [this](const message<schema::Awaiting>& awaiting) { forward_to_replica(caf::make_message(awaiting)); },
     [this](const message<schema::Request>& request) { forward_to_replica(caf::make_message(request)); },
     [this](const message<schema::Subscribe>& request) { forward_to_replica(caf::make_message(request)); },
-    [this](const message<schema::AskSnapshot>& request) { forward_to_replica(caf::make_message(request)); },
+    [this](const message<schema::AskSnapshot>& request) { on_backup_request(request); },
     [this](const message<schema::Compare>& request) { forward_to_replica(caf::make_message(request)); },
     [this](caf::get_atom) { return links_.describing(*health_.judge()); },
     [this](status_atom) { return ask_roles(std::nullopt); },
@@ -193,7 +193,19 @@ void node_manager::on_durable(const message<schema::Durable>& reported) {
 // -- status -------------------------------------------------------------------
 
 /// The time is stored, because a rolling restart would otherwise raise a false alert. A failure to store it loses nothing else.
+/// Logs the first request of each backup, because a backup that is never completed has read the data too.
+void node_manager::on_backup_request(const message<schema::AskSnapshot>& request) {
+  constexpr size_t max_remembered = 16;
+  if (auto sender = caf::actor_cast<caf::actor_addr>(current_sender()); std::ranges::count(backup_clients_, sender) == 0) {
+    options_.log->info("a backup has started to copy all data from this node: slot_out={}", request->getAbove() + 1);
+    backup_clients_.push_front(sender);
+    backup_clients_.resize(max_remembered);
+  }
+  forward_to_replica(caf::make_message(request));
+}
+
 caf::ok_atom node_manager::on_backup() {
+  options_.log->info("a backup from this node is complete");
   last_backup_ms_ = options_.host->wall_clock_ms();
   builder<schema::LastBackup> stored;
   stored->setTime(last_backup_ms_);

@@ -53,6 +53,7 @@ private:
   void on_durable(const message<schema::Durable>& reported);
 
   // status
+  void on_backup_request(const message<schema::AskSnapshot>& request);
   caf::ok_atom on_backup();
   status_promise ask_roles(std::optional<slot_number> explained);
 
@@ -62,6 +63,7 @@ private:
   node_links links_;
   node_health health_;
   int64_t last_backup_ms_ = options_.last_backup_ms;
+  std::deque<caf::actor_addr> backup_clients_; // the latest ones
 };
 
 } // namespace synod
