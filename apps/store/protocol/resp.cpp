@@ -28,6 +28,8 @@ bool ends_word(char c) {
 constexpr size_t kept_bytes = 32u << 10;
 constexpr size_t kept_arguments = 1024;
 
+constexpr size_t max_announced_factor = 32;
+
 constexpr size_t argument_overhead_bytes = 16; // added to the size of each argument for `limits::command_bytes`
 
 /// Reads a complete line of `first` and a valid length of at most 7 digits, and advances `at`. Returns false for any other input.
@@ -59,7 +61,7 @@ void parser::drop_parsed() {
   buffer_.erase(0, position_);
   searched_ -= std::min(searched_, position_);
   position_ = 0;
-  if (bulk_bytes_ < 0 && buffer_.capacity() > kept_bytes && buffer_.size() < kept_bytes / 2)
+  if (bulk_bytes_ < 0 && buffer_.capacity() > kept_bytes && buffer_.size() < buffer_.capacity() / 2)
     buffer_.shrink_to_fit();
   if (remaining_ > 0 || std::max(spans_.capacity(), arguments_.capacity()) <= kept_arguments)
     return;
@@ -143,10 +145,12 @@ parser::outcome parser::next() {
   }
   while (remaining_ == 0) {
     spans_.clear();
-    if (position_ == buffer_.size()) {
+    if (read_whole_command())
+      return outcome::command;
+    if (position_ >= buffered_bytes()) // `feed` cannot do this within a command, where each part of a pipeline may end.
       drop_parsed();
+    if (buffered_bytes() == 0)
       return outcome::incomplete;
-    }
     if (buffer_[position_] != '*') {
       std::string_view line;
       if (!read_line(line))
@@ -155,8 +159,6 @@ parser::outcome parser::next() {
         return result;
       continue;
     }
-    if (read_whole_command())
-      return outcome::command;
     std::optional<int64_t> count;
     if (auto result = read_length('*', count, "Protocol error: too big mbulk count string"); result != outcome::command)
       return result;
@@ -265,10 +267,11 @@ parser::outcome parser::read_bulk() {
         continue;
       }
       bulk_bytes_ = *size;
-      buffer_.reserve(position_ + static_cast<size_t>(*size) + 2);
     }
     auto size = static_cast<size_t>(bulk_bytes_);
-    if (buffer_.size() - position_ < size + 2)
+    if (buffered_bytes() >= size / max_announced_factor) // Saves copies. A length alone must not take memory.
+      buffer_.reserve(position_ + size + 2);
+    if (buffered_bytes() < size + 2)
       return outcome::incomplete;
     spans_.emplace_back(position_, size);
     position_ += size + 2;

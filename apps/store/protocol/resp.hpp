@@ -46,11 +46,13 @@ public:
   const std::string& error() const { return error_; }
   const limits& bounds() const { return limits_; }
   size_t buffered_bytes() const { return buffer_.size() - position_; }
-  /// Returns the capacity of the buffers, for tests of the bound.
-  size_t held_bytes() const {
-    return buffer_.capacity() + spans_.capacity() * sizeof(decltype(spans_)::value_type)
+  /// Returns the memory in use. The unused capacity for an incomplete argument has no pages.
+  size_t used_bytes() const {
+    return buffer_.size() + spans_.capacity() * sizeof(decltype(spans_)::value_type)
            + arguments_.capacity() * sizeof(decltype(arguments_)::value_type) + unquoted_.capacity() * sizeof(std::string);
   }
+  /// Returns the capacity of the buffers, for tests of the bound.
+  size_t held_bytes() const { return used_bytes() + buffer_.capacity() - buffer_.size(); }
 
 private:
   outcome next_inline(std::string_view line);

@@ -185,6 +185,24 @@ TEST_CASE("a parser frees its buffers after a large command") {
     }
 }
 
+TEST_CASE("a parser frees the commands of a pipeline, even if each part of the input ends within a command") {
+  resp::parser subject{{1u << 20}};
+  subject.feed("*2\r\n$4\r\nECHO\r\n$50000\r\n");
+  for (int i = 0; i < 100; ++i) {
+    REQUIRE(subject.next() == resp::parser::outcome::incomplete);
+    subject.feed(std::string(50'000, 'x') + "\r\n*2\r\n$4\r\nECHO\r\n$50000\r\n");
+    REQUIRE(subject.next() == resp::parser::outcome::command);
+  }
+  CHECK(subject.held_bytes() < 200'000);
+}
+
+TEST_CASE("the length of an argument takes no memory before its bytes arrive") {
+  resp::parser subject{{32u << 20}};
+  subject.feed("*1\r\n$30000000\r\nstart");
+  CHECK(subject.next() == resp::parser::outcome::incomplete);
+  CHECK(subject.held_bytes() < 1000);
+}
+
 TEST_CASE("an inline command has the limits of other commands") {
   auto outcome_of = [](const std::string& bytes, bool awaits_login) {
     resp::parser subject{{20'000}};
