@@ -8,6 +8,7 @@ namespace {
 
 constexpr size_t min_backlog_write_bytes = 64u << 10; // while a socket has unsent bytes, smaller output waits in the connection
 constexpr size_t large_reply_bytes = 64u << 10;
+constexpr size_t large_input_bytes = 128u << 10;
 constexpr std::chrono::seconds max_pause_of_reader{1};
 constexpr const char* not_performed =
   "TRYAGAIN the command was not performed: no majority answers, and too many commands wait for one";
@@ -57,6 +58,8 @@ void client_table::remove(uint64_t id) {
   if (found == clients_.end())
     return;
   unread_bytes_ -= found->second.unread_bytes;
+  held_input_bytes_ -= found->second.input_bytes;
+  turns_.remove(id);
   if (found->second.is_admitted)
     --admitted_;
   clients_.erase(found);
@@ -88,7 +91,7 @@ void client_table::dismiss_all() {
 size_t client_table::close_now(selection which) {
   std::vector<uint64_t> selected;
   for (auto& [id, client] : clients_) {
-    auto has_waiting_input = client.state.must_pause_input() && !client.state.client().is_listening();
+    auto has_waiting_input = (client.state.must_pause_input() || turns_.is_waiting(id)) && !client.state.client().is_listening();
     auto is_writer = has_waiting_input || client.state.replies().has_in_flight(route::logged);
     auto is_refused = client.state.client().refused_since <= shared_.now - readiness::max_refusal_time;
     if (which == selection::all || (which == selection::writers ? is_writer : is_refused))
@@ -139,6 +142,7 @@ void client_table::receive(uint64_t id, std::string_view bytes) {
   if (found == clients_.end())
     return shared_.events.ignored("input", "the client is disconnected", {{"client", id}});
   counted_.input_bytes += bytes.size();
+  turns_.on_input(id, bytes.size());
   if (shared_.receipts.is_held_by(id) && found->second.state.output().empty() && sockets_.unsent_bytes(id) == 0)
     shared_.receipts.confirm(id, shared_.now);
   found->second.state.receive(bytes, shared_.now);
@@ -185,6 +189,7 @@ void client_table::serve_all() {
       serve(dirty_[i]);
     dirty_.clear();
     limit_unread();
+    continue_large_input();
   } while (collect_ready());
 }
 
@@ -204,10 +209,11 @@ void client_table::serve(uint64_t id) {
       return;
     count_unread(id, client);
   } while (client.state.resume());
+  count_input(client);
   if (client.state.finished()) // `resume` has reached the end of the input.
     send_output(id, client.state);
   else
-    sockets_.read(id, !client.state.is_dismissed() && client.state.wants_input());
+    sockets_.read(id, !client.state.is_dismissed() && client.state.wants_input() && may_send(id, client));
 }
 
 /// Passes the output to the socket, and closes a finished connection. Returns false in that case, because `state` may be
@@ -282,11 +288,41 @@ void client_table::count_unread(uint64_t id, client_entry& entry) {
   entry.state.pause(paused);
 }
 
+/// A client counts with at most half of the limit, so that the largest command also fits into the lowest limit.
+void client_table::count_input(client_entry& entry) {
+  auto bytes = std::min(entry.state.input_bytes(), limits_.unread_limit_bytes / 2);
+  held_input_bytes_ += bytes - std::exchange(entry.input_bytes, bytes);
+}
+
+bool client_table::may_send(uint64_t id, const client_entry& entry) {
+  if (entry.input_bytes >= large_input_bytes)
+    return held_bytes() <= limits_.unread_limit_bytes / 2 || turns_.request(id);
+  turns_.remove(id);
+  return true;
+}
+
+void client_table::continue_large_input() {
+  if (!turns_.has_waiting())
+    return;
+  auto frees_memory_soon = [](auto& entry) {
+    return entry.second.input_bytes >= large_input_bytes && entry.second.state.waits_for_session();
+  };
+  if (held_bytes() <= limits_.unread_limit_bytes / 2) {
+    for (auto id : turns_.take_waiting())
+      touch(id);
+  } else if (turns_.is_next_due()
+             && (held_bytes() <= limits_.unread_limit_bytes / 8 * 5 || std::ranges::none_of(clients_, frees_memory_soon))) {
+    touch(turns_.start_next());
+  }
+}
+
 void client_table::limit_unread() {
-  while (unread_bytes_ > limits_.unread_limit_bytes) {
-    auto largest = std::max_element(clients_.begin(), clients_.end(),
-                                    [](auto& a, auto& b) { return a.second.unread_bytes < b.second.unread_bytes; });
-    shared_.warn("disconnected the client with the most unread replies because unread-limit is exceeded",
+  while (held_bytes() > limits_.unread_limit_bytes) {
+    auto largest =
+      std::ranges::max_element(clients_, {}, [](auto& entry) { return entry.second.unread_bytes + entry.second.input_bytes; });
+    shared_.warn(largest->second.input_bytes > largest->second.unread_bytes
+                   ? "disconnected the client with the largest unfinished command or transaction because unread-limit is exceeded"
+                   : "disconnected the client with the most unread replies because unread-limit is exceeded",
                  largest->second.state.client().remote_address);
     mark_rare<"gateway: disconnects the client with the most unread replies">();
     sockets_.close(largest->first);
@@ -295,6 +331,7 @@ void client_table::limit_unread() {
 
 /// `give_up_waiting` marks all waiters in any order. They are served apart from woken waiters, which must keep their order.
 void client_table::on_tick(const std::string& refusal, std::chrono::milliseconds grace) {
+  turns_.on_tick();
   serve_all();
   give_up_waiting(shared_.now, limits_.request_timeout + grace, refusal.empty() ? not_performed : refusal.c_str());
   serve_all();

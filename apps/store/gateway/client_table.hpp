@@ -3,6 +3,7 @@
 
 #include "synod/actors/role/sockets.hpp"
 #include "synod/apps/store/gateway/connection.hpp"
+#include "synod/apps/store/gateway/input_turns.hpp"
 
 #include <unordered_map>
 
@@ -20,8 +21,9 @@ namespace synod {
 /// - Unread replies have a budget of three quarters of `unread_limit_bytes`. A client that has more than the free part of the
 ///   budget is paused: the gateway stops reading from it. So a single client may have three eighths of the limit, and two clients
 ///   a quarter each. A client without unread replies is paused only after a large reply, and for a second at most. A paused
-///   client that reads nothing for `unread_timeout` is disconnected. Above the full limit, the client with the most unread bytes
-///   is disconnected.
+///   client that reads nothing for `unread_timeout` is disconnected.
+/// - Input that is not submitted counts towards `unread_limit_bytes` too. Above half of it, large input arrives in `input_turns`.
+///   Above the full limit, the client with the most replies and input is disconnected.
 /// - A subscriber is disconnected when it has `max_unread_message_bytes` unread.
 /// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
 ///   Only clients with a login count against `max_clients`, so that unauthenticated clients cannot lock others out. The sockets
@@ -102,6 +104,7 @@ public:
   std::vector<client_view> views() const;
   size_t size() const { return clients_.size(); }
   size_t unread_bytes() const { return unread_bytes_; }
+  size_t held_input_bytes() const { return held_input_bytes_; }
   const totals& counted() const { return counted_; }
 
 private:
@@ -114,6 +117,7 @@ private:
     bool is_finishing = false;               // has all its replies, and waits for its end
     size_t unsent_bytes = 0;                 // at the socket, as of the last `count_unread`
     size_t unread_bytes = 0;                 // counted in unread_bytes_
+    size_t input_bytes = 0;                  // counted in held_input_bytes_
     std::optional<time_point> waits_since{}; // the first tick that saw a command wait for a full session
     std::optional<time_point> closes_at{};   // the end of `time_to_reset`
     time_point checked_use{};                // the last use after which `has_vanished` has asked the socket
@@ -123,6 +127,10 @@ private:
   void serve(uint64_t id);
   bool send_output(uint64_t id, connection& state);
   void count_unread(uint64_t id, client_entry& entry);
+  void count_input(client_entry& entry);
+  bool may_send(uint64_t id, const client_entry& entry);
+  void continue_large_input();
+  size_t held_bytes() const { return unread_bytes_ + held_input_bytes_; }
   void limit_unread();
   void give_up_waiting(time_point now, std::chrono::milliseconds timeout, const char* error);
   void close_inactive(time_point now);
@@ -135,8 +143,10 @@ private:
   limits limits_;
   std::unordered_map<uint64_t, client_entry> clients_;
   std::vector<uint64_t> dirty_;
-  size_t admitted_ = 0;     // clients that count against `max_clients`
-  size_t unread_bytes_ = 0; // sum over all clients
+  size_t admitted_ = 0;         // clients that count against `max_clients`
+  size_t unread_bytes_ = 0;     // sum over all clients
+  size_t held_input_bytes_ = 0; // likewise
+  input_turns turns_;
   totals counted_;
 };
 

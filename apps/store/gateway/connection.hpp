@@ -93,6 +93,8 @@ public:
   bool is_changing_subscriptions() const { return !changes_.empty(); }
   /// Returns the size of the replies that the connection holds, including `output`.
   size_t waiting_bytes() const { return replies_.bytes() + changes_.bytes(); }
+  /// Returns the memory for input that is not submitted: incomplete and waiting commands, and the transaction.
+  size_t input_bytes() const { return parser_.used_bytes() + backlog_.size() + transaction_.held_bytes(); }
   /// Returns whether the next command waits because the gateway's session has too much in flight.
   bool waits_for_session() const;
   /// Returns whether the connection ignores further input, for example after QUIT or a protocol error.

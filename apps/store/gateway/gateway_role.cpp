@@ -114,7 +114,9 @@ role_definition gateway_role() {
      {"max-clients", kind::number, "10000", "maximum number of client connections", 1, 1'000'000},
      {"outstanding-limit", kind::bytes, "32MiB", "maximum size of the commands in flight; further commands wait", 1 << 20},
      {"unread-limit", kind::bytes, "512MiB",
-      "maximum size of all unread replies; above it, the client with the most is disconnected", 64 << 20},
+      "maximum size of all unread replies, unfinished commands and queued transactions; above it, the client with the most is "
+      "disconnected",
+      64 << 20},
      {"unread-timeout", kind::duration, "60s",
       "a client that is paused because of unread replies is disconnected when it reads nothing for this time", 100},
      {"idle-timeout", kind::duration, "0s", "a client that is idle for this time is disconnected; 0 means never"},

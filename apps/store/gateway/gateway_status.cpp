@@ -228,7 +228,9 @@ message<schema::RoleStatus> gateway::status() const {
            "Writes or reads without a reply, whichever are more")
     .gauge("outstanding limit bytes", in_bytes(options_.outstanding_limit_bytes), "Above it, commands wait (outstanding-limit)")
     .gauge("unread reply bytes", in_bytes(unread_bytes()), "Replies that clients have not read")
-    .gauge("unread reply limit bytes", in_bytes(options_.unread_limit_bytes), "Above it, clients are disconnected (unread-limit)")
+    .gauge("held input bytes", in_bytes(clients_.held_input_bytes()), "Unfinished commands and queued transactions")
+    .gauge("unread reply limit bytes", in_bytes(options_.unread_limit_bytes),
+           "Limit for unread replies and held input together (unread-limit)")
     .counter("error replies", statistics_.error_replies(), "Commands that were refused or have failed, for example with OOM")
     .counter("received bytes", in_bytes(counted.input_bytes), "Input from clients")
     .counter("sent bytes", in_bytes(counted.output_bytes), "Output to clients")

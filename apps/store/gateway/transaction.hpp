@@ -83,6 +83,11 @@ public:
   bool has_too_many_infos() const { return infos_ > max_infos; }
   size_t queued_bytes() const { return queued_bytes_; }
   size_t watched_bytes() const { return watched_bytes_; }
+  /// Returns an estimate of the memory for the queued commands and the watched keys.
+  size_t held_bytes() const {
+    constexpr size_t overhead_bytes = 64;
+    return (queue_.empty() ? 0 : queued_bytes_) + watched_bytes_ + (queue_.size() + watched_.size()) * overhead_bytes;
+  }
 
 private:
   void watch(std::string_view key, uint64_t version);
