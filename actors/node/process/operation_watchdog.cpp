@@ -49,7 +49,7 @@ void operation_watchdog::run() {
     if (verdict == operation_limits::verdict::interrupts)
       return interrupt(*running);
     if (verdict == operation_limits::verdict::warns)
-      host_.warn(fmt::format("replica: the command '{}' has run for {} s; {}; {}", running->command,
+      host_.warn(fmt::format("replica: the command '{}'{} has run for {} s; {}; {}", running->command, running->by_user.data(),
                              operation_limits::warning_time.count(), tracker_->advice_while_running(), to_string(running->id)));
   }
 }
@@ -57,8 +57,9 @@ void operation_watchdog::run() {
 /// If the operation has just finished, the next one gets the blame. The note is true in any case.
 void operation_watchdog::interrupt(const operation_tracker::running_operation& running) {
   tracker_->freeze(interruption_cause::TIME_LIMIT);
-  auto why = fmt::format("replica: the command '{}' of slot {} has run for {} ms (replica.command-time-limit); {}",
-                         running.command, running.id.slot, running.time_limit.count(), tracker_->advice(running.id.slot));
+  auto why =
+    fmt::format("replica: the command '{}' of slot {}{} has run for {} ms (replica.command-time-limit); {}", running.command,
+                running.id.slot, running.by_user.data(), running.time_limit.count(), tracker_->advice(running.id.slot));
   tracker_->write_note();
   host_.fatal(why);
   // The program has its own handler for fatal errors. But nothing except an exit can stop a thread.

@@ -45,6 +45,16 @@ schema::Request::Reader request_at(const surviving_slot& slot, uint64_t index) {
   return {};
 }
 
+/// Returns a text such as "(in database 1, by user anna) ", or an empty one.
+std::string remark_on(const unwrapped_command& command) {
+  std::vector<std::string> parts;
+  if (!command.database.empty())
+    parts.push_back(fmt::format("in database {}", command.database));
+  if (!command.user.empty())
+    parts.push_back(fmt::format("by user {}", command.user));
+  return parts.empty() ? "" : fmt::format("({}) ", fmt::join(parts, ", "));
+}
+
 /// Returns the operation as its client has sent it. `unwrap` may be null.
 std::string text_of_operation(const operation& failed, decltype(machine_traits::unwrap) unwrap) {
   constexpr size_t max_bytes = 200;
@@ -54,10 +64,10 @@ std::string text_of_operation(const operation& failed, decltype(machine_traits::
     auto command = is_transaction ? failed.command(i) : failed.texts();
     if (command.size() > reserved::fence_words && command[0] == reserved::fenced)
       command = command.subspan(reserved::fence_words);
-    auto [words, remark] = unwrap ? unwrap(command) : unwrapped_command{command};
+    auto inner = unwrap ? unwrap(command) : unwrapped_command{command};
     if (text.size() <= max_bytes)
-      text.append(is_transaction ? "; " : "").append(remark.empty() ? "" : "(" + remark + ") ");
-    for (auto separator = ""; auto word : words)
+      text.append(is_transaction ? "; " : "").append(remark_on(inner));
+    for (auto separator = ""; auto word : inner.words)
       if (text.size() <= max_bytes)
         text.append(std::exchange(separator, " ")).append(word.substr(0, max_bytes + 1));
   }

@@ -538,8 +538,7 @@ std::string execution::name_of(const operation& requested) const {
   auto known_name = [this](arguments command) -> std::string {
     if (command.size() > reserved::fence_words && command[0] == reserved::fenced)
       command = command.subspan(reserved::fence_words);
-    auto* unwrap = state_.machine.traits().unwrap;
-    auto* found = spec_of(unwrap ? unwrap(command).words : command);
+    auto* found = spec_of(unwrapped(command).words);
     return found ? found->name : "unknown";
   };
   if (requested.what() != operation::kind::transaction)
@@ -610,6 +609,8 @@ void execution::apply_to_machine(arguments command, reply result) {
     return refuse(result, engine_released_error);
   auto taken = result.taken();
   tracker_->set_command(spec->name);
+  if (spec->first_key == 0)
+    track_wrapped_command(command);
   try {
     call_machine([&] { state_.machine->apply(aligned_arguments{command, aligns_}, result, context_); });
     failed_writes_ += std::exchange(context_.has_failed_write, false);
@@ -637,6 +638,20 @@ void execution::apply_to_machine(arguments command, reply result) {
   }
 }
 
+/// The log should name the client's command, and not the prefix of a gateway.
+void execution::track_wrapped_command(arguments command) {
+  auto inner = unwrapped(command);
+  if (auto* spec = inner.words.size() < command.size() ? spec_of(inner.words) : nullptr)
+    tracker_->set_command(spec->name);
+  if (!inner.user.empty())
+    tracker_->set_user(inner.user);
+}
+
+unwrapped_command execution::unwrapped(arguments command) const {
+  auto* unwrap = state_.machine.traits().unwrap;
+  return unwrap ? unwrap(command) : unwrapped_command{command};
+}
+
 /// Stops the node because of the current exception.
 void execution::interrupt(arguments command, interruption_cause cause) {
   tracker_->freeze(cause);
@@ -645,7 +660,9 @@ void execution::interrupt(arguments command, interruption_cause cause) {
 
 /// Call it in a `catch` block.
 std::string execution::describe_exception(arguments command) const {
-  auto start = fmt::format("slot {}: command '{}' has thrown: ", slot_out(), excerpt(command[0]));
+  auto inner = unwrapped(command);
+  auto start = fmt::format("slot {}: command '{}'{}{} has thrown: ", slot_out(), excerpt(inner.words[0]),
+                           inner.user.empty() ? "" : " by user ", excerpt(inner.user));
   try {
     throw;
   } catch (const std::exception& why) {

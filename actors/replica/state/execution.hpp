@@ -263,6 +263,8 @@ private:
   bool apply_undoable(uint64_t session, const operation& requested, reply result);
   bool fail_in_place(const operation& requested, reply result);
   std::string name_of(const operation& requested) const;
+  unwrapped_command unwrapped(arguments command) const;
+  void track_wrapped_command(arguments command);
   void apply_operation(uint64_t session, const operation& requested, reply result);
   void apply_transaction(const operation& requested, reply result);
   void apply_command(arguments command, reply result);

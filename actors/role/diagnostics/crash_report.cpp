@@ -26,7 +26,7 @@ void for_each_replica(Use use) {
 
 template <class... Ts>
 void write_line(fmt::format_string<const Ts&...> format, const Ts&... args) {
-  std::array<char, 500> line;
+  std::array<char, 600> line;
   write_last_words({line.data(), fmt::format_to_n(line.data(), line.size(), format, args...).out});
 }
 
@@ -34,8 +34,8 @@ void write_line(fmt::format_string<const Ts&...> format, const Ts&... args) {
 bool name_command(const tracked_replica& replica, const char* event) {
   auto running = replica.tracker.running();
   if (std::array<char, 200> advice; running)
-    write_line("error: {}the command '{:.100}' of slot {} {:.100}; {}\n", replica.prefix, running->command, running->id.slot,
-               event, replica.tracker.advice(running->id.slot, advice));
+    write_line("error: {}the command '{:.100}' of slot {}{} {:.100}; {}\n", replica.prefix, running->command, running->id.slot,
+               running->by_user.data(), event, replica.tracker.advice(running->id.slot, advice));
   return running.has_value();
 }
 

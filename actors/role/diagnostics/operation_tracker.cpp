@@ -4,6 +4,8 @@
 
 #include <time.h>
 
+#include <algorithm>
+
 namespace synod {
 
 namespace {
@@ -103,6 +105,14 @@ std::optional<frontier_note> operation_tracker::note_in(const operation_page& pa
   return frozen.encode(owner) == page.frozen ? frozen : last_state{page, before}.without_cause();
 }
 
+void operation_tracker::set_user(std::string_view user) {
+  size_t size = 0;
+  for (auto part : {std::string_view{" by user "}, user})
+    for (auto letter : part.substr(0, by_user_.size() - 1 - size))
+      by_user_[size++].store(letter, std::memory_order_relaxed);
+  by_user_[size].store('\0', std::memory_order_relaxed);
+}
+
 std::optional<operation_id> operation_tracker::frontier() const noexcept {
   auto first = first_frontier(page_, before_);
   return first ? std::optional{std::max(*first, latest_in(page_))} : std::nullopt;
@@ -121,8 +131,10 @@ std::optional<operation_tracker::running_operation> operation_tracker::running()
   // A repeated attempt always has a limit. If a peer has performed the operation, its snapshot is the way out.
   auto is_limited = (may_fail() || attempts > 0) && !facts_in(page_).waits_for_snapshot;
   auto limit = is_limited ? doubled(options_.time_limit, attempts) : std::chrono::milliseconds{0};
-  return running_operation{id, command_.load(std::memory_order_relaxed),
-                           limit.count() > 0 ? std::max(limit, allowed_time_.load(std::memory_order_relaxed)) : limit};
+  running_operation found{id, command_.load(std::memory_order_relaxed),
+                          limit.count() > 0 ? std::max(limit, allowed_time_.load(std::memory_order_relaxed)) : limit};
+  std::ranges::copy(by_user_, found.by_user.begin());
+  return found;
 }
 
 template <class Derive>

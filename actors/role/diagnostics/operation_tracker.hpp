@@ -29,11 +29,15 @@ public:
     bool waits_for_snapshot = false;     ///< the operation is paused, and not because of its own work
   };
 
+  /// Has a fixed size, so that a signal handler can use it. Ends with a zero byte.
+  using user_text = std::array<char, 80>;
+
   /// An operation between `begin` and `finish`.
   struct running_operation {
     operation_id id;
     const char* command;                  ///< the name of its latest command; may be empty
     std::chrono::milliseconds time_limit; ///< 0 if none applies at present
+    user_text by_user{};                  ///< " by user NAME" for that command, or empty
   };
 
   explicit operation_tracker(options given);
@@ -58,13 +62,18 @@ public:
   /// Ids must not fall.
   void begin(const operation_id& id) {
     auto& page = page_;
-    command_.store("", std::memory_order_relaxed);
+    set_command("");
     page.slot.store(id.slot, std::memory_order_relaxed);
     page.offset.store(uint64_t{id.request} << 32 | id.index, std::memory_order_release);
     page.is_running.store(true, std::memory_order_release);
   }
   /// `name` must stay valid until `finish`.
-  void set_command(const char* name) { command_.store(name, std::memory_order_relaxed); }
+  void set_command(const char* name) {
+    command_.store(name, std::memory_order_relaxed);
+    by_user_[0].store('\0', std::memory_order_relaxed);
+  }
+  /// Names the user of that command.
+  void set_user(std::string_view user);
   /// Returns false if the tracker is frozen. The operation must then have no visible effect, so the replica must stop.
   [[nodiscard]] bool finish() {
     page_.is_running.exchange(false);
@@ -120,6 +129,7 @@ private:
   const frontier_note before_ = frontier_note::decode(page_.inherited, options_.node);
   std::atomic<std::thread::id> thread_{};
   std::atomic<const char*> command_{""};
+  std::array<std::atomic<char>, std::tuple_size_v<user_text>> by_user_{};
   std::atomic<std::chrono::milliseconds> allowed_time_{};
   std::atomic<bool> is_frozen_{false};
   std::atomic<note_stage> stage_{note_stage::none};

@@ -130,10 +130,22 @@ protected:
   ~machine_limits() = default;
 };
 
-/// A command without the words that a gateway has put before it.
+/// For a state machine whose results depend on the hashes of keys that clients choose, such as the order of a scan.
+class machine_hashing {
+public:
+  /// Passes the cluster's key to a state machine without data: before `restore`, or before the first batch. A cluster has a key
+  /// only if it has started under rules 2, with this interface or from a backup. Otherwise this function is never called.
+  virtual void use_hash_key(hash_key key) = 0;
+
+protected:
+  ~machine_hashing() = default;
+};
+
+/// A command without the words that a gateway has put before it. All views refer to the arguments of the whole command.
 struct unwrapped_command {
-  arguments words;
-  std::string remark{}; ///< what the removed words mean to a user, such as "in database 1"; may be empty
+  arguments words;             ///< empty only if the whole command is
+  std::string_view database{}; ///< empty for the default one
+  std::string_view user{};     ///< empty if it is unknown
 };
 
 /// Describes a state machine. Only `commands` is required. Everything must stay valid and unchanged while the state machine

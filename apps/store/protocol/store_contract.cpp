@@ -47,15 +47,16 @@ bool caller_view::denies(std::string_view command) const {
 
 unwrapped_command for_gateways::unwrap(arguments command) {
   auto starts_with = [&](size_t words, auto... prefixes) { return command.size() > words && ((command[0] == prefixes) || ...); };
-  std::vector<std::string> remarks;
+  unwrapped_command inner;
   if (auto is_restricted = starts_with(3, restrict); is_restricted || starts_with(2, select, attempt, retry)) {
     if (command[1] != "0")
-      remarks.push_back(fmt::format("in database {}", command[1]));
+      inner.database = command[1];
     if (is_restricted)
-      remarks.push_back(fmt::format("by user {}", caller_view{command[2]}.user()));
+      inner.user = caller_view{command[2]}.user();
     command = command.subspan(is_restricted ? 3 : 2);
   }
-  return {starts_with(2, pop, recover) ? command.subspan(2) : command, fmt::format("{}", fmt::join(remarks, ", "))};
+  inner.words = starts_with(2, pop, recover) ? command.subspan(2) : command;
+  return inner;
 }
 
 std::string for_gateways::versioned_name(size_t database, std::string_view key) {

@@ -112,7 +112,7 @@ constexpr const char* settle = "gateway|settle";
 /// No element has this checksum.
 constexpr int64_t no_checksum = -1;
 
-/// Removes the above prefixes, for `machine_traits::unwrap`. The remark names the database and the user.
+/// Removes the above prefixes, for `machine_traits::unwrap`.
 unwrapped_command unwrap(arguments command);
 
 /// Returns the name under which `machine_transactions::version` finds a key of a database. Most keys of database 0 keep their
