@@ -35,8 +35,9 @@ synod_headers(synod library/embedding backup_files.hpp connect.hpp group_clients
 synod_headers(synod library/roles client_connection.hpp export_file.hpp learner.hpp role.hpp role_of.hpp
   handler_errors.hpp interceptor.hpp relay.hpp standard_types.hpp stored.hpp)
 synod_headers(synod node/process built_in.hpp)
-synod_headers(synod role cluster.hpp definition.hpp disk.hpp environment.hpp events.hpp key_groups.hpp machine_definition.hpp
-  options.hpp paxos_event.hpp paxos_hooks.hpp progress.hpp registry.hpp remote_actors.hpp sockets.hpp timing.hpp user_table.hpp)
+synod_headers(synod role cluster.hpp definition.hpp digest.hpp disk.hpp environment.hpp events.hpp key_groups.hpp
+  machine_definition.hpp options.hpp paxos_event.hpp paxos_hooks.hpp progress.hpp registry.hpp remote_actors.hpp sockets.hpp
+  timing.hpp user_table.hpp)
 synod_headers(synod role/diagnostics check_invariant.hpp log_throttle.hpp loop_activity.hpp never_destroyed.hpp retry_gate.hpp
   simulator_hooks.hpp)
 synod_headers(synod role/flow backoff.hpp flow_control.hpp peers.hpp transfer_watch.hpp)

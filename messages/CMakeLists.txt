@@ -28,6 +28,6 @@ target_sources(synod_messages PRIVATE versions.cpp)
 set_source_files_properties(versions.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_DEFINITIONS SYNOD_VERSION="${PROJECT_VERSION}")
 
 synod_sources(synod_messages precompiled.cpp ${generated} *.cpp)
-synod_headers(synod_messages . ballot.hpp batch.hpp caf_spawn.hpp caf_version.hpp configuration.hpp facts.hpp interruption.hpp
+synod_headers(synod_messages . ballot.hpp batch.hpp caf_spawn.hpp caf_version.hpp configuration.hpp facts.hpp hash_key.hpp interruption.hpp
   message.hpp operations.hpp position.hpp reserved_commands.hpp roles.hpp status.hpp varint.hpp versions.hpp)
 target_sources(synod_messages PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${generated_root} FILES ${generated_headers})

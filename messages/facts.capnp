@@ -78,6 +78,7 @@ struct ReplicaFacts {
     command @19 :Text;       # the name of the latest operation that has failed in place; empty if there is none
     logTime @20 :Int64;      # of that failure, in milliseconds since 1970
   }
+  lacksHashKey @21 :Bool;    # the state machine wants a hash_key, but the cluster has started without one
   struct MemorySetting {
     name @0 :Text;           # of a replicated setting of the state machine
     bytes @1 :UInt64;        # its present value

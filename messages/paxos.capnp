@@ -23,6 +23,8 @@ struct Batch {
   comparison @6 :Comparison; # replicas take a snapshot after this batch, and compare digests of it
   engineChoice @7 :UInt32;   # with `engineVersion`: an engine_choice (versions.hpp), which applies if it is a later one
   engineVersion @8 :UInt32;
+  hashKeyLow @9 :UInt64;     # with `hashKeyHigh`: the cluster's hash_key (hash_key.hpp); counts only in its first batch
+  hashKeyHigh @10 :UInt64;
   enum Comparison {
     none @0;
     routine @1;

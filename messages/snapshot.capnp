@@ -38,6 +38,8 @@ struct SnapshotHead {
     bytesSincePoint @3 :UInt64; # of the values that were performed after the newer point
   }
   failures @17 :import "interruption.capnp".FailureHistory; # not set until an operation has failed in place
+  hashKeyLow @18 :UInt64;    # with `hashKeyHigh`: the cluster's hash_key (hash_key.hpp); both are 0 if it has none
+  hashKeyHigh @19 :UInt64;
 }
 
 struct SnapshotSessions {

@@ -22,6 +22,8 @@ namespace synod {
 /// The same holds for the engine. A new cluster chooses that of a majority of its replicas, because those with another one will
 /// stop. Until then, batches have no engine, and the replica holds all writes back. A membership change still works.
 ///
+/// The first batch also has a random `hash_key`, if the state machine wants one.
+///
 /// Bound: one entry for each connected replica.
 class batch_stamps {
 public:
@@ -33,12 +35,13 @@ public:
     comparison_schedule::mark comparison;
     bool needs_batch; ///< even an empty one
     engine_choice engine{};
+    hash_key key_for_hashes{};
   };
 
   /// `state`, `clock` and `schedule` must outlive this object. This release supports the versions up to `newest`.
   batch_stamps(const replicated_state& state, log_clock& clock, comparison_schedule& schedule, cluster_version newest,
-               event_reporter events = {})
-    : state_{state}, schedule_{schedule}, events_{events}, clock_{clock}, newest_{newest} {}
+               std::function<uint64_t()> random, event_reporter events = {})
+    : state_{state}, schedule_{schedule}, events_{events}, clock_{clock}, newest_{newest}, random_{std::move(random)} {}
 
   /// Stores what the replica of `node` supports. A version that is not set removes the entry.
   void on_peer(node_id node, cluster_version newest, engine_version engine = 0) {
@@ -62,9 +65,12 @@ public:
       return std::nullopt;
     auto deadline = batches_in_flight == 0 ? state_.machine.next_deadline() : std::nullopt;
     auto is_requested = raise_.is_set() || requested_engine_.number != 0;
-    return stamp{*time, next_version(), schedule_.next(snapshot_is_near, now),
+    return stamp{*time,
+                 next_version(),
+                 schedule_.next(snapshot_is_near, now),
                  (deadline && *deadline <= *time) || is_requested || schedule_.needs_batch(now),
-                 next_engine().value_or(engine_choice{})};
+                 next_engine().value_or(engine_choice{}),
+                 !state_.version.is_set() && state_.machine.traits().hashing ? hash_key::draw(random_) : hash_key{}};
   }
 
   /// Returns whether writes must wait for the choice of the engine.
@@ -132,6 +138,7 @@ private:
   event_reporter events_;
   log_clock& clock_;
   cluster_version newest_;
+  std::function<uint64_t()> random_;
   cluster_version raise_;
   engine_choice requested_engine_;
   std::map<node_id, peer_release> peers_;

@@ -100,6 +100,7 @@ message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, 
   value.setTime(current.time);
   current.version.write(value);
   current.engine.write(value);
+  current.key_for_hashes.write(value);
   value.setComparison(current.comparison);
   auto list = value.initRequests(static_cast<unsigned>(batch.size()));
   for (unsigned i = 0; i < list.size(); ++i)

@@ -45,6 +45,7 @@ public:
     node_id self = 0;                 ///< the node of this replica
     cluster_version version = {1, 1}; ///< of the batch
     engine_choice engine{};
+    hash_key key_for_hashes{};
     schema::Batch::Comparison comparison = schema::Batch::Comparison::NONE;
     bool should_fill_window = false; ///< with no-ops, if requests are lacking
   };

@@ -228,6 +228,7 @@ proposer::replica_view replica::view_for_proposer(const batch_stamps::stamp& sta
           .self = options_.node,
           .version = stamp.version,
           .engine = stamp.engine,
+          .key_for_hashes = stamp.key_for_hashes,
           .comparison = stamp.comparison,
           // A blocked replica keeps all that it has proposed. With a full window, the leader turns to another replica.
           .should_fill_window = requests_.bytes() >= options_.waiting_limit_bytes && is_blocked()};

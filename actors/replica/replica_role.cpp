@@ -106,7 +106,7 @@ caf::error restore_backup(const restore_context& to) {
     return failure;
   auto copied =
     copy_snapshot(to.files, to.backup, directory, {to.config.name, to.config.state_machine, to.config.id}, to.config.members(),
-                  to.slot_out, std::max<uint64_t>(1, to.random()), to.writing("replica: the snapshot"), to.decided != nullptr);
+                  to.slot_out, to.random, to.writing("replica: the snapshot"), to.decided != nullptr);
   return copied ? caf::error{} : copied.error();
 }
 

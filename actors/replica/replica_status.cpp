@@ -92,6 +92,7 @@ message<schema::RoleStatus> replica::status() const {
   in_use.write(facts.initVersion());
   (state.engine.number != 0 ? state.engine : engine_choice{0, state.machine.traits().engine.version}).write(facts);
   newest.write(facts.initNewestVersion());
+  facts.setLacksHashKey(state.machine.traits().hashing && state.version.is_set() && !state.key_for_hashes.is_set());
   comparison_.describe(all, facts.getComparison(), snapshots_.files().slot_in_progress());
   failures_.describe(all, facts);
   progress_.memory().describe(state.machine.memory(),

@@ -69,7 +69,7 @@ public:
     return now - frozen_time(now);
   }
 
-  /// Returns a random number for seeding a generator. In the simulator, the numbers are reproducible.
+  /// Returns 64 bits of the host's entropy, for a seed or a key. In the simulator, the numbers are reproducible.
   virtual uint64_t random() = 0;
 
   /// Returns the node's disk, which lives as long as this environment.

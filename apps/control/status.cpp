@@ -122,6 +122,14 @@ std::string upgrade_text(reports_ref reports) {
            "back.\n";
 }
 
+/// Likewise no problem, because only a new cluster removes it.
+std::string hash_key_text(reports_ref reports) {
+  if (std::ranges::none_of(reports, [](auto& report) { return report.replica().getLacksHashKey(); }))
+    return "";
+  return "\nThis cluster keeps the unkeyed hash of release 1.0, so chosen key names can slow it down.\nIf outsiders choose key "
+         "names, restore a backup that was taken after raise-version; see upgrades.md.\n";
+}
+
 std::string replicas_table(reports_ref reports) {
   table rows{{{"replica", false}, {"slot_out"}, {"lag"}, {"durable below"}, {"snapshots MiB"}, {"commands"}, {"sessions"}}};
   auto max_slot = highest_slot_out(reports);
@@ -296,7 +304,8 @@ nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all
 
 std::string status_text(reports_ref reports, uint64_t window, bool covers_all_nodes) {
   auto problems = status_problems(reports, window, covers_all_nodes);
-  auto text = (covers_all_nodes ? verdict_of(reports, problems) : "") + summary_table(reports) + upgrade_text(reports);
+  auto text = (covers_all_nodes ? verdict_of(reports, problems) : "") + summary_table(reports) + upgrade_text(reports)
+              + hash_key_text(reports);
   for (auto& problem : problems)
     if (!problem.is_consequence)
       text += fmt::format("\nPROBLEM: {} [{}]\n", problem.text, problem.code);
@@ -307,7 +316,7 @@ std::optional<std::string> healthy_summary(reports_ref reports, uint64_t window)
   auto leader = std::ranges::find_if(reports, &node_report::leads);
   auto can_write = [](auto& report) { return is_reliable(report) && report.status->getHealth().getNoWrites().size() == 0; };
   if (leader == reports.end() || !status_problems(reports, window).empty() || !std::ranges::all_of(reports, can_write)
-      || !upgrade_text(reports).empty())
+      || !upgrade_text(reports).empty() || !hash_key_text(reports).empty())
     return std::nullopt;
   std::string names;
   for (auto& report : reports)

@@ -37,7 +37,6 @@
 #include <cstring>
 #include <future>
 #include <mutex>
-#include <random>
 
 // These functions are null unless the program links the allocator mimalloc.
 extern "C" [[gnu::weak]] void mi_collect(bool force) noexcept;
@@ -153,10 +152,7 @@ public:
   std::chrono::nanoseconds frozen_time(caf::actor_clock::time_point now) const override { return clock_.frozen_time(now); }
 
   /// Thread-safe.
-  uint64_t random() override {
-    std::lock_guard guard{random_mutex_};
-    return random_();
-  }
+  uint64_t random() override { return system_random(); }
 
   disk& files() override { return files_; }
   const std::filesystem::path& data_directory() const override { return start.path(); }

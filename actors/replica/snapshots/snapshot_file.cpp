@@ -77,6 +77,7 @@ public:
       into->slot_out = head->getSlotOut();
       into->log_time = head->getLogTime();
       into->engine = engine_choice::of(*head);
+      into->key_for_hashes = hash_key::of(*head);
       into->commands_failed = head->getCommandsFailed();
       into->failures = failure_history::of(head->getFailures());
       if (head->hasConfigurations())
@@ -153,6 +154,7 @@ public:
 private:
   void restore_machine() try {
     const machine_call named{"restore", into_->slot_out};
+    into_->machine.use_hash_key(into_->key_for_hashes);
     into_->machine->restore([this] { return next_chunk(); }, into_->machine_version());
   } catch (const std::bad_alloc&) {
     throw;
@@ -351,7 +353,7 @@ caf::error copy_rest(snapshot_reader& records, unfinished_file& to, snapshot_inf
 
 caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, const fs::path& directory,
                                            const snapshot_origin& origin, const configurations& members, slot_number slot_out,
-                                           log_token token, const progress& on_progress, bool keeps_engine) {
+                                           const std::function<uint64_t()>& random, const progress& on_progress, bool has_log) {
   auto file = files.open(from);
   if (!file)
     return file.error();
@@ -359,13 +361,16 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, co
   auto source_info = records.begin({{}, origin.machine}, nullptr);
   if (!source_info)
     return source_info;
-  snapshot_info what{slot_out, token, 0};
+  snapshot_info what{slot_out, std::max<uint64_t>(1, random()), 0};
   unfinished_file to{files, snapshot_path(directory, what.slot_out)};
   builder<schema::SnapshotHead> head;
   head.setRoot(records.head());
-  write_identity(head.getRoot<schema::SnapshotHead>(), origin, what, members);
-  if (!keeps_engine)
-    engine_choice{}.write(head.getRoot<schema::SnapshotHead>());
+  auto fields = head.getRoot<schema::SnapshotHead>();
+  write_identity(fields, origin, what, members);
+  if (!has_log)
+    engine_choice{}.write(fields);
+  if (!has_log && fields.getRules() >= hash_key::first_rules && !hash_key::of(fields).is_set())
+    hash_key::draw(random).write(fields);
   auto failure = append(to, what, 1, record_kind::snapshot_head, head.finish().content());
   if (!failure)
     failure = copy_rest(records, to, what);
@@ -409,6 +414,7 @@ state_snapshot::state_snapshot(const replicated_state& state, const snapshot_ori
   head_->setCommandsFailed(state.commands_failed);
   state.version.write(*head_);
   state.engine.write(*head_);
+  state.key_for_hashes.write(*head_);
   state.singletons.write(*head_);
   if (!state.failures.latest.empty())
     state.failures.write(head_->initFailures());

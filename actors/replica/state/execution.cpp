@@ -137,10 +137,12 @@ std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>
 
 void execution::begin_batch(const message<schema::Pvalue>& decided) {
   auto& [machine, sessions, log_time, slot_out, members, window, commands_failed, version, notifications, singletons, engine,
-         failures] = state_;
+         failures, key_for_hashes] = state_;
   auto batch = decided->getValue();
   auto requests = batch.getRequests().size();
   check_invariant(requests <= max_requests, "batch", "slot {} has {} requests", slot_out, requests);
+  if (!version.is_set() && batch.getRules() >= hash_key::first_rules)
+    machine.use_hash_key(key_for_hashes = hash_key::of(batch));
   adopt_version(batch);
   adopt_engine(batch);
   log_time = std::max(log_time, bounded_time(batch.getTime()));

@@ -41,6 +41,7 @@ struct replicated_state {
   singleton_table singletons = {};
   engine_choice engine = {};
   failure_history failures = {};
+  hash_key key_for_hashes = {}; ///< from the first batch or from a restore; never changes
 
   /// Returns the newest version that this release can perform.
   cluster_version newest_version() const { return {rules_versions.newest, machine.traits().supported_versions().newest}; }

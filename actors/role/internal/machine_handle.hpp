@@ -52,6 +52,12 @@ public:
     return traits_.limits ? traits_.limits->changeable_options() : std::map<std::string, int64_t>{};
   }
 
+  /// Does nothing if the key is not set.
+  void use_hash_key(hash_key key) {
+    if (traits_.hashing && key.is_set())
+      traits_.hashing->use_hash_key(key);
+  }
+
 private:
   static constexpr uint64_t no_versions = UINT64_MAX - 1; // Logs may contain this number as a watched version.
 

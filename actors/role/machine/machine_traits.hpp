@@ -4,6 +4,7 @@
 #include "synod/actors/role/machine/machine_context.hpp"
 #include "synod/actors/role/machine/machine_storage.hpp"
 #include "synod/actors/role/machine/state_preview.hpp"
+#include "synod/messages/hash_key.hpp"
 #include "synod/messages/operations.hpp"
 #include "synod/messages/versions.hpp"
 
@@ -179,7 +180,9 @@ struct machine_traits {
   machine_work* work = nullptr;
   machine_limits* limits = nullptr;
   const state_preview* preview = nullptr;
-  /// For logs and reports, if gateways wrap the commands of their clients. The command is not validated.
+  machine_hashing* hashing = nullptr;
+  /// For logs and reports, if gateways wrap the commands of their clients. The command is not validated. A wrapping command must
+  /// have no `first_key`.
   unwrapped_command (*unwrap)(arguments command) = nullptr;
 
   bool is_blocking() const { return may_block || storage; }

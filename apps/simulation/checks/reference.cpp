@@ -62,6 +62,8 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
   auto batch = chosen->getValue();
   log_time_ = std::max(log_time_, batch.getTime());
   current_ = {slot, log_time_, 0, 0};
+  if (!version_.is_set() && batch.getRules() >= hash_key::first_rules)
+    machine_.use_hash_key(hash_key_ = hash_key::of(batch));
   version_ = cluster_version::higher(version_, cluster_version::of(batch));
   engine_ = engine_choice::later(engine_, engine_choice::of(batch));
   if (slot % digest_every == 0 || state_bytes_ < max_small_bytes_)
@@ -282,6 +284,8 @@ void reference::end_session(uint64_t id, std::optional<uint64_t> successor) {
 void reference::copy_without_sessions(state_machine& copy) const {
   std::vector<std::string> chunks;
   machine_->snapshot([&](std::string_view chunk) { chunks.emplace_back(chunk); });
+  if (auto* hashing = copy.traits().hashing; hashing && hash_key_.is_set())
+    hashing->use_hash_key(hash_key_);
   copy.restore([&, next = size_t{0}]() mutable { return next < chunks.size() ? chunks[next++] : std::string{}; },
                context_.version);
   machine_context at{.now = log_time_, .slot = slot_out(), .version = context_.version, .rules = context_.rules};

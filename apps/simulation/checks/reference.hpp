@@ -236,6 +236,7 @@ private:
   command_table<> commands_{machine_.traits().commands};
   cluster_version version_;
   engine_choice engine_;
+  hash_key hash_key_;
   int64_t session_lifetime_ms_;
   std::map<slot_number, configuration> members_; // by first slot
   uint64_t window_;

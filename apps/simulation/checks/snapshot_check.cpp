@@ -9,6 +9,7 @@ std::vector<snapshot_check::part> snapshot_check::parts_of(const replicated_stat
   return {{"slot_out", state.slot_out},
           {"the log time", static_cast<uint64_t>(state.log_time)},
           {"the version in use", hash_for_digest(to_string(state.version))},
+          {"the hash key", state.key_for_hashes.low ^ state.key_for_hashes.high},
           {"the configuration", state.members.latest().number() << 32 ^ state.members.latest_from()},
           {"the state machine", digest(*state.machine)},
           {"the table of sessions", digest(state.sessions) + static_cast<uint64_t>(state.sessions.expired_at())},

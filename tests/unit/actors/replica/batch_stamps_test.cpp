@@ -33,7 +33,7 @@ struct fixture : actor_world {
   replicated_state state = fresh();
   comparison_schedule schedule{0ms, start};
   log_clock time_source;
-  batch_stamps subject{state, time_source, schedule, third};
+  batch_stamps subject{state, time_source, schedule, third, [] { return uint64_t{7}; }};
 };
 
 } // namespace
@@ -47,6 +47,20 @@ TEST_CASE_FIXTURE(fixture, "a requested comparison needs one batch, which waits 
   CHECK(stamp.needs_batch);
   subject.on_proposed(stamp, start);
   CHECK_FALSE(subject.next(0, false, start)->needs_batch);
+}
+
+TEST_CASE_FIXTURE(fixture, "only the first batch of a cluster has a hash key, if its state machine wants one") {
+  struct with_hashes final : machine_wrapper, machine_hashing {
+    using machine_wrapper::machine_wrapper;
+    machine_traits traits() override { return {.hashing = this}; }
+    void use_hash_key(hash_key) override {}
+  };
+  CHECK_FALSE(stamp_under(none).key_for_hashes.is_set());
+  state.machine = std::make_unique<with_hashes>(std::move(state.machine).release());
+  batch_stamps keyed{state, time_source, schedule, third, [] { return uint64_t{7}; }};
+  CHECK(keyed.next(0, false, start).value().key_for_hashes == hash_key{7, 7});
+  state.version = first;
+  CHECK_FALSE(keyed.next(0, false, start).value().key_for_hashes.is_set());
 }
 
 TEST_CASE_FIXTURE(fixture, "batches have no engine until a majority of the replicas has the same one") {

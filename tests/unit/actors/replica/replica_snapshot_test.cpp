@@ -203,14 +203,14 @@ TEST_CASE_FIXTURE(two_replicas, "a replica fetches a snapshot for truncated slot
         request |= learn->getFirstSlot() == slot;
     return request;
   };
-  report_empty_logs(); // An acceptor gets no further request while one is open.
-  leads(first_ballot, 60, 60);
+  report_empty_logs();         // An acceptor gets no further request while one is open.
+  leads(first_ballot, 61, 61); // The snapshot may have all slots of the other replica.
   pass(milliseconds{200});
   CHECK(learns_from(static_cast<slot_number>(reached)));
   // The session continues with the decisions after the snapshot.
   next = static_cast<slot_number>(reached);
-  decide_below(60);
-  CHECK(number("slot_out") == 60);
+  decide_below(61);
+  CHECK(number("slot_out") == 61);
   CHECK(number("commands skipped") == 0);
   query({"GET", "k0"});
   send_highest(2, 59);
