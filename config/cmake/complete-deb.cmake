@@ -18,7 +18,7 @@ file(RENAME ${usr}/share/doc/synod/examples/three-nodes.conf ${usr}/share/doc/sy
 file(COPY ${CPACK_SYNOD_SOURCE}/LICENSE DESTINATION ${usr}/share/doc/synod FILE_PERMISSIONS ${readable})
 file(RENAME ${usr}/share/doc/synod/LICENSE ${usr}/share/doc/synod/copyright)
 # These libraries are linked statically, and their licenses require a copy of the notice.
-foreach(package liblua5.1-0-dev lua-bitop-dev lua-cjson-dev)
+foreach(package libhighwayhash-dev liblua5.1-0-dev lua-bitop-dev lua-cjson-dev)
   set(notice "See the file copyright of that Debian package.\n")
   if(EXISTS /usr/share/doc/${package}/copyright) # Some minimal systems omit documentation.
     file(READ /usr/share/doc/${package}/copyright notice)

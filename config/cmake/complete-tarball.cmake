@@ -12,7 +12,7 @@ file(MAKE_DIRECTORY ${root}/lib ${root}/licenses)
 file(GET_RUNTIME_DEPENDENCIES EXECUTABLES ${programs} RESOLVED_DEPENDENCIES_VAR libraries
   PRE_EXCLUDE_REGEXES "^ld-linux" "^lib(c|dl|m|pthread|rt|gcc_s|stdc[+][+]|crypto|ssl)[.]so")
 # The programs contain the code of these static libraries and headers. Boost's notice comes with Boost.Context.
-set(packages libcli11-dev liblua5.1-0-dev lua-bitop-dev lua-cjson-dev nlohmann-json3-dev)
+set(packages libcli11-dev libhighwayhash-dev liblua5.1-0-dev lua-bitop-dev lua-cjson-dev nlohmann-json3-dev)
 foreach(library IN LISTS libraries)
   cmake_path(GET library FILENAME name)
   file(REAL_PATH ${library} library)

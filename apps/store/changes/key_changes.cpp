@@ -39,8 +39,9 @@ bool change_filter::has(char letter) const {
   return (bits >> filter_letters.find(letter) & 1) != 0;
 }
 
-void key_changes::begin_batch(uint64_t slot, notification_sink* sink) {
+void key_changes::begin_batch(uint64_t slot, notification_sink* sink, bool names_keys) {
   sink_ = sink;
+  names_keys_ = names_keys;
   feed.begin_batch(slot);
   last_ready_.reset();
 }
@@ -69,8 +70,12 @@ void key_changes::flushed(std::optional<size_t> database) {
 /// Gateways get notifications only after the whole batch, so a repetition within the batch would be useless.
 void key_changes::wake(size_t database, std::string_view key, value_type type) {
   key_ready ready{waited_key(database, key), type};
-  if (std::exchange(last_ready_, ready) != ready)
-    redis::emit(*this, ready);
+  if (std::exchange(last_ready_, ready) == ready && (!last_name_ || last_name_ == key))
+    return;
+  last_name_.reset();
+  if (names_keys_ && key.size() <= ready_key_name::max_bytes)
+    redis::emit(*this, ready_key_name{last_name_.emplace(key)});
+  redis::emit(*this, ready);
 }
 
 void key_changes::publish(const published_message& message) {

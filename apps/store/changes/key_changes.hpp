@@ -39,8 +39,8 @@ public:
   change_filter filter;
   change_feed feed;
 
-  /// `sink` receives the notifications of this batch, and may be null.
-  void begin_batch(uint64_t slot, notification_sink* sink);
+  /// `sink` receives the notifications of this batch, and may be null. `names_keys` enables `ready_key_name`.
+  void begin_batch(uint64_t slot, notification_sink* sink, bool names_keys);
 
   /// Returns whether `changed` has any effect.
   bool is_observed() const { return filter.bits != 0 || feed.is_enabled(); }
@@ -72,7 +72,9 @@ private:
   std::deque<std::string> held_;
   size_t held_bytes_ = 0;
   notification_sink* sink_ = nullptr;
-  std::optional<key_ready> last_ready_; // in this batch
+  bool names_keys_ = false;
+  std::optional<key_ready> last_ready_;  // in this batch
+  std::optional<std::string> last_name_; // of that key, if it was named
 };
 
 } // namespace synod::redis

@@ -11,6 +11,7 @@ namespace {
 constexpr char message_tag = 'm'; // kind, channel as a text, content
 constexpr char part_tag = '+';    // bytes that belong before those of the next 'm'
 constexpr char ready_tag = 'r';   // key, type
+constexpr char name_tag = 'k';    // key
 constexpr char flushed_tag = 'f';
 
 } // namespace
@@ -32,14 +33,21 @@ void emit(notification_sink& to, key_ready ready) {
   to.emit(packer{{ready_tag}}.number(ready.key).number(static_cast<uint8_t>(ready.type)).bytes);
 }
 
+void emit(notification_sink& to, ready_key_name name) {
+  static_assert(ready_key_name::max_bytes < max_notification_bytes);
+  to.emit(packer{{name_tag}}.raw(name.key).bytes);
+}
+
 void emit(notification_sink& to, keys_flushed) {
   to.emit({&flushed_tag, 1});
 }
 
-std::variant<std::monostate, key_ready, keys_flushed> decode_wake_up(std::string_view content) {
+std::variant<std::monostate, key_ready, ready_key_name, keys_flushed> decode_wake_up(std::string_view content) {
   constexpr size_t ready_bytes = 1 + sizeof(uint64_t) + sizeof(value_type);
   if (content == std::string_view{&flushed_tag, 1})
     return keys_flushed{};
+  if (content.starts_with(name_tag))
+    return ready_key_name{content.substr(1)};
   if (content.size() != ready_bytes || content[0] != ready_tag)
     return {};
   unpacker from{content.substr(1)};

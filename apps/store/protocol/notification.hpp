@@ -35,6 +35,13 @@ struct key_ready {
   auto operator<=>(const key_ready&) const = default;
 };
 
+/// Precedes a `key_ready`, because clients can choose keys with equal hashes. Gateways of release 1.0 ignore it.
+struct ready_key_name {
+  static constexpr size_t max_bytes = 64u << 10; ///< a longer key is not named
+
+  std::string_view key;
+};
+
 /// A database was cleared, with all its consumer groups.
 struct keys_flushed {};
 
@@ -46,10 +53,11 @@ inline uint64_t waited_key(size_t database, std::string_view key) {
 /// A message above `max_notification_bytes` takes several notifications.
 void emit(notification_sink& to, const published_message& message);
 void emit(notification_sink& to, key_ready ready);
+void emit(notification_sink& to, ready_key_name name);
 void emit(notification_sink& to, keys_flushed);
 
 /// Returns `monostate` if the notification is not for waiters.
-std::variant<std::monostate, key_ready, keys_flushed> decode_wake_up(std::string_view content);
+std::variant<std::monostate, key_ready, ready_key_name, keys_flushed> decode_wake_up(std::string_view content);
 
 /// Finds the messages in a sequence of notifications that starts between two batches. Bound: holds one message.
 class message_decoder {

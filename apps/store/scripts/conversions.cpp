@@ -73,10 +73,10 @@ std::string_view paid_text(lua_State* lua, int index) {
 
 /// Returns the string on top as one line. The result is valid until `script_run::text` changes.
 const std::string& top_as_line(lua_State* lua) {
-  auto& line = running->text = paid_text(lua, -1);
+  auto line = running->text.clear().append(paid_text(lua, -1));
   std::replace_if(
     line.begin(), line.end(), [](char letter) { return letter == '\r' || letter == '\n'; }, ' ');
-  return line;
+  return running->text.get();
 }
 
 void write_text(std::string_view text, shape meaning, reply result) {
@@ -116,12 +116,11 @@ void write_list(lua_State* lua, reply result, int depth) {
 bool write_verbatim(lua_State* lua, reply result) {
   auto table = lua_gettop(lua);
   if (push_field(lua, "verbatim_string", LUA_TTABLE) && push_field(lua, "format", LUA_TSTRING)) {
-    running->text = text_at(lua, -1).substr(0, 3);
-    running->text.resize(3, ' ');
+    text_at(lua, -1).copy(running->text.clear().append("   :").data(), 3);
     lua_pop(lua, 1);
     if (push_field(lua, "string", LUA_TSTRING)) {
-      auto content = paid_text(lua, -1);
-      write_text(running->text.append(":").append(content), shape::VERBATIM, result);
+      running->text.append(paid_text(lua, -1));
+      write_text(running->text.get(), shape::VERBATIM, result);
       return true;
     }
   }

@@ -34,7 +34,8 @@ void leave_lua() {
     use();
 }
 
-/// Handles an error that the script has not caught: stores the reply in `script_run::text`, while the stack still shows the line.
+/// Handles an error that the script has not caught: stores the reply in `script_run::error`, while the stack still shows the
+/// line.
 int describe_error(lua_State* lua) {
   lua_Debug place;
   auto has_place = false;
@@ -48,9 +49,9 @@ int describe_error(lua_State* lua) {
   auto message = text_at(lua, -1).substr(0, max_error_bytes);
   if (!message.data())
     message = has_code ? "ERR unknown error" : lua_isnil(lua, 1) ? "nil" : luaL_typename(lua, 1);
-  running->text = fmt::format("{}{}", has_code ? "" : "ERR ", excerpt(message, max_error_bytes));
+  running->error = fmt::format("{}{}", has_code ? "" : "ERR ", excerpt(message, max_error_bytes));
   if (has_place)
-    running->text += fmt::format(" script: {}, on {}:{}.", running->call->what.sha, excerpt(place.source), place.currentline);
+    running->error += fmt::format(" script: {}, on {}:{}.", running->call->what.sha, excerpt(place.source), place.currentline);
   return 1;
 }
 
@@ -114,7 +115,7 @@ void interpreter::prepare(const script& what, machine& target) {
   }
   auto found = compiled_.find(what.sha);
   if (found == compiled_.end() || !found->second.has_code_of(what)) {
-    found = compiled_.insert_or_assign(std::string{what.sha}, compile_script(what.code, budget)).first;
+    found = compiled_.insert_or_assign(std::string{what.sha}, compile_script(what.code, target)).first;
     compiled_bytes_ += found->second.bytes();
   } else if (found->second.paid_in != budget.transactions() && !budget.try_deduct(found->second.work)) {
     refuse_at_limit(budget.limit_error());
@@ -125,10 +126,11 @@ void interpreter::prepare(const script& what, machine& target) {
   prepared_ = &found->second;
 }
 
-interpreter::compiled_script interpreter::compile_script(std::string_view code, work_budget& budget) {
+interpreter::compiled_script interpreter::compile_script(std::string_view code, machine& target) {
+  auto& budget = target.budget();
   auto left = budget.left();
   compiled_script compiled{std::string{code}};
-  script_run run{heap_, budget};
+  script_run run{heap_, budget, target.is_hardened()};
   run.library_strings = &library_constants_.strings();
   run.new_constants = compiled.constants.get();
   heap_.reset(image_, lua_heap::max_block_bytes); // A replica that has compiled the script could not apply a changed limit.
@@ -138,18 +140,18 @@ interpreter::compiled_script interpreter::compile_script(std::string_view code, 
       compiled.constants->adopt_strings(*layout_of(lua_).strings);
       charge(image_.size() / copied_bytes_per_unit + compiled.bytes() * price::byte);
     } else {
-      run.text = "ERR Error compiling script (new function): " + excerpt(text_at(lua_, -1), max_error_bytes);
+      run.error = "ERR Error compiling script (new function): " + excerpt(text_at(lua_, -1), max_error_bytes);
     }
   });
   heap_.release();
-  if (run.stop_error || !run.text.empty())
-    run.stop_error ? refuse_at_limit(run.stop_error) : refuse(run.text);
+  if (run.stop_error || !run.error.empty())
+    run.stop_error ? refuse_at_limit(run.stop_error) : refuse(run.error);
   compiled.work = left - budget.left();
   return compiled;
 }
 
 void interpreter::run(const script_call& call, machine& target, reply result) {
-  script_run run{heap_, target.budget(), &target, &call};
+  script_run run{heap_, target.budget(), target.is_hardened(), &target, &call};
   run.library_strings = &library_constants_.strings();
   run.script_strings = &prepared_->constants->strings();
   run.source_bytes = call.what.code.size();
@@ -165,10 +167,10 @@ void interpreter::run(const script_call& call, machine& target, reply result) {
     if (status == 0)
       write_result(lua_, result);
     else // Lua calls the handler only for ordinary errors.
-      result.error(status == LUA_ERRRUN ? run.text : "ERR the script has overflowed the stack");
+      result.error(status == LUA_ERRRUN ? run.error : "ERR the script has overflowed the stack");
   };
   until_stopped(run, std::cref(perform)); // A copy would allocate.
-  target.transaction().note_memory(heap_.image().size());
+  target.transaction().note_memory(heap_.image().size() + heap_.reserved_bytes());
   heap_.release();
   if (run.stop_error)
     target.transaction().abort(run.stop_error);

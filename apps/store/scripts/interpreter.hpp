@@ -13,7 +13,6 @@ struct lua_State;
 
 namespace synod::redis {
 class machine;
-class work_budget;
 } // namespace synod::redis
 
 namespace synod::redis::scripts {
@@ -63,7 +62,7 @@ private:
     size_t bytes() const { return code.size() + constants->bytes(); }
   };
 
-  compiled_script compile_script(std::string_view code, work_budget& budget);
+  compiled_script compile_script(std::string_view code, machine& target);
 
   lua_heap heap_;
   lua_State* lua_ = nullptr; // in the heap

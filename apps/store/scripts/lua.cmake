@@ -4,8 +4,8 @@
 # - Their references to the standard streams go to metered_lua.cpp, because a shared library could not link them.
 # - On arm64, patch-arm64 replaces the instructions whose results differ from those on x86-64.
 set(metered
-  luaD_poscall luaD_precall luaD_throw luaF_findupval luaH_get luaH_getn luaH_getnum luaH_next luaH_set luaH_setnum luaH_setstr
-  luaS_newlstr luaX_token2str lua_checkstack lua_tointeger free malloc memcmp realloc strcoll strtod strtoul
+  luaD_call luaD_poscall luaD_precall luaD_throw luaF_findupval luaH_get luaH_getn luaH_getnum luaH_getstr luaH_next luaH_set
+  luaH_setnum luaH_setstr luaS_newlstr luaX_token2str lua_checkstack lua_getstack lua_tointeger free malloc memcmp realloc strcoll strtod strtoul
   __snprintf_chk __sprintf_chk acos asin atan atan2 cos cosh exp fmod log log10 pow sin sinh tan tanh)
 # All other imports must be in this list, because a new one could give other results on another replica.
 set(unmetered

@@ -15,6 +15,7 @@
 #include <cmath>
 #include <csetjmp>
 #include <limits>
+#include <set>
 
 namespace synod::redis::scripts {
 
@@ -22,15 +23,16 @@ namespace synod::redis::scripts {
 /// state machine.
 namespace price {
 constexpr uint64_t instruction = 4;
-constexpr uint64_t call = 30;        ///< and the same for the return
-constexpr uint64_t stack_slot = 3;   ///< of the calling or returning function
-constexpr uint64_t lookup = 14;      ///< in a table
-constexpr uint64_t collision = 8;    ///< passing another key with the same hash
-constexpr uint64_t empty_slot = 2;   ///< of a table, in `next`
-constexpr uint64_t cache_miss = 150; ///< in a large table, and twice for an allocation in a large heap
-constexpr uint64_t allocation = 40;  ///< plus `byte` for each byte
-constexpr uint64_t byte = 1;         ///< allocating, copying or comparing it
-constexpr uint64_t pattern_step = 6; ///< plus `byte` for each byte of a set such as [a-z]
+constexpr uint64_t call = 30;          ///< and the same for the return
+constexpr uint64_t stack_slot = 3;     ///< of the calling or returning function
+constexpr uint64_t lookup = 14;        ///< in a table
+constexpr uint64_t collision = 8;      ///< passing another key with the same hash
+constexpr uint64_t far_collision = 40; ///< in addition, in a large table or heap
+constexpr uint64_t empty_slot = 2;     ///< of a table, in `next`
+constexpr uint64_t cache_miss = 150;   ///< in a large table, and twice for an allocation in a large heap
+constexpr uint64_t allocation = 40;    ///< plus `byte` for each byte
+constexpr uint64_t byte = 1;           ///< allocating, copying or comparing it
+constexpr uint64_t pattern_step = 6;   ///< plus `byte` for each byte of a set such as [a-z]
 constexpr uint64_t error = 2000;
 constexpr uint64_t source_byte = 40;
 constexpr uint64_t integer_text = 80; ///< writing or parsing a number
@@ -40,10 +42,27 @@ constexpr uint64_t command = 500;
 constexpr uint64_t argument_byte = 4;
 } // namespace price
 
+/// A buffer for the result of a library function. `luaL_Buffer` would leave its parts in the heap.
+class script_text {
+public:
+  /// Returns the added bytes. Stops a hardened script at its memory limit.
+  std::span<char> append(std::string_view part);
+  script_text& clear() {
+    bytes_.clear();
+    return *this;
+  }
+  const std::string& get() const { return bytes_; }
+
+private:
+  std::string bytes_;
+  size_t reserved_bytes_ = 0;
+};
+
 /// The state of a compilation or a script, from the reset of the heap to the result.
 struct script_run {
   lua_heap& heap;
   work_budget& budget;
+  bool is_hardened = false;  ///< see `machine::hardened_version`
   machine* target = nullptr; ///< null while only compiling
   const script_call* call = nullptr;
 
@@ -61,11 +80,14 @@ struct script_run {
   bool was_refused = false; ///< a write has failed because the store is full
   uint64_t random = 0;
 
-  // Objects with destructors.
-  std::string text{};
+  // Objects with destructors. They must call `reserve_memory` unless they are small, or as large as Lua's stack at most.
+  script_text text{};
+  std::string error{};
+  std::set<std::string_view> crowded_strings{}; ///< in the heap, but not in Lua's table, because their chains were full
   std::vector<std::string_view> words{};
   std::optional<builder<schema::Reply>> answer{};
   size_t answer_bytes = 0; ///< of all replies that `answer` has held
+  size_t reserved_answer_bytes = 0;
 };
 
 /// Set while Lua runs in this thread. The metered functions have no other way to find it.
@@ -88,6 +110,20 @@ inline void charge(uint64_t units) {
     stop(budget.limit_error());
   if (budget.is_pause_due()) [[unlikely]]
     pause_before(units);
+}
+
+/// Charges for work that was free before the hardened version.
+inline void charge_if_hardened(uint64_t units) {
+  if (running->is_hardened)
+    charge(units);
+}
+
+/// Counts memory outside of the heap towards the limit of a hardened script, until the script ends. Stops it at the limit.
+void reserve_memory(size_t bytes);
+/// Likewise for a buffer that now needs `bytes`. `reserved_bytes` is the most that it has needed so far.
+inline void reserve_buffer(size_t& reserved_bytes, size_t bytes) {
+  if (bytes > reserved_bytes)
+    reserve_memory(bytes - std::exchange(reserved_bytes, bytes));
 }
 
 /// To name a variable in the message of an error, Lua has examined all code of the function.

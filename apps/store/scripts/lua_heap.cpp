@@ -11,25 +11,25 @@
 
 namespace synod::redis::scripts {
 
-constexpr size_t reserved_bytes = store_limits::max_script_bytes;
+constexpr size_t mapped_bytes = store_limits::max_script_bytes;
 
 lua_heap::lua_heap() {
   constexpr size_t alignment = size_t{1} << 32;
-  auto* space = mmap(nullptr, alignment + reserved_bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+  auto* space = mmap(nullptr, alignment + mapped_bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
   if (space == MAP_FAILED)
     throw std::bad_alloc{};
   auto skipped = -reinterpret_cast<uintptr_t>(space) % alignment;
   start_ = static_cast<char*>(space) + skipped;
   munmap(space, skipped);
-  munmap(start_ + reserved_bytes, alignment - skipped);
+  munmap(start_ + mapped_bytes, alignment - skipped);
   if (mprotect(start_, writable_bytes_, PROT_READ | PROT_WRITE) != 0) {
-    munmap(start_, reserved_bytes);
+    munmap(start_, mapped_bytes);
     throw std::bad_alloc{};
   }
 }
 
 lua_heap::~lua_heap() {
-  munmap(start_, reserved_bytes);
+  munmap(start_, mapped_bytes);
 }
 
 void* lua_heap::grow(void* block, size_t old_bytes, size_t bytes) {
@@ -37,7 +37,7 @@ void* lua_heap::grow(void* block, size_t old_bytes, size_t bytes) {
   auto* old = static_cast<char*>(block);
   auto is_last = old && old + aligned(old_bytes) == start_ + used_;
   auto offset = is_last ? used_ - aligned(old_bytes) : used_;
-  if (offset + bytes > limit_bytes_)
+  if (offset + bytes + outside_bytes_ > limit_bytes_)
     return nullptr;
   used_ = offset + aligned(bytes);
   if (old && !is_last)
@@ -63,7 +63,7 @@ void lua_heap::skip_in_resets(size_t offset) {
 void lua_heap::release() {
   if (used_ > kept_bytes)
     madvise(start_ + kept_bytes, used_ - kept_bytes, MADV_DONTNEED);
-  used_ = 0;
+  used_ = outside_bytes_ = 0;
 }
 
 } // namespace synod::redis::scripts

@@ -1,6 +1,7 @@
 // The memory of a script.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <functional>
 #include <string_view>
@@ -23,6 +24,16 @@ public:
   /// Returns a larger block with the content of `block`, which may be null. Returns null at the limit.
   void* grow(void* block, size_t old_bytes, size_t bytes);
 
+  /// Counts memory outside of the heap towards the limit, until `release`. Returns false at the limit.
+  bool try_reserve(size_t bytes) {
+    if (bytes > free_bytes())
+      return false;
+    outside_bytes_ += bytes;
+    return true;
+  }
+  size_t free_bytes() const { return limit_bytes_ - std::min(limit_bytes_, used_ + outside_bytes_); }
+  size_t reserved_bytes() const { return outside_bytes_; }
+
   /// Returns all allocated bytes. They contain addresses, so they are valid only for `reset` of this object.
   std::string_view image() const { return {start_, used_}; }
   /// Restores an image, and sets the limit, which is at most `store_limits::max_script_bytes`. Throws `std::bad_alloc`.
@@ -38,6 +49,7 @@ public:
 private:
   char* start_;
   size_t used_ = 0;
+  size_t outside_bytes_ = 0;
   size_t skipped_start_ = 0;
   size_t skipped_end_ = 0;
   bool needs_full_reset_ = false;

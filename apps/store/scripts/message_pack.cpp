@@ -31,9 +31,11 @@ enum tag : uint8_t {
 
 void put(uint64_t first_byte, uint64_t number = 0, int bytes = 0) {
   charge(price::call);
-  running->text += static_cast<char>(first_byte);
+  char packed[1 + sizeof number] = {static_cast<char>(first_byte)};
+  size_t size = 1;
   while (bytes-- > 0)
-    running->text += static_cast<char>(number >> 8 * bytes);
+    packed[size++] = static_cast<char>(number >> 8 * bytes);
+  running->text.append({packed, size});
 }
 
 /// Returns n such that 2^n bytes hold this many bits.
@@ -99,7 +101,7 @@ void pack_top(lua_State* lua, int depth) {
     auto text = text_at(lua, -1);
     text.size() < 32 ? put(short_string + text.size()) : put_sized(string_8, text.size(), size_class(text.size()));
     charge(text.size() * price::instruction);
-    running->text += text;
+    running->text.append(text);
   } else if (type == LUA_TNUMBER) {
     put_number(lua_tonumber(lua, -1));
   } else if (type == LUA_TTABLE && depth < max_depth) {
@@ -117,7 +119,7 @@ int pack_values(lua_State* lua) {
     lua_pushvalue(lua, i);
     pack_top(lua, 0);
   }
-  push_text(lua, running->text);
+  push_text(lua, running->text.get());
   return 1;
 }
 

@@ -17,12 +17,14 @@ static_assert(LUA_VERSION_NUM == 501 && sizeof(void*) == 8, "lua_layout.hpp desc
 
 extern "C" {
 extern const layout::value luaO_nilobject_; // the value of an absent key
+void luaD_call(lua_State* lua, layout::value* function, int results);
 int luaD_poscall(lua_State* lua, layout::value* first_result);
 int luaD_precall(lua_State* lua, layout::value* function, int results);
 [[noreturn]] void luaD_throw(lua_State* lua, int status);
 const layout::value* luaH_get(layout::table* table, const layout::value* key);
 int luaH_getn(layout::table* table);
 const layout::value* luaH_getnum(layout::table* table, int key);
+const layout::value* luaH_getstr(layout::table* table, const layout::string* name);
 int luaH_next(lua_State* lua, layout::table* table, layout::value* key);
 layout::value* luaH_set(lua_State* lua, layout::table* table, const layout::value* key);
 layout::value* luaH_setnum(lua_State* lua, layout::table* table, int key);
@@ -31,6 +33,8 @@ const char* luaX_token2str(void* lexer, int token);
 }
 
 namespace {
+
+constexpr const char* large_block_error = "ERR a string or table of the script exceeds the memory limit of 128 MiB";
 
 /// Returns the index of the node at which Lua starts to search for a key.
 size_t first_node_of(size_t node_count, const layout::value& key) {
@@ -49,18 +53,56 @@ const layout::value* portable_key(const layout::value* key) {
   return key->type == LUA_TNUMBER && std::isnan(std::bit_cast<double>(key->bits)) ? &plain_nan : key;
 }
 
-void charge_lookup(const layout::table& table, const layout::value& key) {
-  constexpr uint8_t small_table_bits = 3;
+constexpr uint8_t small_table_bits = 3;
+constexpr uint8_t large_table_bits = 14;
+
+/// Returns the price of passing all keys in the chain of this key.
+uint64_t price_of_chain(const layout::table& table, const layout::value& key) {
+  if (table.node_bits <= small_table_bits)
+    return 0;
   uint64_t collisions = 0;
-  if (table.node_bits > small_table_bits)
-    for (auto* chained = table.nodes[first_node_of(table.node_count(), key)].next; chained; chained = chained->next)
-      ++collisions;
-  auto misses = table.node_bits > 14 ? price::cache_miss : table.array_size > 1 << 16 ? price::cache_miss / 3 : 0;
-  charge(price::lookup + misses + collisions * price::collision);
+  for (auto* chained = table.nodes[first_node_of(table.node_count(), key)].next; chained; chained = chained->next)
+    ++collisions;
+  return collisions
+         * (price::collision + (table.node_bits > large_table_bits && running->is_hardened ? price::far_collision : 0));
+}
+
+void charge_lookup(const layout::table& table, const layout::value& key) {
+  auto misses = table.node_bits > large_table_bits ? price::cache_miss : table.array_size > 1 << 16 ? price::cache_miss / 3 : 0;
+  charge(price::lookup + misses + price_of_chain(table, key));
+}
+
+/// If a key of another chain has the first node of a new key, Lua moves that key, and searches its chain.
+void charge_displacement(const layout::table& table, const layout::value& key) {
+  auto first = first_node_of(table.node_count(), key);
+  if (auto& other = table.nodes[first]; other.content.type != LUA_TNIL && first_node_of(table.node_count(), other.key) != first)
+    charge(price_of_chain(table, other.key));
 }
 
 layout::value number_value(int number) {
   return {std::bit_cast<uint64_t>(static_cast<double>(number)), LUA_TNUMBER};
+}
+
+/// Pays for the lookups by which Lua finds the length of a table that continues after its array: it doubles an index until the
+/// element is nil, and then halves the distance.
+void charge_length_search(layout::table& table) {
+  constexpr uint64_t max_lua_int = INT32_MAX - 2;
+  auto has = [&](uint64_t index) {
+    charge_lookup(table, number_value(static_cast<int>(index)));
+    return luaH_getnum(&table, static_cast<int>(index))->type != LUA_TNIL;
+  };
+  auto present = static_cast<uint64_t>(table.array_size), absent = present + 1;
+  while (absent <= max_lua_int && has(absent))
+    present = std::exchange(absent, 2 * absent);
+  if (absent > max_lua_int) { // Lua then searches from the start.
+    for (uint64_t index = 1; has(index);)
+      ++index;
+    return;
+  }
+  while (absent - present > 1) {
+    auto middle = (present + absent) / 2;
+    (has(middle) ? present : absent) = middle;
+  }
 }
 
 /// Returns how many slots `next` has visited when it arrives at this key.
@@ -83,11 +125,11 @@ bool is_full_for(layout::table& table, const layout::value& key) {
 }
 
 /// Returns a bound for the collisions of a rebuild, for each size that Lua may choose. Keys can be spread well at one size, and
-/// all collide at the next. The indexes of an array are too few for that.
+/// all collide at the next. The indexes that can move to the array are too dense for that.
 [[gnu::noinline]] uint64_t collisions_of_rebuild(const layout::table& table) {
-  constexpr double max_array_index = 1 << 26;
   std::vector<layout::value> keys;
   auto max_keys = static_cast<size_t>(table.array_size) + 1;
+  auto max_array_index = static_cast<double>(running->is_hardened ? 2 * (max_keys + table.node_count()) : 1 << 26);
   for (auto& [content, key, next] : std::span{table.nodes, table.node_count()}) {
     auto number = key.type == LUA_TNUMBER ? std::bit_cast<double>(key.bits) : 0;
     max_keys += content.type != LUA_TNIL;
@@ -108,6 +150,8 @@ template <class Set>
 layout::value* charge_growth(layout::table& table, const layout::value& key, Set set) {
   constexpr uint8_t harmless_table_bits = 6;
   running->heap.before_change(&table);
+  if (table.node_bits > small_table_bits && running->is_hardened)
+    charge_displacement(table, key);
   if (table.node_bits > harmless_table_bits && is_full_for(table, key))
     charge((table.node_count() + collisions_of_rebuild(table)) * price::collision);
   auto before = table;
@@ -129,14 +173,49 @@ uint32_t hash_of_string(std::string_view text) {
   return hash;
 }
 
+bool is_heap_large() {
+  return running->heap.image().size() > lua_heap::kept_bytes;
+}
+
 /// Returns the string with this text, or null if the table lacks it.
 const layout::string* find_string(const layout::string_table& all, std::string_view text, uint32_t hash) {
+  auto step = price::collision + (is_heap_large() && running->is_hardened ? price::far_collision : 0);
   for (auto* chained = all.bucket_of(hash); chained; chained = chained->next_in_bucket) {
-    charge(price::collision + (chained->hash == hash ? price::lookup + text.size() * price::byte : 0));
+    charge(step + (chained->hash == hash ? price::lookup + text.size() * price::byte : 0));
     if (chained->hash == hash && text == std::string_view{reinterpret_cast<const char*>(chained + 1), chained->size})
       return chained;
   }
   return nullptr;
+}
+
+// Anyone can compute texts with equal hashes. A script that reads thousands of them would exceed its limit, so a hardened script
+// keeps its chains short, and puts further strings into a sorted set. The strings keep their hashes, and tables their order.
+
+bool is_crowded(const layout::string* chain) {
+  constexpr size_t max_chain_length = 8;
+  size_t length = 0;
+  for (; chain && length < max_chain_length; chain = chain->next_in_bucket)
+    ++length;
+  return length == max_chain_length;
+}
+
+void charge_crowded_search(std::string_view text) {
+  constexpr size_t compared_bytes_per_unit = 8;
+  charge(std::bit_width(running->crowded_strings.size()) * (price::far_collision + text.size() / compared_bytes_per_unit));
+}
+
+const layout::string* find_crowded_string(std::string_view text) {
+  charge_crowded_search(text);
+  auto found = running->crowded_strings.find(text);
+  return found == running->crowded_strings.end() ? nullptr : reinterpret_cast<const layout::string*>(found->data()) - 1;
+}
+
+void add_crowded_string(const layout::string& added) {
+  constexpr size_t node_bytes = 64;
+  const std::string_view text{reinterpret_cast<const char*>(&added + 1), added.size};
+  charge_crowded_search(text);
+  reserve_memory(node_bytes);
+  running->crowded_strings.insert(text);
 }
 
 const layout::string* add_string(lua_State* lua, std::string_view text, uint32_t hash) {
@@ -146,7 +225,11 @@ const layout::string* add_string(lua_State* lua, std::string_view text, uint32_t
   *std::copy(text.begin(), text.end(), block + sizeof(layout::string)) = '\0';
   auto& all = *layout_of(lua).strings;
   auto*& first = all.bucket_of(hash);
-  auto* made = first = new (block) layout::string{first, LUA_TSTRING, 0, 0, hash, text.size()};
+  auto* made = new (block) layout::string{first, LUA_TSTRING, 0, 0, hash, text.size()};
+  if (running->is_hardened && !constants && is_crowded(first))
+    add_crowded_string(*made);
+  else
+    first = made;
   if (++all.strings > all.bucket_count)
     luaS_resize(lua, static_cast<int>(2 * all.bucket_count));
   return made;
@@ -175,13 +258,25 @@ uint64_t compilation_work(std::string_view source) {
 
 } // namespace
 
+void reserve_memory(size_t bytes) {
+  if (running->is_hardened && !running->heap.try_reserve(bytes))
+    stop(store_transaction::memory_error);
+}
+
+std::span<char> script_text::append(std::string_view part) {
+  auto start = bytes_.size(), size = start + part.size();
+  if (size > lua_heap::max_block_bytes && running->is_hardened)
+    stop(large_block_error);
+  reserve_buffer(reserved_bytes_, size);
+  return std::span{bytes_.append(part)}.subspan(start);
+}
+
 void* reallocate(void*, void* block, size_t old_bytes, size_t bytes) {
   if (bytes <= old_bytes)
     return bytes == 0 ? nullptr : block;
   if (bytes > lua_heap::max_block_bytes)
-    stop("ERR a string or table of the script exceeds the memory limit of 128 MiB");
-  auto is_heap_large = running->heap.image().size() > lua_heap::kept_bytes;
-  charge(price::allocation + bytes * price::byte + (is_heap_large ? 2 * price::cache_miss : 0));
+    stop(large_block_error);
+  charge(price::allocation + bytes * price::byte + (is_heap_large() ? 2 * price::cache_miss : 0));
   auto* grown = running->heap.grow(block, old_bytes, bytes);
   if (!grown)
     stop(store_transaction::memory_error);
@@ -218,6 +313,12 @@ int synod_metered_luaD_precall(lua_State* lua, layout::value* function, int resu
   return luaD_precall(lua, function, results);
 }
 
+/// Starts iterators, metamethods and the callbacks of library functions. A nested `pcall` moves all its arguments again.
+void synod_metered_luaD_call(lua_State* lua, layout::value* function, int results) {
+  charge_if_hardened(price::call + static_cast<uint64_t>(layout_of(lua).top - function) * price::stack_slot);
+  luaD_call(lua, function, results);
+}
+
 int synod_metered_luaD_poscall(lua_State* lua, layout::value* first_result) {
   charge_call(lua);
   return luaD_poscall(lua, first_result);
@@ -234,6 +335,12 @@ void* synod_metered_luaF_findupval(lua_State* lua, layout::value* variable) {
   return luaF_findupval(lua, variable);
 }
 
+/// `error` passes as many frames as its level says.
+int synod_metered_lua_getstack(lua_State* lua, int level, lua_Debug* found) {
+  charge_if_hardened(static_cast<uint64_t>(std::clamp(level, 0, LUAI_MAXCALLS)) * price::stack_slot);
+  return lua_getstack(lua, level, found);
+}
+
 /// A library function calls this before it returns many values.
 int synod_metered_lua_checkstack(lua_State* lua, int slots) {
   charge(static_cast<uint64_t>(std::clamp(slots, 0, LUAI_MAXCSTACK)) * price::instruction * 2);
@@ -246,6 +353,17 @@ const layout::value* synod_metered_luaH_get(layout::table* table, const layout::
   key = portable_key(key);
   charge_lookup(*table, *key);
   return luaH_get(table, key);
+}
+
+/// Looks for a metamethod. Lua notes in the table that it lacks one, and then skips this call. So that note must not reach the
+/// next script, whose work would then depend on the history of the replica.
+const layout::value* synod_metered_luaH_getstr(layout::table* table, const layout::string* name) {
+  if (running->is_hardened)
+    charge_lookup(*table, {std::bit_cast<uint64_t>(name), LUA_TSTRING});
+  auto* found = luaH_getstr(table, name);
+  if (found->type == LUA_TNIL)
+    running->heap.before_change(table);
+  return found;
 }
 
 layout::value* synod_metered_luaH_set(lua_State* lua, layout::table* table, const layout::value* key) {
@@ -272,6 +390,9 @@ layout::value* synod_metered_luaH_setstr(lua_State* lua, layout::table* table, c
 
 /// The length takes a binary search. If the table has keys near the largest integer, Lua searches from the start instead.
 int synod_metered_luaH_getn(layout::table* table) {
+  auto is_array_full = table->array_size == 0 || table->array[table->array_size - 1].type != LUA_TNIL;
+  if (is_array_full && table->node_bits > small_table_bits && running->is_hardened)
+    charge_length_search(*table);
   auto length = luaH_getn(table);
   auto steps = static_cast<uint64_t>(std::bit_width(static_cast<unsigned>(length)));
   auto last = static_cast<int64_t>(table->array_size) + 1;
@@ -288,6 +409,8 @@ int synod_metered_luaH_next(lua_State* lua, layout::table* table, layout::value*
   charge_lookup(*table, *key);
   auto previous = *key;
   auto has_more = luaH_next(lua, table, key);
+  if (has_more && running->is_hardened)
+    charge(price_of_chain(*table, *key)); // for `slots_up_to`
   auto slots = static_cast<size_t>(table->array_size) + table->node_count();
   auto passed = (has_more ? slots_up_to(*table, *key) : slots) - slots_up_to(*table, previous);
   charge(2 * price::lookup + std::min(passed, slots) * price::empty_slot);
@@ -306,7 +429,8 @@ const layout::string* synod_metered_luaS_newlstr(lua_State* lua, const char* byt
   for (auto* table : {own, running->library_strings, running->script_strings})
     if (auto* found = table ? find_string(*table, text, hash) : nullptr)
       return found;
-  return add_string(lua, text, hash);
+  auto* crowded = running->crowded_strings.empty() ? nullptr : find_crowded_string(text);
+  return crowded ? crowded : add_string(lua, text, hash);
 }
 
 /// For an unclosed bracket, Lua would create the strings of both brackets, in an order that depends on the CPU.

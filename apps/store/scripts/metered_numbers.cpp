@@ -104,6 +104,7 @@ unsigned long synod_metered_strtoul(const char* text, char** end, int base) {
 }
 
 lua_Integer synod_metered_lua_tointeger(lua_State* lua, int index) {
+  charge_if_hardened(price::instruction); // string.char converts thousands of arguments.
   return to_integer(lua_tonumber(lua, index));
 }
 

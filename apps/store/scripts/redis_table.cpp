@@ -130,6 +130,13 @@ int raise_error(lua_State* lua, const char* text) {
   return lua_error(lua);
 }
 
+/// Pushes the result of `make`, which has at most 64 bytes. A string must not be alive while Lua runs.
+void push_short_text(lua_State* lua, auto make) {
+  char text[64];
+  auto size = make().copy(text, sizeof text);
+  push_text(lua, {text, size});
+}
+
 /// Replaces a number by a text with all its digits. Lua's own conversion keeps only 14.
 void number_to_text(lua_State* lua, int index) {
   auto number = lua_tonumber(lua, index);
@@ -137,8 +144,7 @@ void number_to_text(lua_State* lua, int index) {
   if (is_short)
     return;
   charge(4 * price::float_text);
-  running->text = std::isnan(number) ? "nan" : score_text(number);
-  push_text(lua, running->text);
+  push_short_text(lua, [&] { return std::isnan(number) ? "nan" : score_text(number); });
   lua_replace(lua, index);
 }
 
@@ -170,9 +176,12 @@ int call_command(lua_State* lua) {
     push_wrapped(lua, "err", error);
   } else {
     // MGET can name a large value thousands of times.
-    reply_budget reply_bytes{work_budget::reply_discount * reply_limit_bytes};
+    constexpr size_t max_bytes = work_budget::reply_discount * reply_limit_bytes;
+    auto free_bytes = running->is_hardened ? running->heap.free_bytes() + running->reserved_answer_bytes : SIZE_MAX;
+    reply_budget reply_bytes{std::min(free_bytes, max_bytes)};
     perform_words(*running, reply_bytes);
     running->answer_bytes += reply_bytes.taken();
+    reserve_buffer(running->reserved_answer_bytes, std::min(reply_bytes.taken(), max_bytes));
     if (reply_bytes.exceeded() || running->target->transaction().is_aborted())
       stop(work_budget::exceeded_error); // An earlier error takes precedence.
     if ((*running->answer)->isError())
@@ -197,8 +206,7 @@ int sha1_hex(lua_State* lua) {
     return raise_error(lua, "ERR wrong number of arguments");
   auto text = text_at(lua, 1);
   charge(3 * price::command + text.size() * price::instruction);
-  running->text = sha1_of(text);
-  push_text(lua, running->text);
+  push_short_text(lua, [&] { return sha1_of(text); });
   return 1;
 }
 
@@ -222,8 +230,9 @@ int error_reply(lua_State* lua) {
   auto text = text_at(lua, 1);
   text.remove_prefix(text.starts_with('-'));
   charge(text.size() * price::byte);
-  running->text = text.find(' ') == text.npos ? "ERR " : "";
-  push_wrapped(lua, "err", running->text.append(text.substr(0, text.find_last_not_of("\r\n") + 1)));
+  running->text.clear().append(text.find(' ') == text.npos ? "ERR " : "");
+  running->text.append(text.substr(0, text.find_last_not_of("\r\n") + 1));
+  push_wrapped(lua, "err", running->text.get());
   return 1;
 }
 

@@ -113,11 +113,12 @@ void check_tohex(lua_State* lua) {
 void check_format(lua_State* lua) {
   auto format = text_argument(lua, 1);
   charge(format.size() * price::instruction);
-  auto& changed = running->text = format;
+  auto& changed = running->text.clear();
+  size_t copied = 0;
   int argument = 1;
-  for (size_t start = 0, end = 0; (start = changed.find('%', end)) != changed.npos;) {
-    end = std::min(changed.find_first_not_of("-+ #.0123456789", start + 1), changed.size() - 1) + 1;
-    auto conversion = changed[end - 1];
+  for (size_t start = 0, end = 0; (start = format.find('%', end)) != format.npos;) {
+    end = std::min(format.find_first_not_of("-+ #.0123456789", start + 1), format.size() - 1) + 1;
+    auto conversion = format[end - 1];
     argument += conversion != '%';
     if (conversion == 's' && lua_type(lua, argument) == LUA_TSTRING) // Lua copies a long string without a call that is metered.
       charge(lua_objlen(lua, argument) * price::byte);
@@ -129,18 +130,20 @@ void check_format(lua_State* lua) {
     } else if (!(number >= 0 && number < 0x1p64)) {
       constexpr size_t max_form_bytes = 6; // such as "%#016x"; longer forms lose their width, which could be huge
       char form[max_form_bytes + 2] = {}, text[128];
-      auto size = changed.copy(form, end - start > max_form_bytes ? 1 : end - start - 1, start);
+      auto size = format.copy(form, end - start > max_form_bytes ? 1 : end - start - 1, start);
       form[size] = 'l';
       form[size + 1] = conversion;
-      charge(8 * price::float_text + changed.size() * price::byte);
+      charge(8 * price::float_text + (changed.get().size() + format.size() - copied) * price::byte);
       std::snprintf(text, sizeof text, form, to_integer(number));
       lua_pushstring(lua, text);
       lua_replace(lua, argument);
-      changed.replace(start, end - start, "%s");
-      end = start + 2;
+      changed.append(format.substr(copied, start - copied));
+      changed.append("%s");
+      copied = end;
     }
   }
-  push_text(lua, changed);
+  changed.append(format.substr(copied));
+  push_text(lua, changed.get());
   lua_replace(lua, 1);
 }
 
@@ -318,8 +321,7 @@ lua_State* make_sandbox() {
   auto* lua = lua_newstate(reallocate, nullptr);
   lua_gc(lua, LUA_GCSTOP, 0);
   // These libraries consist of tables and immutable functions, and few scripts change their tables. All other state must be
-  // allocated before or after them: Lua's stacks, its table of strings, and the settings of cjson. Lua also notes in a
-  // table which metamethods it lacks, but that affects neither results nor charges.
+  // allocated before or after them: Lua's stacks, its table of strings, and the settings of cjson.
   auto libraries_start = running->heap.image().size();
   auto* stack = layout_of(lua).base;
   add_base_library(lua);

@@ -13,6 +13,8 @@ namespace {
 /// Reads the fields of a format such as ">I2c0", which is the function's first argument. Sizes are those of x86-64.
 class record_format {
 public:
+  static constexpr size_t max_integer_bytes = 32;
+
   char kind = 0;    ///< the letter of the current field
   size_t bytes = 0; ///< of the current field; 0 if they depend on the value
 
@@ -50,7 +52,6 @@ private:
   }
 
   bool read_size() {
-    constexpr size_t max_integer_bytes = 32;
     constexpr std::string_view kinds = "sxbBhHfdlLT", sizes = "01112248888";
     if (auto index = kinds.find(kind); index != kinds.npos)
       bytes = static_cast<size_t>(sizes[index] - '0');
@@ -101,26 +102,27 @@ double number_in(std::string_view field, const record_format& format) {
 }
 
 int pack_record(lua_State* lua) {
-  auto& packed = running->text = "";
+  static constexpr char zeros[record_format::max_integer_bytes]{};
+  auto& packed = running->text.clear();
   int argument = 2;
   for (record_format format{lua}; format.next();) {
-    packed.append(format.padding_at(packed.size()), 0);
+    packed.append({zeros, format.padding_at(packed.get().size())});
     if (format.kind == 'c' || format.kind == 's') {
       auto text = text_argument(lua, argument++);
       luaL_argcheck(lua, text.size() >= format.bytes, argument, "string too short");
       text = text.substr(0, format.bytes > 0 ? format.bytes : text.size());
       charge(2 * text.size() * price::byte);
-      packed.append(text).append(format.kind == 's', 0);
+      packed.append(text);
+      packed.append({zeros, format.kind == 's'});
       continue;
     }
     auto bits = format.kind == 'x' ? 0 : bits_of(luaL_checknumber(lua, argument++), format.kind);
-    auto start = packed.size();
     charge(format.bytes * price::instruction);
-    packed.append(format.bytes, 0);
+    auto field = packed.append({zeros, format.bytes});
     for (size_t byte = 0; byte < format.bytes; ++byte, bits >>= 8)
-      packed[start + format.position_of(byte)] = static_cast<char>(bits);
+      field[format.position_of(byte)] = static_cast<char>(bits);
   }
-  push_text(lua, packed);
+  push_text(lua, packed.get());
   return 1;
 }
 

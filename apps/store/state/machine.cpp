@@ -1,5 +1,6 @@
 #include "synod/apps/store/state/machine.hpp"
 
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/never_destroyed.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/apps/store/protocol/redis_text.hpp"
@@ -50,12 +51,13 @@ machine_traits machine::traits() {
     return list;
   }());
   return {.commands = specs,
-          .versions = version_range{1, 2}, // Both behave alike. A backup of release 0.10.0 can have either number.
+          .versions = version_range{1, hardened_version}, // 1 and 2 behave alike. A backup of 0.10.0 can have either number.
           .needs_aligned_arguments = false,
           .transactions = this,
           .expiry = this,
           .work = this,
           .limits = this,
+          .hashing = this,
           .unwrap = for_gateways::unwrap};
 }
 
@@ -64,9 +66,12 @@ machine_traits machine::traits() {
 void machine::begin_batch(context& at) {
   now_ = at.now;
   batch_ = at;
-  version_in_use_ = at.version;
+  // A wrapper may have used the hardened version's number for itself, with release 1.0 and therefore under rules 1.
+  auto version = at.rules > 1 ? at.version : std::min<uint16_t>(at.version, hardened_version - 1);
+  if (std::exchange(version_in_use_, version) != version)
+    interpreter_.reset(); // It remembers the work of each compilation, which depends on the version.
   decided_seed_ = slot() * 48271;
-  changes_.begin_batch(slot(), at.sink);
+  changes_.begin_batch(slot(), at.sink, is_hardened());
   subscribers_.expire(now_);
   if (busy_until_ && now_ >= *busy_until_)
     busy_until_.reset();
@@ -346,8 +351,14 @@ size_t machine::random_below(size_t limit) const {
 
 // -- databases ----------------------------------------------------------------
 
+void machine::use_hash_key(hash_key key) {
+  check_invariant(used_databases().empty(), "store", "the hash key arrives after the first write");
+  hash_key_ = key;
+  databases_ = {}; // Reads may have created some.
+}
+
 store& machine::create_database(size_t index) const {
-  auto& created = *(databases_[index] = std::make_unique<store>());
+  auto& created = *(databases_[index] = std::make_unique<store>(hash_key_));
   created.set_time(now_);
   created.listen(const_cast<machine*>(this));
   if (transaction_)

@@ -30,9 +30,13 @@ class machine : public state_machine,
                 public machine_expiry,
                 public machine_work,
                 public machine_limits,
+                public machine_hashing,
                 private store::listener {
 public:
   using limits = store_limits;
+
+  /// From this version on, scripts pay for all their loops and buffers, and a wake-up names its key.
+  static constexpr uint16_t hardened_version = 3;
 
   /// Each command also removes as many expired keys as it has added deadlines, so that removal keeps up with any load.
   static constexpr auto& expiries_per_batch = shrinkable<"store: expiries per batch", 256, 1, affects::results>();
@@ -69,12 +73,15 @@ public:
   memory_demand memory() const override;
   std::map<std::string, int64_t> changeable_options() const override;
 
+  void use_hash_key(hash_key key) override;
+
   // -- for commands
 
   int64_t now() const { return now_; }
   uint64_t slot() const { return batch_.slot; }
   uint64_t session() const { return session_; }
   uint16_t version_in_use() const { return version_in_use_; }
+  bool is_hardened() const { return version_in_use_ >= hardened_version; }
   const limits& bounds() const { return limits_; }
   limits& bounds() { return limits_; }
   /// Throws `refusal` if a value or element must not have this size.
@@ -174,6 +181,7 @@ private:
   // Replicated state.
   mutable std::array<std::unique_ptr<store>, database_count> databases_;
   mutable size_t database_end_ = 0; // after the last database that exists
+  hash_key hash_key_;
   limits limits_;
   key_changes changes_;
   subscriber_counts subscribers_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/apps/store/state/entry.hpp"
+#include "synod/messages/hash_key.hpp"
 
 #include <absl/container/flat_hash_set.h>
 
@@ -18,6 +19,7 @@ struct prefetch_key {
 struct expiring_key {
   size_t hash;
   int64_t deadline_ms;
+  const hash_key& secret;
   const entry*& lowest;
 };
 
@@ -28,9 +30,15 @@ struct hashed_key {
 };
 
 /// A hash has 40 bits, which keeps the `deadline_index` small. The upper 14 select the shard.
+///
+/// The function is SipHash-1-3 with the cluster's key. A cluster without a key uses XXH3, as release 1.0 does. Anyone can compute
+/// keys with equal XXH3, even without knowing a seed.
 struct key_hash {
   static constexpr size_t bytes = 5;
   static constexpr size_t bits_in_shard = 26;
+  static constexpr hash_key no_key{};
+
+  const hash_key* secret = &no_key; ///< a copy would make each of the many tables larger
 
   using is_transparent = void;
   size_t operator()(const expiring_key& key) const { return key.hash; }

@@ -3,6 +3,7 @@
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
+#include <highwayhash/sip_hash.h>
 #include <xxhash.h>
 
 #include <algorithm>
@@ -41,8 +42,10 @@ size_t max_held(size_t size) {
 
 } // namespace
 
-size_t key_hash::operator()(std::string_view key) const {
-  return XXH3_64bits(key.data(), key.size()) >> (64 - 8 * bytes);
+[[gnu::flatten]] size_t key_hash::operator()(std::string_view key) const {
+  const highwayhash::SipHash13State::Key words{secret->low, secret->high};
+  auto hash = secret->is_set() ? highwayhash::SipHash13(words, key.data(), key.size()) : XXH3_64bits(key.data(), key.size());
+  return hash >> (64 - 8 * bytes);
 }
 
 bool same_key::operator()(const entry_ptr& stored, prefetch_key) const {
@@ -51,14 +54,21 @@ bool same_key::operator()(const entry_ptr& stored, prefetch_key) const {
 }
 
 bool same_key::operator()(const entry_ptr& stored, const expiring_key& wanted) const {
-  auto matches = stored->expires() == wanted.deadline_ms && key_hash{}(stored) == wanted.hash;
+  auto matches = stored->expires() == wanted.deadline_ms && key_hash{&wanted.secret}(stored) == wanted.hash;
   if (matches && (!wanted.lowest || stored->key() < wanted.lowest->key())) // The order of the table differs between replicas.
     wanted.lowest = stored.get();
   return false;
 }
 
+std::shared_ptr<shards> store::make_shards() const {
+  auto made = std::make_shared<shards>();
+  for (auto& table : *made)
+    table = shard{0, key_hash{&secret_}};
+  return made;
+}
+
 store::location store::look_up(std::string_view key) const {
-  auto hash = key_hash{}(key);
+  auto hash = hash_of(key);
   auto index = shard_of(hash);
   return {index, at(index).find(hashed_key{hash, key})};
 }
@@ -69,7 +79,7 @@ store::location store::look_up(std::string_view key) const {
   std::array<size_t, max_prefetched> hashes;
   keys = keys.first(std::min(keys.size(), hashes.size()));
   for (size_t i = 0; i < keys.size(); ++i) {
-    hashes[i] = key_hash{}(keys[i]);
+    hashes[i] = hash_of(keys[i]);
     prefetch_memory(&at(shard_of(hashes[i])), sizeof(shard));
   }
   for (size_t i = 0; i < keys.size(); ++i)
@@ -92,7 +102,7 @@ std::optional<size_t> store::remove_expired() {
     return std::nullopt;
   auto [deadline_ms, hash] = deadlines_[0];
   const entry* first = nullptr;
-  static_cast<void>(at(shard_of(hash)).find(expiring_key{hash, deadline_ms, first}));
+  static_cast<void>(at(shard_of(hash)).find(expiring_key{hash, deadline_ms, secret_, first}));
   check_invariant(first != nullptr, "deadlines", "the index has a key that is not stored");
   auto key = first->key();
   remove({shard_of(hash), at(shard_of(hash)).find(hashed_key{hash, key})});
@@ -146,7 +156,7 @@ uint64_t store::version(std::string_view key) const {
 void store::move_deadline(std::string_view key, int64_t from, int64_t to) {
   if (from == to)
     return;
-  auto hash = key_hash{}(key);
+  auto hash = hash_of(key);
   if (from != 0)
     deadlines_.remove({from, hash}, garbage_.trees);
   if (to != 0)
@@ -182,7 +192,7 @@ std::span<char> store::grow(std::string_view key, size_t first, size_t last) {
 
 entry& store::change(const entry& stored) {
   if (watcher_)
-    watcher_->before_change(shard_of(key_hash{}(stored.key())), stored);
+    watcher_->before_change(shard_of(hash_of(stored.key())), stored);
   if (undo_.lacks(stored))
     undo_.add(undo_log::collection_changed{stored.copy()}, stored.key().size());
   auto& changed = const_cast<entry&>(stored);
@@ -282,8 +292,8 @@ void store::clear() {
         break;
     }
   mark_rare<"store: is flushed during a snapshot">(watcher_ != nullptr);
-  undo_log::cleared all{std::exchange(shards_, std::make_shared<shards>()), std::exchange(deadlines_, {}),
-                        std::exchange(size_, 0), std::exchange(bytes_, 0)};
+  undo_log::cleared all{std::exchange(shards_, make_shards()), std::exchange(deadlines_, {}), std::exchange(size_, 0),
+                        std::exchange(bytes_, 0)};
   constexpr size_t empty_shard_bytes = 40;
   undo_.is_open() ? undo_.add(std::move(all), shard_count * empty_shard_bytes) : garbage_.add(std::move(all));
 }
@@ -380,7 +390,7 @@ void store::check_invariants() const {
       expiring_keys += stored->may_expire();
       sum += footprint(*stored);
       check_invariant(stored->version() <= version_, "store", "an entry has a future version, so a snapshot would omit it");
-      check_invariant(!stored->may_expire() || deadlines_.contains({stored->expires(), key_hash{}(stored)}), "deadlines",
+      check_invariant(!stored->may_expire() || deadlines_.contains({stored->expires(), hash_of(stored->key())}), "deadlines",
                       "the index lacks the deadline {}", stored->expires());
       check_invariant(stored->is_string() || !stored->items().empty(), "store", "a key has an empty collection");
       if (!stored->is_string())

@@ -17,13 +17,17 @@ namespace synod::redis {
 
 /// Keys and values with expiry in log time. A key counts as absent once its deadline has passed, even before it is removed.
 ///
-/// Keys are assigned to shards by a hash that is the same on every host. A SCAN can therefore continue on another replica and
+/// Keys are assigned to shards by a hash that is the same on every replica. A SCAN can therefore continue on another replica and
 /// still return every key that existed throughout.
 ///
 /// `bytes` depends only on the keys and values, so it is the same on every replica. It excludes the unused capacity of entries,
 /// which is at most a quarter of their size plus 64 bytes.
 class store {
 public:
+  explicit store(hash_key secret = {}) : secret_{secret} {}
+  store(const store&) = delete;
+  store& operator=(const store&) = delete;
+
   /// Is notified before an entry is changed or removed. Snapshots use this for copy-on-write.
   class watcher {
   public:
@@ -149,6 +153,8 @@ private:
     /// The caller must keep the key.
     entry_ptr& stored() const { return const_cast<entry_ptr&>(*position); }
   };
+  std::shared_ptr<shards> make_shards() const;
+  size_t hash_of(std::string_view key) const { return key_hash{&secret_}(key); }
   static size_t shard_of(size_t hash) { return hash >> key_hash::bits_in_shard; }
   /// Returns the share of an entry in `bytes`.
   static size_t footprint(const entry& stored);
@@ -165,7 +171,8 @@ private:
   entry& fit(const location& where, size_t value_bytes, size_t capacity, int64_t expires);
   void move_deadline(std::string_view key, int64_t from, int64_t to);
 
-  std::shared_ptr<shards> shards_ = std::make_shared<shards>();
+  const hash_key secret_;
+  std::shared_ptr<shards> shards_ = make_shards();
   std::array<uint64_t, shard_count> removals_{}; // never equal to the version of a live key
   deadline_index deadlines_;
   garbage garbage_;

@@ -3,7 +3,7 @@
 namespace synod::redis {
 
 void store_loader::add(entry_ptr loaded) {
-  auto hash = key_hash{}(loaded);
+  auto hash = target_.hash_of(loaded->key());
   if (store::shard_of(hash) != shard_index_)
     insert_pending();
   shard_index_ = store::shard_of(hash);

@@ -8,10 +8,11 @@ bool waiters::add(uint64_t client, size_t database, const redis::wait_condition&
   if (keys_ + condition.keys.size() > max_keys)
     return false;
   auto& added = clients_[client];
-  auto group = condition.group ? std::optional{hash_for_digest(*condition.group)} : std::nullopt;
+  auto group = condition.group ? std::optional{sha256(*condition.group)} : std::nullopt;
   for (auto key : condition.keys) {
     auto is_feed = key == redis::change_feed_key && condition.type == redis::value_type::stream;
-    auto queue = queues_.try_emplace({redis::waited_key(is_feed ? 0 : database, key), condition.type, group}).first;
+    auto index = is_feed ? 0 : database;
+    auto queue = queues_.try_emplace({{redis::waited_key(index, key), condition.type}, std::string{key}, index, group}).first;
     if (auto& entries = queue->second; entries.empty() || entries.back().client != client) // A command may repeat a key.
       added.entries.emplace_back(queue, entries.insert(entries.end(), {client}));
   }
@@ -45,12 +46,15 @@ void waiters::remove(uint64_t client) {
 // -- turns --------------------------------------------------------------------
 
 void waiters::wake_for(std::string_view packed) {
-  std::set<redis::key_ready> seen;
+  std::optional<std::string_view> name; // in the previous notification
+  std::set<std::pair<redis::key_ready, decltype(name)>> seen;
   auto has_flushed = false;
   while (auto next = empty() ? std::nullopt : packed_notification::take_from(packed)) {
     auto decoded = redis::decode_wake_up(next->content);
-    if (auto* ready = std::get_if<redis::key_ready>(&decoded); ready && seen.insert(*ready).second)
-      wake(*ready);
+    if (auto* ready = std::get_if<redis::key_ready>(&decoded); ready && seen.emplace(*ready, name).second)
+      wake(*ready, name);
+    auto* named = std::get_if<redis::ready_key_name>(&decoded);
+    name = named ? std::optional{named->key} : std::nullopt;
     has_flushed |= std::holds_alternative<redis::keys_flushed>(decoded);
   }
   mark_rare<"gateway: a flush wakes waiters">(has_flushed);
@@ -58,9 +62,9 @@ void waiters::wake_for(std::string_view packed) {
     wake_groups();
 }
 
-void waiters::wake(redis::key_ready ready) {
-  for (auto next = queues_.lower_bound({ready.key, ready.type, std::nullopt});
-       next != queues_.end() && next->first.key == ready.key && next->first.type == ready.type; ++next)
+void waiters::wake(redis::key_ready ready, std::optional<std::string_view> name) {
+  for (auto next = queues_.lower_bound({ready, std::string{name.value_or("")}});
+       next != queues_.end() && next->first.ready == ready && (!name || next->first.key == name); ++next)
     wake_queue(*next);
 }
 
@@ -126,8 +130,8 @@ void waiters::end_attempt(uint64_t client, outcome result) {
 
 bool waiters::has_key(size_t database, std::string_view key) const {
   auto hash = redis::waited_key(database, key);
-  auto found = queues_.lower_bound({hash, {}, std::nullopt});
-  return found != queues_.end() && found->first.key == hash;
+  auto found = queues_.lower_bound({{hash, {}}});
+  return found != queues_.end() && found->first.ready.key == hash;
 }
 
 bool waiters::watch_turns(uint64_t client) {

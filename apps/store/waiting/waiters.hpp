@@ -1,6 +1,7 @@
 // The clients of a gateway that wait in a blocking command.
 #pragma once
 
+#include "synod/actors/role/digest.hpp"
 #include "synod/apps/store/protocol/notification.hpp"
 #include "synod/apps/store/protocol/store_contract.hpp"
 
@@ -34,7 +35,8 @@ public:
 
   /// Wakes the waiters for a page of packed notifications. Each queue is visited at most twice.
   void wake_for(std::string_view packed);
-  void wake(redis::key_ready ready);
+  /// Without `name`, wakes the waiters of all keys with this hash.
+  void wake(redis::key_ready ready, std::optional<std::string_view> name = std::nullopt);
   void wake_all();
   /// Wakes the waiters of XREADGROUP.
   void wake_groups();
@@ -59,12 +61,13 @@ public:
 
 private:
   struct queue_name {
-    uint64_t key;
-    redis::value_type type;
-    std::optional<uint64_t> group; // a hash of its name
+    redis::key_ready ready;
+    std::string key{};
+    size_t database = 0;
+    std::optional<digest> group{}; // of its name, which may be long
 
     auto operator<=>(const queue_name&) const = default;
-    bool is_shared() const { return type == redis::value_type::stream && !group; }
+    bool is_shared() const { return ready.type == redis::value_type::stream && !group; }
   };
   struct queue_entry {
     uint64_t client;

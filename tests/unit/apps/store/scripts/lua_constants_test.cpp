@@ -46,6 +46,7 @@ TEST_CASE("a script reaches the memory limit at the same size on a replica that 
   while (fitting + 1 < too_large) {
     scripts_fixture restarted;
     REQUIRE(restarted.restore(used.chunks_of(used.subject)) == std::nullopt);
+    restarted.at(1000); // Each command is part of a batch, which has the version.
     auto size = (fitting + too_large) / 2;
     auto reply = used.run({"EVALSHA", sha, "0", std::to_string(size)});
     CHECK(restarted.run({"EVALSHA", sha, "0", std::to_string(size)}) == reply);

@@ -1,4 +1,6 @@
 // No script crashes a replica, or runs without limit. Without its remedy, an input here would crash or take minutes.
+#include "apps/store/colliding_keys.hpp"
+#include "hostile_scripts.hpp"
 #include "scripts_fixture.hpp"
 
 #include <doctest/doctest.h>
@@ -133,4 +135,54 @@ TEST_CASE_FIXTURE(scripts_fixture, "an increment refuses a long value of digits 
   CHECK(run({"INCR", "k"}) == "-ERR value is not an integer or out of range");
   run({"SET", "k", "-9223372036854775808"});
   CHECK(run({"INCRBY", "k", "9223372036854775807"}) == ":-1");
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "a script pays for each key, argument and frame that Lua passes, but only from version 3 on") {
+  constexpr uint64_t repetitions = 10, min_price = 3;
+  auto work_of = [&](const std::string& source) {
+    CHECK_MESSAGE(eval(source) == "nil", source);
+    return subject.bounds().script_work - subject.budget().left();
+  };
+  for (uint16_t version : {1, 3})
+    for (auto& loop : synod::test::costly_loops) {
+      context.version = version;
+      at(1000);
+      auto price = (work_of(loop.source(std::to_string(repetitions))) - work_of(loop.source("00"))) / repetitions;
+      INFO(std::string{loop.name}, " costs ", price, " in version ", version);
+      CHECK((price >= loop.hidden_steps * min_price) == (version == 3));
+    }
+}
+
+TEST_CASE_FIXTURE(scripts_fixture, "the buffers of library functions and of replies count towards the memory limit") {
+  run({"CONFIG|SET", "synod-script-memory", "8mb"});
+  run({"SET", "k", std::string(100'000, 'x')});
+  auto with = [](int count) {
+    return "local s, t, keys = ('x'):rep(1e5), {}, {} for i = 1, " + std::to_string(count) + " do t[i] = s keys[i] = 'k' end ";
+  };
+  // Each call fails after it has filled its buffer, or returns little. So the heap alone would stay below the limit.
+  for (auto* call : {"pcall(struct.pack, ('s'):rep(#t + 1), unpack(t))", "redis.call('mget', unpack(keys))"}) {
+    CHECK_MESSAGE(eval_alone(with(60) + call) == "nil", call);
+    CHECK_MESSAGE(eval_alone(with(90) + call).find("raise synod-script-memory") != std::string::npos, call);
+    CHECK_MESSAGE(eval_alone(with(60) + call + " s:rep(15)").find("raise synod-script-memory") != std::string::npos, call);
+  }
+  CHECK(eval_alone(with(7000) + "cmsgpack.pack(t)").find("raise synod-script-memory") != std::string::npos);
+  CHECK(subject.bounds().script_work - subject.budget().left() < 40'000'000); // It has stopped after 8 MiB.
+  subject.bounds() = {};
+  CHECK(eval(with(7000) + "pcall(struct.pack, ('s'):rep(#t + 1), unpack(t))").find("limit of 128 MiB") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(scripts_fixture,
+                  "strings with equal hashes cost a script less than ten times as much as others, and stay distinct") {
+  auto work_with = [&](auto text_of) {
+    std::vector<std::string> command{"RPUSH", "l"};
+    for (size_t i = 0; i < 20'000; ++i)
+      command.push_back(text_of(i % 10'000));
+    run({"DEL", "l"});
+    run(command);
+    CHECK(eval("local l, equal = redis.call('lrange', 'l', 0, -1), 0 for i = 1, 1e4 do "
+               "if l[i] == l[i + 1e4] and l[i] ~= l[i + 1] then equal = equal + 1 end end return equal")
+          == ":10000");
+    return subject.bounds().script_work - subject.budget().left();
+  };
+  CHECK(work_with(synod::test::colliding_key) < 10 * work_with([](size_t i) { return fmt::format("{:032}", i); }));
 }

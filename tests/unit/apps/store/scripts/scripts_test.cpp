@@ -14,9 +14,11 @@ TEST_CASE("a script's result and work depend neither on earlier scripts nor on a
          "return tostring({}) .. tostring(pairs) .. tostring(cjson.null)", "return tostring(collectgarbage('count')) .. gcinfo()",
          "local t = setmetatable({}, {__mode = 'v'}) for i = 1, 9000 do t[i] = {} end return #t", "return cjson.encode(1 / 3)",
          "return ('x'):len() .. tostring(rawget(_G, 'left'))", "return math.random(1e9)",
+         "local t = setmetatable({}, getmetatable('').__index) return tostring(t.absent) .. tostring(t.absent)",
          "local n = 0 for i = 1, 1e9 do n = redis.call('incr', 'n') end"}) {
     used.eval("cjson.encode_number_precision(3) rawset(_G, 'left', 1) getmetatable('').__index.len = nil math.random()");
-    used.run({"SCRIPT", "LOAD", source}); // Only this replica has compiled it.
+    used.eval("return setmetatable({}, getmetatable('').__index).absent"); // Lua notes that this table has no __index.
+    used.run({"SCRIPT", "LOAD", source});                                  // Only this replica has compiled it.
     for (auto* each : {&fresh, &used})
       each->at(2000);
     CHECK_MESSAGE(fresh.eval(source) == used.eval(source), source);
@@ -27,17 +29,45 @@ TEST_CASE("a script's result and work depend neither on earlier scripts nor on a
 
 // These numbers decide where a script stops. A change needs a new version of the state machine.
 TEST_CASE_FIXTURE(scripts_fixture, "results and work are the same with every compiler, release of Debian and CPU") {
+  auto work = 0;
+  SUBCASE("version 3") {
+    work = 3801387;
+  }
+  SUBCASE("version 1") {
+    context.version = 1;
+    work = 3733512;
+  }
+  SUBCASE("a wrapper's version 3, with release 1.0") {
+    context.rules = 1;
+    work = 3733512;
+  }
+  at(1000);
   CHECK(eval("local t = {} for i = 1, 9 do t[{}] = i end local r = '' for _, v in pairs(t) do r = r .. v end return r")
         == "$643758219");
   eval("local t = {} for i = 1, 500 do t['k' .. i] = {i / 7, ('%5d'):format(i):gsub('%s', '0')} end "
        "local u = cmsgpack.unpack(cmsgpack.pack(cjson.decode(cjson.encode(t)))) local names = {} "
        "for name in pairs(u) do table.insert(names, name) end table.sort(names) pcall(error) "
        "return redis.call('rpush', 'l', unpack(names)) + tonumber('1.5') ^ 3");
-  CHECK(subject.bounds().script_work - subject.budget().left() == 3733512);
+  CHECK(subject.bounds().script_work - subject.budget().left() == work);
   CHECK(eval("return ('%.17g %.17g %.17g %.17g'):format(3 ^ 1.7, math.exp(0.3), math.log(10), math.sin(1e22))")
         == "$6.4730078399237794 1.3498588075760032 2.3025850929940459 -0.85220084976718879");
   CHECK(eval("return 0 / 0 .. ' ' .. -(0 / 0) .. (' %d %x %d'):format(2 ^ 63, -1, 0 / 0) .. ('abc'):sub(2 ^ 64)")
         == "$nan nan -9223372036854775808 ffffffffffffffff -9223372036854775808abc");
+}
+
+TEST_CASE("a script that was compiled before the version has risen costs as much as on a replica that compiles it afterwards") {
+  std::string source = "return {";
+  for (int i = 0; i < 300; ++i)
+    source += std::to_string(i) + ".5,";
+  source += "}";
+  scripts_fixture fresh, used;
+  used.context.version = 1;
+  used.at(1000);
+  used.eval(source);
+  used.context.version = 3;
+  used.at(1000);
+  CHECK(fresh.eval(source) == used.eval(source));
+  CHECK(fresh.subject.budget().left() == used.subject.budget().left());
 }
 
 TEST_CASE_FIXTURE(scripts_fixture, "tonumber accepts no binary prefix, whichever C library the host has") {

@@ -139,7 +139,7 @@ TEST_CASE_FIXTURE(fixture, "a waiter's notification is repeated if the first one
   auto before = notifications;
   CHECK(exec({{"RPUSH", "queue", "a"}, {"SETRANGE", "k", "100000000", "x"}}));
   run({"RPUSH", "queue", "b"});
-  CHECK(notifications == before + 1);
+  CHECK(notifications == before + 2); // the name of the key, and its hash
 }
 
 TEST_CASE_FIXTURE(fixture, "maxmemory applies only at the start of a transaction, and refuses it as a whole") {

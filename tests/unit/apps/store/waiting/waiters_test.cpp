@@ -1,6 +1,9 @@
 // Which waiter gets the turn.
 #include "synod/apps/store/waiting/waiters.hpp"
 
+#include "apps/store/colliding_keys.hpp"
+#include "apps/store/state/key_value_fixture.hpp"
+
 #include <doctest/doctest.h>
 
 namespace synod::waiters_test {
@@ -84,6 +87,32 @@ TEST_CASE_FIXTURE(fixture, "an entry of a stream wakes every reader, and one con
   add(5, {"s"}, value_type::stream, "h");
   auto woken = woken_by("s", value_type::stream);
   CHECK(std::set<uint64_t>{woken.begin(), woken.end()} == std::set<uint64_t>{1, 2, 3, 5});
+}
+
+TEST_CASE_FIXTURE(fixture,
+                  "a push wakes the waiter of its key even if other keys have the same hash, and from version 3 on no other") {
+  struct recorder final : notification_sink {
+    position emit(std::string_view content) override {
+      packed_notification{{1, 1}, content}.append_to(packed);
+      return {};
+    }
+    std::string packed;
+  } notifications;
+  test::collections_fixture store;
+  store.context.sink = &notifications;
+  auto expected = ids{3, 2};
+  SUBCASE("version 3") {}
+  SUBCASE("version 1") {
+    store.context.version = 1;
+    expected = {1, 2, 3, 4};
+  }
+  store.at(1000);
+  for (uint64_t client : {1, 2, 3, 4})
+    add(client, {test::colliding_key(client)});
+  for (size_t client : {3, 2})
+    store.run({"RPUSH", test::colliding_key(client), "job"});
+  subject.wake_for(notifications.packed);
+  CHECK(subject.take_ready() == expected);
 }
 
 } // namespace synod::waiters_test
