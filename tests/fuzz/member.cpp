@@ -1,9 +1,11 @@
-// Fuzzes the acceptor, leader and replica of one node with well-formed messages from members that send nonsense. Paxos does not
-// tolerate lies, so a role may stop with the name of a broken invariant. Any other stop, a memory error or a hang is a finding.
+// Fuzzes the acceptor, leader, replica and relay of one node with well-formed messages from members that send nonsense. Paxos
+// does not tolerate lies, so a role may stop with the name of a broken invariant. Any other stop, a memory error or a hang is a
+// finding.
 #include "harness.hpp"
 #include "test_environment.hpp"
 
 #include "synod/actors/client/client.hpp"
+#include "synod/actors/library/roles/relay.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
@@ -89,11 +91,36 @@ message<Schema> any(FuzzedDataProvider& input) {
   return built.finish();
 }
 
-template <class... Schemas>
-caf::message any_of(FuzzedDataProvider& input) {
-  using maker = caf::message (*)(FuzzedDataProvider&);
-  maker makers[] = {[](FuzzedDataProvider& from) { return caf::make_message(any<Schemas>(from)); }...};
-  return input.PickValueInArray(makers)(input);
+template <class Element>
+Element any_element(FuzzedDataProvider& input) {
+  if constexpr (requires { typename Element::schema; }) {
+    return any<typename Element::schema>(input);
+  } else if constexpr (std::is_empty_v<Element>) { // an atom
+    return {};
+  } else {
+    static_assert(std::is_same_v<Element, uint64_t>, "a role has a message that this fuzzer cannot build");
+    return any_number(input);
+  }
+}
+
+using message_maker = caf::message (*)(FuzzedDataProvider&);
+
+/// Leaves out the messages that cannot cross a link.
+template <class... Elements, class Reply>
+void add_maker(std::vector<message_maker>& to, caf::typed_mpi<caf::detail::type_list<Elements...>, Reply>) {
+  if constexpr (!(caf::allowed_unsafe_message_type<Elements>::value || ...))
+    to.push_back([](FuzzedDataProvider& input) {
+      return std::apply([](auto... all) { return caf::make_message(all...); }, std::tuple{any_element<Elements>(input)...});
+    });
+}
+
+/// Takes the messages from the typed interfaces, so that none can be missing.
+template <class... Roles>
+std::vector<message_maker> makers_for() {
+  std::vector<message_maker> all;
+  auto add = [&]<class... Handlers>(caf::detail::type_list<Handlers...>) { (add_maker(all, Handlers{}), ...); };
+  (add(typename Roles::signatures{}), ...);
+  return all;
 }
 
 caf::message any_message(FuzzedDataProvider& input) {
@@ -104,13 +131,11 @@ caf::message any_message(FuzzedDataProvider& input) {
     return caf::make_message(with_pvalue[kind], any<Pvalue>(input), any_number(input));
   if (kind == 3)
     return caf::make_message(forward_atom_v, any<Request>(input), any_number(input));
-  return any_of<P1a, P1b, P2b, AskLease, Lease, Leading, Received, DecideAgain, Performed, AskHighest, Highest, Leased, Learn,
-                Learned, Durable, AskSnapshot, SnapshotChunk, Raise, Compare, StateDigest, Alive, Request, Query, Ping, Pong,
-                RepairLog, Probe, Awaiting, TakeOver, Heartbeat, HeartbeatReply, AskPreVote, PreVote, Reminder, Resend,
-                AskReceived>(input);
+  static const auto makers = makers_for<acceptor_actor, leader_actor, replica_actor, relay_actor>();
+  return makers[input.ConsumeIntegralInRange<size_t>(0, makers.size() - 1)](input);
 }
 
-const registry known = with_gateway(with_store());
+const registry known = with_relay(with_gateway(with_store()));
 constexpr const char* broken_invariant = "broken invariant";
 
 class node_environment : public test::test_environment {
@@ -167,6 +192,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::map<std::string, caf::actor> roles;
   for (auto* name : {"acceptor", "leader", "replica"})
     roles[name] = *known.role(name)->spawn({{config, 1}, config->options_of(name), environment});
+  if (const option_values defaults{known.role("relay")->options}; input.ConsumeBool())
+    roles["relay"] = *known.role("relay")->spawn({{config, 1}, defaults, environment, false, {}, "relay", &known});
   for (auto& receiver : roles)
     for (auto& [name, role] : roles)
       for (node_id node : {1, 2, 3})
