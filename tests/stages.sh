@@ -58,7 +58,7 @@ stage_extended() {
   run_alone release && return $status
 }
 
-stage_instructions() { build release synod-node calls-benchmark && tests/tools/instructions; }
+stage_instructions() { build release synod-node calls-benchmark fuzz-script-costs && tests/tools/instructions && tests/tools/script-costs; }
 
 stage_installed() { build release installed-files && ctest --preset release --tests-regex '^installed$' --verbose; }
 
