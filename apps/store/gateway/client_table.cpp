@@ -142,7 +142,6 @@ void client_table::receive(uint64_t id, std::string_view bytes) {
   if (found == clients_.end())
     return shared_.events.ignored("input", "the client is disconnected", {{"client", id}});
   counted_.input_bytes += bytes.size();
-  turns_.on_input(id, bytes.size());
   if (shared_.receipts.is_held_by(id) && found->second.state.output().empty() && sockets_.unsent_bytes(id) == 0)
     shared_.receipts.confirm(id, shared_.now);
   found->second.state.receive(bytes, shared_.now);
@@ -295,6 +294,7 @@ void client_table::count_input(client_entry& entry) {
 }
 
 bool client_table::may_send(uint64_t id, const client_entry& entry) {
+  turns_.on_input(id, entry.input_bytes);
   if (entry.input_bytes >= large_input_bytes)
     return held_bytes() <= limits_.unread_limit_bytes / 2 || turns_.request(id);
   turns_.remove(id);
@@ -318,8 +318,12 @@ void client_table::continue_large_input() {
 
 void client_table::limit_unread() {
   while (held_bytes() > limits_.unread_limit_bytes) {
-    auto largest =
-      std::ranges::max_element(clients_, {}, [](auto& entry) { return entry.second.unread_bytes + entry.second.input_bytes; });
+    auto bytes_of = [](auto& entry) { return entry.second.unread_bytes + entry.second.input_bytes; };
+    auto largest = std::ranges::max_element(clients_, {}, bytes_of);
+    if (turns_.has_latest_turn(largest->first)) // Otherwise silent clients would block every command that is larger than theirs.
+      largest = std::ranges::max_element(clients_, {}, [&](auto& entry) {
+        return std::pair{turns_.was_overtaken(entry.first), bytes_of(entry)};
+      });
     shared_.warn(largest->second.input_bytes > largest->second.unread_bytes
                    ? "disconnected the client with the largest unfinished command or transaction because unread-limit is exceeded"
                    : "disconnected the client with the most unread replies because unread-limit is exceeded",

@@ -23,7 +23,8 @@ namespace synod {
 ///   a quarter each. A client without unread replies is paused only after a large reply, and for a second at most. A paused
 ///   client that reads nothing for `unread_timeout` is disconnected.
 /// - Input that is not submitted counts towards `unread_limit_bytes` too. Above half of it, large input arrives in `input_turns`.
-///   Above the full limit, the client with the most replies and input is disconnected.
+///   Above the full limit, the client with the most replies and input is disconnected. If it is that client's turn, those that
+///   have stalled in an earlier turn go first.
 /// - A subscriber is disconnected when it has `max_unread_message_bytes` unread.
 /// - In a cluster with users, a client must log in within `login_timeout`. Until then it is paused while it has an unread reply.
 ///   Only clients with a login count against `max_clients`, so that unauthenticated clients cannot lock others out. The sockets

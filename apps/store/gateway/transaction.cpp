@@ -93,6 +93,10 @@ void transaction::begin_execution() {
   check_invariant(!executing_, "EXEC", "a transaction of {} commands was submitted while another is in flight", queue_.size());
   executing_ = true;
   executed_ = std::move(queue_);
+  for (auto& command : executed_)
+    if (command.local())
+      for (auto& word : command.args)
+        local_bytes_ += word.size();
   discard();
 }
 
@@ -117,6 +121,7 @@ void transaction::write_reply(schema::Reply::Reader reply, resp::writer out, con
 
 void transaction::end_execution() {
   executing_ = false;
+  local_bytes_ = 0;
   clear_and_free(executed_);
 }
 

@@ -86,7 +86,8 @@ public:
   /// Returns an estimate of the memory for the queued commands and the watched keys.
   size_t held_bytes() const {
     constexpr size_t overhead_bytes = 64;
-    return (queue_.empty() ? 0 : queued_bytes_) + watched_bytes_ + (queue_.size() + watched_.size()) * overhead_bytes;
+    return (queue_.empty() ? 0 : queued_bytes_) + local_bytes_ + watched_bytes_
+           + (queue_.size() + watched_.size()) * overhead_bytes;
   }
 
 private:
@@ -104,6 +105,7 @@ private:
   std::vector<std::string> watching_; // keys of the WATCH in flight
   bool executing_ = false;
   std::vector<queued> executed_; // commands of the EXEC in flight
+  size_t local_bytes_ = 0;       // of those that the gateway answers itself; the session counts the others
 };
 
 } // namespace synod

@@ -28,7 +28,7 @@ bool ends_word(char c) {
 constexpr size_t kept_bytes = 32u << 10;
 constexpr size_t kept_arguments = 1024;
 
-constexpr size_t max_announced_factor = 32;
+constexpr size_t max_announced_factor = 2;
 
 constexpr size_t argument_overhead_bytes = 16; // added to the size of each argument for `limits::command_bytes`
 

@@ -46,7 +46,7 @@ public:
   const std::string& error() const { return error_; }
   const limits& bounds() const { return limits_; }
   size_t buffered_bytes() const { return buffer_.size() - position_; }
-  /// Returns the memory in use. The unused capacity for an incomplete argument has no pages.
+  /// Returns the memory in use. The unused capacity for an incomplete argument is at most as large.
   size_t used_bytes() const {
     return buffer_.size() + spans_.capacity() * sizeof(decltype(spans_)::value_type)
            + arguments_.capacity() * sizeof(decltype(arguments_)::value_type) + unquoted_.capacity() * sizeof(std::string);

@@ -110,4 +110,36 @@ TEST_CASE_FIXTURE(fixture, "large commands that exceed unread-limit together tak
   CHECK(services.all.size() == 34);
 }
 
+TEST_CASE_FIXTURE(fixture, "silent clients are disconnected before the one whose turn it is") {
+  auto stalled = set_command(megabyte), larger = set_command(3 * megabyte / 2);
+  stalled.pop_back();
+  add_clients(15, stalled);
+  pass_ticks(30);
+  add_clients(1, larger);
+  pass_ticks(2);
+  CHECK(services.all.size() == 1);
+  CHECK_FALSE(closed.contains(last_id));
+}
+
+TEST_CASE_FIXTURE(fixture, "bytes that add to no command do not prolong a turn") {
+  auto stalled = set_command(megabyte), open = "MULTI\r\n" + set_command(megabyte), waiting = set_command(megabyte / 2);
+  stalled.pop_back();
+  add_clients(9, stalled);
+  pass_ticks(20);
+  add_clients(1, open);
+  send_parts();
+  auto talker = last_id;
+  add_clients(1, waiting);
+  std::string blank_lines;
+  for (int i = 0; i < 10; ++i)
+    blank_lines += std::string(50'000, ' ') + "\r\n";
+  for (int i = 0; i < 3; ++i) {
+    inputs[talker] = blank_lines;
+    send_parts();
+    subject.on_tick();
+  }
+  send_parts();
+  CHECK(services.all.size() == 1);
+}
+
 } // namespace synod::input_turns_test
