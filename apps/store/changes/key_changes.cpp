@@ -70,11 +70,12 @@ void key_changes::flushed(std::optional<size_t> database) {
 /// Gateways get notifications only after the whole batch, so a repetition within the batch would be useless.
 void key_changes::wake(size_t database, std::string_view key, value_type type) {
   key_ready ready{waited_key(database, key), type};
-  if (std::exchange(last_ready_, ready) == ready && (!last_name_ || last_name_ == key))
+  auto name = names_keys_ ? std::optional{ready_key_name::of(key)} : std::nullopt;
+  if (std::exchange(last_ready_, ready) == ready && last_name_ == name)
     return;
-  last_name_.reset();
-  if (names_keys_ && key.size() <= ready_key_name::max_bytes)
-    redis::emit(*this, ready_key_name{last_name_.emplace(key)});
+  last_name_ = std::move(name);
+  if (last_name_)
+    redis::emit(*this, ready_key_name{*last_name_});
   redis::emit(*this, ready);
 }
 

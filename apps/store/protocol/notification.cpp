@@ -1,6 +1,7 @@
 #include "synod/apps/store/protocol/notification.hpp"
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/digest.hpp"
 #include "synod/apps/store/protocol/packing.hpp"
 
 namespace synod::redis {
@@ -33,8 +34,12 @@ void emit(notification_sink& to, key_ready ready) {
   to.emit(packer{{ready_tag}}.number(ready.key).number(static_cast<uint8_t>(ready.type)).bytes);
 }
 
+std::string ready_key_name::of(std::string_view key) {
+  constexpr size_t max_plain_bytes = 256;
+  return key.size() <= max_plain_bytes ? std::string{key} : to_hex(sha256(key));
+}
+
 void emit(notification_sink& to, ready_key_name name) {
-  static_assert(ready_key_name::max_bytes < max_notification_bytes);
   to.emit(packer{{name_tag}}.raw(name.key).bytes);
 }
 

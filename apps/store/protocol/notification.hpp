@@ -37,9 +37,10 @@ struct key_ready {
 
 /// Precedes a `key_ready`, because clients can choose keys with equal hashes. Gateways of release 1.0 ignore it.
 struct ready_key_name {
-  static constexpr size_t max_bytes = 64u << 10; ///< a longer key is not named
+  /// Returns the key if it is short, or else its SHA-256, so that a notification stays small.
+  static std::string of(std::string_view key);
 
-  std::string_view key;
+  std::string_view key; ///< a result of `of`
 };
 
 /// A database was cleared, with all its consumer groups.

@@ -56,6 +56,10 @@ const layout::value* portable_key(const layout::value* key) {
 constexpr uint8_t small_table_bits = 3;
 constexpr uint8_t large_table_bits = 14;
 
+bool is_heap_large() {
+  return running->heap.image().size() > lua_heap::kept_bytes;
+}
+
 /// Returns the price of passing all keys in the chain of this key.
 uint64_t price_of_chain(const layout::table& table, const layout::value& key) {
   if (table.node_bits <= small_table_bits)
@@ -63,8 +67,9 @@ uint64_t price_of_chain(const layout::table& table, const layout::value& key) {
   uint64_t collisions = 0;
   for (auto* chained = table.nodes[first_node_of(table.node_count(), key)].next; chained; chained = chained->next)
     ++collisions;
-  return collisions
-         * (price::collision + (table.node_bits > large_table_bits && running->is_hardened ? price::far_collision : 0));
+  constexpr uint64_t ordinary_collisions = 8;
+  auto is_far = table.node_bits > large_table_bits || (collisions > ordinary_collisions && is_heap_large());
+  return collisions * (price::collision + (is_far && running->is_hardened ? price::far_collision : 0));
 }
 
 void charge_lookup(const layout::table& table, const layout::value& key) {
@@ -141,6 +146,9 @@ bool is_full_for(layout::table& table, const layout::value& key) {
     std::vector<uint32_t> chains(std::bit_ceil(keys.size()));
     for (auto& key : keys)
       collisions += ++chains[first_node_of(size, key) & (chains.size() - 1)];
+    constexpr uint32_t ordinary_chain = 16; // Each further key may displace the end of the longest chain.
+    if (running->is_hardened)
+      collisions += keys.size() * (std::max(ordinary_chain, std::ranges::max(chains)) - ordinary_chain);
   }
   return collisions;
 }
@@ -171,10 +179,6 @@ uint32_t hash_of_string(std::string_view text) {
   for (auto letter = text.rbegin(); letter != text.rend(); ++letter)
     hash ^= (hash << 5) + (hash >> 2) + static_cast<unsigned char>(*letter);
   return hash;
-}
-
-bool is_heap_large() {
-  return running->heap.image().size() > lua_heap::kept_bytes;
 }
 
 /// Returns the string with this text, or null if the table lacks it.

@@ -69,7 +69,7 @@ void machine::begin_batch(context& at) {
   // A wrapper may have used the hardened version's number for itself, with release 1.0 and therefore under rules 1.
   auto version = at.rules > 1 ? at.version : std::min<uint16_t>(at.version, hardened_version - 1);
   if (std::exchange(version_in_use_, version) != version)
-    interpreter_.reset(); // It remembers the work of each compilation, which depends on the version.
+    interpreter_.reset(); // The interpreter remembers the work of each compilation, which depends on the version.
   decided_seed_ = slot() * 48271;
   changes_.begin_batch(slot(), at.sink, is_hardened());
   subscribers_.expire(now_);

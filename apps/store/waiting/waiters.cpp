@@ -12,7 +12,8 @@ bool waiters::add(uint64_t client, size_t database, const redis::wait_condition&
   for (auto key : condition.keys) {
     auto is_feed = key == redis::change_feed_key && condition.type == redis::value_type::stream;
     auto index = is_feed ? 0 : database;
-    auto queue = queues_.try_emplace({{redis::waited_key(index, key), condition.type}, std::string{key}, index, group}).first;
+    auto queue =
+      queues_.try_emplace({{redis::waited_key(index, key), condition.type}, redis::ready_key_name::of(key), index, group}).first;
     if (auto& entries = queue->second; entries.empty() || entries.back().client != client) // A command may repeat a key.
       added.entries.emplace_back(queue, entries.insert(entries.end(), {client}));
   }

@@ -166,7 +166,7 @@ TEST_CASE_FIXTURE(scripts_fixture, "the buffers of library functions and of repl
     CHECK_MESSAGE(eval_alone(with(60) + call + " s:rep(15)").find("raise synod-script-memory") != std::string::npos, call);
   }
   CHECK(eval_alone(with(7000) + "cmsgpack.pack(t)").find("raise synod-script-memory") != std::string::npos);
-  CHECK(subject.bounds().script_work - subject.budget().left() < 40'000'000); // It has stopped after 8 MiB.
+  CHECK(subject.bounds().script_work - subject.budget().left() < 40'000'000); // The script has stopped after 8 MiB.
   subject.bounds() = {};
   CHECK(eval(with(7000) + "pcall(struct.pack, ('s'):rep(#t + 1), unpack(t))").find("limit of 128 MiB") != std::string::npos);
 }
