@@ -345,7 +345,7 @@ caf::error hosted_node::claim() {
     return problem;
   if (environment_->start.config()->group)
     make_parent_private(environment_->start.path(), *options_.log);
-  make_private(environment_->start.path(), *options_.log);
+  make_private(environment_->start.path(), self().roles, *options_.log);
   return options_.open_http();
 }
 

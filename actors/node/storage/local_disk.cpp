@@ -37,10 +37,18 @@ caf::error local_disk::make_directory(const fs::path& directory) {
     parent = ".";
   if (directory.filename().empty() || directory.filename() == ".") // The parent path of "DIR/" is "DIR".
     return make_directory(parent);
+  // An operator may give only the last directory to the node's user, so the others are not private.
+  std::vector<fs::path> missing;
   std::error_code unknown;
-  if (!fs::exists(parent, unknown)) // An existing parent is synced below.
-    if (auto failure = make_directory(parent))
+  for (auto above = parent; !above.empty() && !fs::exists(above, unknown) && above != above.root_path();
+       above = above.parent_path())
+    missing.insert(missing.begin(), above);
+  for (auto& above : missing) {
+    if (::mkdir(above.c_str(), 0755) != 0 && errno != EEXIST)
+      return file_problem(above, "cannot create");
+    if (auto failure = sync_directory(above.has_parent_path() ? above.parent_path() : "."))
       return failure;
+  }
   if (::mkdir(directory.c_str(), 0700) != 0 && errno != EEXIST)
     return file_problem(directory, "cannot create");
   return sync_directory(parent);

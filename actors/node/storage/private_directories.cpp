@@ -5,6 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
+
 namespace synod {
 
 namespace fs = std::filesystem;
@@ -33,13 +35,16 @@ bool has_trusted_owner(const fs::path& entry) {
   return ::lstat(entry.c_str(), &found) == 0 && (!S_ISLNK(found.st_mode) || found.st_uid == 0 || found.st_uid == ::geteuid());
 }
 
-/// Returns the number of changed directories.
-size_t restrict_tree(const fs::path& directory, spdlog::logger& log, bool follows_links) {
+/// Returns the number of changed directories. Follows only the links that have the name of one of `roles`.
+size_t restrict_tree(const fs::path& directory, spdlog::logger& log, const std::vector<std::string>& roles) {
+  auto is_linked_role = [&](const fs::path& link) {
+    return std::ranges::count(roles, link.filename().string()) > 0 && has_trusted_owner(link);
+  };
   size_t changed = restrict_to_owner(directory, log);
   std::error_code failure, unknown;
   for (fs::directory_iterator i{directory, failure}, end; !failure && i != end; i.increment(failure))
-    if (i->is_directory(unknown) && (!i->is_symlink(unknown) || (follows_links && has_trusted_owner(*i))))
-      changed += restrict_tree(*i, log, false);
+    if (i->is_directory(unknown) && (!i->is_symlink(unknown) || (is_linked_role(*i))))
+      changed += restrict_tree(*i, log, {});
   return changed;
 }
 
@@ -49,8 +54,8 @@ void report_change(const fs::path& directory, spdlog::logger& log) {
 
 } // namespace
 
-void make_private(const fs::path& data_directory, spdlog::logger& log) {
-  if (restrict_tree(data_directory, log, true) > 0)
+void make_private(const fs::path& data_directory, const std::vector<std::string>& roles, spdlog::logger& log) {
+  if (restrict_tree(data_directory, log, roles) > 0)
     report_change(data_directory, log);
 }
 

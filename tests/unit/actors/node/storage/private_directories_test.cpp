@@ -39,13 +39,14 @@ TEST_CASE_FIXTURE(fixture, "all directories of a node become private, including 
   create({"data", "data/acceptor", "disk", "disk/state", "other"});
   fs::create_directory_symlink(top / "disk", top / "data/replica");
   fs::create_directory_symlink(top / "other", top / "disk/state/link");
-  make_private(top / "data", log);
+  fs::create_directory_symlink(top / "other", top / "data/backups");
+  make_private(top / "data", {"replica"}, log);
   for (auto* name : {"data", "data/acceptor", "disk", "disk/state"})
     CHECK_MESSAGE(is_private(name), name);
   CHECK_FALSE(is_private("other"));
   CHECK(logged.str().find("other users can no longer access") != std::string::npos);
   logged.str("");
-  make_private(top / "data", log);
+  make_private(top / "data", {"replica"}, log);
   CHECK(logged.str().empty());
 }
 
