@@ -99,11 +99,30 @@ void create_sequences_for(std::string_view sql, const connection& to) {
                            std::string{reserved_prefix} + "_counter"));
 }
 
+/// SQLite 3.40 reads past the end if the tokenizer `trigram` has an option without a value. A dump can hide such a definition
+/// from any check of its text, so this replaces the tokenizer by one that counts its options first.
+void guard_trigram(const connection& in) {
+  static thread_local fts5_tokenizer original;
+  fts5_api* api = nullptr;
+  auto ask = in.prepare("SELECT fts5(?)");
+  sqlite3_bind_pointer(ask.get(), 1, static_cast<void*>(&api), "fts5_api_ptr", nullptr);
+  sqlite3_step(ask.get());
+  void* context = nullptr;
+  if (!api || api->xFindTokenizer(api, "trigram", &context, &original) != SQLITE_OK)
+    return;
+  auto guarded = original;
+  guarded.xCreate = [](void* own, const char** words, int count, Fts5Tokenizer** made) {
+    return count % 2 == 0 ? original.xCreate(own, words, count, made) : SQLITE_ERROR;
+  };
+  api->xCreateTokenizer(api, "trigram", context, &guarded, nullptr);
+}
+
 /// Runs a `.dump` without the defensive mode, because it writes virtual tables into the schema directly. The result is therefore
 /// trusted no more than a database file from outside.
 void run_sql_file(const fs::path& source, const fs::path& target, const database_options& options, const progress& on_progress) {
   const connection to{target, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE};
   add_functions(to, options);
+  guard_trigram(to);
   to.configure(SQLITE_DBCONFIG_DEFENSIVE, false);
   sqlite3_limit(to.get(), SQLITE_LIMIT_ATTACHED, 0);
   to.execute("PRAGMA synchronous = OFF");
@@ -111,6 +130,18 @@ void run_sql_file(const fs::path& source, const fs::path& target, const database
   std::string sql;
   uint64_t number = 0, bytes = 0, all_bytes = fs::file_size(source);
   auto fail = [&](const std::string& why) { throw error{fmt::format("{}: line {}: {}", source.string(), number, why)}; };
+  std::function<int()> must_stop = [&] { // An endless statement must not outlast the caller's request to stop.
+    try {
+      if (on_progress)
+        on_progress(bytes, all_bytes);
+      return 0;
+    } catch (...) {
+      return 1;
+    }
+  };
+  constexpr int instructions_per_check = 1'000'000;
+  sqlite3_progress_handler(
+    to.get(), instructions_per_check, [](void* check) { return (*static_cast<std::function<int()>*>(check))(); }, &must_stop);
   try {
     for (std::string line; std::getline(file, line);) {
       ++number;

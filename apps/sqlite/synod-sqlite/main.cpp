@@ -59,5 +59,8 @@ int main(int argc, char** argv) try {
   std::cout << target << ": has the contents of " << source << std::endl;
   return synod::exit_status::clean;
 } catch (const std::exception& why) {
-  return synod::failure(why.what());
+  std::string text = why.what(); // The text may quote the input, whose control characters must not reach a terminal.
+  std::ranges::replace_if(
+    text, [](unsigned char letter) { return (letter < ' ' && letter != '\n') || letter == 0x7f; }, '?');
+  return synod::failure(text);
 }
