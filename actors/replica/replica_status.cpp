@@ -12,6 +12,7 @@ message<schema::RoleStatus> replica::status() const {
   auto in_use = state.version, newest = state.newest_version();
   auto performed = execution_->commands_performed(), collisions = proposer_.collisions();
   auto judged = condition(clock().now());
+  auto lacks_hash_key = state.machine.traits().hashing && state.version.is_set() && !state.key_for_hashes.is_set();
   all.gauge("slot_in", proposer_.slot_in(), "The next slot for a proposal")
     .gauge("slot_out", slot_out(), "All lower slots are performed")
     .gauge("missing slots", is_loading() ? 0 : gap().missing(), "Slots that are known to be decided and are not performed")
@@ -27,6 +28,7 @@ message<schema::RoleStatus> replica::status() const {
     .text("active ballot", leader_.adopted() ? to_string(*leader_.adopted()) : "-",
           "The highest ballot that is known to be adopted")
     .text("active leader", leader_.adopted() ? execution_->name_of(*leader_.node()) : "-", "The node of that ballot")
+    .flag("unkeyed hash", lacks_hash_key, "The cluster keeps the hash of release 1.0, which chosen key names can slow down")
     .counter("commands performed", performed, "Decided commands that were performed, including those replayed after a start")
     .counter("commands skipped", execution_->commands_skipped(), "Decided commands that were duplicates or out of order")
     .counter("commands failed", state.commands_failed, "Commands for which the state machine has thrown an exception")
@@ -92,7 +94,7 @@ message<schema::RoleStatus> replica::status() const {
   in_use.write(facts.initVersion());
   (state.engine.number != 0 ? state.engine : engine_choice{0, state.machine.traits().engine.version}).write(facts);
   newest.write(facts.initNewestVersion());
-  facts.setLacksHashKey(state.machine.traits().hashing && state.version.is_set() && !state.key_for_hashes.is_set());
+  facts.setLacksHashKey(lacks_hash_key);
   comparison_.describe(all, facts.getComparison(), snapshots_.files().slot_in_progress());
   failures_.describe(all, facts);
   progress_.memory().describe(state.machine.memory(),

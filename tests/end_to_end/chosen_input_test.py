@@ -118,7 +118,7 @@ def test_large_writes_that_exceed_unread_limit_together_all_succeed(serving):
 def test_the_log_names_a_backup_and_the_command_and_user_that_exceed_the_time_limit(serving):
     cluster = serving(SecureCluster('[replica]\ncommand-time-limit = "1s"\n', has_tls=False))
     change(cluster, "backup", os.path.join(cluster.dir, "backup"))
-    assert cluster.logged("a", "a backup has started") == cluster.logged("a", "a backup from this node is complete") == 1
+    assert cluster.logged("a", "a backup has started") == cluster.logged("a", "a backup of the cluster is complete") == 1
     cluster.set_users({"default": "read,write", "anna": "admin,script"})
     wait_until(lambda: cluster.connect(None).pipeline([("AUTH", "anna", PASSWORD["password"])]) == ["OK"], "the reload")
     client = cluster.connect("anna")

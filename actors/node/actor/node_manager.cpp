@@ -192,7 +192,6 @@ void node_manager::on_durable(const message<schema::Durable>& reported) {
 
 // -- status -------------------------------------------------------------------
 
-/// The time is stored, because a rolling restart would otherwise raise a false alert. A failure to store it loses nothing else.
 /// Logs the first request of each backup, because a backup that is never completed has read the data too.
 void node_manager::on_backup_request(const message<schema::AskSnapshot>& request) {
   constexpr size_t max_remembered = 16;
@@ -204,8 +203,9 @@ void node_manager::on_backup_request(const message<schema::AskSnapshot>& request
   forward_to_replica(caf::make_message(request));
 }
 
+/// The time is stored, because a rolling restart would otherwise raise a false alert. A failure to store it loses nothing else.
 caf::ok_atom node_manager::on_backup() {
-  options_.log->info("a backup from this node is complete");
+  options_.log->info("a backup of the cluster is complete");
   last_backup_ms_ = options_.host->wall_clock_ms();
   builder<schema::LastBackup> stored;
   stored->setTime(last_backup_ms_);
