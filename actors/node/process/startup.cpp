@@ -70,7 +70,7 @@ cluster startup::file_with(node_id id, uint64_t cluster_id, const std::string& s
 caf::error startup::load(disk& files) {
   members_ = {};
   lost_file_ = {};
-  if (auto problem = directory_.read(files); problem || directory_.id() == 0)
+  if (auto problem = directory_.read(files, file_->find(name_)->roles); problem || directory_.id() == 0)
     return problem;
   id_ = directory_.id();
   file_ = std::make_shared<const cluster>(file_with(id_, directory_.cluster_id(), directory_.shared_settings()));

@@ -59,7 +59,7 @@ caf::error data_directory::wrong_directory(const std::string& problem) const {
 
 // -- reading ------------------------------------------------------------------
 
-caf::error data_directory::read(disk& files) {
+caf::error data_directory::read(disk& files, const std::vector<std::string>& roles) {
   *this = {path_, cluster_name_, node_name_};
   if (auto problem = files.make_directory(path_))
     return problem;
@@ -71,13 +71,13 @@ caf::error data_directory::read(disk& files) {
     if (other == names->end())
       return caf::none;
     return wrong_directory("is not empty and not a data directory (it has no file 'identity', but '" + *other
-                           + "'); if a restore was interrupted, move the content aside, and repeat the restore");
+                           + "'); if a restore was interrupted, repeat it");
   }
   auto previous = files.list(path_ / previous_directory);
   has_previous_ = previous && has(*previous, identity_file); // An operator may have a directory of that name.
   if (auto problem = read_identity(files))
     return problem;
-  return is_empty() ? caf::error{} : find_missing(files, *names);
+  return is_empty() ? caf::error{} : find_missing(files, *names, roles);
 }
 
 std::optional<std::string> data_directory::check_format(schema::Identity::Reader identity) {
@@ -117,15 +117,20 @@ caf::error data_directory::read_identity(disk& files) {
   return caf::none;
 }
 
-caf::error data_directory::find_missing(disk& files, const std::vector<std::string>& names) {
-  for (auto& required_entry : required_entries_) {
+caf::error data_directory::find_missing(disk& files, const std::vector<std::string>& names,
+                                        const std::vector<std::string>& roles) {
+  for (auto& required_entry : std::set{required_entries_}) {
     caf::expected<bool> there{has(names, required_entry)};
     if (*there && !is_file(required_entry))
       there = contains_data(files, path_ / required_entry);
     if (!there)
       return there.error();
-    if (!*there)
+    if (*there)
+      continue;
+    if (is_node_file(required_entry) || required_entry == "acceptor" || required_entry == "replica" || has(roles, required_entry))
       missing_entries_.push_back(required_entry);
+    else
+      required_entries_.erase(required_entry);
   }
   return caf::none;
 }
@@ -239,7 +244,7 @@ caf::error data_directory::write_incarnation(disk& files) const {
 }
 
 caf::error data_directory::seal(disk& files, const cluster& config) {
-  auto before = required_entries_.size(); // Entries of roles that the node no longer has stay, because a role may return.
+  auto before = required_entries_.size(); // The entry of a removed role stays while it has data, because the role may return.
   auto names = files.list(path_);
   if (!names)
     return names.error();

@@ -41,7 +41,10 @@ public:
   static bool is_node_file(const std::string& name);
 
   /// Reads the directory and checks its owner. Creates a missing directory but writes no file, so the caller needs no lock.
-  caf::error read(disk& files);
+  ///
+  /// The directory of a user's role may be missing unless the role is in `roles`. It is then no longer required, so that the role
+  /// starts empty if it returns.
+  caf::error read(disk& files, const std::vector<std::string>& roles = {});
   /// Makes the identity durable, after `read`. Draws an id if there is none, and completes an interrupted `set_aside`.
   caf::error open(disk& files, const std::function<node_id()>& draw_id);
   /// Makes an empty directory that of node `id` in `config`. Call it after the configurations and restored data are durable.
@@ -84,7 +87,7 @@ private:
   using state = schema::Identity::State;
 
   caf::error read_identity(disk& files);
-  caf::error find_missing(disk& files, const std::vector<std::string>& names);
+  caf::error find_missing(disk& files, const std::vector<std::string>& names, const std::vector<std::string>& roles);
   caf::error move_entries(disk& files);
   caf::error write_incarnation(disk& files) const;
   caf::error write_identity(disk& files, const std::filesystem::path& directory) const;

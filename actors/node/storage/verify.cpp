@@ -53,6 +53,27 @@ void verify_rest(disk& files, const fs::path& directory, uint64_t cluster_id,
   }
 }
 
+/// Checks the files that `stored` and `export_file` keep for users' roles. These consist of whole units, and have checksums. Any
+/// other file may belong to a role with its own format.
+void verify_role_files(disk& files, const fs::path& directory, const std::function<void(const finding&)>& on_finding) {
+  auto role = directory.filename().string();
+  auto names = files.list(directory);
+  if (!names)
+    return on_finding({role, text_of(names.error()), true});
+  for (auto& name : *names) {
+    std::error_code is_no_file;
+    auto size = fs::file_size(directory / name, is_no_file);
+    if (is_no_file || name.ends_with(unfinished_suffix))
+      continue;
+    if (auto words = read_message_words(files, directory / name))
+      on_finding({role, name + " is intact"});
+    else if (size % copy_unit_bytes == 0 && size <= durable_message_limit_bytes)
+      on_finding({role, text_of(words.error()), true});
+    else
+      on_finding({role, name + " was not checked, because it is no stored value; if it has been one, the node cannot start"});
+  }
+}
+
 } // namespace
 
 bool verify_data_directory(const registry& known, disk& files, const fs::path& directory,
@@ -85,6 +106,10 @@ bool verify_data_directory(const registry& known, disk& files, const fs::path& d
   for (auto& [name, role] : known.roles())
     if (role.verify && fs::is_directory(directory / name, ignored))
       role.verify({files, directory, cluster, node, record_finding, make_progress, (*identity)->getClusterId()});
+  for (std::string name : (*identity)->getRequiredEntries())
+    if (auto* role = known.role(name);
+        !(role && role->verify) && !data_directory::is_node_file(name) && fs::is_directory(directory / name, ignored))
+      verify_role_files(files, directory / name, record_finding);
   return good;
 }
 

@@ -274,4 +274,20 @@ TEST_CASE_FIXTURE(fixture, "a node can start on a full disk") {
   }
 }
 
+TEST_CASE_FIXTURE(fixture, "the directory of a user's role is required only while the node lists that role") {
+  config.nodes.front().roles.emplace_back("mine");
+  REQUIRE(!open());
+  REQUIRE(files->create("/data/mine/value"));
+  REQUIRE(!subject.seal(*files, config));
+  REQUIRE(!open());
+  CHECK(subject.has_stored("mine")); // The role may return to its data.
+  REQUIRE(!files->remove("/data/mine/value"));
+  REQUIRE(!subject.read(*files, {"mine"}));
+  CHECK(subject.defect());
+  REQUIRE(!open());
+  CHECK_FALSE(subject.defect());
+  REQUIRE(!subject.read(*files, {"mine"})); // The role returns without data.
+  CHECK_FALSE((subject.defect() || subject.has_stored("mine")));
+}
+
 } // namespace synod::data_directory_test
