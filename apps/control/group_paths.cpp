@@ -3,9 +3,12 @@
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/restore/restore.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/storage/group_directories.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/internal/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -62,9 +65,10 @@ caf::expected<std::filesystem::path> restore_target(const cluster& config, const
   if (!config.group)
     return given;
   auto of_node = (given / "").parent_path();
-  if (of_node.filename() == std::to_string(*config.group) && parts_of_groups(of_node).empty())
+  local_disk files;
+  if (of_node.filename() == std::to_string(*config.group) && !find_group_directories(files, of_node.parent_path()).empty())
     of_node = of_node.parent_path();
-  if (local_disk files; has_entry(files, of_node, data_directory::identity_file))
+  if (has_entry(files, of_node, data_directory::identity_file))
     return invalid_input(of_node.string() + ": is the data directory of a single cluster; choose a new directory");
   return directory_of(config, of_node);
 }
@@ -79,12 +83,21 @@ caf::expected<std::vector<std::string>> paths_for_restore(const cluster& config,
       missing = part.error();
   if (found.empty())
     return missing;
-  auto target = restore_target(config, directory_of(config, given.back()));
+  auto target = restore_target(config, given.back());
   local_disk files;
   if (auto problem = target ? check_target(files, *target) : target.error())
     return problem;
-  found.push_back(*target);
+  found.push_back(given.back());
   return found;
+}
+
+bool is_unused_restore(const std::filesystem::path& directory) {
+  local_disk files;
+  auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);
+  auto starts = read_message<schema::Incarnation>(files, directory / data_directory::incarnation_file);
+  membership members;
+  return identity && starts && (*starts)->getNumber() == 0 && !members.read(files, directory, (*identity)->getClusterId())
+         && members.is_restored();
 }
 
 } // namespace synod::ctl

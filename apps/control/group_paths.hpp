@@ -21,11 +21,15 @@ std::optional<std::string> find_missing_backup(const paths_by_group& parts);
 
 /// Returns the part of `source` from which `config` can be restored, or `source` itself if it has no parts.
 caf::expected<std::filesystem::path> restore_source(const cluster& config, const std::filesystem::path& source);
-/// Returns the directory that a restore creates. For a group, `given` is the node's directory, or the group's subdirectory.
+/// Returns the directory that a restore creates. For a group, `given` is the node's directory. It may also be the
+/// group's subdirectory, if those of other groups are next to it.
 caf::expected<std::filesystem::path> restore_target(const cluster& config, const std::filesystem::path& given);
 
-/// Returns the paths for one group of a restore of all groups: the sources that have its data, and then its new directory.
+/// Returns the paths for one group of a restore of all groups: the sources that have its data, and then the node's directory.
 /// Returns an error if no source has the data, or if the directory is in use.
 caf::expected<std::vector<std::string>> paths_for_restore(const cluster& config, const std::vector<std::string>& given);
+
+/// Returns whether a restore has completed the directory, and no node has started in it.
+bool is_unused_restore(const std::filesystem::path& directory);
 
 } // namespace synod::ctl

@@ -175,6 +175,13 @@ int restore_groups(const synod::registry& known, const synod::cluster& file, con
   if (!own)
     return synod::bad_arguments(
       fmt::format("each group is restored on its first node: run restore {}", fmt::join(others, "; and ")));
+  auto is_done = [&](unsigned group) { return is_unused_restore(directory_of(synod::group_of(file, group), paths.back())); };
+  if (auto& groups = own.mapped(); !std::ranges::all_of(groups, is_done)) // An earlier run was interrupted.
+    std::erase_if(groups, [&](unsigned group) {
+      if (is_done(group))
+        synod::print_warning(fmt::format("group {} keeps the data of an earlier restore; check that it had this source", group));
+      return is_done(group);
+    });
   std::map<unsigned, std::vector<std::string>> resolved;
   for (auto group : own.mapped())
     if (auto found = paths_for_restore(synod::group_of(file, group), paths))
@@ -186,7 +193,7 @@ int restore_groups(const synod::registry& known, const synod::cluster& file, con
     return restore_from(known, synod::group_of(file, group), node, resolved.at(group), options, json);
   });
   if (worst != synod::exit_status::clean)
-    return synod::failure("some groups were not restored; repeat the command for each of them with --group, and do not run init");
+    return synod::failure("some groups were not restored; repeat the command, and do not run init");
   if (!others.empty())
     synod::print_warning(fmt::format("the other groups need a restore too: run it {}", fmt::join(others, "; and ")));
   return worst;

@@ -54,10 +54,31 @@ bool has_only_waited(disk& files, const fs::path& directory) {
   return identity && (*identity)->getClusterId() == 0;
 }
 
+/// Exists while a restore writes the directory, so that the next restore may delete what a killed one has left.
+constexpr const char* marker_file = "restoring.new";
+
+/// Returns the entries that an interrupted restore has created. The marker alone is no proof, because it outlasts a kill at the
+/// very end, after which a node may have used the directory.
+std::vector<std::string> leftovers(disk& files, const fs::path& directory) {
+  auto names = files.list(directory);
+  auto starts = read_message<schema::Incarnation>(files, directory / data_directory::incarnation_file);
+  if (!names || std::ranges::count(*names, marker_file) == 0 || std::ranges::count(*names, data_directory::identity_file) > 0
+      || (starts && (*starts)->getNumber() > 0))
+    return {};
+  std::erase_if(*names, [](auto& name) {
+    auto is_unfinished = name.ends_with(unfinished_suffix) && name != marker_file && name != restore_scratch_directory;
+    return name != "acceptor" && name != "replica" && !data_directory::is_node_file(name) && !is_unfinished;
+  });
+  return *names;
+}
+
 caf::error check_empty(disk& files, const fs::path& directory) {
   auto names = files.list(directory);
   if (!names)
     return names.error();
+  for (auto& name : leftovers(files, directory))
+    std::erase(*names, name);
+  std::erase(*names, marker_file);
   if (has_only_waited(files, directory))
     std::erase(*names, data_directory::identity_file);
   std::erase(*names, std::string{data_directory::identity_file} + unfinished_suffix); // A node was killed in its first start.
@@ -78,6 +99,14 @@ caf::error write_directory(const restore_tools& tools, const fs::path& directory
     for (auto& failure : {files.remove(directory / data_directory::identity_file), files.sync_directory(directory)})
       if (failure)
         return failure;
+  for (auto& name : leftovers(files, directory))
+    if (auto failure = files.remove(directory / name))
+      return failure;
+  if (!has_entry(files, directory, marker_file))
+    if (auto marker = files.create(directory / marker_file); !marker)
+      return marker.error();
+  if (auto failure = files.sync_directory(directory))
+    return failure;
   auto end = from.slot_out;
   auto decided = from.decided;
   if (decided)
@@ -100,7 +129,10 @@ caf::error write_directory(const restore_tools& tools, const fs::path& directory
   members.mark_restored();
   if (auto failure = members.remember(files, directory, config.id)())
     return failure;
-  return data_directory{directory, config.name, self.name}.enter(files, config, self.id);
+  if (auto failure = data_directory{directory, config.name, self.name}.enter(files, config, self.id))
+    return failure;
+  auto failure = files.remove(directory / marker_file);
+  return failure ? failure : files.sync_directory(directory);
 }
 
 } // namespace
@@ -147,8 +179,7 @@ caf::error restore_data_directory(const restore_tools& tools, const fs::path& di
   if (failure)
     return failure;
   failure = write_directory(tools, directory, config, from);
-  return failure ? runtime_failure(text_of(failure) + " (the restore is incomplete: repeat it with another target directory)")
-                 : failure;
+  return failure ? runtime_failure(text_of(failure) + " (the restore is incomplete: repeat it)") : failure;
 }
 
 caf::expected<snapshot_description> restore_from_backup(const restore_tools& tools, const cluster& file, const fs::path& backup,

@@ -142,6 +142,10 @@ TEST_CASE_FIXTURE(fixture, "a crash during restore leaves a complete data direct
       ++partial;
       CHECK(text_of(wrong).find("is not empty and not a data directory") != std::string::npos);
     }
+    if (!has_identity()) { // The same command completes it.
+      CHECK(restore() == "");
+      CHECK(is_whole());
+    }
     whole += finished;
     on.erase();
     files = on.plug();
