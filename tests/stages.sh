@@ -143,6 +143,7 @@ stage_applications() {
   apps/compare/limit --rounds=1 --seconds=0.5 || status=1
   apps/compare/leases --rounds=1 || status=1
   apps/compare/databases --rounds=1 --seconds=0.5 || status=1
+  apps/compare/queries --rounds=1 --seconds=0.5 || status=1
   [ "$(id -u)" -ne 0 ] || apps/compare/failover --trials=1 || status=1 # Network namespaces need root.
   [ "$(id -u)" -ne 0 ] || apps/compare/failover --outages || status=1
   [ "$(id -u)" -ne 0 ] || apps/compare/relays --rounds=1 --seconds=1 || status=1

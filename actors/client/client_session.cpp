@@ -168,8 +168,7 @@ std::optional<message<schema::Query>> client_session::next_query(time_point now)
     return std::nullopt;
   auto before = unsent_reads_.size();
   auto stream_of = [this](size_t i) { return static_cast<uint32_t>(read_submissions_[i].origin.connection); };
-  auto request =
-    options_.has_independent_reads ? unsent_reads_.take_query(next_query_) : unsent_reads_.take_query(next_query_, stream_of);
+  auto request = unsent_reads_.take_query(next_query_, stream_of);
   auto count = static_cast<ptrdiff_t>(before - unsent_reads_.size());
   std::vector<submission> submissions;
   if (unsent_reads_.empty()) {

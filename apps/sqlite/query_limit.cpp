@@ -25,8 +25,11 @@ query_limit::query_limit(const connection& in, const std::filesystem::path& dire
 }
 
 std::string query_limit::reason() const {
-  return space_.was_exceeded() ? "the query was stopped, because its temporary files would fill the disk"
-                               : fmt::format("the query was stopped after {} ms (max_query_time)", max_time_.count());
+  if (space_.was_exceeded())
+    return "the query was stopped, because its temporary files would fill the disk";
+  auto text = fmt::format("the query was stopped after {} ms (max_query_time)", max_time_.count());
+  auto waited = max_time_ - left_time_;
+  return waited < min_time ? text : fmt::format("{}, of which it has waited {} ms for other queries", text, waited.count());
 }
 
 bool query_limit::is_reached() {

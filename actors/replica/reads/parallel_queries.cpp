@@ -2,21 +2,27 @@
 
 #include "synod/actors/replica/reads/query_sink.hpp"
 #include "synod/actors/role/internal/aligned_arguments.hpp"
+#include "synod/messages/reserved_commands.hpp"
 
 #include <algorithm>
 
 namespace synod {
 
 /// One operation of a query, with its result.
-struct parallel_queries::call {
-  explicit call(const pending_read& read) : content{read.content}, index{read.first} {
+struct parallel_queries::call final : machine_attempt {
+  call(const pending_read& read, const execution& state) : content{read.content}, index{read.first}, performed{state} {
     operation_reader all{content->getOperations()};
     for (unsigned i = 0; i <= index; ++i)
       all.next(requested);
   }
 
+  std::chrono::steady_clock::time_point now() const override { return performed.now(); }
+  bool decides_to_stop(limit) override { return is_unwanted; }
+
   message<schema::Query> content;
   unsigned index;
+  const execution& performed;
+  std::atomic<bool> is_unwanted = false;
   operation requested;
   builder<schema::Reply> result;
   reply_budget budget{reply_limit_bytes};
@@ -43,11 +49,18 @@ void parallel_queries::add_thread(const std::function<std::unique_ptr<worker>(st
 
 void parallel_queries::add(pending_read read, time_point now) {
   mark_rare<"replica: parks a slow query">();
-  job added{read.from, *read.stream, now};
+  job added{read.from, *read.stream, now, parts_.performed.slot_out()};
+  added.opened = std::make_shared<call>(read, parts_.performed);
+  if (reserved::includes(added.opened->requested.texts())) // Its position or its check of a token must fit the data.
+    added.slot_out.reset();
   parts_.rounds.park(std::move(read));
   // The job of a dropped read may still exist. Its end lets the stream continue.
-  if (std::ranges::none_of(jobs_, [&](auto& other) { return other.from == added.from && other.stream == added.stream; }))
+  auto earlier =
+    std::ranges::find_if(jobs_, [&](auto& other) { return other.from == added.from && other.stream == added.stream; });
+  if (earlier == jobs_.end())
     jobs_.push_back(std::move(added));
+  else if (!earlier->runner)
+    *earlier = std::move(added);
 }
 
 bool parallel_queries::has(const client& from) const {
@@ -60,7 +73,28 @@ parallel_queries::job_list::iterator parallel_queries::next_to_open() {
   return std::ranges::find_if(jobs_, [this](auto& next) { return !next.runner && parts_.outbox.can_answer_queries(next.from); });
 }
 
+/// Returns the read that waits for the job's result, or null.
+pending_read* parallel_queries::awaiting(const job& running) const {
+  auto* read = parts_.rounds.parked(running.from, running.stream);
+  auto& own = *running.opened;
+  return read && read->content.content() == own.content.content() && read->first == own.index ? read : nullptr;
+}
+
+void parallel_queries::stop_unwanted() {
+  for (auto& one : jobs_)
+    if (one.runner && !awaiting(one))
+      one.opened->is_unwanted = true;
+}
+
+slot_number parallel_queries::needed_slot_out() {
+  auto& next = *next_to_open();
+  if (!awaiting(next)) // The parked read was dropped, and the next one of its stream may need a later state.
+    next.slot_out.reset();
+  return next.slot_out.value_or(parts_.performed.slot_out());
+}
+
 bool parallel_queries::is_due(bool must_be_alone) {
+  stop_unwanted();
   auto in_use = static_cast<size_t>(std::ranges::count(threads_, true, &thread::is_in_use));
   return !jobs_.empty() && in_use < (must_be_alone ? 1 : threads_.size()) && next_to_open() != jobs_.end();
 }
@@ -69,12 +103,13 @@ void parallel_queries::open_next(time_point now) {
   auto& next = *next_to_open();
   next.runner = &*std::ranges::find(threads_, false, &thread::is_in_use);
   next.runner->is_in_use = true;
-  next.opened = std::make_shared<call>(*parts_.rounds.parked(next.from, next.stream));
+  next.opened = std::make_shared<call>(*parts_.rounds.parked(next.from, next.stream), parts_.performed);
   auto waited = std::chrono::floor<std::chrono::milliseconds>(now - next.since);
   parts_.performed.start_queries([&performed = parts_.performed, own = next.opened, waited] {
     auto open = [&](arguments command, reply into, const machine_context& at) {
       own->reader = performed.state().machine.traits().storage->open_reader(waited);
       std::tie(own->command, own->into, own->at) = std::tie(command, into, at);
+      own->at.attempt = own.get();
     };
     own->result->setNil();
     performed.answer_with(own->requested, reply{*own->result, own->budget}, open);
@@ -113,9 +148,7 @@ void parallel_queries::finish_if_done(thread& runner) {
     return;
   auto done = std::ranges::find(jobs_, &runner, &job::runner);
   auto& answered = *done->opened;
-  auto* read = parts_.rounds.parked(done->from, done->stream);
-  if (read && read->content.content() == answered.content.content() && read->first == answered.index
-      && !parts_.comparison.is_quarantined()) {
+  if (auto* read = awaiting(*done); read && !answered.is_unwanted && !parts_.comparison.is_quarantined()) {
     query_sink sink{parts_.outbox, *read};
     reply_packer<query_format> one{{read->content->getNumber()}, read->first++, 1, sink};
     answered.budget.exceeded() ? one.next().error(query_format::too_large) : one.next().copy(answered.result->asReader());

@@ -11,7 +11,8 @@
 namespace synod {
 
 /// A query that `query_attempt` has stopped is *parked* with the later reads of its stream. When a thread is free, the replica
-/// commits, and opens a *reader*: a second state machine that sees only this commit. The query then runs again on that reader.
+/// opens a *reader*: a second state machine that sees only the latest commit. The query then runs again on that reader. The
+/// replica commits first, unless that commit has the state at which the query was parked.
 ///
 /// This is linearizable, because the commit has whole slots, is past the query's read index, and precedes the reply.
 ///
@@ -42,11 +43,14 @@ public:
   void add(pending_read read, time_point now);
   bool empty() const { return jobs_.empty(); }
   bool has(const client& from) const;
+  /// Asks the running queries to stop whose clients no longer wait.
+  void stop_unwanted();
   /// Stops all queries, and closes their readers. Their streams continue with a new attempt.
   void abandon();
   void describe(status_entries& to) const;
 
   bool is_due(bool must_be_alone) override;
+  slot_number needed_slot_out() override;
   void open_next(time_point now) override;
   void launch_opened() override;
 
@@ -60,13 +64,15 @@ private:
     client from;
     uint32_t stream;
     time_point since;
-    thread* runner = nullptr; // null while the job waits
+    std::optional<slot_number> slot_out; // when the query was parked; `nullopt` if it needs the latest state
+    thread* runner = nullptr;            // null while the job waits
     std::shared_ptr<call> opened{};
     bool is_launched = false;
   };
   using job_list = std::list<job>;
 
   job_list::iterator next_to_open();
+  pending_read* awaiting(const job& running) const;
   void run(thread& runner, call& opened) const;
   void finish_if_done(thread& runner);
 

@@ -19,6 +19,7 @@ bool read_service::on_query(const message<schema::Query>& query, const caf::stro
 void read_service::on_awaiting(schema::Awaiting::Reader awaiting, const caf::strong_actor_ptr& client, bool is_performing,
                                bool is_machine_stalled) {
   rounds_.drop_before(client, awaiting.getNumber(), awaiting.getFirst());
+  parallel_.stop_unwanted();
   auto is_answering = client.get() == answering_; // If this client left, its slow query would block the next replica too.
   is_performing = is_answering || (is_performing && !is_machine_stalled);
   auto is_reading = (!execution_.can_read() && rounds_.holds(client) && !is_machine_stalled) || parallel_.has(client);

@@ -96,15 +96,15 @@ bool background_tasks::start_next(time_point now) {
   if (readers_)
     readers_->launch_opened();
   auto wants_reader = readers_ && !execution_.is_in_batch() && readers_->is_due(latest_commit().has_left_work);
-  auto must_be_current = is_snapshot_new_ || (wants_reader && now >= next_reader_commit_);
+  auto can_open_reader = wants_reader && readers_->needed_slot_out() <= latest_commit().slot_out;
+  auto must_be_current = is_snapshot_new_ || (wants_reader && !can_open_reader && now >= next_reader_commit_);
   auto needs_commit =
     commits_.is_due(slot_out) || (commit_deadline_ && now >= *commit_deadline_) || (must_be_current && has_uncommitted_slots());
   if (has_source_ && (latest_step_.expired() || is_snapshot_new_)) {
     execution_.start_background_task([this](auto&) { source_.reset(); }, [this] { has_source_ = false; });
   } else if (has_storage_ && needs_commit && !execution_.is_in_batch()) { // S2
-    start_commit();
-  } else if (wants_reader && !has_uncommitted_slots() && !is_snapshot_new_) {
-    next_reader_commit_ = now + reader_commit_pause;
+    start_commit(now);
+  } else if (can_open_reader && !is_snapshot_new_) {
     readers_->open_next(now);
   } else if (is_snapshot_new_ || (!has_output() && execution_.has_turn_for_background_tasks())) {
     start_step(now - std::exchange(step_due_since_, now));
@@ -126,12 +126,14 @@ retention_points background_tasks::prepare_commit() const {
   return commits_.next_points(slot_out);
 }
 
-void background_tasks::start_commit() {
+void background_tasks::start_commit(time_point now) {
   commit_deadline_.reset();
   auto done = std::make_shared<stored_commit>();
   auto points = prepare_commit();
   execution_.start_background_task([this, done, points](auto& state) { *done = directory_->commit(state, points); },
-                                   [this, done] {
+                                   [this, done, now] {
+                                     if (readers_)
+                                       next_reader_commit_ = now + (1 + pause_per_commit_time) * (execution_.now() - now);
                                      commits_.on_committed(std::move(*done));
                                      ++commit_count_;
                                    });

@@ -25,7 +25,9 @@ public:
 
     /// Returns whether a query could start now. `must_be_alone`: overlapping readers would keep the database from freeing space.
     virtual bool is_due(bool must_be_alone) = 0;
-    /// Starts the task that opens its reader. The latest commit has all performed slots.
+    /// Returns the slot_out that a commit needs for that query. Requires `is_due`.
+    virtual slot_number needed_slot_out() = 0;
+    /// Starts the task that opens its reader. The latest commit has the needed slots.
     virtual void open_next(time_point now) = 0;
     /// Starts the query, if that task has ended since the last call.
     virtual void launch_opened() = 0;
@@ -75,7 +77,8 @@ private:
   class relay;
 
   static constexpr std::chrono::seconds describe_interval{1};
-  static constexpr std::chrono::milliseconds reader_commit_pause{100}; // Writes wait for each commit.
+  /// Writes wait for each commit, so the commits for readers may take a third of the time.
+  static constexpr int pause_per_commit_time = 2;
   /// A step that has waited for queries or batches reads more. One chunk for each slow query would make an export take hours.
   static constexpr size_t step_bytes_per_ms = 64u << 10, max_step_bytes = 16u << 20;
 
@@ -83,7 +86,7 @@ private:
   bool has_uncommitted_slots() const { return has_storage_ && commits_.has_changes(execution_.slot_out()); }
   bool start_next(time_point now);
   retention_points prepare_commit() const;
-  void start_commit();
+  void start_commit(time_point now);
   void start_step(time_point::duration waited);
   void start_describing();
 

@@ -18,7 +18,8 @@ public:
   /// Call it every few milliseconds, with the limit that a write has exceeded. Once it has returned true, it always does, and:
   /// - a write must undo all changes since the last commit, and throw `transaction_lost`. The replicas then agree whether the
   ///   operation fails or runs again.
-  /// - the result of a query is dropped, and the query runs again on a reader (`machine_storage::open_reader`).
+  /// - the result of a query is dropped, and the query runs again on a reader (`machine_storage::open_reader`). On a reader, it
+  ///   means that the client no longer waits.
   bool should_stop(limit exceeded = limit::none) { return is_stopped_ = is_stopped_ || decides_to_stop(exceeded); }
   bool is_stopped() const { return is_stopped_; }
   /// Returns a number that is equal for the commands of one transaction, and differs from that of the previous attempt.

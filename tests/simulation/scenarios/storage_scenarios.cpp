@@ -351,6 +351,30 @@ void parallel_selects(scripted_cluster& cluster) {
   cluster.terminate(passive);
 }
 
+// The simulator delays each reader by up to 512 ms, and treats some short queries as slow. The next two claims allow for that.
+void selects_between_writes(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  std::vector<duration> starts;
+  while (starts.size() < 3 || cluster.now() - starts.end()[-3] >= 200ms) {
+    cluster.check(starts.size() < 500, "three queries in a row, each with its own commit, end within 200 ms");
+    starts.push_back(cluster.now());
+    cluster.expect(other, "add 1", std::to_string(starts.size()));
+    auto slow = cluster.send(passive, "scan 20");
+    for (; cluster.received(slow).empty(); cluster.wait(10ms))
+      cluster.expect(other, "set key value", "OK");
+    cluster.check(cluster.reply_to(slow) == std::to_string(starts.size()), "the query sees the earlier write");
+  }
+}
+
+void reads_of_one_client(scripted_cluster& cluster) {
+  typed_caller caller{cluster, described<stopping_counter>().parallel_queries(), 0};
+  caller.expect(caller.call(add{1}), "1", 1s);
+  auto slow = caller.call(scan{3600});
+  cluster.wait(100ms);
+  caller.expect(caller.call(total{}), "1", 700ms);
+  caller.expect(slow, "1", 5s);
+}
+
 void runaway_write(scripted_cluster& cluster) {
   cluster.context.checks->interrupts = [](node, auto&) { return true; };
   cluster.expect(0, "add 5", "5");
@@ -663,6 +687,14 @@ constexpr scenario all_storage_scenarios[] = {
    "with readers, slow queries delay the writes of their own node by at most 50 ms",
    parallel_selects,
    {.machine = with_stops}},
+  {"selects-between-writes",
+   "with readers, queries of 20 ms among constant writes can follow each other within 100 ms",
+   selects_between_writes,
+   {.machine = with_stops}},
+  {"reads-of-one-client",
+   "with readers, other reads of the same client do not wait for a query of 3.6 s",
+   reads_of_one_client,
+   {.gateways = 1, .machine = with_stops}},
   {"runaway-write",
    "replicas undo an endless write at different points, and keep the uncommitted write before it",
    runaway_write,

@@ -3,6 +3,7 @@
 #include "harness.hpp"
 
 #include "synod/actors/replica/reads/parallel_queries.hpp"
+#include "synod/messages/reserved_commands.hpp"
 
 #include <doctest/doctest.h>
 
@@ -10,9 +11,12 @@ namespace synod::parallel_queries_test {
 
 using namespace synod::test;
 
+machine_attempt* latest_attempt = nullptr;
+
 /// `GET KEY` returns the key. The key "large" exceeds the limit for replies.
 struct database : empty_database {
-  void query(arguments command, reply result, const context&) const override {
+  void query(arguments command, reply result, const context& at) const override {
+    latest_attempt = at.attempt;
     result.bulk(command[1] == "large" ? std::string(reply_limit_bytes + 1, 'x') : command[1]);
   }
   std::unique_ptr<state_machine> open_reader(std::chrono::milliseconds) const override { return std::make_unique<database>(); }
@@ -136,6 +140,38 @@ TEST_CASE_FIXTURE(fixture, "an abandoned query gets no answer, and frees its str
   CHECK(answers().empty());
   park_next(client);
   CHECK(subject.is_due(true));
+}
+
+TEST_CASE_FIXTURE(fixture, "a running query is asked to stop when its client no longer waits") {
+  park(client, 1, {{"GET", "a"}});
+  launch();
+  subject.stop_unwanted();
+  REQUIRE(latest_attempt);
+  CHECK_FALSE(latest_attempt->should_stop());
+  rounds.drop_before(client.ptr(), 2, 0);
+  subject.stop_unwanted();
+  CHECK(latest_attempt->should_stop());
+  finish[0]();
+  CHECK(answers().empty());
+}
+
+TEST_CASE_FIXTURE(fixture, "a query needs the state at which it was parked, and a query with a position needs the latest one") {
+  park(client, 1, {{"GET", "a"}});
+  park(other, 1, {{std::string{reserved::at}, "GET", "a"}});
+  state_of(state).slot_out = 5;
+  CHECK(subject.needed_slot_out() == 1);
+  launch();
+  CHECK(subject.needed_slot_out() == 5);
+  finish[0]();
+}
+
+TEST_CASE_FIXTURE(fixture, "a query that takes the place of a dropped one needs the latest state") {
+  park(client, 1, {{"GET", "a"}});
+  state_of(state).slot_out = 5;
+  rounds.hold({.content = query_of(2, {{"GET", "b"}}), .from = client.ptr()});
+  CHECK(subject.needed_slot_out() == 1);
+  rounds.drop_before(client.ptr(), 2, 0);
+  CHECK(subject.needed_slot_out() == 5);
 }
 
 } // namespace synod::parallel_queries_test
