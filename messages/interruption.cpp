@@ -21,7 +21,7 @@ const char* text_of(interruption_cause cause) {
     case interruption_cause::TIME_LIMIT:
       return "has exceeded its time limit";
     case interruption_cause::WRITE_TIME:
-      return "has exceeded max_write_time";
+      return "has exceeded max_write_time, or its own limit from allow_time";
     case interruption_cause::DISK_SPACE:
       return "has used a third of the free disk space";
     default:

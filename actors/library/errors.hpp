@@ -2,6 +2,7 @@
 #pragma once
 
 #include <exception>
+#include <functional>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -84,6 +85,8 @@ public:
     : error{"the database has undone its open transaction"}, cause{std::move(why)} {}
 
   std::exception_ptr cause;
+  /// If set, returns a better cause after those writes, so that it can read their data. It must not throw.
+  std::function<std::exception_ptr()> explain{};
 };
 
 /// The next notifications of a subscription are no longer kept. Read the state with its position, and subscribe from there.

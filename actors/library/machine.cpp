@@ -284,7 +284,10 @@ private:
   bool perform(const command_entry& entry, arguments command, uint16_t version, uint16_t rules, step* at, reply result) const
     try {
     if (command.size() > described_->arity_in(version, entry)) {
-      result.error(wrong_arity_error(entry.name) + "; a new field needs a raised version", error_kind::REFUSED, rules);
+      auto advice = rules < 2 ? "; a new field needs a raised version"
+                              : fmt::format("; expected at most {}, and a list counts as one; a new field needs a raised version",
+                                            described_->arity_in(version, entry) - 1);
+      result.error(wrong_arity_error(entry.name) + advice, error_kind::REFUSED, rules);
       return false;
     }
     auto run = [&] { return entry.perform(state_.get(), command, at, {&described_->appended_, version}); };
@@ -317,15 +320,19 @@ private:
   reply_value enclosed(step& at, bool is_write, const Run& run) const {
     reply_value value;
     std::exception_ptr cause;
+    std::function<std::exception_ptr()> explain;
     try {
       functions_.enclose(state_.get(), at, is_write, [&] { value = run(); });
       return value;
     } catch (const transaction_lost& lost) {
       cause = lost.cause;
+      explain = lost.explain;
     }
     if (is_write && at.attempt && at.attempt->is_stopped())
       const_cast<adapter&>(*this).forget_operation();
     redo();
+    if (explain && !failed_redo_)
+      cause = explain();
     std::rethrow_exception(cause);
   }
 

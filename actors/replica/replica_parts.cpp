@@ -381,7 +381,9 @@ std::string replica::endless_command_advice() const {
 }
 
 std::string replica::busy_text() const {
-  auto& activity = execution_->tasks().activity();
+  auto activity = execution_->tasks().activity();
+  if (auto running = execution_->tracker().running(); activity.empty() && running && *running->command)
+    activity = fmt::format("the command '{}'", running->command);
   auto time = condition_.busy_time(slot_out()).value_or(timing::milliseconds{0});
   return fmt::format("long commands have made all others wait for {} s{}", time / std::chrono::seconds{1},
                      activity.empty() ? "" : ", most recently " + activity);

@@ -41,11 +41,11 @@ auto or_fail(std::optional<storage_failure>& failure, Use use) try {
 
 /// One transaction is always open, from a commit to the next. Each write is a savepoint within it. A reader has only one
 /// transaction, which pins the last commit.
-class database::opened {
+class database::open_database {
 public:
   /// `waited` is set for a reader.
-  opened(const fs::path& directory, const database_options& options, std::optional<storage_failure>& failure, bool varies_order,
-         std::optional<std::chrono::milliseconds> waited = std::nullopt)
+  open_database(const fs::path& directory, const database_options& options, std::optional<storage_failure>& failure,
+                bool varies_order, std::optional<std::chrono::milliseconds> waited = std::nullopt)
     : directory_{fs::absolute(directory)}, options_{options}, failure_{failure}, varies_order_{varies_order}, waited_{waited} {
     local_time::install();
     sqlite3_limit(connection_.get(), SQLITE_LIMIT_LENGTH, max_value_bytes);
@@ -71,7 +71,7 @@ public:
   }
 
   /// Empties the WAL, but only after a commit of this connection. The commit of an earlier process may be unsynced.
-  ~opened() {
+  ~open_database() {
     if (!has_committed_ || failure_)
       return;
     try {
@@ -113,14 +113,19 @@ public:
       wants_commit_ = !checkpoints_->truncate(mark) || has_shrunk;
     else
       checkpoints_->run_if_due(mark);
+    hindered_commits_ = checkpoints_->is_wal_large() && exports_.use_count() == 1 ? hindered_commits_ + 1 : 0;
     connection_.execute("BEGIN IMMEDIATE");
   }
 
   bool wants_commit() const { return wants_commit_; }
+  /// Such commits are at least 200 ms apart, so no query of this replica lasts for all of them.
+  bool is_wal_pinned() const { return hindered_commits_ > 2 * options_.max_query_time / std::chrono::milliseconds{200}; }
+  /// Returns an object that an export must keep, because it pins the WAL too.
+  std::shared_ptr<const void> export_token() const { return exports_; }
 
   void enclose(step& at, bool is_write, const std::function<void()>& command) {
     struct context_scope {
-      opened& self;
+      open_database& self;
       ~context_scope() { self.rules_.random_source = nullptr, self.is_writing_ = false, self.query_limit_.reset(); }
     } scope{*this};
     const local_time zone{options_, {at.rules, at.version}, has_used_host_zone_};
@@ -215,10 +220,6 @@ private:
   /// `attempt` is null under rules 1, and in a redo.
   void write(const std::function<void()>& command, machine_attempt* attempt) {
     connection_.check_transaction(); // The savepoint would start a transaction of its own.
-    // An interrupt also undoes the uncommitted changes of the schema, so the keys for its hint must be known before.
-    if (attempt && options_.foreign_keys
-        && std::exchange(schema_of_keys_, statements_.schema_number()) != statements_.schema_number())
-      or_fail(failure_, [this] { keys_ = foreign_keys_of(connection_); });
     or_fail(failure_, [this] { savepoint_.run(); });
     is_writing_ = true;
     if ((attempt_ = attempt)) {
@@ -265,9 +266,21 @@ private:
     auto text = "its last statement was: " + excerpt(sql, max_sql_bytes);
     std::ranges::replace_if(
       text, [](unsigned char letter) { return letter < ' '; }, ' ');
-    for (auto& key : keys_without_index(keys_, tokens{sql}))
-      text += "; the foreign key " + key + " has no index, so each change of a parent reads that whole table";
-    throw transaction_lost{std::make_exception_ptr(std::runtime_error{text})};
+    transaction_lost lost{std::make_exception_ptr(std::runtime_error{text})};
+    lost.explain = [this, text,
+                    own_sql = std::string{sql}] { // The interrupt has also undone the uncommitted changes of the schema.
+      return std::make_exception_ptr(std::runtime_error{text + missing_index_hints(own_sql)});
+    };
+    throw lost;
+  }
+
+  std::string missing_index_hints(const std::string& sql) const try {
+    std::string hints;
+    for (auto& key : keys_without_index(options_.foreign_keys ? foreign_keys_of(connection_) : keys_by_parent{}, tokens{sql}))
+      hints += "; the foreign key " + key + " has no index, so each change of a parent reads that whole table";
+    return hints;
+  } catch (const native_error&) { // The next write reports a lasting error.
+    return "";
   }
 
   void end_write(const std::exception_ptr& thrown) {
@@ -292,8 +305,6 @@ private:
   std::optional<write_limit> write_limit_; // during a write that has `attempt_`
   std::optional<write_limit::usage> usage_;
   machine_attempt* attempt_ = nullptr;
-  keys_by_parent keys_;
-  uint64_t schema_of_keys_ = 0;
   uint64_t reading_attempt_ = 0; // the latest transaction with a query
   std::chrono::steady_clock::time_point first_read_;
   file_system file_system_{directory_};
@@ -311,19 +322,21 @@ private:
   bool has_committed_ = false;
   bool wants_commit_ = false;
   bool has_used_host_zone_ = false;
+  int64_t hindered_commits_ = 0; // in a row
+  std::shared_ptr<const void> exports_ = std::make_shared<int>();
 };
 
 database::database(database_options options) : options_{std::move(options)} {}
 database::~database() = default;
 
-database::opened& database::in_use() const {
+database::open_database& database::checked_open() const {
   if (!opened_)
     throw std::logic_error{"the database is not open; use SQL only in apply and query, and not in a constructor"};
   return *opened_;
 }
 
-int64_t database::run(std::string_view sql, row_view values, const std::function<bool(row_view)>& on_row) const {
-  return or_fail(failure_, [&] { return in_use().run(sql, values, on_row); });
+int64_t database::run_statement(std::string_view sql, row_view values, const std::function<bool(row_view)>& on_row) const {
+  return or_fail(failure_, [&] { return checked_open().run(sql, values, on_row); });
 }
 
 int64_t database::migrate(int64_t number, std::string_view script) {
@@ -332,11 +345,11 @@ int64_t database::migrate(int64_t number, std::string_view script) {
     throw sql_error{fmt::format("expected migration {}, found {}", present + 1, number)};
   if (number <= present)
     return present;
-  in_use().allow_time();
+  checked_open().allow_time();
   try {
     execute(script);
   } catch (const sql_error& error) {
-    in_use().fail_migration(number, error);
+    checked_open().fail_migration(number, error);
   }
   execute(fmt::format("PRAGMA user_version = {}", number));
   return number;
@@ -349,16 +362,16 @@ int64_t database::migrate(const std::vector<std::string>& scripts) {
 }
 
 void database::allow_time(std::chrono::milliseconds time) {
-  in_use().allow_time(time);
+  checked_open().allow_time(time);
 }
 
 void database::allow_recursion(uint64_t steps) {
-  in_use().allow_time();
-  in_use().allow_recursion(steps);
+  checked_open().allow_time();
+  checked_open().allow_recursion(steps);
 }
 
 int64_t database::last_insert_rowid() const {
-  return sqlite3_last_insert_rowid(in_use().main().get());
+  return sqlite3_last_insert_rowid(checked_open().main().get());
 }
 
 void database::describe(status_entries& to) const {
@@ -366,26 +379,29 @@ void database::describe(status_entries& to) const {
     .problem(
       "local-time-zone", opened_ && opened_->has_used_host_zone(),
       "a statement has used the time zone of this host, so replicas may differ; after synod-ctl raise-version, 'localtime' "
-      "means UTC, unless the program adds utc_offset with a new version");
+      "means UTC, unless the program adds utc_offset with a new version")
+    .problem("wal-pinned", opened_ && opened_->is_wal_pinned(),
+             "a read transaction of another program keeps the WAL of this node's database from being emptied, so it grows with "
+             "each write; end that transaction");
 }
 
 std::string database::open(const fs::path& directory) {
   return or_fail(failure_, [&] {
-    opened_ = std::make_unique<opened>(directory, options_, failure_, simulator_hooks::varies_order);
+    opened_ = std::make_unique<open_database>(directory, options_, failure_, simulator_hooks::varies_order);
     return opened_->checked_mark();
   });
 }
 
 void database::open_reader(const fs::path& directory, std::chrono::milliseconds waited) {
-  opened_ = std::make_unique<opened>(directory, options_, failure_, simulator_hooks::varies_order, waited);
+  opened_ = std::make_unique<open_database>(directory, options_, failure_, simulator_hooks::varies_order, waited);
 }
 
 void database::commit(std::string_view mark) {
-  or_fail(failure_, [&] { in_use().commit(mark); });
+  or_fail(failure_, [&] { checked_open().commit(mark); });
 }
 
 bool database::wants_commit() const {
-  return in_use().wants_commit();
+  return checked_open().wants_commit();
 }
 
 std::optional<storage_failure> database::failure() const {
@@ -413,30 +429,32 @@ std::vector<registered_function> database::registered_functions() const {
 }
 
 void database::enclose(step& at, bool is_write, const std::function<void()>& command) {
-  in_use().enclose(at, is_write, command);
+  checked_open().enclose(at, is_write, command);
 }
 
 void database::snapshot(const std::function<void(std::string_view)>& write) const {
   or_fail(failure_, [&] {
-    dump_reader dump{in_use().main()};
+    dump_reader dump{checked_open().main()};
     for (auto chunk = dump.next(); !chunk.empty(); chunk = dump.next())
       write(chunk);
   });
 }
 
 std::unique_ptr<snapshot_source> database::begin_snapshot() {
-  return or_fail(failure_,
-                 [this] { return export_file(in_use().file(), [this](auto& error) { failure_ = failure_of(error); }); });
+  return or_fail(failure_, [this] {
+    return export_file(checked_open().file(),
+                       [this, token = checked_open().export_token()](auto& error) { failure_ = failure_of(error); });
+  });
 }
 
 void database::restore(const std::function<std::string()>& read) {
   or_fail(failure_, [&] {
-    auto file = in_use().file();
+    auto file = checked_open().file();
     auto varies_order = opened_->varies_order();
     opened_->commit({}); // Synod's table comes first in the schema of each replica.
     opened_.reset();
     load_dump(file, options_, read);
-    opened_ = std::make_unique<opened>(file.parent_path(), options_, failure_, varies_order);
+    opened_ = std::make_unique<open_database>(file.parent_path(), options_, failure_, varies_order);
   });
 }
 

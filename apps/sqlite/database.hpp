@@ -40,7 +40,7 @@ public:
   /// time points become their counts. A single `std::vector<value>` provides all parameters.
   template <class... Values>
   int64_t execute(std::string_view sql, const Values&... values) {
-    return run(sql, internal::views_of(values...), nullptr);
+    return run_statement(sql, internal::views_of(values...), nullptr);
   }
 
   /// Runs a statement like `execute`, and returns its rows. `Row` is a struct or tuple with one field for each column, the type
@@ -49,7 +49,8 @@ public:
   template <class Row, class... Values>
   std::vector<Row> rows(std::string_view sql, const Values&... values) const {
     std::vector<Row> all;
-    run(sql, internal::views_of(values...), [&](auto next) { return all.push_back(internal::read_row<Row>(next)), true; });
+    run_statement(sql, internal::views_of(values...),
+                  [&](auto next) { return all.push_back(internal::read_row<Row>(next)), true; });
     return all;
   }
 
@@ -57,7 +58,8 @@ public:
   template <class Row, class... Values>
   std::optional<Row> row(std::string_view sql, const Values&... values) const {
     std::optional<Row> first;
-    run(sql, internal::views_of(values...), [&](auto next) { return first.emplace(internal::read_row<Row>(next)), false; });
+    run_statement(sql, internal::views_of(values...),
+                  [&](auto next) { return first.emplace(internal::read_row<Row>(next)), false; });
     return first;
   }
 
@@ -100,15 +102,16 @@ public:
   /// @}
 
 private:
-  class opened;
+  class open_database;
 
   /// `on_row` may be empty, and returns whether it wants a further row.
-  int64_t run(std::string_view sql, internal::row_view values, const std::function<bool(internal::row_view)>& on_row) const;
-  opened& in_use() const;
+  int64_t run_statement(std::string_view sql, internal::row_view values,
+                        const std::function<bool(internal::row_view)>& on_row) const;
+  open_database& checked_open() const;
 
   database_options options_;
   mutable std::optional<storage_failure> failure_;
-  std::unique_ptr<opened> opened_;
+  std::unique_ptr<open_database> opened_;
 };
 
 } // namespace synod::sqlite

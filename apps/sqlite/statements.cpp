@@ -335,7 +335,6 @@ void statements::check_schema(const tokens& sql, const std::string& table) try {
 }
 
 void statements::forget_schema() {
-  ++schema_number_;
   cache_.clear();
   replace_check_.reset();
   has_search_tables_ = connection_.number("SELECT count(*) FROM main.sqlite_schema WHERE type = 'table' AND rootpage = 0") > 0;

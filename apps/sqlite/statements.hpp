@@ -47,8 +47,6 @@ public:
 
   /// Call it when a write has returned, within its savepoint. Throws like `run` if the write must be undone.
   void complete_write();
-  /// Returns a number that changes with the schema.
-  uint64_t schema_number() const { return schema_number_; }
   /// Returns whether the write has sent a command to FTS5, or has changed a schema with virtual tables or statistics.
   bool may_have_changed_search_tables() const { return needs_reload_; }
   /// Call it after each write, when its savepoint is released.
@@ -100,7 +98,6 @@ private:
   std::string latest_sql_;
   bool lacks_commit_ = false; // after the script's own BEGIN
   bool has_changed_schema_ = false;
-  uint64_t schema_number_ = 1;
   bool needs_reload_ = false;
   std::exception_ptr late_error_;
 };

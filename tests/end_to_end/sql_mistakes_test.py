@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import signal
+import sqlite3
 import time
 
 import pytest
@@ -255,6 +256,19 @@ def test_without_readers_slow_queries_delay_only_their_own_node(serving, source)
     rounds = write_during_queries(cluster, others, load, errors, 2)
     load.stop()
     assert len(others) == 2 and rounds[0] >= 10 and rounds[1] >= 10
+
+
+@pytest.mark.alone
+def test_the_status_names_the_command_of_a_runaway_write_and_a_reader_that_pins_the_wal(shop):
+    shop.client("a").send(*[["SQL", ENDLESS_WRITE]] * 2)
+    wait_until(lambda: "the command 'sql'" in shop.problems().get("replica-busy", ""), "the status names the command", 60)
+    shop.wait_for_service(limit=60)
+    reader = sqlite3.connect("file:%s?mode=ro" % shop.database("a"), uri=True)
+    reader.execute("BEGIN").execute("SELECT count(*) FROM users").fetchall()
+    shop.fill(80)
+    wait_until(lambda: "wal-pinned" in shop.problems(), "the problem", 90)
+    reader.close()
+    wait_until(lambda: "wal-pinned" not in shop.problems(), "its end", 60)
 
 
 def test_a_node_that_lacks_an_sql_function_is_refused(serving):

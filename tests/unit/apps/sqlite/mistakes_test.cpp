@@ -6,6 +6,8 @@
 
 #include <cstdlib>
 
+#include <sqlite3.h>
+
 namespace synod::sqlite_test {
 
 using namespace std::chrono_literals;
@@ -285,6 +287,37 @@ TEST_CASE("count(*) is stopped between the pages that it reads, and the next wri
   with.subject.at.attempt = nullptr;
   CHECK(with.subject.write("DELETE FROM log WHERE rowid > 7") == "OK");
   CHECK(with.subject.read("SELECT count(*) FROM log") == "7");
+}
+
+TEST_CASE("a write that changes the schema reads no foreign keys, unless it is stopped") {
+  static int lists = 0;
+  auto count = [](sqlite3* handle, char**, const sqlite3_api_routines*) {
+    auto trace = [](unsigned, void*, void*, void* sql) {
+      lists += std::string_view{static_cast<const char*>(sql)}.find("foreign_key_list") != std::string_view::npos;
+      return 0;
+    };
+    return sqlite3_trace_v2(handle, SQLITE_TRACE_STMT, trace, nullptr);
+  };
+  auto* extension = reinterpret_cast<void (*)()>(+count);
+  sqlite3_auto_extension(extension);
+  under_rules_2 with;
+  sqlite3_cancel_auto_extension(extension);
+  stopping_attempt attempt{INT_MAX};
+  with.subject.at.attempt = &attempt;
+  with.subject.write("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(p REFERENCES p)");
+  lists = 0;
+  for (int i = 0; i < 3; ++i)
+    with.subject.write("CREATE TEMP TABLE t(x); DROP TABLE t");
+  CHECK(lists == 0);
+  attempt.renew(5);
+  CHECK_HAS(with.subject.write(endless + "DELETE FROM p WHERE id IN n"), "the foreign key c(p) has no index");
+  CHECK(lists > 0);
+}
+
+TEST_CASE("the error of a query names the time for which it has waited") {
+  sql_machine subject{{.max_query_time = 1000ms}};
+  CHECK_HAS(subject.read(endless + "SELECT max(i) FROM n", subject.storage().open_reader(900ms).get()),
+            "stopped after 1000 ms (max_query_time), of which it has waited 900 ms for other queries");
 }
 
 } // namespace synod::sqlite_test
